@@ -13,7 +13,9 @@ fn main() -> Result<(), Box<dyn Error>> {
     // The released model defines the types of the client protocol and of old data directories.
     let released = PathBuf::from(env::var("OUT_DIR")?).join("released");
     fs::create_dir_all(&released)?;
-    mpcal_build::Config::new().out_dir(released).build("released/raftkv.tla");
+    mpcal_build::Config::new()
+        .out_dir(released)
+        .build("released/raftkv.tla");
     compile_protos()
 }
 
@@ -22,9 +24,15 @@ fn compile_protos() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=proto");
     let mut compiler = protox::Compiler::new(["proto"])?;
     compiler.open_files(PROTOS)?;
-    fs::write(PathBuf::from(env::var("OUT_DIR")?).join("descriptors.bin"), compiler.encode_file_descriptor_set())?;
+    fs::write(
+        PathBuf::from(env::var("OUT_DIR")?).join("descriptors.bin"),
+        compiler.encode_file_descriptor_set(),
+    )?;
     let descriptors = compiler.include_source_info(true).file_descriptor_set();
-    Ok(Config::new().bytes(["."]).service_generator(Box::new(Services)).compile_fds(descriptors)?)
+    Ok(Config::new()
+        .bytes(["."])
+        .service_generator(Box::new(Services))
+        .compile_fds(descriptors)?)
 }
 
 /// The generator of gRPC clients and servers.
@@ -36,7 +44,9 @@ struct Services;
 impl ServiceGenerator for Services {
     fn generate(&mut self, service: Service, code: &mut String) {
         let has_defaults = !["Watch", "Lease"].contains(&service.name.as_str());
-        let mut generator = tonic_prost_build::configure().generate_default_stubs(has_defaults).service_generator();
+        let mut generator = tonic_prost_build::configure()
+            .generate_default_stubs(has_defaults)
+            .service_generator();
         generator.generate(service, code);
         generator.finalize(code);
     }

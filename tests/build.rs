@@ -27,7 +27,14 @@ const RANDOM: u64 = 8;
 const PLAIN: u64 = 6;
 
 /// The fixtures whose untyped variant is compiled even without `cfg(nightly)`. `benches/typed.rs` includes `raft`.
-const ALWAYS_UNTYPED: [&str; 6] = ["expressions", "mapping_forms", "procedures", "raft", "records", "variants"];
+const ALWAYS_UNTYPED: [&str; 6] = [
+    "expressions",
+    "mapping_forms",
+    "procedures",
+    "raft",
+    "records",
+    "variants",
+];
 
 fn main() {
     println!("cargo::rustc-check-cfg=cfg(nightly)");
@@ -41,7 +48,10 @@ fn main() {
         Fixture::all(folder)
     });
     models.iter().chain(&larger).for_each(compile_fixture);
-    write("models.rs", &models.iter().map(run_fixture).collect::<String>());
+    write(
+        "models.rs",
+        &models.iter().map(run_fixture).collect::<String>(),
+    );
     let modules = larger.iter().map(|Fixture { name, .. }| module(name));
     write("larger_models.rs", &modules.collect::<String>());
     compile_template();
@@ -69,12 +79,22 @@ fn has_untyped_variant(name: &str) -> bool {
 fn detect_tlc() {
     println!("cargo::rustc-check-cfg=cfg(tlc, tlc_2_15)");
     println!("cargo::rerun-if-env-changed=TLA2TOOLS_JAR");
-    let Some(jar) = std::env::var_os("TLA2TOOLS_JAR").filter(|jar| !jar.is_empty()) else { return };
-    if let Ok(output) = Command::new("java").arg("-cp").arg(jar).arg("tlc2.TLC").output() {
+    let Some(jar) = std::env::var_os("TLA2TOOLS_JAR").filter(|jar| !jar.is_empty()) else {
+        return;
+    };
+    if let Ok(output) = Command::new("java")
+        .arg("-cp")
+        .arg(jar)
+        .arg("tlc2.TLC")
+        .output()
+    {
         println!("cargo::rustc-cfg=tlc");
         // A jar that does not run prints no version. The tests then fail and say so.
         let banner = String::from_utf8_lossy(&output.stdout);
-        if banner.split_once("TLC2 Version ").is_none_or(|(_, version)| version.starts_with("2.15 ")) {
+        if banner
+            .split_once("TLC2 Version ")
+            .is_none_or(|(_, version)| version.starts_with("2.15 "))
+        {
             println!("cargo::rustc-cfg=tlc_2_15");
         }
     } else {
@@ -88,10 +108,19 @@ fn detect_tlc() {
 fn compile_template() {
     // An example has the same name as this model, so the generated file needs another.
     let queue = "../mpcal-build/src/cli/init/dqueue.tla";
-    println!("cargo::rerun-if-changed={queue}\ncargo::rerun-if-changed={}", queue.replace(".tla", ".cfg"));
-    write("first_queue.rs", &mpcal_build::Config::new().compile_file(queue).unwrap().rust);
+    println!(
+        "cargo::rerun-if-changed={queue}\ncargo::rerun-if-changed={}",
+        queue.replace(".tla", ".cfg")
+    );
+    write(
+        "first_queue.rs",
+        &mpcal_build::Config::new().compile_file(queue).unwrap().rust,
+    );
     mpcal_build::build("../mpcal-build/src/cli/init/counter.tla");
-    println!("cargo::rustc-env=MPCAL_MODEL={}/counter.rs", std::env::var("OUT_DIR").expect("cargo sets OUT_DIR"));
+    println!(
+        "cargo::rustc-env=MPCAL_MODEL={}/counter.rs",
+        std::env::var("OUT_DIR").expect("cargo sets OUT_DIR")
+    );
 }
 
 /// Compiles the released examples whose states or mapping macros the tests check.
@@ -105,22 +134,28 @@ fn compile_examples() {
     };
     write(
         "examples.rs",
-        &["dqueue", "locksvc", "proxy", "shopcart", "transfers"].iter().map(compile).collect::<String>(),
+        &["dqueue", "locksvc", "proxy", "shopcart", "transfers"]
+            .iter()
+            .map(compile)
+            .collect::<String>(),
     );
 }
 
 /// Compiles the fixture whose invariant is asserted at run time.
 fn compile_asserted() {
     println!("cargo::rerun-if-changed=fixtures/asserted");
-    let compiled =
-        mpcal_build::Config::new().invariant("DecidedIsLogged").compile_file("fixtures/asserted/commits.tla");
+    let compiled = mpcal_build::Config::new()
+        .invariant("DecidedIsLogged")
+        .compile_file("fixtures/asserted/commits.tla");
     write("commits.rs", &compiled.unwrap().rust);
 }
 
 /// Compiles the fixture for the fairness tests.
 fn compile_liveness() {
     println!("cargo::rerun-if-changed=fixtures/liveness");
-    let compiled = mpcal_build::Config::new().compile_file("fixtures/liveness/turns.tla").unwrap();
+    let compiled = mpcal_build::Config::new()
+        .compile_file("fixtures/liveness/turns.tla")
+        .unwrap();
     write("turns.rs", &compiled.rust);
     write("liveness.rs", &module("turns"));
 }
@@ -134,7 +169,13 @@ fn compile_observed() {
 /// Compiles the fixture that triggers the warnings about differences from TLC.
 fn compile_differences() {
     println!("cargo::rerun-if-changed=fixtures/differences");
-    write("late.rs", &mpcal_build::Config::new().compile_file("fixtures/differences/late.tla").unwrap().rust);
+    write(
+        "late.rs",
+        &mpcal_build::Config::new()
+            .compile_file("fixtures/differences/late.tla")
+            .unwrap()
+            .rust,
+    );
 }
 
 /// Compiles a fixture with inferred types, and its untyped variant if it has one.
@@ -146,7 +187,10 @@ fn compile_fixture(Fixture { name, path, .. }: &Fixture) {
         config.compile(path).unwrap();
     } else {
         // Untyped values are expected in fixtures, so use `compile_file`, which prints no warnings.
-        write(&format!("{name}.rs"), &config.compile_file(path).unwrap().rust);
+        write(
+            &format!("{name}.rs"),
+            &config.compile_file(path).unwrap().rust,
+        );
     }
     if has_untyped_variant(name) {
         let untyped = config.untyped(true).compile_file(path).unwrap();
@@ -167,8 +211,11 @@ fn run_fixture(fixture: &Fixture) -> String {
         }
         None => format!("panic!(\"{{}}\", {:?});", fixture.missing_message("rust")),
     };
-    let untyped =
-        if has_untyped_variant(name) { format!("run!(untyped, {name:?}, \"_untyped\");") } else { String::new() };
+    let untyped = if has_untyped_variant(name) {
+        format!("run!(untyped, {name:?}, \"_untyped\");")
+    } else {
+        String::new()
+    };
     format!("#[tokio::test]\nasync fn {name}() {{\n    {untyped}\n    {body}\n}}\n")
 }
 
@@ -186,13 +233,25 @@ fn compile_random() {
     let number = |name| std::env::var(name).ok().and_then(|n| n.parse::<u64>().ok());
     let first = number("RANDOM_COMPILED_FROM").unwrap_or(0);
     let (mut modules, mut calls) = (String::new(), String::new());
-    let (random_count, plain_count) = if is_nightly() { (RANDOM, PLAIN) } else { (2, 2) };
-    for seed in (1..=number("RANDOM_COMPILED_COUNT").unwrap_or(random_count)).map(|n| generate::LIVE + first + n) {
+    let (random_count, plain_count) = if is_nightly() {
+        (RANDOM, PLAIN)
+    } else {
+        (2, 2)
+    };
+    for seed in (1..=number("RANDOM_COMPILED_COUNT").unwrap_or(random_count))
+        .map(|n| generate::LIVE + first + n)
+    {
         let text = format!("&generate::model(\"random\", {seed})");
         let number = seed - generate::LIVE;
         for mode in CompileMode::of(seed, CompileMode::Untyped) {
             let name = format!("random{number}{}", mode.name());
-            compile(&name, &generate::model(&name, seed), mode, &text, (&mut modules, &mut calls));
+            compile(
+                &name,
+                &generate::model(&name, seed),
+                mode,
+                &text,
+                (&mut modules, &mut calls),
+            );
         }
     }
     for seed in (1..=plain_count).map(|n| first + n) {
@@ -203,7 +262,9 @@ fn compile_random() {
             compile(&name, &block, mode, &text, (&mut modules, &mut calls));
         }
     }
-    let all = format!("{modules}\nasync fn run_all() -> usize {{\n    let mut ran = 0;\n{calls}    ran\n}}\n");
+    let all = format!(
+        "{modules}\nasync fn run_all() -> usize {{\n    let mut ran = 0;\n{calls}    ran\n}}\n"
+    );
     write("random_models.rs", &all);
 }
 
@@ -221,7 +282,11 @@ impl CompileMode {
     /// Under `cfg(nightly)` these are the default mode and one other. Otherwise there is a single mode: `in_ci` if the
     /// parity of the seed selects that mode, and the default mode if not.
     fn of(seed: u64, in_ci: Self) -> Vec<Self> {
-        let other = if seed.is_multiple_of(2) { Self::Untyped } else { Self::Unoptimized };
+        let other = if seed.is_multiple_of(2) {
+            Self::Untyped
+        } else {
+            Self::Unoptimized
+        };
         if is_nightly() {
             vec![Self::Default, other]
         } else {
@@ -241,9 +306,17 @@ impl CompileMode {
 /// Compiles a random model, appends its module to `modules`, and appends a statement that runs it to `calls`.
 ///
 /// `text` is a Rust expression that evaluates to the model's source.
-fn compile(name: &str, model: &str, mode: CompileMode, text: &str, (modules, calls): (&mut String, &mut String)) {
+fn compile(
+    name: &str,
+    model: &str,
+    mode: CompileMode,
+    text: &str,
+    (modules, calls): (&mut String, &mut String),
+) {
     let mut config = mpcal_build::Config::new();
-    config.untyped(mode == CompileMode::Untyped).unoptimized(mode == CompileMode::Unoptimized);
+    config
+        .untyped(mode == CompileMode::Untyped)
+        .unoptimized(mode == CompileMode::Unoptimized);
     let compiled = config.compile_text(name, model, None);
     let compiled = compiled.unwrap_or_else(|e| panic!("{name}: {e}\n{model}"));
     write(&format!("{name}.rs"), &compiled.rust);

@@ -211,7 +211,8 @@ impl Config {
     pub fn deny(&mut self, code: impl Into<String>) -> &mut Self {
         let code = code.into();
         if code == deny::STRICT {
-            self.deny.extend(deny::STRICT_CODES.iter().map(|member| (*member).to_owned()));
+            self.deny
+                .extend(deny::STRICT_CODES.iter().map(|member| (*member).to_owned()));
         }
         self.deny.push(code);
         self
@@ -264,14 +265,18 @@ impl Config {
             Some(named) => Some(named),
             None => {
                 let beside = path.with_extension("cfg");
-                inputs.read_if_present(&beside).map_err(|e| Error::file(&beside, &e))?
+                inputs
+                    .read_if_present(&beside)
+                    .map_err(|e| Error::file(&beside, &e))?
             }
         };
         let reader = |module: &str| self.read_module(module, path.parent(), inputs);
-        Ok(Compilation::with_reader(model, &reader, self.options(configuration))
-            .with_scenario(self.scenario.clone())
-            .with_deployment(self.deployment)
-            .with_specialized_operators(self.specialize_operators))
+        Ok(
+            Compilation::with_reader(model, &reader, self.options(configuration))
+                .with_scenario(self.scenario.clone())
+                .with_deployment(self.deployment)
+                .with_specialized_operators(self.specialize_operators),
+        )
     }
 
     /// Starts a compilation of a model whose source text is already in memory. The TLA+ modules that the model uses are
@@ -292,7 +297,10 @@ impl Config {
 
     /// Reads the TLC configuration that was set with [`configuration`](Self::configuration), if any.
     fn named_configuration(&self, inputs: &Inputs) -> Result<Option<Source>, Error> {
-        self.configuration.as_ref().map(|path| inputs.read(path).map_err(|e| Error::file(path, &e))).transpose()
+        self.configuration
+            .as_ref()
+            .map(|path| inputs.read(path).map_err(|e| Error::file(path, &e)))
+            .transpose()
     }
 
     fn options(&self, configuration: Option<Source>) -> Options {
@@ -310,7 +318,10 @@ impl Config {
     }
 
     pub(crate) fn rules(&self) -> Rules {
-        Rules { no_multiple_writes: self.no_multiple_writes, ..Rules::default() }
+        Rules {
+            no_multiple_writes: self.no_multiple_writes,
+            ..Rules::default()
+        }
     }
 
     /// Reads and decodes a source file. The error names the path.
@@ -321,10 +332,24 @@ impl Config {
 
     /// Reads a TLA+ module from `directory`, or else from the first include directory that has it. Returns `Ok(None)`
     /// if no directory has it.
-    fn read_module(&self, module: &str, directory: Option<&Path>, inputs: &Inputs) -> Result<Option<Source>, String> {
-        let directories = directory.into_iter().chain(self.include.iter().map(PathBuf::as_path));
-        let read = |path: PathBuf| inputs.read_if_present(&path).map_err(|e| format!("{}: {e}", path.display()));
-        directories.map(|d| d.join(format!("{module}.tla"))).find_map(|path| read(path).transpose()).transpose()
+    fn read_module(
+        &self,
+        module: &str,
+        directory: Option<&Path>,
+        inputs: &Inputs,
+    ) -> Result<Option<Source>, String> {
+        let directories = directory
+            .into_iter()
+            .chain(self.include.iter().map(PathBuf::as_path));
+        let read = |path: PathBuf| {
+            inputs
+                .read_if_present(&path)
+                .map_err(|e| format!("{}: {e}", path.display()))
+        };
+        directories
+            .map(|d| d.join(format!("{module}.tla")))
+            .find_map(|path| read(path).transpose())
+            .transpose()
     }
 
     /// Explores the whole state space of a model that is given as a string, using the interpreter.
@@ -341,7 +366,8 @@ impl Config {
         constants: &HashMap<String, Value>,
         limit: usize,
     ) -> Result<ExplorationSummary, Error> {
-        let compilation = self.compilation_of_text(Source::new("model", text), None, &Inputs::default())?;
+        let compilation =
+            self.compilation_of_text(Source::new("model", text), None, &Inputs::default())?;
         eval::explore(&compilation, constants, limit).map_err(Error::text)
     }
 
@@ -382,9 +408,17 @@ impl Config {
     /// assert!(compiled.rust.contains("pub const MODEL_HASH"));
     /// # Ok::<(), mpcal_build::Error>(())
     /// ```
-    pub fn compile_text(&self, name: &str, text: &str, directory: Option<&Path>) -> Result<Compiled, Error> {
+    pub fn compile_text(
+        &self,
+        name: &str,
+        text: &str,
+        directory: Option<&Path>,
+    ) -> Result<Compiled, Error> {
         let inputs = Inputs::default();
-        self.generate_rust(&self.compilation_of_text(Source::new(name, text), directory, &inputs)?, inputs.present())
+        self.generate_rust(
+            &self.compilation_of_text(Source::new(name, text), directory, &inputs)?,
+            inputs.present(),
+        )
     }
 
     /// Translates a model that is given as a string to plain PlusCal.
@@ -394,10 +428,20 @@ impl Config {
     ///
     /// # Errors
     /// Fails if the model has errors. The error's text is the rendered diagnostics.
-    pub fn translate_text(&self, name: &str, text: &str, directory: Option<&Path>) -> Result<String, Error> {
-        let compilation = self.compilation_of_text(Source::new(name, text), directory, &Inputs::default())?;
-        let rewritten = compilation.rewritten().map(|new| edited_text(compilation.sources().model(), new));
-        rewritten.filter(|_| !compilation.has_errors()).ok_or_else(|| Error::text(compilation.report(false)))
+    pub fn translate_text(
+        &self,
+        name: &str,
+        text: &str,
+        directory: Option<&Path>,
+    ) -> Result<String, Error> {
+        let compilation =
+            self.compilation_of_text(Source::new(name, text), directory, &Inputs::default())?;
+        let rewritten = compilation
+            .rewritten()
+            .map(|new| edited_text(compilation.sources().model(), new));
+        rewritten
+            .filter(|_| !compilation.has_errors())
+            .ok_or_else(|| Error::text(compilation.report(false)))
     }
 
     /// Compiles a model file to Rust and returns the result, without writing any file.
@@ -407,7 +451,14 @@ impl Config {
     pub fn compile_file(&self, path: impl AsRef<Path>) -> Result<Compiled, Error> {
         let inputs = Inputs::default();
         let compilation = self.compilation_of_file(path.as_ref(), &inputs)?;
-        self.generate_rust(&compilation, inputs.present().into_iter().filter(|file| file != path.as_ref()).collect())
+        self.generate_rust(
+            &compilation,
+            inputs
+                .present()
+                .into_iter()
+                .filter(|file| file != path.as_ref())
+                .collect(),
+        )
     }
 
     /// Compiles a model from a build script, like [`compile`](Self::compile), but exits the process on failure.
@@ -468,11 +519,18 @@ impl Config {
 
     /// Runs the closure `write`, which generates the output files for the model at `path`. If the closure fails or
     /// panics, the files from the previous build are made unusable, so that stale code cannot be compiled.
-    fn invalidate_on_failure<T>(&self, path: &Path, write: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+    fn invalidate_on_failure<T>(
+        &self,
+        path: &Path,
+        write: impl FnOnce() -> Result<T, Error>,
+    ) -> Result<T, Error> {
         match panic::catch_unwind(AssertUnwindSafe(write)) {
             Ok(written) => written.inspect_err(|error| self.invalidate(path, &error.report)),
             Err(payload) => {
-                let report = format!("mpcal-build panicked on {}; please report this as a bug", path.display());
+                let report = format!(
+                    "mpcal-build panicked on {}; please report this as a bug",
+                    path.display()
+                );
                 self.invalidate(path, &report);
                 panic::resume_unwind(payload)
             }
@@ -484,15 +542,24 @@ impl Config {
     /// The generated Rust module is replaced by a `compile_error!` whose message is `report`. If a separate TLA+ module
     /// was generated, it is removed.
     fn invalidate(&self, path: &Path, report: &str) {
-        let separate = self.separate_tla.as_ref().and_then(|module| separate_path(path, module).ok());
+        let separate = self
+            .separate_tla
+            .as_ref()
+            .and_then(|module| separate_path(path, module).ok());
         let mut stale = Vec::from_iter(separate);
         if let Ok(target) = self.output_path(path) {
-            let module = format!("::core::compile_error!({:?});\n", format!("the model does not compile:\n{report}"));
+            let module = format!(
+                "::core::compile_error!({:?});\n",
+                format!("the model does not compile:\n{report}")
+            );
             stale.extend(write_module(&target, path, &module).err().map(|_| target));
         }
         for file in stale.into_iter().filter(|file| file.is_file()) {
             if let Err(error) = fs::remove_file(&file) {
-                println!("cargo::error=cannot remove the outdated {}: {error}", file.display());
+                println!(
+                    "cargo::error=cannot remove the outdated {}: {error}",
+                    file.display()
+                );
             }
         }
     }
@@ -500,14 +567,20 @@ impl Config {
     /// Compiles a model, writes the output files whose contents have changed, and returns the rendered warnings.
     fn write(&self, path: &Path, inputs: &Inputs) -> Result<String, Error> {
         let compilation = self.compilation_of_file(path, inputs)?;
-        let separate = self.separate_tla.as_ref().map(|module| (module, compilation.separate_tla(module)));
+        let separate = self
+            .separate_tla
+            .as_ref()
+            .map(|module| (module, compilation.separate_tla(module)));
         let compiled = self.generate_rust(&compilation, Vec::new())?;
         if let Some((module, tla)) = separate {
             let tla = tla.ok_or_else(|| Error::text(compilation.report(false)))?;
             let path = separate_path(path, module)?;
             // Keep the existing file's encoding and line endings, which a version control checkout may have converted.
             let old = inputs::read_if_present(&path).map_err(|e| Error::file(&path, &e))?;
-            write_if_changed(&path, old.map_or_else(|| tla.clone().into_bytes(), |old| old.encode(&tla)))?;
+            write_if_changed(
+                &path,
+                old.map_or_else(|| tla.clone().into_bytes(), |old| old.encode(&tla)),
+            )?;
         }
 
         let is_strict = self.deny.iter().any(|code| code == deny::STRICT);
@@ -519,11 +592,19 @@ impl Config {
     }
 
     /// Generates the Rust module, or returns the rendered diagnostics if the compilation has errors.
-    fn generate_rust(&self, compilation: &Compilation, modules: Vec<PathBuf>) -> Result<Compiled, Error> {
+    fn generate_rust(
+        &self,
+        compilation: &Compilation,
+        modules: Vec<PathBuf>,
+    ) -> Result<Compiled, Error> {
         let rust = compilation.rust().map(str::to_owned);
         let report = deny::warn_unknown(&self.deny) + &compilation.report(false);
         match rust.filter(|_| !compilation.has_errors()) {
-            Some(rust) => Ok(Compiled { rust, warnings: report, modules }),
+            Some(rust) => Ok(Compiled {
+                rust,
+                warnings: report,
+                modules,
+            }),
             None => Err(Error::text(report)),
         }
     }
@@ -551,7 +632,9 @@ pub(crate) fn separate_path(model: &Path, module: &str) -> Result<PathBuf, Error
     if old.is_some_and(|old| !old.text.contains(Compilation::GENERATED)) {
         return Err(Error::file(
             &path,
-            &io::Error::other("the existing file was not generated; choose another name for the module"),
+            &io::Error::other(
+                "the existing file was not generated; choose another name for the module",
+            ),
         ));
     }
     Ok(path)
@@ -605,7 +688,12 @@ mod tests {
         fs::write(&module, "pub const MODEL_HASH: u64 = 1;").unwrap();
         let (mut config, model) = (Config::new(), directory.path().join("m.tla"));
         config.out_dir(directory.path());
-        assert!(panic::catch_unwind(|| config.invalidate_on_failure::<()>(&model, || panic!("a bug"))).is_err());
-        assert!(fs::read_to_string(module).unwrap().starts_with("::core::compile_error!("));
+        assert!(panic::catch_unwind(
+            || config.invalidate_on_failure::<()>(&model, || panic!("a bug"))
+        )
+        .is_err());
+        assert!(fs::read_to_string(module)
+            .unwrap()
+            .starts_with("::core::compile_error!("));
     }
 }

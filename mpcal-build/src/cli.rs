@@ -188,8 +188,10 @@ fn run(linked: Option<&Linked>) -> ExitCode {
     let mut config = Config::new();
     config.no_multiple_writes(cli.no_multiple_writes);
     config.specialize_operators(cli.specialize_operators);
-    config.may_extend =
-        matches!(cli.command, Command::Verify(_) | Command::Walk(_) | Command::Tlc(_) | Command::ExplainTrace(_));
+    config.may_extend = matches!(
+        cli.command,
+        Command::Verify(_) | Command::Walk(_) | Command::Tlc(_) | Command::ExplainTrace(_)
+    );
     #[cfg(feature = "explore")]
     if matches!(cli.command, Command::Explore(_)) {
         config.may_extend = true;
@@ -239,12 +241,25 @@ fn run(linked: Option<&Linked>) -> ExitCode {
 fn report_usage_error(error: &clap::Error) -> Exit {
     if !error.use_stderr() || !wants_json(std::env::args_os().skip(1)) {
         crate::destinations::record("standard output", error.print());
-        return if error.use_stderr() { Exit::Usage } else { files::conclude(Exit::Success, MessageFormat::Human) };
+        return if error.use_stderr() {
+            Exit::Usage
+        } else {
+            files::conclude(Exit::Success, MessageFormat::Human)
+        };
     }
     let rendered = error.to_string();
     let (message, usage) = rendered.split_once("\n\n").unwrap_or((&rendered, ""));
-    let message = message.trim_start_matches("error: ").split_whitespace().collect::<Vec<_>>().join(" ");
-    report::error(MessageFormat::Json, None, &message, Some(usage.trim()).filter(|u| !u.is_empty()))
+    let message = message
+        .trim_start_matches("error: ")
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
+    report::error(
+        MessageFormat::Json,
+        None,
+        &message,
+        Some(usage.trim()).filter(|u| !u.is_empty()),
+    )
 }
 
 /// Returns `true` if the arguments contain `--message-format json`. This scans the raw arguments, for use after clap
@@ -252,5 +267,7 @@ fn report_usage_error(error: &clap::Error) -> Exit {
 fn wants_json(arguments: impl Iterator<Item = std::ffi::OsString>) -> bool {
     let arguments: Vec<_> = arguments.take_while(|a| a != "--").collect();
     arguments.iter().any(|a| a == "--message-format=json")
-        || arguments.windows(2).any(|pair| pair[0] == "--message-format" && pair[1] == "json")
+        || arguments
+            .windows(2)
+            .any(|pair| pair[0] == "--message-format" && pair[1] == "json")
 }

@@ -11,7 +11,8 @@ use std::{fs, io};
 
 use same_file::{is_same_file, Handle};
 
-const REPLACES_INPUT: &str = "an output must not replace an input of the command; name another file";
+const REPLACES_INPUT: &str =
+    "an output must not replace an input of the command; name another file";
 
 struct Registry {
     inputs: BTreeSet<PathBuf>,
@@ -48,11 +49,18 @@ pub(crate) fn add_input(path: &Path) -> io::Result<()> {
         return Ok(());
     }
 
-    let Some(output) = registry.outputs.iter().find(|output| is_same(output, path)).cloned() else {
+    let Some(output) = registry
+        .outputs
+        .iter()
+        .find(|output| is_same(output, path))
+        .cloned()
+    else {
         registry.inputs.insert(path.to_owned());
         return Ok(());
     };
-    registry.failure.get_or_insert_with(|| format!("{}: {REPLACES_INPUT}", output.display()));
+    registry
+        .failure
+        .get_or_insert_with(|| format!("{}: {REPLACES_INPUT}", output.display()));
     registry.refused.push(output);
     Err(io::Error::other(REPLACES_INPUT))
 }
@@ -60,17 +68,25 @@ pub(crate) fn add_input(path: &Path) -> io::Result<()> {
 /// Registers the file of an output flag. Fails if it is an input or the file of another flag.
 pub(crate) fn add_output(path: &Path) -> io::Result<()> {
     // In `--dump *.tla`, the first model takes the place of the output, and is never read.
-    let is_source = path.extension().is_some_and(|own| ["tla", "cfg", "steps"].iter().any(|source| own == *source));
+    let is_source = path
+        .extension()
+        .is_some_and(|own| ["tla", "cfg", "steps"].iter().any(|source| own == *source));
     if is_source && path.exists() {
-        return Err(io::Error::other("an output must not replace a model or a step log; name another file"));
+        return Err(io::Error::other(
+            "an output must not replace a model or a step log; name another file",
+        ));
     }
     check(path)?;
 
     let absolute = |path: &Path| std::path::absolute(path).ok();
-    let is_shared = |other: &PathBuf| is_same(path, other) || (!path.exists() && absolute(path) == absolute(other));
+    let is_shared = |other: &PathBuf| {
+        is_same(path, other) || (!path.exists() && absolute(path) == absolute(other))
+    };
     let mut registry = registry();
     if registry.outputs.iter().any(is_shared) {
-        return Err(io::Error::other("two flags name this file; give each a file of its own"));
+        return Err(io::Error::other(
+            "two flags name this file; give each a file of its own",
+        ));
     }
     registry.outputs.push(path.to_owned());
     Ok(())
@@ -79,8 +95,14 @@ pub(crate) fn add_output(path: &Path) -> io::Result<()> {
 /// Fails if `path` is one of the inputs so far, including standard input.
 pub(crate) fn check(path: &Path) -> io::Result<()> {
     let registry = registry();
-    let is_read = registry.inputs.iter().chain(&registry.refused).any(|input| is_same(input, path));
-    let is_redirected = || Handle::from_path(path).is_ok_and(|file| Handle::stdin().is_ok_and(|input| input == file));
+    let is_read = registry
+        .inputs
+        .iter()
+        .chain(&registry.refused)
+        .any(|input| is_same(input, path));
+    let is_redirected = || {
+        Handle::from_path(path).is_ok_and(|file| Handle::stdin().is_ok_and(|input| input == file))
+    };
 
     match is_read || (path.is_file() && is_redirected()) {
         true => Err(io::Error::other(REPLACES_INPUT)),
@@ -97,9 +119,16 @@ pub(crate) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
 /// Returns the path at which to write `output` during a search. If `output` has content, which the search may yet read,
 /// that is a temporary file, and [`finish`] moves it.
 pub(crate) fn stage(output: &Path) -> PathBuf {
-    let has_content = |path: &PathBuf| path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
+    let has_content = |path: &PathBuf| {
+        path.metadata()
+            .is_ok_and(|file| file.is_file() && file.len() > 0)
+    };
     let is_printed = |path: &PathBuf| Handle::from_path(path).ok() == Handle::stdout().ok();
-    let Some(target) = output.canonicalize().ok().filter(|path| has_content(path) && !is_printed(path)) else {
+    let Some(target) = output
+        .canonicalize()
+        .ok()
+        .filter(|path| has_content(path) && !is_printed(path))
+    else {
         return output.to_owned();
     };
 
@@ -110,8 +139,13 @@ pub(crate) fn stage(output: &Path) -> PathBuf {
 
 /// Remembers the failure of a write that cannot end the command at once. A closed pipe, as after `| head`, is none.
 pub(crate) fn record(destination: &str, written: io::Result<()>) {
-    if let Some(error) = written.err().filter(|error| error.kind() != io::ErrorKind::BrokenPipe) {
-        registry().failure.get_or_insert_with(|| format!("cannot write {destination}: {error}"));
+    if let Some(error) = written
+        .err()
+        .filter(|error| error.kind() != io::ErrorKind::BrokenPipe)
+    {
+        registry()
+            .failure
+            .get_or_insert_with(|| format!("cannot write {destination}: {error}"));
     }
 }
 
@@ -129,7 +163,11 @@ fn replace(temporary: &Path, output: &Path) -> io::Result<()> {
     check(output)?;
 
     // Renaming alone would also replace a write-protected file.
-    let permissions = fs::OpenOptions::new().write(true).open(output)?.metadata()?.permissions();
+    let permissions = fs::OpenOptions::new()
+        .write(true)
+        .open(output)?
+        .metadata()?
+        .permissions();
     fs::set_permissions(temporary, permissions)?;
     fs::rename(temporary, output)
 }

@@ -15,15 +15,23 @@ use tempfile::TempDir;
 const PROGRAM: &str = env!("CARGO_BIN_EXE_mpcal-build");
 
 fn file_of(release: &str, path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/compat").join(release).join(path)
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../tests/compat")
+        .join(release)
+        .join(path)
 }
 
 /// Returns a directory with the inputs of the recorded commands.
 fn inputs(release: &str) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
     frozen::copy_directory(&file_of(release, "command"), directory.path());
-    for file in ["../stored.tla", "../stored.cfg", "files/stored.steps", "files/faults.checkpoint"]
-        .map(|path| file_of(release, path))
+    for file in [
+        "../stored.tla",
+        "../stored.cfg",
+        "files/stored.steps",
+        "files/faults.checkpoint",
+    ]
+    .map(|path| file_of(release, path))
     {
         fs::copy(&file, directory.path().join(file.file_name().unwrap())).unwrap();
     }
@@ -33,13 +41,18 @@ fn inputs(release: &str) -> TempDir {
 /// Runs the command with JSON messages, and returns standard output and standard error.
 fn run(directory: &TempDir, arguments: &str) -> [String; 2] {
     let mut command = Command::new(PROGRAM);
-    command.args(arguments.split_whitespace()).args(["--message-format", "json"]).current_dir(directory);
+    command
+        .args(arguments.split_whitespace())
+        .args(["--message-format", "json"])
+        .current_dir(directory);
     let output = command.output().unwrap();
     [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
 }
 
 fn recorded(release: &str, name: &str) -> Vec<Value> {
-    frozen::documents(&fs::read_to_string(file_of(release, &format!("files/json/{name}.json"))).unwrap())
+    frozen::documents(
+        &fs::read_to_string(file_of(release, &format!("files/json/{name}.json"))).unwrap(),
+    )
 }
 
 #[test]
@@ -52,11 +65,17 @@ fn every_command_and_flag_is_accepted() {
 #[test]
 fn every_json_field_is_written() {
     for release in frozen::RELEASES {
-        for line in fs::read_to_string(file_of(release, "command/json.txt")).unwrap().lines() {
+        for line in fs::read_to_string(file_of(release, "command/json.txt"))
+            .unwrap()
+            .lines()
+        {
             let ((name, arguments), directory) = (line.split_once(':').unwrap(), inputs(release));
             let printed = run(&directory, arguments).concat();
             let written = fs::read_to_string(directory.path().join("out.json")).unwrap_or_default();
-            frozen::assert_has_fields(&(printed + &written), &file_of(release, &format!("files/json/{name}.json")));
+            frozen::assert_has_fields(
+                &(printed + &written),
+                &file_of(release, &format!("files/json/{name}.json")),
+            );
         }
     }
 }
@@ -69,11 +88,18 @@ fn a_step_log_has_the_same_steps_and_is_validated() {
         let (shown, expected) = (frozen::documents(&shown), recorded(release, "steps"));
         assert_eq!(shown.len(), expected.len());
         for (step, expected) in shown.iter().zip(&expected) {
-            expected.as_object().unwrap().iter().for_each(|(field, value)| assert_eq!(&step[field], value, "{field}"));
+            expected
+                .as_object()
+                .unwrap()
+                .iter()
+                .for_each(|(field, value)| assert_eq!(&step[field], value, "{field}"));
         }
         let [verdict, _] = run(&directory, "trace check stored.tla stored.steps");
         let verdict = &frozen::documents(&verdict)[0];
-        assert_eq!((&verdict["verdict"], &verdict["steps"]), (&json!("explained"), &json!(11)));
+        assert_eq!(
+            (&verdict["verdict"], &verdict["steps"]),
+            (&json!("explained"), &json!(11))
+        );
     }
 }
 
@@ -84,16 +110,26 @@ fn a_checkpoint_is_rebuilt_with_a_notice() {
     for release in frozen::RELEASES {
         let directory = inputs(release);
         let verify = |flags: &str| {
-            let [report, notices] = run(&directory, &format!("verify --threads 1 {flags} faults.tla"));
+            let [report, notices] = run(
+                &directory,
+                &format!("verify --threads 1 {flags} faults.tla"),
+            );
             let report = &frozen::documents(&report)[0];
-            (["error", "generated", "distinct", "depth", "complete"].map(|field| report[field].clone()), notices)
+            (
+                ["error", "generated", "distinct", "depth", "complete"]
+                    .map(|field| report[field].clone()),
+                notices,
+            )
         };
         let (fresh, _) = verify("");
         assert_eq!((&fresh[0], &fresh[4]), (&Value::Null, &json!(true)));
 
         let resume = "--checkpoint faults.checkpoint --resume";
         let (rebuilt, notices) = verify(resume);
-        assert!(notices.contains("faults.checkpoint is from an earlier version: searching again"), "{notices}");
+        assert!(
+            notices.contains("faults.checkpoint is from an earlier version: searching again"),
+            "{notices}"
+        );
         assert_eq!(rebuilt, fresh);
 
         // A search that stops at a limit replaces the file, and the next one resumes from that.

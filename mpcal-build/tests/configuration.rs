@@ -48,7 +48,12 @@ Inv == x < 100
 ===="
     );
     let configuration = format!("SPECIFICATION Spec\nCONSTANTS N = 2 F(1) = 2\n{entries}\n");
-    Project::new(&[("M.tla", &model), ("M.cfg", &configuration), ("Lib.tla", LIB), ("Counter.tla", COUNTER)])
+    Project::new(&[
+        ("M.tla", &model),
+        ("M.cfg", &configuration),
+        ("Lib.tla", LIB),
+        ("Counter.tla", COUNTER),
+    ])
 }
 
 #[test]
@@ -92,7 +97,11 @@ fn an_entry_without_effect_gets_a_warning() {
         ("Size", "Size = [Nowhere]4", 1),
         ("IF 7 \\in Nat THEN 3 ELSE 1", "Nat = [Naturals]{0, 4}", 3),
     ] {
-        let output = project(expression, entries).expect("verify M.tla", 0, &format!(" {} distinct", 2 * value));
+        let output = project(expression, entries).expect(
+            "verify M.tla",
+            0,
+            &format!(" {} distinct", 2 * value),
+        );
         assert!(output.contains("has no effect"), "{entries}: {output}");
     }
 }
@@ -108,7 +117,11 @@ fn verify_rejects_the_overrides_that_tlc_rejects() {
         ("1", "Size <- Missing", "the replacement is not defined"),
         ("1", "Twice <- [Lib]Five", "as many parameters"),
         ("1", "F(1, 2) = 3", "`F` is given 2 arguments"),
-        ("1", "INIT Init NEXT Next", "cannot be combined with `SPECIFICATION`"),
+        (
+            "1",
+            "INIT Init NEXT Next",
+            "cannot be combined with `SPECIFICATION`",
+        ),
     ] {
         project(expression, entries).expect("verify M.tla", 1, message);
     }
@@ -121,7 +134,11 @@ fn entries_that_need_the_translation_pass_check() {
         ("POSTCONDITIONS Inv", 1, "Inv has no value"),
         ("_PERIODIC Inv", 0, "`_PERIODIC` has no effect"),
         ("I!Total <- Five", 0, " 4 distinct"),
-        ("Inv <- [M]Five INVARIANT Inv", 1, "both checked and overridden"),
+        (
+            "Inv <- [M]Five INVARIANT Inv",
+            1,
+            "both checked and overridden",
+        ),
     ] {
         let project = project("N", entries);
         project.expect("verify M.tla", code, message);
@@ -133,10 +150,22 @@ fn entries_that_need_the_translation_pass_check() {
 fn a_syntax_error_fails_every_entry_point() {
     let project = project("N", "N = 1 + 2");
     // `tlc` stops before it would use the jar, so any file will do.
-    for command in ["verify", "walk", "check", "rust", "types", "tla", "pluscal", "tlc --tlc-jar M.cfg"] {
+    for command in [
+        "verify",
+        "walk",
+        "check",
+        "rust",
+        "types",
+        "tla",
+        "pluscal",
+        "tlc --tlc-jar M.cfg",
+    ] {
         project.expect(&format!("{command} M.tla"), 1, "unexpected `+`");
     }
-    let error = mpcal_build::Config::new().out_dir(project.path("")).compile(project.path("M.tla")).unwrap_err();
+    let error = mpcal_build::Config::new()
+        .out_dir(project.path(""))
+        .compile(project.path("M.tla"))
+        .unwrap_err();
     assert!(error.to_string().contains("unexpected `+`"), "{error}");
 }
 
@@ -162,7 +191,10 @@ fn no_token_is_skipped() {
         ("SPECIFICATION Other", "`SPECIFICATION` is given twice"),
         ("CHECK_DEADLOCK", "ends too early"),
         ("CHECK_DEADLOCK TRUE FALSE", "unexpected `FALSE`"),
-        ("CHECK_DEADLOCK TRUE CHECK_DEADLOCK FALSE", "`CHECK_DEADLOCK` is given twice"),
+        (
+            "CHECK_DEADLOCK TRUE CHECK_DEADLOCK FALSE",
+            "`CHECK_DEADLOCK` is given twice",
+        ),
     ] {
         project("N", entries).expect("check M.tla", 1, message);
     }
@@ -180,18 +212,28 @@ fn harmless_syntax_that_tlc_rejects_gets_a_warning() {
         ("S = 1, Size = 3", "a comma between entries"),
         ("Size = 3 INVARIANTS Inv, Inv", "a comma between entries"),
         ("Size = 3 SPECIFICATION Spec", "a second `SPECIFICATION`"),
-        ("CHECK_DEADLOCK TRUE CHECK_DEADLOCK TRUE CONSTANT Size = 3", "a second `CHECK_DEADLOCK`"),
+        (
+            "CHECK_DEADLOCK TRUE CHECK_DEADLOCK TRUE CONSTANT Size = 3",
+            "a second `CHECK_DEADLOCK`",
+        ),
         ("Size = 3\n=======", "this `====`"),
     ] {
         let output = project("Size", entries).expect("verify M.tla", 0, " 6 distinct");
-        assert!(output.contains(&format!("TLC cannot read {what}")), "{output}");
+        assert!(
+            output.contains(&format!("TLC cannot read {what}")),
+            "{output}"
+        );
     }
 }
 
 #[test]
 fn generated_rust_warns_of_an_override_that_it_ignores() {
     for entries in ["Size <- Fiev", "Size <- Thrice"] {
-        project("Size", entries).expect("check M.tla", 0, "generated code uses the module's own `Size`");
+        project("Size", entries).expect(
+            "check M.tla",
+            0,
+            "generated code uses the module's own `Size`",
+        );
     }
 }
 
@@ -200,8 +242,14 @@ fn a_string_keeps_its_escapes() {
     let entries = r#"Size = "say \"hi\"""#;
     let project = project(r#"IF Size = "say \\\"hi\\\"" THEN 3 ELSE 1"#, entries);
     project.expect("verify M.tla", 0, " 6 distinct");
-    let compilation = mpcal_build::Config::new().compilation(&project.path("M.tla")).unwrap();
-    assert!(compilation.configuration().unwrap().constants().contains(entries));
+    let compilation = mpcal_build::Config::new()
+        .compilation(&project.path("M.tla"))
+        .unwrap();
+    assert!(compilation
+        .configuration()
+        .unwrap()
+        .constants()
+        .contains(entries));
 }
 
 #[test]
@@ -211,9 +259,11 @@ fn generated_rust_obeys_an_override_in_a_module() {
 
 #[test]
 fn a_replacement_may_read_variables() {
-    for (declaration, wait) in
-        [("CONSTANT Ok(_)", "await Ok(x)"), ("Ok(v) == TRUE", "await Ok(x)"), ("CONSTANT Ok(_)", "call Wait()")]
-    {
+    for (declaration, wait) in [
+        ("CONSTANT Ok(_)", "await Ok(x)"),
+        ("Ok(v) == TRUE", "await Ok(x)"),
+        ("CONSTANT Ok(_)", "call Wait()"),
+    ] {
         let model = format!(
             "---- MODULE M ----\nEXTENDS Integers, Sequences\n{declaration}\n(* --mpcal M {{ variables x = 0, y = 0;
              procedure Wait() {{ w: await Ok(x); return }}
@@ -222,8 +272,16 @@ fn a_replacement_may_read_variables() {
              MCOk(v) == v <= y\nInv == x = 2 => y = 1\n===="
         );
         let configuration = "SPECIFICATION Spec CONSTANT Ok <- MCOk INVARIANT Inv";
-        let states = if wait.starts_with("call") { " 9 distinct" } else { " 7 distinct" };
-        Project::new(&[("M.tla", &model), ("M.cfg", configuration)]).expect("verify M.tla", 0, states);
+        let states = if wait.starts_with("call") {
+            " 9 distinct"
+        } else {
+            " 7 distinct"
+        };
+        Project::new(&[("M.tla", &model), ("M.cfg", configuration)]).expect(
+            "verify M.tla",
+            0,
+            states,
+        );
     }
 }
 
@@ -236,17 +294,35 @@ fn root_with_view(in_model: &str, configuration: &str) -> Project {
     );
     Project::new(&[
         ("Model.tla", &model),
-        ("View.tla", "---- MODULE View ----\nVARIABLES x, pc\nM == INSTANCE Model\nOk == M!Small\n===="),
-        ("MC.tla", "---- MODULE MC ----\nEXTENDS Model\nV == INSTANCE View\nInv == V!Ok\n===="),
-        ("MC.cfg", &format!("SPECIFICATION Spec INVARIANT Inv {configuration}")),
+        (
+            "View.tla",
+            "---- MODULE View ----\nVARIABLES x, pc\nM == INSTANCE Model\nOk == M!Small\n====",
+        ),
+        (
+            "MC.tla",
+            "---- MODULE MC ----\nEXTENDS Model\nV == INSTANCE View\nInv == V!Ok\n====",
+        ),
+        (
+            "MC.cfg",
+            &format!("SPECIFICATION Spec INVARIANT Inv {configuration}"),
+        ),
     ])
 }
 
 #[test]
 fn a_dependency_of_the_root_may_instantiate_the_model() {
     root_with_view("", "").expect("verify MC.tla", 0, " 2 distinct");
-    for entry in ["Limit <- One", "Limit = 1", "Limit <- [Model]One", "Limit <- [MC]One"] {
-        root_with_view("", &format!("CONSTANT {entry}")).expect("verify MC.tla", 1, "invariant Inv is violated");
+    for entry in [
+        "Limit <- One",
+        "Limit = 1",
+        "Limit <- [Model]One",
+        "Limit <- [MC]One",
+    ] {
+        root_with_view("", &format!("CONSTANT {entry}")).expect(
+            "verify MC.tla",
+            1,
+            "invariant Inv is violated",
+        );
     }
     root_with_view("W == INSTANCE View", "").expect("verify MC.tla", 1, "module-cycle");
 }
@@ -263,7 +339,12 @@ Next == \E n \in 1..2 : Add(n)
 {definitions}
 ===="
     );
-    Project::new(&[("S.tla", &module), ("S.cfg", entries), ("stdin", "2\nq\n"), ("limit.json", "[3]")])
+    Project::new(&[
+        ("S.tla", &module),
+        ("S.cfg", entries),
+        ("stdin", "2\nq\n"),
+        ("limit.json", "[3]"),
+    ])
 }
 
 #[test]
@@ -275,10 +356,22 @@ fn every_command_accepts_a_plain_specification() {
         ("verify --coverage", 0, "8 Add\n"),
         ("verify --simulate --walks 3", 0, "partly checked: Small"),
         ("verify --message-format json", 0, r#""distinct":4"#),
-        ("verify --graph states.dot --dump states.txt", 0, "checked: Small"),
-        ("verify --checkpoint kept --max-states 1", 0, "saved a checkpoint to kept"),
+        (
+            "verify --graph states.dot --dump states.txt",
+            0,
+            "checked: Small",
+        ),
+        (
+            "verify --checkpoint kept --max-states 1",
+            0,
+            "saved a checkpoint to kept",
+        ),
         ("verify --checkpoint kept", 2, "already exists"),
-        ("verify --checkpoint kept --resume", 0, "9 states generated, 4 distinct"),
+        (
+            "verify --checkpoint kept --resume",
+            0,
+            "9 states generated, 4 distinct",
+        ),
         ("verify --compiled", 2, "`--compiled` needs an MPCal block"),
         ("verify --test found.rs", 2, "`--test` needs an MPCal block"),
         ("walk", 0, "  2  Add(2)\n    x = 2\n"),
@@ -286,10 +379,15 @@ fn every_command_accepts_a_plain_specification() {
         project.expect(&format!("{command} S.tla"), code, part);
     }
     let read = |name| std::fs::read_to_string(project.path(name)).unwrap();
-    assert!(read("states.dot").contains("s0 -> s1 [label=\"Add(1)\"]") && read("states.txt").contains("State 4:"));
+    assert!(
+        read("states.dot").contains("s0 -> s1 [label=\"Add(1)\"]")
+            && read("states.txt").contains("State 4:")
+    );
     let violated = plain("Small == x < 2", "INIT Init NEXT Next INVARIANT Small");
     violated.expect("verify --itf trace.json S.tla", 1, "2: Add(2)\n    x = 2\n");
-    assert!(std::fs::read_to_string(violated.path("trace.json")).unwrap().contains(r#""step": "Add(2)""#));
+    assert!(std::fs::read_to_string(violated.path("trace.json"))
+        .unwrap()
+        .contains(r#""step": "Add(2)""#));
     std::fs::remove_file(violated.path("S.cfg")).unwrap();
     violated.expect("verify S.tla", 0, "9 states generated, 4 distinct");
     plain("Small == y < 2", "").expect("check S.tla", 1, "unknown-name");
@@ -297,11 +395,19 @@ fn every_command_accepts_a_plain_specification() {
 
 #[test]
 fn assumptions_and_postconditions_are_checked() {
-    for (assumption, code, part) in [("2 > 1", 0, "only the assumptions"), ("1 > 2", 1, "this assumption is false")] {
+    for (assumption, code, part) in [
+        ("2 > 1", 0, "only the assumptions"),
+        ("1 > 2", 1, "this assumption is false"),
+    ] {
         let module = format!("---- MODULE A ----\nEXTENDS Naturals\nASSUME {assumption}\n====");
         Project::new(&[("A.tla", &module)]).expect("verify A.tla", code, part);
     }
-    let project = |count| plain(&format!("P == TLCGet(\"distinct\") = {count}"), "INIT Init NEXT Next POSTCONDITION P");
+    let project = |count| {
+        plain(
+            &format!("P == TLCGet(\"distinct\") = {count}"),
+            "INIT Init NEXT Next POSTCONDITION P",
+        )
+    };
     project(4).expect("verify S.tla", 0, "; checked: P");
     project(5).expect("verify S.tla", 1, "postcondition P is violated");
     project(5).expect("verify --max-states 1 S.tla", 0, "not checked: P");
@@ -311,7 +417,11 @@ fn assumptions_and_postconditions_are_checked() {
 fn a_specification_can_print_and_read_files_but_needs_a_flag_for_commands() {
     let project = plain(r#"ASSUME PrintT(JsonDeserialize("limit.json"))"#, "");
     project.expect("verify S.tla", 0, "<<3>>\n");
-    project.expect("verify --message-format json S.tla", 0, "}\n{\"print\":\"<<3>>\"}\n");
+    project.expect(
+        "verify --message-format json S.tla",
+        0,
+        "}\n{\"print\":\"<<3>>\"}\n",
+    );
     if cfg!(unix) {
         let project = plain(r#"ASSUME IOExec(<<"touch", "made">>).exitValue = 0"#, "");
         project.expect("verify S.tla", 1, "--allow-commands");
@@ -343,7 +453,11 @@ fn the_translation_is_checked_only_if_the_model_needs_it() {
     project("ENABLED a").expect("verify --branches M.tla", 1, "there is no `a`");
     let output = project("x < Cardinality([1..9 -> 1..7])").expect("verify M.tla", 0, "no error");
     assert!(!output.contains("note:"), "{output}");
-    project("\\E n \\in 0..1 : ENABLED (x = n)").expect("verify M.tla", 0, "M.tla:4: it uses `ENABLED`");
+    project("\\E n \\in 0..1 : ENABLED (x = n)").expect(
+        "verify M.tla",
+        0,
+        "M.tla:4: it uses `ENABLED`",
+    );
     for invariant in ["x < Limit", "ENABLED Next /\\ x < Limit"] {
         let output = project(invariant).expect("verify M.tla", 1, "there is no `Limit`");
         assert_eq!(output.matches("error[").count(), 1, "{output}");
@@ -352,12 +466,19 @@ fn the_translation_is_checked_only_if_the_model_needs_it() {
 
 #[test]
 fn line_numbers_do_not_count_a_translation_that_was_made_in_memory() {
-    for (invariant, part) in [("missing", "--> A.tla:4:8\n"), ("<<TRUE>>[x]", "A.tla:4:8: ")] {
+    for (invariant, part) in [
+        ("missing", "--> A.tla:4:8\n"),
+        ("<<TRUE>>[x]", "A.tla:4:8: "),
+    ] {
         let module = format!(
             "---- MODULE A ----\nEXTENDS Naturals\n(* --algorithm A {{ variables x = 0; {{ a: x := 1 }} }} *)\n\
              Inv == {invariant}\n===="
         );
-        Project::new(&[("A.tla", &module), ("A.cfg", "INVARIANT Inv")]).expect("verify A.tla", 1, part);
+        Project::new(&[("A.tla", &module), ("A.cfg", "INVARIANT Inv")]).expect(
+            "verify A.tla",
+            1,
+            part,
+        );
     }
 }
 
@@ -372,8 +493,15 @@ Init == x \in {0} /\ IOExec(<<"sh", "-c", "test ! -e violated || sleep 2.5">>).e
 Next == x' = 1
 Inv == x = 0 \/ IOExec(<<"touch", "violated">>).exitValue = x
 ===="#;
-    let project = Project::new(&[("M.tla", model), ("M.cfg", "INIT Init NEXT Next INVARIANT Inv")]);
-    let output = project.expect("verify --threads 1 --allow-commands --max-time 1500ms M.tla", 1, "Inv is violated");
+    let project = Project::new(&[
+        ("M.tla", model),
+        ("M.cfg", "INIT Init NEXT Next INVARIANT Inv"),
+    ]);
+    let output = project.expect(
+        "verify --threads 1 --allow-commands --max-time 1500ms M.tla",
+        1,
+        "Inv is violated",
+    );
     assert!(!output.contains("no error"), "{output}");
 }
 
@@ -382,10 +510,15 @@ fn liveness_under_symmetry_needs_as_tla_even_if_the_translation_is_checked() {
     let model = "---- MODULE M ----\nEXTENDS TLC\nCONSTANT S\n\
                  (* --mpcal M { variables x \\in S; fair process (p = 1) { a: skip } } *)\n\
                  Sym == Permutations(S)\nLive == <>(x \\in S)\nPost == TRUE\n====";
-    let configuration = "CONSTANT S = {s, t} SPECIFICATION Spec PROPERTY Live SYMMETRY Sym POSTCONDITION Post";
+    let configuration =
+        "CONSTANT S = {s, t} SPECIFICATION Spec PROPERTY Live SYMMETRY Sym POSTCONDITION Post";
     let project = Project::new(&[("M.tla", model), ("M.cfg", configuration)]);
     project.expect("verify M.tla", 1, "pass `--as-tla`");
-    project.expect("verify --as-tla M.tla", 0, "under SYMMETRY can give a wrong verdict");
+    project.expect(
+        "verify --as-tla M.tla",
+        0,
+        "under SYMMETRY can give a wrong verdict",
+    );
 }
 
 #[test]
@@ -412,7 +545,10 @@ fn the_text_of_an_assertion_is_not_a_limit() {
 #[test]
 fn an_include_directory_does_not_replace_a_standard_module() {
     let module = "---- MODULE M ----\nEXTENDS Bags\nASSUME CopiesIn(7, SetToBag({7})) = 1\n====";
-    let project = Project::new(&[("M.tla", module), ("lib/Bags.tla", "---- MODULE Bags ----\n====")]);
+    let project = Project::new(&[
+        ("M.tla", module),
+        ("lib/Bags.tla", "---- MODULE Bags ----\n===="),
+    ]);
     project.expect("verify --include lib M.tla", 0, "no error was found");
 }
 
@@ -443,7 +579,10 @@ Inv == N = 6 => Head(<<>>)
     for newline in ["\n", "\r\n"] {
         for (n, place) in (1..).zip(["5:17", "12:10", "15:17", "8:15", "18:20", "21:17"]) {
             let configuration = format!("CONSTANT N = {n} INVARIANT Inv");
-            let project = Project::new(&[("A.tla", &module.replace('\n', newline)), ("A.cfg", &configuration)]);
+            let project = Project::new(&[
+                ("A.tla", &module.replace('\n', newline)),
+                ("A.cfg", &configuration),
+            ]);
             project.expect("verify A.tla", 1, &format!("A.tla:{place}: "));
         }
     }
@@ -452,8 +591,15 @@ Inv == N = 6 => Head(<<>>)
 #[test]
 fn a_false_assumption_has_a_json_report() {
     for block in ["", "(* --mpcal A { variables x = 0; { a: x := 1 } } *)"] {
-        let project = Project::new(&[("A.tla", &format!("---- MODULE A ----\nASSUME 1 = 2\n{block}\n===="))]);
-        let output = project.expect("verify --message-format json A.tla", 1, r#""error":"A.tla:2:"#);
+        let project = Project::new(&[(
+            "A.tla",
+            &format!("---- MODULE A ----\nASSUME 1 = 2\n{block}\n===="),
+        )]);
+        let output = project.expect(
+            "verify --message-format json A.tla",
+            1,
+            r#""error":"A.tla:2:"#,
+        );
         assert!(output.contains(r#""complete":false"#), "{output}");
     }
 }

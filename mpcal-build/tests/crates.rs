@@ -19,14 +19,18 @@ const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 const TEMPLATES: [&str; 4] = ["counter", "lock", "queue", "raft"];
 
 /// A program that prints the generated code as text.
-const PRINT_MODEL: &str = r#"fn main() { print!("{}", include_str!(concat!(env!("OUT_DIR"), "/M.rs"))); }"#;
+const PRINT_MODEL: &str =
+    r#"fn main() { print!("{}", include_str!(concat!(env!("OUT_DIR"), "/M.rs"))); }"#;
 
 /// A program that includes the generated code as a module.
-const INCLUDE_MODEL: &str = r#"mod m { include!(concat!(env!("OUT_DIR"), "/M.rs")); } fn main() {}"#;
+const INCLUDE_MODEL: &str =
+    r#"mod m { include!(concat!(env!("OUT_DIR"), "/M.rs")); } fn main() {}"#;
 
 /// Returns an empty directory whose path is the same in every run, so that the target directory does not grow.
 fn scratch(name: &str) -> PathBuf {
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("crates").join(name);
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR"))
+        .join("crates")
+        .join(name);
     if directory.exists() {
         fs::remove_dir_all(&directory).unwrap();
     }
@@ -35,7 +39,12 @@ fn scratch(name: &str) -> PathBuf {
 }
 
 fn init(parent: &Path, arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_mpcal-build")).arg("init").args(arguments).current_dir(parent).output().unwrap()
+    Command::new(env!("CARGO_BIN_EXE_mpcal-build"))
+        .arg("init")
+        .args(arguments)
+        .current_dir(parent)
+        .output()
+        .unwrap()
 }
 
 fn stderr(output: &Output) -> String {
@@ -51,7 +60,10 @@ impl Crate {
         assert!(output.status.success(), "{}", stderr(&output));
         let krate = Self(parent.join(name));
         // Use the checkout's lock file, whose versions are already downloaded.
-        krate.write("Cargo.lock", fs::read(Path::new(CHECKOUT).join("Cargo.lock")).unwrap());
+        krate.write(
+            "Cargo.lock",
+            fs::read(Path::new(CHECKOUT).join("Cargo.lock")).unwrap(),
+        );
         krate
     }
 
@@ -63,10 +75,19 @@ impl Crate {
     fn with_script(name: &str) -> Self {
         let krate = Self(scratch(name));
         fs::create_dir(krate.0.join("src")).unwrap();
-        krate.write("Cargo.toml", format!("[package]\nname = {name:?}\nedition = \"2021\"\n\n[workspace]\n"));
+        krate.write(
+            "Cargo.toml",
+            format!("[package]\nname = {name:?}\nedition = \"2021\"\n\n[workspace]\n"),
+        );
         let executable = std::env::current_exe().unwrap();
         let command = format!("std::process::Command::new({executable:?})");
-        let arguments = ["--ignored", "--nocapture", "--exact", &format!("scripts::{name}")].map(str::to_owned);
+        let arguments = [
+            "--ignored",
+            "--nocapture",
+            "--exact",
+            &format!("scripts::{name}"),
+        ]
+        .map(str::to_owned);
         krate.write(
             "build.rs",
             format!("fn main() {{ assert!({command}.args({arguments:?}).status().unwrap().success()); }}"),
@@ -81,15 +102,30 @@ impl Crate {
 
     fn cargo(&self, arguments: &[&str]) -> Output {
         let mut cargo = Command::new(env!("CARGO"));
-        cargo.args(arguments).args(["--offline", "--color=never"]).current_dir(&self.0);
-        cargo.env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).join("crates-target"));
-        cargo.env("CARGO_PROFILE_DEV_DEBUG", "0").env("CARGO_INCREMENTAL", "0").output().unwrap()
+        cargo
+            .args(arguments)
+            .args(["--offline", "--color=never"])
+            .current_dir(&self.0);
+        cargo.env(
+            "CARGO_TARGET_DIR",
+            Path::new(env!("CARGO_TARGET_TMPDIR")).join("crates-target"),
+        );
+        cargo
+            .env("CARGO_PROFILE_DEV_DEBUG", "0")
+            .env("CARGO_INCREMENTAL", "0")
+            .output()
+            .unwrap()
     }
 
     #[track_caller]
     fn succeed(&self, arguments: &[&str]) -> Output {
         let output = self.cargo(arguments);
-        assert!(output.status.success(), "{}: {}", self.0.display(), stderr(&output));
+        assert!(
+            output.status.success(),
+            "{}: {}",
+            self.0.display(),
+            stderr(&output)
+        );
         output
     }
 
@@ -103,8 +139,11 @@ impl Crate {
     #[track_caller]
     fn model_hash(&self) -> String {
         let generated = self.generated();
-        let line = generated.lines().find(|line| line.contains("const MODEL_HASH"));
-        line.unwrap_or_else(|| panic!("there is no hash in {generated}")).to_owned()
+        let line = generated
+            .lines()
+            .find(|line| line.contains("const MODEL_HASH"));
+        line.unwrap_or_else(|| panic!("there is no hash in {generated}"))
+            .to_owned()
     }
 
     #[track_caller]
@@ -119,7 +158,11 @@ impl Crate {
         self.write("src/main.rs", INCLUDE_MODEL);
         let output = self.cargo(&["build"]);
         self.write("src/main.rs", PRINT_MODEL);
-        assert!(!output.status.success() && stderr(&output).contains(message), "{}", stderr(&output));
+        assert!(
+            !output.status.success() && stderr(&output).contains(message),
+            "{}",
+            stderr(&output)
+        );
     }
 }
 
@@ -141,7 +184,10 @@ mod scripts {
     /// Returns the default configuration, after ending the line that the test harness may have started. Cargo reads a
     /// directive only at the start of a line.
     fn config() -> Config {
-        assert!(std::env::var_os("TARGET").is_some(), "this test must be started by a build script");
+        assert!(
+            std::env::var_os("TARGET").is_some(),
+            "this test must be started by a build script"
+        );
         println!();
         Config::new()
     }
@@ -166,7 +212,11 @@ mod slow {
     #[test]
     #[ignore = "slow: cargo xtask nightly"]
     fn every_template_builds_under_the_name_of_one_of_its_dependencies() {
-        for (template, name) in TEMPLATES.into_iter().zip(["tokio", "serde_json", "clap", "hyper-util"]) {
+        for (template, name) in
+            TEMPLATES
+                .into_iter()
+                .zip(["tokio", "serde_json", "clap", "hyper-util"])
+        {
             Crate::from_template(template, name).succeed(&["build"]);
         }
     }
@@ -190,9 +240,19 @@ fn every_template_resolves_under_every_name_that_init_accepts() {
             krate.succeed(&["tree", "--depth=1"]);
             let metadata = krate.succeed(&["metadata", "--no-deps", "--format-version=1"]);
             let metadata: Value = serde_json::from_slice(&metadata.stdout).unwrap();
-            let package = metadata["packages"].as_array().unwrap().iter().find(|p| p["name"] == name).unwrap();
+            let package = metadata["packages"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .find(|p| p["name"] == name)
+                .unwrap();
             let targets = package["targets"].as_array().unwrap();
-            assert!(targets.iter().any(|t| t["kind"][0] == "bin" && t["name"] == name), "{template}: {name}");
+            assert!(
+                targets
+                    .iter()
+                    .any(|t| t["kind"][0] == "bin" && t["name"] == name),
+                "{template}: {name}"
+            );
         }
     }
 }
@@ -200,14 +260,30 @@ fn every_template_resolves_under_every_name_that_init_accepts() {
 /// `raft` gets only random walks here. `cargo xtask install` explores all its states.
 #[test]
 fn the_model_of_every_template_has_no_warning_and_no_violation() {
-    for (template, model) in [("lock", "locksvc.tla"), ("queue", "dqueue.tla"), ("raft", "raft.tla")] {
+    for (template, model) in [
+        ("lock", "locksvc.tla"),
+        ("queue", "dqueue.tla"),
+        ("raft", "raft.tla"),
+    ] {
         let krate = Crate::from_template(template, "checked");
         let tool = |arguments: &[&str]| {
-            Command::new(env!("CARGO_BIN_EXE_mpcal-build")).args(arguments).current_dir(&krate.0).output().unwrap()
+            Command::new(env!("CARGO_BIN_EXE_mpcal-build"))
+                .args(arguments)
+                .current_dir(&krate.0)
+                .output()
+                .unwrap()
         };
         let generated = tool(&["rust", model]);
-        assert!(generated.status.success() && generated.stderr.is_empty(), "{}", stderr(&generated));
-        let limit: &[&str] = if template == "raft" { &["--simulate", "--walks", "50"] } else { &[] };
+        assert!(
+            generated.status.success() && generated.stderr.is_empty(),
+            "{}",
+            stderr(&generated)
+        );
+        let limit: &[&str] = if template == "raft" {
+            &["--simulate", "--walks", "50"]
+        } else {
+            &[]
+        };
         let verified = tool(&[&["verify", model], limit].concat());
         assert!(verified.status.success(), "{verified:?}");
     }
@@ -216,10 +292,18 @@ fn the_model_of_every_template_has_no_warning_and_no_violation() {
 #[test]
 fn reserved_names_are_rejected_before_any_file_is_written() {
     let parent = scratch("refused");
-    for (template, name) in [("lock", "build"), ("raft", "mpcal-values"), ("counter", "deps")] {
+    for (template, name) in [
+        ("lock", "build"),
+        ("raft", "mpcal-values"),
+        ("counter", "deps"),
+    ] {
         let output = init(&parent, &[name, "--template", template]);
         assert_eq!(output.status.code(), Some(2));
-        assert!(stderr(&output).contains(&format!("cannot be called `{name}`")), "{}", stderr(&output));
+        assert!(
+            stderr(&output).contains(&format!("cannot be called `{name}`")),
+            "{}",
+            stderr(&output)
+        );
         assert!(!parent.join(name).exists());
     }
 }
@@ -235,9 +319,18 @@ fn the_path_of_the_checkout_is_escaped_for_toml() {
         std::os::unix::fs::symlink(Path::new(CHECKOUT).join(entry), checkout.join(entry)).unwrap();
     }
     for template in TEMPLATES {
-        assert!(init(&parent, &[template, "--template", template, "--mpcal", checkout.to_str().unwrap()])
-            .status
-            .success());
+        assert!(init(
+            &parent,
+            &[
+                template,
+                "--template",
+                template,
+                "--mpcal",
+                checkout.to_str().unwrap()
+            ]
+        )
+        .status
+        .success());
         let manifest = fs::read_to_string(parent.join(template).join("Cargo.toml")).unwrap();
         let escaped = "/u\u{308}ber \\\"a\\\\b\\\"\u{a0}\\u0009'/mpcal-runtime\"";
         assert!(manifest.contains(escaped), "{manifest}");
@@ -271,14 +364,23 @@ fn an_ignored_failure_never_leaves_the_previous_model() {
 #[test]
 fn only_new_input_files_trigger_a_rebuild() {
     let krate = Crate::with_script("later");
-    krate.write("M.tla", model("EXTENDS Naturals, TLC, FiniteSetsExt\nCONSTANT N", "a: x := Max({1, 2}); print N;"));
+    krate.write(
+        "M.tla",
+        model(
+            "EXTENDS Naturals, TLC, FiniteSetsExt\nCONSTANT N",
+            "a: x := Max({1, 2}); print N;",
+        ),
+    );
     let built_in = krate.model_hash();
     krate.assert_fresh();
     krate.write("notes.txt", "unrelated");
     krate.assert_fresh();
 
     fs::create_dir(krate.0.join("library")).unwrap();
-    krate.write("library/FiniteSetsExt.tla", module("FiniteSetsExt", "Max(S) == 7"));
+    krate.write(
+        "library/FiniteSetsExt.tla",
+        module("FiniteSetsExt", "Max(S) == 7"),
+    );
     let included = krate.model_hash();
     assert_ne!(included, built_in);
     krate.assert_fresh();
@@ -286,13 +388,17 @@ fn only_new_input_files_trigger_a_rebuild() {
     // A file that is moved or unpacked keeps its old modification time.
     krate.write("FiniteSetsExt.tla", module("FiniteSetsExt", "Max(S) == 8"));
     let file = File::open(krate.0.join("FiniteSetsExt.tla")).unwrap();
-    file.set_modified(SystemTime::now() - Duration::from_secs(86_400)).unwrap();
+    file.set_modified(SystemTime::now() - Duration::from_secs(86_400))
+        .unwrap();
     let beside = krate.model_hash();
     assert!(beside != included && beside != built_in);
 
     krate.write("M.cfg", "CONSTANT N = 937");
     let configured = krate.generated();
-    assert!(configured.contains("pub fn checked()") && configured.contains("937"), "{configured}");
+    assert!(
+        configured.contains("pub fn checked()") && configured.contains("937"),
+        "{configured}"
+    );
     krate.assert_fresh();
 
     fs::remove_file(krate.0.join("M.cfg")).unwrap();

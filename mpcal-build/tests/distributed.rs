@@ -75,17 +75,37 @@ Returns == []<>(at[1] = {0})
 ";
 
 fn with_users(module: &str, entries: &str) -> Project {
-    let behaviour = if entries.contains("SPECIFICATION") { "" } else { "SPECIFICATION Spec" };
-    Project::new(&[("M.tla", module), ("M.cfg", &format!("{behaviour} CONSTANT Users = {{a, b, c}} {entries}"))])
+    let behaviour = if entries.contains("SPECIFICATION") {
+        ""
+    } else {
+        "SPECIFICATION Spec"
+    };
+    Project::new(&[
+        ("M.tla", module),
+        (
+            "M.cfg",
+            &format!("{behaviour} CONSTANT Users = {{a, b, c}} {entries}"),
+        ),
+    ])
 }
 
 fn grid(size: u32, entries: &str) -> Project {
-    Project::new(&[("M.tla", GRID), ("M.cfg", &format!("SPECIFICATION Spec CONSTANT Size = {size} {entries}"))])
+    Project::new(&[
+        ("M.tla", GRID),
+        (
+            "M.cfg",
+            &format!("SPECIFICATION Spec CONSTANT Size = {size} {entries}"),
+        ),
+    ])
 }
 
 #[track_caller]
 fn report(project: &Project, flags: &str, code: i32) -> Value {
-    let output = project.expect(&format!("verify --message-format json {flags} M.tla"), code, "");
+    let output = project.expect(
+        &format!("verify --message-format json {flags} M.tla"),
+        code,
+        "",
+    );
     serde_json::from_str(output.lines().next().unwrap()).unwrap()
 }
 
@@ -93,20 +113,37 @@ fn report(project: &Project, flags: &str, code: i32) -> Value {
 #[track_caller]
 fn assert_equivalent(found: &Value, expected: &Value) {
     let fields: &[&str] = match expected["error"] {
-        Value::Null => &["error", "complete", "distinct", "generated", "depth", "vacuity", "warnings", "never_taken"],
+        Value::Null => &[
+            "error",
+            "complete",
+            "distinct",
+            "generated",
+            "depth",
+            "vacuity",
+            "warnings",
+            "never_taken",
+        ],
         _ => &["error", "back_to"],
     };
     for field in fields {
         assert_eq!(found[field], expected[field], "{field} of {found}");
     }
-    let shape = |report: &Value| (report["behaviour"].as_array().unwrap().len(), report["explanation"].is_null());
+    let shape = |report: &Value| {
+        (
+            report["behaviour"].as_array().unwrap().len(),
+            report["explanation"].is_null(),
+        )
+    };
     assert_eq!(shape(found), shape(expected), "{found}");
 }
 
 fn assert_same_results(module: &str, cases: &[(&str, i32)]) {
     for (entries, code) in cases {
         let project = with_users(module, entries);
-        let (single, several) = (report(&project, "--threads 1", *code), report(&project, "--processes 3", *code));
+        let (single, several) = (
+            report(&project, "--threads 1", *code),
+            report(&project, "--processes 3", *code),
+        );
         assert_equivalent(&several, &single);
         assert_eq!(several["cluster"]["processes"], 3, "{entries}");
     }
@@ -114,18 +151,40 @@ fn assert_same_results(module: &str, cases: &[(&str, i32)]) {
 
 #[test]
 fn plain_specifications_have_the_results_of_one_process() {
-    let successes = ["", "SYMMETRY Swaps", "CONSTRAINT Few", "VIEW Counted", "PROPERTY Ticks"];
+    let successes = [
+        "",
+        "SYMMETRY Swaps",
+        "CONSTRAINT Few",
+        "VIEW Counted",
+        "PROPERTY Ticks",
+    ];
     assert_same_results(PLAIN, &successes.map(|entries| (entries, 0)));
-    let violations =
-        ["INVARIANT Few", "INVARIANT Few SYMMETRY Swaps", "INVARIANT Early", "PROPERTY Grows", "PROPERTY Fills"];
+    let violations = [
+        "INVARIANT Few",
+        "INVARIANT Few SYMMETRY Swaps",
+        "INVARIANT Early",
+        "PROPERTY Grows",
+        "PROPERTY Fills",
+    ];
     assert_same_results(PLAIN, &violations.map(|entries| (entries, 1)));
 }
 
 #[test]
 fn archetypes_have_the_results_of_one_process() {
-    let successes = ["", "SYMMETRY Swaps", "CONSTRAINT Short", "ACTION_CONSTRAINT Slow", "PROPERTY Counts"];
+    let successes = [
+        "",
+        "SYMMETRY Swaps",
+        "CONSTRAINT Short",
+        "ACTION_CONSTRAINT Slow",
+        "PROPERTY Counts",
+    ];
     assert_same_results(ARCHETYPES, &successes.map(|entries| (entries, 0)));
-    let violations = ["INVARIANT Small", "INVARIANT Small SYMMETRY Swaps", "PROPERTY Rises", "PROPERTY CountsAll"];
+    let violations = [
+        "INVARIANT Small",
+        "INVARIANT Small SYMMETRY Swaps",
+        "PROPERTY Rises",
+        "PROPERTY CountsAll",
+    ];
     assert_same_results(ARCHETYPES, &violations.map(|entries| (entries, 1)));
 }
 
@@ -137,30 +196,56 @@ fn an_invariant_of_a_successor_precedes_a_property_of_its_step() {
 #[test]
 fn random_choices_do_not_depend_on_the_number_of_processes() {
     let project = with_users(PLAIN, "SPECIFICATION Drawing");
-    assert_equivalent(&report(&project, "--processes 3", 0), &report(&project, "--processes 1", 0));
+    assert_equivalent(
+        &report(&project, "--processes 3", 0),
+        &report(&project, "--processes 1", 0),
+    );
 }
 
 #[test]
 fn threads_and_spilling_keep_the_result() {
     let project = grid(18, "");
     let several = report(&project, "--processes 2 --threads 2 --memory 1MB", 0);
-    assert_eq!((&several["distinct"], &several["depth"]), (&18_u32.pow(4).into(), &(4 * 17 + 1).into()));
+    assert_eq!(
+        (&several["distinct"], &several["depth"]),
+        (&18_u32.pow(4).into(), &(4 * 17 + 1).into())
+    );
 }
 
 #[test]
 fn the_text_and_the_page_show_the_counterexample() {
     let project = with_users(ARCHETYPES, "INVARIANT Small");
-    let text = project.expect("verify --processes 2 --html page.html M.tla", 1, "the last state violates it here");
-    assert_eq!(text.matches("invariant Small is violated").count(), 1, "{text}");
-    assert!(fs::read_to_string(project.path("page.html")).unwrap().contains("invariant Small is violated"));
+    let text = project.expect(
+        "verify --processes 2 --html page.html M.tla",
+        1,
+        "the last state violates it here",
+    );
+    assert_eq!(
+        text.matches("invariant Small is violated").count(),
+        1,
+        "{text}"
+    );
+    assert!(fs::read_to_string(project.path("page.html"))
+        .unwrap()
+        .contains("invariant Small is violated"));
 }
 
 #[test]
 fn a_search_resumes_with_other_numbers_of_processes() {
     for (entries, code) in [("", 0), ("INVARIANT Far", 1), ("PROPERTY Returns", 1)] {
         let project = grid(8, entries);
-        assert_eq!(report(&project, "--processes 3 --checkpoint c --max-states 300", 0)["complete"], false);
-        assert_eq!(report(&project, "--processes 1 --checkpoint c --resume --max-states 900", 0)["complete"], false);
+        assert_eq!(
+            report(&project, "--processes 3 --checkpoint c --max-states 300", 0)["complete"],
+            false
+        );
+        assert_eq!(
+            report(
+                &project,
+                "--processes 1 --checkpoint c --resume --max-states 900",
+                0
+            )["complete"],
+            false
+        );
         let resumed = report(&project, "--processes 2 --checkpoint c --resume", code);
         assert_equivalent(&resumed, &report(&project, "--threads 1", code));
     }
@@ -168,11 +253,29 @@ fn a_search_resumes_with_other_numbers_of_processes() {
 
 #[test]
 fn a_damaged_or_foreign_checkpoint_is_refused() {
-    let (project, resume) = (grid(8, ""), "verify --processes 2 --checkpoint c --resume M.tla");
-    project.expect("verify --processes 2 --checkpoint c --max-states 300 M.tla", 0, "saved a checkpoint to c");
-    project.expect("verify --checkpoint c --resume M.tla", 2, "this is the checkpoint of a distributed search");
-    project.expect(&format!("{resume} --allow-deadlock"), 2, "with deadlock checking enabled");
-    let parts: Vec<_> = fs::read_dir(project.path("c.parts")).unwrap().map(|entry| entry.unwrap().path()).collect();
+    let (project, resume) = (
+        grid(8, ""),
+        "verify --processes 2 --checkpoint c --resume M.tla",
+    );
+    project.expect(
+        "verify --processes 2 --checkpoint c --max-states 300 M.tla",
+        0,
+        "saved a checkpoint to c",
+    );
+    project.expect(
+        "verify --checkpoint c --resume M.tla",
+        2,
+        "this is the checkpoint of a distributed search",
+    );
+    project.expect(
+        &format!("{resume} --allow-deadlock"),
+        2,
+        "with deadlock checking enabled",
+    );
+    let parts: Vec<_> = fs::read_dir(project.path("c.parts"))
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+        .collect();
     assert_eq!(parts.len(), 2, "{parts:?}");
     for part in &parts {
         let bytes = fs::read(part).unwrap();
@@ -182,10 +285,22 @@ fn a_damaged_or_foreign_checkpoint_is_refused() {
         project.expect(resume, 2, "no process has the file");
         fs::write(part, bytes).unwrap();
     }
-    fs::write(project.path("M.cfg"), "SPECIFICATION Spec CONSTANT Size = 9").unwrap();
+    fs::write(
+        project.path("M.cfg"),
+        "SPECIFICATION Spec CONSTANT Size = 9",
+    )
+    .unwrap();
     project.expect(resume, 2, "belongs to another model");
-    project.expect("verify --checkpoint single --max-states 300 M.tla", 0, "saved a checkpoint");
-    project.expect("verify --processes 2 --checkpoint single --resume M.tla", 2, "resume it on one process");
+    project.expect(
+        "verify --checkpoint single --max-states 300 M.tla",
+        0,
+        "saved a checkpoint",
+    );
+    project.expect(
+        "verify --processes 2 --checkpoint single --resume M.tla",
+        2,
+        "resume it on one process",
+    );
 }
 
 #[test]
@@ -193,7 +308,11 @@ fn invalid_requests_are_refused() {
     let project = with_users(PLAIN, "INVARIANT Level");
     project.expect("verify --processes 2 M.tla", 2, "uses TLCGet or TLCSet");
     project.expect("verify --processes 0 M.tla", 2, "1..=256");
-    project.expect("verify --processes 2 --simulate M.tla", 2, "cannot be used with");
+    project.expect(
+        "verify --processes 2 --simulate M.tla",
+        2,
+        "cannot be used with",
+    );
     let project = grid(2, "");
     for (hosts, message) in [
         ("# comment\n\n127.0.0.1\n", "line 3: expected `HOST:PORT`"),
@@ -213,8 +332,16 @@ impl Member {
         let arguments =
             format!("verify --message-format json --threads 1 --hosts hosts --process {process} M.tla {flags}");
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-        command.args(arguments.split_whitespace()).current_dir(project.path(""));
-        Self(command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap())
+        command
+            .args(arguments.split_whitespace())
+            .current_dir(project.path(""));
+        Self(
+            command
+                .stdout(Stdio::piped())
+                .stderr(Stdio::piped())
+                .spawn()
+                .unwrap(),
+        )
     }
 
     /// Asserts that the process exits with `code` within 20 seconds, and that its output contains `part`.
@@ -224,13 +351,20 @@ impl Member {
         let lines = BufReader::new(self.0.stdout.take().unwrap()).lines();
         let lines = lines.chain(BufReader::new(self.0.stderr.take().unwrap()).lines());
         let text: String = lines.map(|line| line.unwrap() + "\n").collect();
-        assert!(self.0.wait().unwrap().code() == Some(code) && text.contains(part), "expected {code}, {part}: {text}");
+        assert!(
+            self.0.wait().unwrap().code() == Some(code) && text.contains(part),
+            "expected {code}, {part}: {text}"
+        );
         text
     }
 
     #[cfg(unix)]
     fn signal(&self, name: &str) {
-        assert!(Command::new("sh").args(["-c", &format!("kill -{name} {}", self.0.id())]).status().unwrap().success());
+        assert!(Command::new("sh")
+            .args(["-c", &format!("kill -{name} {}", self.0.id())])
+            .status()
+            .unwrap()
+            .success());
     }
 }
 
@@ -252,8 +386,13 @@ fn wait_until(mut is_done: impl FnMut() -> bool) {
 
 /// Writes a hosts file with `count` unused loopback ports, and returns the addresses.
 fn write_hosts(project: &Project, count: usize) -> Vec<String> {
-    let listeners: Vec<_> = (0..count).map(|_| TcpListener::bind("127.0.0.1:0").unwrap()).collect();
-    let addresses: Vec<_> = listeners.iter().map(|listener| listener.local_addr().unwrap().to_string()).collect();
+    let listeners: Vec<_> = (0..count)
+        .map(|_| TcpListener::bind("127.0.0.1:0").unwrap())
+        .collect();
+    let addresses: Vec<_> = listeners
+        .iter()
+        .map(|listener| listener.local_addr().unwrap().to_string())
+        .collect();
     fs::write(project.path("hosts"), addresses.join("\n")).unwrap();
     addresses
 }
@@ -261,7 +400,8 @@ fn write_hosts(project: &Project, count: usize) -> Vec<String> {
 /// Starts three processes, and waits for their first checkpoint.
 fn running(project: &Project, flags: &str) -> [Member; 3] {
     write_hosts(project, 3);
-    let members = [0, 1, 2].map(|process| Member::start(project, process, &format!("--checkpoint c {flags}")));
+    let members = [0, 1, 2]
+        .map(|process| Member::start(project, process, &format!("--checkpoint c {flags}")));
     wait_until(|| project.path("c").exists());
     members
 }
@@ -269,10 +409,19 @@ fn running(project: &Project, flags: &str) -> [Member; 3] {
 #[test]
 fn processes_with_different_searches_refuse_each_other() {
     let project = grid(2, "");
-    fs::write(project.path("other.cfg"), "SPECIFICATION Spec CONSTANT Size = 3").unwrap();
-    for (flags, message) in [("--config other.cfg", "another model"), ("--allow-deadlock", "checks for deadlock")] {
+    fs::write(
+        project.path("other.cfg"),
+        "SPECIFICATION Spec CONSTANT Size = 3",
+    )
+    .unwrap();
+    for (flags, message) in [
+        ("--config other.cfg", "another model"),
+        ("--allow-deadlock", "checks for deadlock"),
+    ] {
         write_hosts(&project, 3);
-        for member in [(0, ""), (1, ""), (2, flags)].map(|(process, flags)| Member::start(&project, process, flags)) {
+        for member in [(0, ""), (1, ""), (2, flags)]
+            .map(|(process, flags)| Member::start(&project, process, flags))
+        {
             member.expect(2, message);
         }
     }
@@ -281,9 +430,13 @@ fn processes_with_different_searches_refuse_each_other() {
 #[test]
 fn another_version_is_refused_and_a_stray_connection_is_ignored() {
     let project = grid(2, "");
-    let (address, second) = (write_hosts(&project, 2).remove(1), Member::start(&project, 1, ""));
+    let (address, second) = (
+        write_hosts(&project, 2).remove(1),
+        Member::start(&project, 1, ""),
+    );
     wait_until(|| {
-        TcpStream::connect(&address).is_ok_and(|mut stray| stray.write_all(b"GET / HTTP/1.0\r\n\r\n").is_ok())
+        TcpStream::connect(&address)
+            .is_ok_and(|mut stray| stray.write_all(b"GET / HTTP/1.0\r\n\r\n").is_ok())
     });
     let mut old = TcpStream::connect(&address).unwrap();
     old.write_all(b"mpcal-ds\x05\x00\x030.0\x00").unwrap();
@@ -294,7 +447,8 @@ fn another_version_is_refused_and_a_stray_connection_is_ignored() {
 fn a_missing_process_is_named() {
     let project = grid(2, "");
     let addresses = write_hosts(&project, 2);
-    Member::start(&project, 1, "--connect-timeout 1").expect(2, &format!("process 0 ({}) did not join", addresses[0]));
+    Member::start(&project, 1, "--connect-timeout 1")
+        .expect(2, &format!("process 0 ({}) did not join", addresses[0]));
 }
 
 #[test]
@@ -306,7 +460,10 @@ fn a_killed_process_ends_the_search_and_the_search_resumes() {
         assert!(!member.expect(2, "lost process 2").contains("\"complete\""));
     }
     let resumed = report(&project, "--processes 2 --checkpoint c --resume", 0);
-    assert_eq!((&resumed["distinct"], &resumed["generated"]), (&160_000.into(), &640_001.into()));
+    assert_eq!(
+        (&resumed["distinct"], &resumed["generated"]),
+        (&160_000.into(), &640_001.into())
+    );
 }
 
 #[cfg(unix)]
@@ -316,7 +473,9 @@ fn a_silent_process_ends_the_search() {
     let [first, second, third] = running(&project, "--peer-timeout 2");
     second.signal("STOP");
     for member in [first, third] {
-        assert!(member.expect(2, "lost process 1").contains("it has been silent for 2s"));
+        assert!(member
+            .expect(2, "lost process 1")
+            .contains("it has been silent for 2s"));
     }
 }
 
@@ -327,8 +486,9 @@ fn a_process_sleeps_while_it_waits_for_another() {
     let [first, second, _third] = running(&project, "");
     second.signal("STOP");
     let threads = format!("/proc/{}/task", first.0.id());
-    let is_asleep =
-        |thread: fs::DirEntry| fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(") S "));
+    let is_asleep = |thread: fs::DirEntry| {
+        fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(") S "))
+    };
     wait_until(|| fs::read_dir(&threads).unwrap().flatten().all(is_asleep));
 }
 

@@ -40,7 +40,11 @@ Max(S) == 1 + (CHOOSE x \in S : \A y \in S : y <= x)
 
 const CONFIGURATION: &str = "SPECIFICATION Spec\nCONSTANT N = 3\n\\* geprüft\nINVARIANT Good\n";
 
-const FILES: [(&str, &str); 3] = [("M.tla", MODEL), ("FiniteSetsExt.tla", MODULE), ("M.cfg", CONFIGURATION)];
+const FILES: [(&str, &str); 3] = [
+    ("M.tla", MODEL),
+    ("FiniteSetsExt.tla", MODULE),
+    ("M.cfg", CONFIGURATION),
+];
 
 type Encoding = fn(&str) -> Vec<u8>;
 
@@ -49,19 +53,36 @@ const ENCODINGS: [(&str, Encoding); 5] = [
     ("byte order mark", |text| format!("\u{feff}{text}").into()),
     ("CR", |text| text.replace('\n', "\r").into()),
     ("CRLF", |text| text.replace('\n', "\r\n").into()),
-    ("Windows-1252 and CR", |text| windows_1252(&text.replace('\n', "\r"))),
+    ("Windows-1252 and CR", |text| {
+        windows_1252(&text.replace('\n', "\r"))
+    }),
 ];
 
 fn windows_1252(text: &str) -> Vec<u8> {
-    text.chars().map(|c| if c == '…' { 0x85 } else { u8::try_from(c).unwrap() }).collect()
+    text.chars()
+        .map(|c| {
+            if c == '…' {
+                0x85
+            } else {
+                u8::try_from(c).unwrap()
+            }
+        })
+        .collect()
 }
 
 fn mixed_endings(text: &str) -> Vec<u8> {
-    text.lines().zip(["\n", "\r\n", "\r"].iter().cycle()).flat_map(|(line, end)| [line, end]).collect::<String>().into()
+    text.lines()
+        .zip(["\n", "\r\n", "\r"].iter().cycle())
+        .flat_map(|(line, end)| [line, end])
+        .collect::<String>()
+        .into()
 }
 
 fn utf16(text: &str) -> Vec<u8> {
-    format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect()
+    format!("\u{feff}{text}")
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect()
 }
 
 struct Project(tempfile::TempDir);
@@ -76,7 +97,9 @@ struct Outcome {
 impl Project {
     fn new() -> Self {
         let project = Self(tempfile::tempdir().unwrap());
-        FILES.iter().for_each(|(file, text)| project.write(file, text));
+        FILES
+            .iter()
+            .for_each(|(file, text)| project.write(file, text));
         project
     }
 
@@ -90,15 +113,29 @@ impl Project {
 
     fn run(&self, arguments: &str) -> Outcome {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-        let output = command.args(arguments.split(' ')).current_dir(self.0.path()).output().unwrap();
-        let text = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
-        Outcome { code: output.status.code().unwrap(), stdout: output.stdout, text }
+        let output = command
+            .args(arguments.split(' '))
+            .current_dir(self.0.path())
+            .output()
+            .unwrap();
+        let text =
+            String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
+        Outcome {
+            code: output.status.code().unwrap(),
+            stdout: output.stdout,
+            text,
+        }
     }
 
     #[track_caller]
     fn expect(&self, arguments: &str, code: i32, message: &str) {
         let outcome = self.run(arguments);
-        assert!(outcome.code == code && outcome.text.contains(message), "exit {}: {}", outcome.code, outcome.text);
+        assert!(
+            outcome.code == code && outcome.text.contains(message),
+            "exit {}: {}",
+            outcome.code,
+            outcome.text
+        );
     }
 
     /// Returns the code, line and message of each diagnostic of a command that succeeds.
@@ -106,24 +143,44 @@ impl Project {
     fn warnings(&self, arguments: &str) -> Vec<String> {
         let outcome = self.run(&format!("{arguments} --message-format json"));
         assert_eq!(outcome.code, 0, "{}", outcome.text);
-        let show = |d: Value| format!("{} {} {}", d["code"], d["primary"]["line"], d["message"]).replace('"', "");
-        outcome.text.lines().map(|line| show(serde_json::from_str(line).unwrap())).collect()
+        let show = |d: Value| {
+            format!("{} {} {}", d["code"], d["primary"]["line"], d["message"]).replace('"', "")
+        };
+        outcome
+            .text
+            .lines()
+            .map(|line| show(serde_json::from_str(line).unwrap()))
+            .collect()
     }
 }
 
 #[test]
 fn every_encoding_of_every_file_gives_the_result_of_a_clean_file() {
     let rust = Project::new().run("rust M.tla").text;
-    for (name, encode) in ENCODINGS.into_iter().chain([("mixed endings", mixed_endings as Encoding)]) {
+    for (name, encode) in ENCODINGS
+        .into_iter()
+        .chain([("mixed endings", mixed_endings as Encoding)])
+    {
         for (file, text) in FILES {
             let project = Project::new();
             project.write(file, encode(text));
             let outcome = project.run("verify M.tla");
-            assert!(outcome.code == 1 && outcome.text.contains("Good is violated"), "{name}, {file}: {}", outcome.text);
+            assert!(
+                outcome.code == 1 && outcome.text.contains("Good is violated"),
+                "{name}, {file}: {}",
+                outcome.text
+            );
             assert_eq!(project.run("rust M.tla").text, rust, "{name}, {file}");
         }
         let project = Project::new();
-        project.write("M.tla", encode(&MODEL.replace(", FiniteSetsExt", "").replace("Max({N})", "N")));
+        project.write(
+            "M.tla",
+            encode(
+                &MODEL
+                    .replace(", FiniteSetsExt", "")
+                    .replace("Max({N})", "N"),
+            ),
+        );
         // TLC finds the same number of states.
         project.expect("verify M.tla", 0, "7 distinct");
     }
@@ -132,16 +189,34 @@ fn every_encoding_of_every_file_gives_the_result_of_a_clean_file() {
 #[test]
 fn rewriting_keeps_the_encoding_and_the_line_endings() {
     for command in ["pluscal", "tla", "fmt"] {
-        let clean = Project::new().run(&format!("{command} --stdout M.tla")).text;
+        let clean = Project::new()
+            .run(&format!("{command} --stdout M.tla"))
+            .text;
         assert_ne!(clean, MODEL);
         for (name, encode) in ENCODINGS {
             let project = Project::new();
             project.write("M.tla", encode(MODEL));
-            assert_eq!(project.run(&format!("{command} --check M.tla")).code, 1, "{command}, {name}");
-            assert_eq!(project.run(&format!("{command} --stdout M.tla")).stdout, encode(&clean), "{command}, {name}");
-            assert_eq!(project.run(&format!("{command} M.tla")).code, 0, "{command}, {name}");
+            assert_eq!(
+                project.run(&format!("{command} --check M.tla")).code,
+                1,
+                "{command}, {name}"
+            );
+            assert_eq!(
+                project.run(&format!("{command} --stdout M.tla")).stdout,
+                encode(&clean),
+                "{command}, {name}"
+            );
+            assert_eq!(
+                project.run(&format!("{command} M.tla")).code,
+                0,
+                "{command}, {name}"
+            );
             assert_eq!(project.read("M.tla"), encode(&clean), "{command}, {name}");
-            assert_eq!(project.run(&format!("{command} --check M.tla")).code, 0, "{command}, {name}");
+            assert_eq!(
+                project.run(&format!("{command} --check M.tla")).code,
+                0,
+                "{command}, {name}"
+            );
         }
     }
 }
@@ -153,7 +228,10 @@ fn rewriting_keeps_mixed_line_endings() {
     project.write("M.tla", &before);
     project.expect("pluscal M.tla", 0, "");
     let after = project.read("M.tla");
-    let end_marker = before.windows(6).position(|bytes| bytes == b"\\* END").unwrap();
+    let end_marker = before
+        .windows(6)
+        .position(|bytes| bytes == b"\\* END")
+        .unwrap();
     assert!(after.starts_with(&before[..end_marker]) && after.ends_with(&before[end_marker..]));
     assert!(after.len() > before.len());
     project.expect("pluscal --check M.tla", 0, "");
@@ -167,11 +245,23 @@ fn a_stray_carriage_return_in_a_comment_of_the_block_gets_a_warning() {
     assert_eq!(project.warnings("check M.tla"), [expected]);
     for command in ["fmt M.tla", "pluscal M.tla"] {
         project.expect(command, 0, "");
-        assert!(String::from_utf8(project.read("M.tla")).unwrap().contains("\\* old\rline\n"), "{command}");
+        assert!(
+            String::from_utf8(project.read("M.tla"))
+                .unwrap()
+                .contains("\\* old\rline\n"),
+            "{command}"
+        );
     }
     project.write("M.tla", MODEL.replace("x >= 0", "x >= 0 \\* old\rline"));
     project.expect("tla M.tla", 0, "");
-    assert_eq!(project.read("M.tla").iter().filter(|byte| **byte == b'\r').count(), 1);
+    assert_eq!(
+        project
+            .read("M.tla")
+            .iter()
+            .filter(|byte| **byte == b'\r')
+            .count(),
+        1
+    );
     // Outside the block, a carriage return ends the comment, as it does for SANY.
     project.write("M.tla", MODEL.replace("Prüfung\n", "Prüfung\r"));
     project.expect("verify M.tla", 1, "Good is violated");
@@ -180,9 +270,19 @@ fn a_stray_carriage_return_in_a_comment_of_the_block_gets_a_warning() {
 #[test]
 fn the_library_keeps_lone_carriage_returns() {
     let formatted = mpcal_build::format("M.tla", MODEL).unwrap();
-    assert_eq!(mpcal_build::format("M.tla", &MODEL.replace('\n', "\r")).unwrap(), formatted.replace('\n', "\r"));
-    let translate = |text: &str| mpcal_build::Config::new().translate_text("M.tla", text, None).unwrap();
-    assert_eq!(translate(&MODEL.replace('\n', "\r")), translate(MODEL).replace('\n', "\r"));
+    assert_eq!(
+        mpcal_build::format("M.tla", &MODEL.replace('\n', "\r")).unwrap(),
+        formatted.replace('\n', "\r")
+    );
+    let translate = |text: &str| {
+        mpcal_build::Config::new()
+            .translate_text("M.tla", text, None)
+            .unwrap()
+    };
+    assert_eq!(
+        translate(&MODEL.replace('\n', "\r")),
+        translate(MODEL).replace('\n', "\r")
+    );
 }
 
 #[test]
@@ -190,12 +290,20 @@ fn utf16_is_rejected_with_an_error_that_names_the_file() {
     for ((file, text), code) in FILES.into_iter().zip([2, 1, 2]) {
         let project = Project::new();
         project.write(file, utf16(text));
-        project.expect("verify M.tla", code, &format!("{file}: the file is encoded in UTF-16"));
+        project.expect(
+            "verify M.tla",
+            code,
+            &format!("{file}: the file is encoded in UTF-16"),
+        );
     }
     let project = Project::new();
     project.write("M.tla", utf16(MODEL));
     project.write("MC.tla", "---- MODULE MC ----\nEXTENDS M\n====\n");
-    project.expect("verify --config M.cfg MC.tla", 1, "M.tla: the file is encoded in UTF-16");
+    project.expect(
+        "verify --config M.cfg MC.tla",
+        1,
+        "M.tla: the file is encoded in UTF-16",
+    );
 }
 
 #[test]
@@ -209,12 +317,20 @@ fn an_unreadable_file_is_not_treated_as_absent() {
         project.expect("check --include library M.tla", 0, "");
 
         fs::create_dir(&path).unwrap();
-        project.expect("check --include library M.tla", code, &format!("{file}: not a regular file"));
+        project.expect(
+            "check --include library M.tla",
+            code,
+            &format!("{file}: not a regular file"),
+        );
         fs::remove_dir(&path).unwrap();
         #[cfg(unix)]
         {
             std::os::unix::fs::symlink("moved", &path).unwrap();
-            project.expect("check --include library M.tla", code, &format!("{file}: No such file"));
+            project.expect(
+                "check --include library M.tla",
+                code,
+                &format!("{file}: No such file"),
+            );
         }
     }
 }
@@ -223,17 +339,29 @@ fn an_unreadable_file_is_not_treated_as_absent() {
 #[test]
 fn white_space_that_sany_rejects_gets_one_warning() {
     let project = Project::new();
-    for c in ['\u{a0}', '\u{b}', '\u{c}', '\u{85}', '\u{2003}', '\u{2028}', '\u{3000}'] {
+    for c in [
+        '\u{a0}', '\u{b}', '\u{c}', '\u{85}', '\u{2003}', '\u{2028}', '\u{3000}',
+    ] {
         for (place, line) in [("CONSTANT N", 4), ("variables c = 0", 12)] {
-            project.write("M.tla", MODEL.replace(place, &place.replace(' ', &format!(" {c}"))));
+            project.write(
+                "M.tla",
+                MODEL.replace(place, &place.replace(' ', &format!(" {c}"))),
+            );
             let warnings = project.warnings("check M.tla");
             assert!(
-                warnings.len() == 1 && warnings[0].starts_with(&format!("unportable-character {line} ")),
+                warnings.len() == 1
+                    && warnings[0].starts_with(&format!("unportable-character {line} ")),
                 "{warnings:?}"
             );
-            assert!(warnings[0].contains(&format!("U+{:04X}", u32::from(c))), "{warnings:?}");
+            assert!(
+                warnings[0].contains(&format!("U+{:04X}", u32::from(c))),
+                "{warnings:?}"
+            );
         }
-        project.write("M.tla", MODEL.replace("CONSTANT N", &format!("CONSTANT N S == \"{c}\" \\* {c}")));
+        project.write(
+            "M.tla",
+            MODEL.replace("CONSTANT N", &format!("CONSTANT N S == \"{c}\" \\* {c}")),
+        );
         assert_eq!(project.warnings("check M.tla"), [""; 0]);
     }
 }
@@ -254,26 +382,44 @@ fn a_module_name_that_differs_from_the_file_gets_a_warning() {
 #[test]
 fn characters_that_pcal_trans_rejects_get_a_warning() {
     let project = Project::new();
-    for (text, code) in [("Zürich", "00FC"), ("😀", "1F600"), ("\u{1}", "0001"), ("\u{7f}", "007F")] {
-        project.write("M.tla", MODEL.replace("c = 0;", &format!("c = 0, s = \"{text}\";")));
-        let expected = format!("unportable-character 12 `pcal.trans` refuses the character U+{code} in a string");
+    for (text, code) in [
+        ("Zürich", "00FC"),
+        ("😀", "1F600"),
+        ("\u{1}", "0001"),
+        ("\u{7f}", "007F"),
+    ] {
+        project.write(
+            "M.tla",
+            MODEL.replace("c = 0;", &format!("c = 0, s = \"{text}\";")),
+        );
+        let expected = format!(
+            "unportable-character 12 `pcal.trans` refuses the character U+{code} in a string"
+        );
         assert_eq!(project.warnings("pluscal M.tla"), [expected]);
         assert_eq!(project.warnings("tla M.tla"), [""; 0]);
     }
     // Following the warning's advice, to define the string outside the block, removes the warning.
-    project
-        .write("M.tla", MODEL.replace("CONSTANT N", "CONSTANT N S == \"Zürich\"").replace("c = 0;", "c = 0, s = S;"));
+    project.write(
+        "M.tla",
+        MODEL
+            .replace("CONSTANT N", "CONSTANT N S == \"Zürich\"")
+            .replace("c = 0;", "c = 0, s = S;"),
+    );
     assert_eq!(project.warnings("pluscal M.tla"), [""; 0]);
 
     project.write("M.tla", windows_1252(MODEL));
-    let expected = "unportable-character 2 recent versions of `pcal.trans` refuse a file that is not UTF-8";
+    let expected =
+        "unportable-character 2 recent versions of `pcal.trans` refuse a file that is not UTF-8";
     assert_eq!(project.warnings("pluscal M.tla"), [expected]);
 }
 
 #[test]
 fn a_string_that_is_not_utf8_gets_a_warning() {
-    let edits =
-        [("CONSTANT N", "CONSTANT N S == \"ü\"", 4), ("\\* größer", "S == \"ü\"", 3), ("N = 3", "N = 3 S = \"ü\"", 2)];
+    let edits = [
+        ("CONSTANT N", "CONSTANT N S == \"ü\"", 4),
+        ("\\* größer", "S == \"ü\"", 3),
+        ("N = 3", "N = 3 S = \"ü\"", 2),
+    ];
     for ((file, text), (old, new, line)) in FILES.into_iter().zip(edits) {
         let project = Project::new();
         if file == "M.cfg" {
@@ -281,45 +427,96 @@ fn a_string_that_is_not_utf8_gets_a_warning() {
         }
         project.write(file, windows_1252(&text.replace(old, new)));
         let expected = format!("unportable-character {line} this string is not valid UTF-8");
-        assert_eq!(project.warnings("check --only rust M.tla"), [expected], "{file}");
+        assert_eq!(
+            project.warnings("check --only rust M.tla"),
+            [expected],
+            "{file}"
+        );
     }
 }
 
 #[test]
 fn user_text_is_escaped_in_traces_graphs_and_tests() {
     let project = Project::new();
-    project.write("M.tla", MODEL.replace("c = 0;", "c = 0, r = (\"#set\" :> <<TRUE>>), s = \"&lt;\u{202e}\";"));
-    project.expect("verify --itf trace.json --graph graph.dot --test replay.rs M.tla", 1, "Good is violated");
+    project.write(
+        "M.tla",
+        MODEL.replace(
+            "c = 0;",
+            "c = 0, r = (\"#set\" :> <<TRUE>>), s = \"&lt;\u{202e}\";",
+        ),
+    );
+    project.expect(
+        "verify --itf trace.json --graph graph.dot --test replay.rs M.tla",
+        1,
+        "Good is violated",
+    );
     let trace: Value = serde_json::from_slice(&project.read("trace.json")).unwrap();
-    assert_eq!(trace["states"][0]["r"], json!({ "#map": [["#set", [true]]] }));
-    assert!(String::from_utf8(project.read("graph.dot")).unwrap().contains("&amp;lt;"));
+    assert_eq!(
+        trace["states"][0]["r"],
+        json!({ "#map": [["#set", [true]]] })
+    );
+    assert!(String::from_utf8(project.read("graph.dot"))
+        .unwrap()
+        .contains("&amp;lt;"));
     let test = String::from_utf8(project.read("replay.rs")).unwrap();
-    assert!(test.contains("\\u{202e}") && !test.contains('\u{202e}'), "{test}");
+    assert!(
+        test.contains("\\u{202e}") && !test.contains('\u{202e}'),
+        "{test}"
+    );
 }
 
 #[test]
 fn shiviz_keeps_processes_apart_and_events_on_one_line() {
     let project = Project::new();
     let step = |id, time| json!({ "archetype": "A", "id": id, "label": "x\ny", "time": time, "accesses": [] });
-    project.write("steps.json", format!("\u{feff}{}\r\n{}\r\n", step("a b", 1), step("ab", 2)));
+    project.write(
+        "steps.json",
+        format!("\u{feff}{}\r\n{}\r\n", step("a b", 1), step("ab", 2)),
+    );
     let text = project.run("trace show --shiviz steps.json").text;
-    let words: Vec<_> = text.lines().skip(2).map(|line| line.split(' ').next().unwrap()).collect();
-    assert_eq!(words, [r#"A("a\u{20}b")"#, r"x\ny", r#"A("ab")"#, r"x\ny"], "{text}");
+    let words: Vec<_> = text
+        .lines()
+        .skip(2)
+        .map(|line| line.split(' ').next().unwrap())
+        .collect();
+    assert_eq!(
+        words,
+        [r#"A("a\u{20}b")"#, r"x\ny", r#"A("ab")"#, r"x\ny"],
+        "{text}"
+    );
 }
 
 #[cfg(feature = "lsp")]
 #[test]
 fn the_language_server_exits_with_1_without_shutdown() {
     let initialize = json!({ "id": 1, "method": "initialize", "params": { "capabilities": {} } });
-    let (shutdown, exit) = (json!({ "id": 2, "method": "shutdown" }), json!({ "method": "exit" }));
-    for (messages, code) in [(&[&initialize, &shutdown, &exit][..], 0), (&[&initialize, &exit], 1), (&[&initialize], 1)]
-    {
+    let (shutdown, exit) = (
+        json!({ "id": 2, "method": "shutdown" }),
+        json!({ "method": "exit" }),
+    );
+    for (messages, code) in [
+        (&[&initialize, &shutdown, &exit][..], 0),
+        (&[&initialize, &exit], 1),
+        (&[&initialize], 1),
+    ] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-        let mut server =
-            command.arg("lsp").stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-        let frames: String =
-            messages.iter().map(|m| format!("Content-Length: {}\r\n\r\n{m}", m.to_string().len())).collect();
-        server.stdin.take().unwrap().write_all(frames.as_bytes()).unwrap();
+        let mut server = command
+            .arg("lsp")
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap();
+        let frames: String = messages
+            .iter()
+            .map(|m| format!("Content-Length: {}\r\n\r\n{m}", m.to_string().len()))
+            .collect();
+        server
+            .stdin
+            .take()
+            .unwrap()
+            .write_all(frames.as_bytes())
+            .unwrap();
         assert_eq!(server.wait().unwrap().code(), Some(code), "{messages:?}");
     }
 }

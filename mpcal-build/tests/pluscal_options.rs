@@ -26,7 +26,10 @@ fn project(block: &str, before: &str, after: &str) -> Project {
         "---- MODULE M ----\nEXTENDS Integers\n{before}\n(* --mpcal {block}\n\\* BEGIN PLUSCAL TRANSLATION\n\
          \\* END PLUSCAL TRANSLATION\n*)\n\\* BEGIN TRANSLATION\n\\* END TRANSLATION\nP == <>(x = 1)\n====\n{after}"
     );
-    Project::new(&[("M.tla", &model), ("M.cfg", "SPECIFICATION Spec PROPERTY P")])
+    Project::new(&[
+        ("M.tla", &model),
+        ("M.cfg", "SPECIFICATION Spec PROPERTY P"),
+    ])
 }
 
 fn with_options(block: &str, options: &str) -> Project {
@@ -60,7 +63,11 @@ fn verify_obeys_the_options() {
 fn the_statement_is_found_where_the_translator_finds_it() {
     for (before, after, (code, verdict)) in [
         ("", "PlusCal options (wf)", HOLDS),
-        ("(* PlusCal,\n\toptions(-nocfg -lineWidth 70,version 1.5\n wf) *)", "", HOLDS),
+        (
+            "(* PlusCal,\n\toptions(-nocfg -lineWidth 70,version 1.5\n wf) *)",
+            "",
+            HOLDS,
+        ),
         ("(*PlusCal options (wf) *)", "", VIOLATED),
         ("\\* PlusCal options () PlusCal options (wf)", "", VIOLATED),
     ] {
@@ -72,11 +79,16 @@ fn the_statement_is_found_where_the_translator_finds_it() {
 fn translations_and_generated_rust_obey_the_options() {
     let strong = with_options(UNFAIR, "sf noDoneDisjunct");
     let tla = strong.expect("tla --stdout M.tla", 0, "SF_vars(p)");
-    assert!(!tla.contains("Terminating") && tla.contains("Termination =="), "{tla}");
+    assert!(
+        !tla.contains("Terminating") && tla.contains("Termination =="),
+        "{tla}"
+    );
     strong.expect("pluscal --stdout M.tla", 0, "fair+ process (p = 1)");
     let rust = strong.expect("rust M.tla", 0, "spawn_strongly_fair");
     assert!(rust.contains("node.end_is_deadlock();"), "{rust}");
-    assert!(!with_options(FAIR, "nof").expect("tla --stdout M.tla", 0, "Spec ==").contains("WF_"));
+    assert!(!with_options(FAIR, "nof")
+        .expect("tla --stdout M.tla", 0, "Spec ==")
+        .contains("WF_"));
     with_options(UNFAIR, "wfNext").expect("tla --stdout M.tla", 0, "WF_vars(Next)");
 }
 
@@ -99,5 +111,9 @@ fn other_options_are_reported_by_name() {
         }
     }
     with_options(UNFAIR, "termination").expect("verify M.tla", 0, "add `PROPERTY Termination`");
-    project(FAIR, "\\* the PlusCal options are many", "").expect("verify M.tla", 0, "is not followed by `(`");
+    project(FAIR, "\\* the PlusCal options are many", "").expect(
+        "verify M.tla",
+        0,
+        "is not followed by `(`",
+    );
 }

@@ -47,7 +47,10 @@ pub type ByHand<W> = crate::InteractiveStepper<W>;
 impl Graph {
     /// The former name of [`Self::of_cancellable`].
     #[deprecated(note = "renamed to `of_cancellable`")]
-    pub fn unless<S: System>(system: &S, should_stop: impl Fn(u32) -> bool) -> Result<Option<Self>, Failure> {
+    pub fn unless<S: System>(
+        system: &S,
+        should_stop: impl Fn(u32) -> bool,
+    ) -> Result<Option<Self>, Failure> {
         Self::of_cancellable(system, should_stop)
     }
 }

@@ -63,7 +63,13 @@ impl Cluster {
     #[must_use]
     pub fn new(addresses: Vec<String>, process: usize) -> Self {
         let (connect_timeout, peer_timeout) = (Duration::from_secs(120), Duration::from_secs(30));
-        Self { addresses, process, listener: None, connect_timeout, peer_timeout }
+        Self {
+            addresses,
+            process,
+            listener: None,
+            connect_timeout,
+            peer_timeout,
+        }
     }
 
     /// Returns the name of a process for messages.
@@ -124,18 +130,34 @@ where
     S::Worker: Send,
 {
     if !matches!(options.way, Strategy::BreadthFirst) || options.dump.is_some() {
-        return Err(Error::Unsupported("it must be breadth-first and write no state dump".to_owned()));
+        return Err(Error::Unsupported(
+            "it must be breadth-first and write no state dump".to_owned(),
+        ));
     }
     let model = system.prepare().map_err(Error::Unsupported)?;
     let deadline = options.deadline();
-    let liveness = (!properties.is_empty()).then(|| LivenessMonitor::new(system, properties, options.spill.as_ref()));
+    let liveness = (!properties.is_empty())
+        .then(|| LivenessMonitor::new(system, properties, options.spill.as_ref()));
     let mut liveness = liveness.transpose().map_err(search::Error::from)?;
-    let sockets = handshake::connect(cluster, &Hello::new(cluster, model, options), options.limits.interrupt)?;
+    let sockets = handshake::connect(
+        cluster,
+        &Hello::new(cluster, model, options),
+        options.limits.interrupt,
+    )?;
     let mut exchange = Exchange::new(cluster, sockets)?;
-    let found = Node::new(system, model, options, &deadline, &mut exchange, on_progress)
-        .and_then(|node| node.run(liveness.as_mut()))
-        .inspect_err(|error| exchange.abort(error))?;
-    let Some((result, usage)) = found else { return Ok(None) };
+    let found = Node::new(
+        system,
+        model,
+        options,
+        &deadline,
+        &mut exchange,
+        on_progress,
+    )
+    .and_then(|node| node.run(liveness.as_mut()))
+    .inspect_err(|error| exchange.abort(error))?;
+    let Some((result, usage)) = found else {
+        return Ok(None);
+    };
     let (report, details) = conclude(system, result, liveness, options, deadline, on_progress)?;
     Ok(Some((report, details, usage)))
 }

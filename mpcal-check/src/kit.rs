@@ -71,7 +71,10 @@ pub struct RefinementTest<M: Model, T: MappingMacro> {
 /// An extra simulated node that the resource under test depends on, such as a node that a failure detector monitors.
 /// The pair holds the node's name and a function that creates the node's future. The node does not use the resource
 /// itself.
-type AuxiliaryNode = (String, Arc<dyn Fn() -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>> + Send + Sync>);
+type AuxiliaryNode = (
+    String,
+    Arc<dyn Fn() -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>> + Send + Sync>,
+);
 
 /// Statistics of a refinement test that found no violation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -100,8 +103,17 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
     #[must_use]
     pub fn new(constants: M::Constants) -> Self {
         // By default, inject only faults that do not end a process.
-        let faults = Faults { power_losses: 0.0, kills: 0.0, full_disks: 0.0, failed_flushes: 0.0, ..case::faults() };
-        let rules = HistoryRules { real_time_order: true, requires_progress: true };
+        let faults = Faults {
+            power_losses: 0.0,
+            kills: 0.0,
+            full_disks: 0.0,
+            failed_flushes: 0.0,
+            ..case::faults()
+        };
+        let rules = HistoryRules {
+            real_time_order: true,
+            requires_progress: true,
+        };
         let constants = Arc::new(constants);
         Self {
             constants,
@@ -178,8 +190,16 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
     /// tolerates crashes.
     #[must_use]
     pub fn with_crashes(mut self) -> Self {
-        let Faults { power_losses, kills, .. } = case::faults();
-        self.faults = Faults { power_losses, kills, ..self.faults };
+        let Faults {
+            power_losses,
+            kills,
+            ..
+        } = case::faults();
+        self.faults = Faults {
+            power_losses,
+            kills,
+            ..self.faults
+        };
         self
     }
 
@@ -224,7 +244,10 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
     /// # Panics
     /// If the resource behaves in a way that the mapping macro forbids or cannot be opened, or most cases are
     /// inconclusive.
-    pub fn check_nodes<K, R, E, F>(&self, open: impl Fn(K) -> F + Clone + Send + 'static) -> RefinementSummary
+    pub fn check_nodes<K, R, E, F>(
+        &self,
+        open: impl Fn(K) -> F + Clone + Send + 'static,
+    ) -> RefinementSummary
     where
         K: Data,
         R: MappingMacro<Index = T::Index, Read = T::Read, Write = T::Write>,
@@ -265,7 +288,9 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
 }
 
 /// Returns the summary of a successful test, or panics with the report of the violation.
-fn expect_no_violation(result: Result<RefinementSummary, RefinementViolation>) -> RefinementSummary {
+fn expect_no_violation(
+    result: Result<RefinementSummary, RefinementViolation>,
+) -> RefinementSummary {
     result.unwrap_or_else(|violation| panic!("{violation}"))
 }
 
@@ -274,23 +299,39 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
     ///
     /// `make` is called each time a test case is executed. It returns the function with which each process of that
     /// execution opens the resource.
-    fn run_cases<R, E, F, O>(&self, make: impl Fn() -> O) -> Result<RefinementSummary, RefinementViolation>
+    fn run_cases<R, E, F, O>(
+        &self,
+        make: impl Fn() -> O,
+    ) -> Result<RefinementSummary, RefinementViolation>
     where
         R: MappingMacro<Index = T::Index, Read = T::Read, Write = T::Write>,
         E: Display + Send + 'static,
         F: Future<Output = Result<R, E>> + Send + 'static,
         O: Fn(Value) -> F + Clone + Send + 'static,
     {
-        let name = std::any::type_name::<T>().rsplit("::").next().unwrap_or_default();
+        let name = std::any::type_name::<T>()
+            .rsplit("::")
+            .next()
+            .unwrap_or_default();
         let environment = Environment::<T>::new::<M>(&self.constants);
-        let mut environment = environment
-            .map_err(|error| RefinementViolation(format!("cannot compute the model's initial states: {error}")))?;
+        let mut environment = environment.map_err(|error| {
+            RefinementViolation(format!(
+                "cannot compute the model's initial states: {error}"
+            ))
+        })?;
         if environment.users.is_empty() {
-            return Err(RefinementViolation(format!("no process of the model uses `{name}`")));
+            return Err(RefinementViolation(format!(
+                "no process of the model uses `{name}`"
+            )));
         }
         let mut summary = RefinementSummary::default();
         for seed in 1..=self.cases {
-            let mut case = Case::random(seed, &mut environment, self.is_never_full, self.max_accesses);
+            let mut case = Case::random(
+                seed,
+                &mut environment,
+                self.is_never_full,
+                self.max_accesses,
+            );
             if self.has_guards {
                 case.add_guards();
             }
@@ -303,8 +344,9 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
                 }
                 CaseResult::Inconclusive => summary.open += 1,
                 CaseResult::Forbidden { faults, report } => {
-                    let report =
-                        self.shrink(case, faults, report, |case| self.run_case(case, &mut environment, &make()));
+                    let report = self.shrink(case, faults, report, |case| {
+                        self.run_case(case, &mut environment, &make())
+                    });
                     return Err(RefinementViolation(format!(
                         "the resource does not refine the mapping macro `{name}`\n{report}"
                     )));
@@ -338,7 +380,10 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
                 break;
             }
             match run_case(&smaller) {
-                CaseResult::Forbidden { report: smaller_report, .. } => (case, report) = (smaller, smaller_report),
+                CaseResult::Forbidden {
+                    report: smaller_report,
+                    ..
+                } => (case, report) = (smaller, smaller_report),
                 CaseResult::Allowed { .. } | CaseResult::Inconclusive => at += 1,
             }
         }
@@ -346,21 +391,34 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
     }
 
     /// Runs one test case in the simulator, and checks the observed history against the mapping macro.
-    fn run_case<R, E, F, O>(&self, case: &Case<T>, environment: &mut Environment<T>, open: &O) -> CaseResult
+    fn run_case<R, E, F, O>(
+        &self,
+        case: &Case<T>,
+        environment: &mut Environment<T>,
+        open: &O,
+    ) -> CaseResult
     where
         R: MappingMacro<Index = T::Index, Read = T::Read, Write = T::Write>,
         E: Display + Send + 'static,
         F: Future<Output = Result<R, E>> + Send + 'static,
         O: Fn(Value) -> F + Clone + Send + 'static,
     {
-        let ids: Vec<Value> = environment.users.iter().map(|user| user.id.clone()).collect();
-        let (history, run) = execution::execute(case, &ids, &self.faults, &self.auxiliary_nodes, open);
+        let ids: Vec<Value> = environment
+            .users
+            .iter()
+            .map(|user| user.id.clone())
+            .collect();
+        let (history, run) =
+            execution::execute(case, &ids, &self.faults, &self.auxiliary_nodes, open);
         let (history_text, faults) = (execution::format_history(&ids, &history), run.plan.0.len());
         let report = |reason: &str| CaseResult::Forbidden {
             faults,
-            report: format!("{history_text}{reason}\ninjected faults (seed {}):\n{}", case.seed, run.plan)
-                .trim_end()
-                .to_owned(),
+            report: format!(
+                "{history_text}{reason}\ninjected faults (seed {}):\n{}",
+                case.seed, run.plan
+            )
+            .trim_end()
+            .to_owned(),
         };
         if let Err(failure) = &run.outcome {
             return report(&failure.to_string());
@@ -369,9 +427,10 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
         match environment.check_history(history, self.rules) {
             HistoryCheck::Allowed => CaseResult::Allowed { sections, faults },
             HistoryCheck::Inconclusive => CaseResult::Inconclusive,
-            HistoryCheck::Forbidden(reasons) => {
-                report(&format!("no execution of the macro produces this history:\n  {}", reasons.join("\n  ")))
-            }
+            HistoryCheck::Forbidden(reasons) => report(&format!(
+                "no execution of the macro produces this history:\n  {}",
+                reasons.join("\n  ")
+            )),
         }
     }
 }
@@ -386,7 +445,15 @@ enum CaseResult {
 
 impl fmt::Display for RefinementSummary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { explained, open, sections, faults } = self;
-        write!(f, "{explained} cases passed, {open} inconclusive, {sections} sections, {faults} faults")
+        let Self {
+            explained,
+            open,
+            sections,
+            faults,
+        } = self;
+        write!(
+            f,
+            "{explained} cases passed, {open} inconclusive, {sections} sections, {faults} faults"
+        )
     }
 }

@@ -143,7 +143,9 @@ pub use crate::engine::interpreted::{sections::Sections as InterpretedWorker, In
 #[cfg(feature = "runtime")]
 pub use crate::engine::replay::{replay, Replayed};
 #[cfg(feature = "interpret")]
-pub use crate::engine::specification::{worker::SpecificationWorker, SetupError, Specification, SpecificationOptions};
+pub use crate::engine::specification::{
+    worker::SpecificationWorker, SetupError, Specification, SpecificationOptions,
+};
 #[cfg(feature = "interpret")]
 pub use crate::engine::vacuity::{Vacuity, VacuityFinding, VacuityKind};
 pub use crate::model::expansion::{Expansion, ExpansionView};

@@ -118,7 +118,8 @@ impl Spill {
     /// [`SearchOptions::keep`] is `None`. Its name has the id of this process.
     #[must_use]
     pub fn emergency_checkpoint(&self) -> PathBuf {
-        self.directory.join(format!("mpcal-{}.states", std::process::id()))
+        self.directory
+            .join(format!("mpcal-{}.states", std::process::id()))
     }
 }
 
@@ -155,7 +156,14 @@ pub struct SearchOptions {
 
 impl Default for SearchOptions {
     fn default() -> Self {
-        Self { threads: 1, limits: Limits::default(), way: Strategy::BreadthFirst, keep: None, spill: None, dump: None }
+        Self {
+            threads: 1,
+            limits: Limits::default(),
+            way: Strategy::BreadthFirst,
+            keep: None,
+            spill: None,
+            dump: None,
+        }
     }
 }
 
@@ -172,14 +180,23 @@ impl SearchOptions {
     }
 
     pub(crate) fn spill_error(&self, error: io::Error) -> Error {
-        Error::Spill { directory: self.spill.as_ref().map(|spill| spill.directory.clone()).unwrap_or_default(), error }
+        Error::Spill {
+            directory: self
+                .spill
+                .as_ref()
+                .map(|spill| spill.directory.clone())
+                .unwrap_or_default(),
+            error,
+        }
     }
 
     /// Returns the file for a checkpoint: the requested one, or else the emergency file once memory has run out.
     fn checkpoint_file(&self, deadline: &Deadline) -> Option<PathBuf> {
         match (&self.keep, &self.spill) {
             (Some(keep), _) => Some(keep.file.clone()),
-            (None, Some(spill)) if deadline.is_out_of_memory() => Some(spill.emergency_checkpoint()),
+            (None, Some(spill)) if deadline.is_out_of_memory() => {
+                Some(spill.emergency_checkpoint())
+            }
             (None, _) => None,
         }
     }
@@ -222,7 +239,10 @@ where
 
 /// The results of a search that its [`Report`] does not hold.
 #[derive(Default)]
-#[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only systems with source text are diagnosed"))]
+#[cfg_attr(
+    not(feature = "interpret"),
+    allow(dead_code, reason = "only systems with source text are diagnosed")
+)]
 pub(crate) struct Details {
     /// The name of the violated invariant.
     pub(crate) violated: Option<Arc<str>>,
@@ -234,9 +254,16 @@ pub(crate) struct Details {
 
 impl Details {
     /// Decodes the counterexample for display, and keeps its states.
-    fn decode(&mut self, worker: &impl Worker, first: Vec<u32>, steps: Vec<(Action, Vec<u32>)>) -> Vec<State> {
+    fn decode(
+        &mut self,
+        worker: &impl Worker,
+        first: Vec<u32>,
+        steps: Vec<(Action, Vec<u32>)>,
+    ) -> Vec<State> {
         let decoded = states(worker, &first, &steps);
-        self.states = std::iter::once(first).chain(steps.into_iter().map(|(_, state)| state)).collect();
+        self.states = std::iter::once(first)
+            .chain(steps.into_iter().map(|(_, state)| state))
+            .collect();
         decoded
     }
 
@@ -248,9 +275,22 @@ impl Details {
 
     /// Returns the counterexample of `report`, with the components that `decode` gives to each state.
     #[cfg(feature = "interpret")]
-    pub(crate) fn redecoded(&self, report: &Report, decode: impl Fn(&[u32]) -> Vec<Component>) -> Vec<State> {
-        let state = |(shown, own): (&State, &Vec<u32>)| State { step: shown.step.clone(), components: decode(own) };
-        report.verdict.states().iter().zip(&self.states).map(state).collect()
+    pub(crate) fn redecoded(
+        &self,
+        report: &Report,
+        decode: impl Fn(&[u32]) -> Vec<Component>,
+    ) -> Vec<State> {
+        let state = |(shown, own): (&State, &Vec<u32>)| State {
+            step: shown.step.clone(),
+            components: decode(own),
+        };
+        report
+            .verdict
+            .states()
+            .iter()
+            .zip(&self.states)
+            .map(state)
+            .collect()
     }
 }
 
@@ -268,17 +308,28 @@ where
     let SearchOptions { limits, way, .. } = *search;
     let deadline = search.deadline();
     let has_liveness = !properties.is_empty() && !matches!(way, Strategy::Walks(_));
-    let mut liveness =
-        has_liveness.then(|| LivenessMonitor::new(system, properties, search.spill.as_ref())).transpose()?;
+    let mut liveness = has_liveness
+        .then(|| LivenessMonitor::new(system, properties, search.spill.as_ref()))
+        .transpose()?;
     let result = match way {
-        Strategy::BreadthFirst => {
-            monitored_breadth_first(system, search, &deadline, liveness.as_mut(), continuation, on_progress)?
+        Strategy::BreadthFirst => monitored_breadth_first(
+            system,
+            search,
+            &deadline,
+            liveness.as_mut(),
+            continuation,
+            on_progress,
+        )?,
+        Strategy::DepthFirst(bound) => {
+            depth_first_until(system, bound, limits, &deadline, on_progress)?
         }
-        Strategy::DepthFirst(bound) => depth_first_until(system, bound, limits, &deadline, on_progress)?,
         Strategy::Walks(walks) => {
             // Finite walks cannot decide liveness properties, so the result is incomplete if there are any.
             let result = random_walks_until(system, walks, limits, &deadline, on_progress)?;
-            SearchResult { incomplete: result.incomplete || !properties.is_empty(), ..result }
+            SearchResult {
+                incomplete: result.incomplete || !properties.is_empty(),
+                ..result
+            }
         }
     };
     conclude(system, result, liveness, search, deadline, on_progress)
@@ -298,17 +349,30 @@ where
 {
     if result.failure.is_some() {
         deadline.watch.set();
-    } else if let Some(monitor) = liveness.as_mut().filter(|monitor| !result.incomplete && !monitor.has_outcome()) {
+    } else if let Some(monitor) = liveness
+        .as_mut()
+        .filter(|monitor| !result.incomplete && !monitor.has_outcome())
+    {
         check_liveness(system, monitor, &mut result, search, &deadline, on_progress)?;
     }
     let worker = system.worker()?;
-    let (mut incomplete, mut standstill, mut details) = (result.incomplete, Vec::new(), Details::default());
+    let (mut incomplete, mut standstill, mut details) =
+        (result.incomplete, Vec::new(), Details::default());
     let verdict = match (result.failure, liveness) {
         // The system abandoned the reconstruction of the trace.
-        (Some(Counterexample { failure, first, .. }), _) if first.is_empty() && system.width() > 0 => {
+        (Some(Counterexample { failure, first, .. }), _)
+            if first.is_empty() && system.width() > 0 =>
+        {
             Verdict::Violated(failure, Vec::new())
         }
-        (Some(Counterexample { failure, first, steps }), _) => {
+        (
+            Some(Counterexample {
+                failure,
+                first,
+                steps,
+            }),
+            _,
+        ) => {
             if failure.is_none() {
                 standstill = worker.standstill(last(&first, &steps));
             }
@@ -322,11 +386,18 @@ where
             details.cut_offs = liveness.take_cut_offs();
             match liveness.into_outcome() {
                 Ok(None) => Verdict::Holds,
-                Ok(Some(Lasso { property, first, .. })) if first.is_empty() && system.width() > 0 => {
+                Ok(Some(Lasso {
+                    property, first, ..
+                })) if first.is_empty() && system.width() > 0 => {
                     incomplete = true;
                     Verdict::Unmet(property, Vec::new(), None)
                 }
-                Ok(Some(Lasso { property, first, steps, back_to })) => {
+                Ok(Some(Lasso {
+                    property,
+                    first,
+                    steps,
+                    back_to,
+                })) => {
                     if back_to.is_none() {
                         standstill = worker.standstill(last(&first, &steps));
                     }
@@ -372,19 +443,45 @@ fn check_liveness<S: System>(
 where
     S::Worker: Send,
 {
-    let SearchResult { generated, distinct, depth, .. } = *result;
-    let counts =
-        |left| Progress { phase: Phase::Behaviours, generated, distinct, depth, left, elapsed: deadline.elapsed() };
+    let SearchResult {
+        generated,
+        distinct,
+        depth,
+        ..
+    } = *result;
+    let counts = |left| Progress {
+        phase: Phase::Behaviours,
+        generated,
+        distinct,
+        depth,
+        left,
+        elapsed: deadline.elapsed(),
+    };
     if !monitor.is_finished() {
-        let limits = Limits { states: u64::MAX, ..search.limits };
-        let options = SearchOptions { limits, keep: None, dump: None, ..search.clone() };
+        let limits = Limits {
+            states: u64::MAX,
+            ..search.limits
+        };
+        let options = SearchOptions {
+            limits,
+            keep: None,
+            dump: None,
+            ..search.clone()
+        };
         let on_progress = |own: Progress| {
             // The milestones of a search are reported only once.
             if own.depth > 0 && own.left > 0 {
                 on_progress(counts(distinct.saturating_sub(own.distinct)));
             }
         };
-        let second = monitored_breadth_first(system, &options, deadline, Some(monitor), None, &on_progress)?;
+        let second = monitored_breadth_first(
+            system,
+            &options,
+            deadline,
+            Some(monitor),
+            None,
+            &on_progress,
+        )?;
         (result.failure, result.incomplete) = (second.failure, second.incomplete);
         if !monitor.is_finished() {
             return Ok(());
@@ -392,8 +489,16 @@ where
     }
     // The index and the tables of the check have a fixed size, so the memory watch needs no reserve for their growth.
     let fixed_bytes = monitor.graph.bytes() + monitor.graph.bytes_for_check();
-    deadline.memory.iter().for_each(|memory| memory.set_budgeted_bytes(fixed_bytes));
-    let checked = monitor.check(&WorkerPool::new(search.thread_count() - 1), counts(0), deadline, on_progress);
+    deadline
+        .memory
+        .iter()
+        .for_each(|memory| memory.set_budgeted_bytes(fixed_bytes));
+    let checked = monitor.check(
+        &WorkerPool::new(search.thread_count() - 1),
+        counts(0),
+        deadline,
+        on_progress,
+    );
     result.incomplete = !checked.map_err(|error| search.spill_error(error))?;
     Ok(())
 }
@@ -404,7 +509,11 @@ fn last<'s>(first: &'s [u32], steps: &'s [(Action, Vec<u32>)]) -> &'s [u32] {
 }
 
 /// Decodes the states of a behaviour for display.
-pub(crate) fn states(worker: &impl Worker, first: &[u32], steps: &[(Action, Vec<u32>)]) -> Vec<State> {
+pub(crate) fn states(
+    worker: &impl Worker,
+    first: &[u32],
+    steps: &[(Action, Vec<u32>)],
+) -> Vec<State> {
     let mut states = vec![State::of(worker, None, first)];
     let mut from = first;
     for (action, row) in steps {

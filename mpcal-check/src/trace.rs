@@ -223,25 +223,53 @@ pub fn validate_run(
     options: &ValidationOptions<'_>,
     on_progress: &mut dyn FnMut(Progress),
 ) -> Result<Validation, String> {
-    let ValidationOptions { open, most: max_states, behaviour } = *options;
-    if let Some(unknown) = open.iter().find(|name| !model.program().globals().any(|global| global == **name)) {
+    let ValidationOptions {
+        open,
+        most: max_states,
+        behaviour,
+    } = *options;
+    if let Some(unknown) = open
+        .iter()
+        .find(|name| !model.program().globals().any(|global| global == **name))
+    {
         return Err(format!("the model has no global variable `{unknown}`"));
     }
     let extended = model.for_recording(|| recording.opaque_values())?;
     let model = extended.as_ref().unwrap_or(model);
-    let open = model.program().globals().map(|global| open.iter().any(|name| name == global)).collect();
+    let open = model
+        .program()
+        .globals()
+        .map(|global| open.iter().any(|name| name == global))
+        .collect();
     let problem = Problem::new(model, recording, open)?;
-    let messages = if behaviour { problem.messages() } else { Vec::new() };
+    let messages = if behaviour {
+        problem.messages()
+    } else {
+        Vec::new()
+    };
     let (mut best, mut is_refuted): (Option<(Divergence, _)>, bool) = (None, false);
     for heuristics in HEURISTICS {
-        let (outcome, origins) = TraceSearch::new(&problem, heuristics, behaviour).run(max_states, on_progress);
+        let (outcome, origins) =
+            TraceSearch::new(&problem, heuristics, behaviour).run(max_states, on_progress);
         let divergence;
         (divergence, is_refuted) = match outcome {
-            Outcome::Matched(verdict) => return Ok(Validation { verdict, origins, messages }),
-            Outcome::Stuck { divergence, is_final } => (divergence, is_final),
+            Outcome::Matched(verdict) => {
+                return Ok(Validation {
+                    verdict,
+                    origins,
+                    messages,
+                })
+            }
+            Outcome::Stuck {
+                divergence,
+                is_final,
+            } => (divergence, is_final),
         };
         // A search that sends late reorders steps heavily, so the point at which it gets stuck would mislead the user.
-        if best.as_ref().is_none_or(|(best, _)| divergence.explained > best.explained && !heuristics.sends_late) {
+        if best
+            .as_ref()
+            .is_none_or(|(best, _)| divergence.explained > best.explained && !heuristics.sends_late)
+        {
             best = Some((divergence, origins));
         }
         if is_refuted {
@@ -249,6 +277,14 @@ pub fn validate_run(
         }
     }
     let (divergence, origins) = best.ok_or("internal error: trace validation ran no search")?;
-    let verdict = if is_refuted { Verdict::Unexplained(divergence) } else { Verdict::Open(divergence) };
-    Ok(Validation { verdict, origins, messages })
+    let verdict = if is_refuted {
+        Verdict::Unexplained(divergence)
+    } else {
+        Verdict::Open(divergence)
+    };
+    Ok(Validation {
+        verdict,
+        origins,
+        messages,
+    })
 }

@@ -49,7 +49,10 @@ impl Compilation {
 impl Names {
     /// The former name of [`Self::visible_at`].
     #[deprecated(note = "renamed to `visible_at`")]
-    pub fn known_at(&self, position: u32) -> impl Iterator<Item = (DeclarationId, &Declaration)> + '_ {
+    pub fn known_at(
+        &self,
+        position: u32,
+    ) -> impl Iterator<Item = (DeclarationId, &Declaration)> + '_ {
         self.visible_at(position)
     }
 }

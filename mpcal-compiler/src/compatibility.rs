@@ -127,7 +127,9 @@ impl Comparison {
     /// Returns `true` if the runtime handles every value of `area`.
     #[must_use]
     pub fn is_safe(&self, area: Area) -> bool {
-        self.findings.iter().all(|finding| finding.area != area || finding.impact == Impact::Safe)
+        self.findings
+            .iter()
+            .all(|finding| finding.area != area || finding.impact == Impact::Safe)
     }
 }
 
@@ -139,17 +141,47 @@ pub fn compare(old: &Compilation, new: &Compilation, scope: &Scope) -> Option<Co
     let start = new_sources.model().text.find("--mpcal").unwrap_or_default();
     let name_span = new_sources.model().span(start..start);
     Some(with_stack(|| {
-        let layouts = [Layouts::new(old_sources, old_typed), Layouts::new(new_sources, new_typed)];
-        let (before, after) = (items(old_typed, &layouts[0], scope), items(new_typed, &layouts[1], scope));
-        let knows_storage = declares_storage(&old_typed.model) && declares_storage(&new_typed.model);
-        let mut comparison = Comparison { knows_storage, ..Comparison::default() };
+        let layouts = [
+            Layouts::new(old_sources, old_typed),
+            Layouts::new(new_sources, new_typed),
+        ];
+        let (before, after) = (
+            items(old_typed, &layouts[0], scope),
+            items(new_typed, &layouts[1], scope),
+        );
+        let knows_storage =
+            declares_storage(&old_typed.model) && declares_storage(&new_typed.model);
+        let mut comparison = Comparison {
+            knows_storage,
+            ..Comparison::default()
+        };
         let pairs = pairs(&before, &after);
-        let added: Vec<_> = pairs.iter().filter(|(old, _)| old.is_none()).filter_map(|(_, new)| *new).collect();
+        let added: Vec<_> = pairs
+            .iter()
+            .filter(|(old, _)| old.is_none())
+            .filter_map(|(_, new)| *new)
+            .collect();
         for (old, new) in pairs {
-            let Some(Item { area, name, is_declared, .. }) = new.or(old) else { continue };
-            let has_dynamic_part =
-                old.iter().chain(&new).flat_map(|item| item.values.iter().flatten()).any(|own| own.has_dynamic_part);
-            let subject = Subject { area: *area, name: name.clone(), is_declared: *is_declared, has_dynamic_part };
+            let Some(Item {
+                area,
+                name,
+                is_declared,
+                ..
+            }) = new.or(old)
+            else {
+                continue;
+            };
+            let has_dynamic_part = old
+                .iter()
+                .chain(&new)
+                .flat_map(|item| item.values.iter().flatten())
+                .any(|own| own.has_dynamic_part);
+            let subject = Subject {
+                area: *area,
+                name: name.clone(),
+                is_declared: *is_declared,
+                has_dynamic_part,
+            };
             if !comparison.subjects.contains(&subject) {
                 comparison.subjects.push(subject);
             }
@@ -160,27 +192,48 @@ pub fn compare(old: &Compilation, new: &Compilation, scope: &Scope) -> Option<Co
             };
             for finding in found {
                 let is_same = |known: &Finding| {
-                    (known.area, &known.path, &known.message) == (*area, &finding.path, &finding.message)
+                    (known.area, &known.path, &known.message)
+                        == (*area, &finding.path, &finding.message)
                 };
                 if !comparison.findings.iter().any(is_same) {
                     comparison.findings.push(finding);
                 }
             }
         }
-        if comparison.subjects.iter().any(|subject| subject.area == Area::Wire) {
-            let [old_constants, new_constants] = [(&layouts[0], old_typed), (&layouts[1], new_typed)]
-                .map(|(layouts, typed)| layouts.of_constants(declares_storage(&typed.model)));
-            comparison.findings.extend(findings::of_constants(&old_constants, &new_constants));
+        if comparison
+            .subjects
+            .iter()
+            .any(|subject| subject.area == Area::Wire)
+        {
+            let [old_constants, new_constants] =
+                [(&layouts[0], old_typed), (&layouts[1], new_typed)]
+                    .map(|(layouts, typed)| layouts.of_constants(declares_storage(&typed.model)));
+            comparison
+                .findings
+                .extend(findings::of_constants(&old_constants, &new_constants));
             if knows_storage {
-                comparison.findings.extend(findings::of_defaults(&old_constants, &new_constants));
+                comparison
+                    .findings
+                    .extend(findings::of_defaults(&old_constants, &new_constants));
             }
-            comparison.findings.extend(findings::of_name(&old_typed.model, &new_typed.model, name_span));
+            comparison.findings.extend(findings::of_name(
+                &old_typed.model,
+                &new_typed.model,
+                name_span,
+            ));
         }
         if knows_storage {
-            let found = processes::findings((&old_typed.model, old_sources), (&new_typed.model, new_sources));
+            let found = processes::findings(
+                (&old_typed.model, old_sources),
+                (&new_typed.model, new_sources),
+            );
             comparison.findings.extend(found);
         }
-        comparison.findings.extend(opaque_sets::findings(&old_typed.model, &new_typed.model, &comparison.subjects));
+        comparison.findings.extend(opaque_sets::findings(
+            &old_typed.model,
+            &new_typed.model,
+            &comparison.subjects,
+        ));
         comparison.findings.sort_by_key(|finding| finding.area);
         comparison
     }))
@@ -189,11 +242,21 @@ pub fn compare(old: &Compilation, new: &Compilation, scope: &Scope) -> Option<Co
 /// Matches the items of two versions by their keys. An item without a counterpart is paired with `None`.
 fn pairs<'i>(before: &'i [Item], after: &'i [Item]) -> Vec<(Option<&'i Item>, Option<&'i Item>)> {
     let counterpart = |item: &Item, others: &'i [Item]| {
-        item.keys.iter().find_map(|key| others.iter().find(|other| other.area == item.area && other.keys.contains(key)))
+        item.keys.iter().find_map(|key| {
+            others
+                .iter()
+                .find(|other| other.area == item.area && other.keys.contains(key))
+        })
     };
-    let mut pairs: Vec<_> = before.iter().map(|old| (Some(old), counterpart(old, after))).collect();
+    let mut pairs: Vec<_> = before
+        .iter()
+        .map(|old| (Some(old), counterpart(old, after)))
+        .collect();
     for new in after {
-        if !pairs.iter().any(|(_, known)| known.is_some_and(|known| std::ptr::eq(known, new))) {
+        if !pairs
+            .iter()
+            .any(|(_, known)| known.is_some_and(|known| std::ptr::eq(known, new)))
+        {
             pairs.push((counterpart(new, before), Some(new)));
         }
     }

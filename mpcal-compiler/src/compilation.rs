@@ -144,12 +144,17 @@ struct QueryResult<T> {
 impl<T> QueryResult<T> {
     fn compute(find: impl FnOnce(&mut Diagnostics) -> Option<T>) -> Self {
         let mut diagnostics = Diagnostics::default();
-        Self { value: find(&mut diagnostics), diagnostics }
+        Self {
+            value: find(&mut diagnostics),
+            diagnostics,
+        }
     }
 
     /// Returns the value, or `None` if computing it reported an error.
     fn ok(&self) -> Option<&T> {
-        self.value.as_ref().filter(|_| !self.diagnostics.has_errors())
+        self.value
+            .as_ref()
+            .filter(|_| !self.diagnostics.has_errors())
     }
 }
 
@@ -185,7 +190,11 @@ impl Compilation {
     /// Parses the model in `source`, and calls `loader` to obtain the modules that it needs.
     #[must_use]
     pub fn new(source: Source, loader: &Loader<'_>, options: Options) -> Self {
-        Self::with_reader(source, &|name| Ok(loader(name).map(|(path, text)| Source::new(path, text))), options)
+        Self::with_reader(
+            source,
+            &|name| Ok(loader(name).map(|(path, text)| Source::new(path, text))),
+            options,
+        )
     }
 
     /// Parses the model in `source` like [`new`](Self::new), with a `loader` that can report unreadable files.
@@ -196,7 +205,14 @@ impl Compilation {
             false => (source, Vec::new()),
         };
         let mut sources = Sources::new(source);
-        let parsed = on_stack(&options, || parse(&mut sources, extensions, loader, options.configuration.as_ref()));
+        let parsed = on_stack(&options, || {
+            parse(
+                &mut sources,
+                extensions,
+                loader,
+                options.configuration.as_ref(),
+            )
+        });
         Self {
             options,
             sources,
@@ -249,13 +265,21 @@ impl Compilation {
             self.checkable.get().map(|a| &a.diagnostics),
             self.rust.get().map(|a| &a.diagnostics),
         ];
-        results.into_iter().flatten().flat_map(Diagnostics::iter).cloned().for_each(|d| all.push(d));
+        results
+            .into_iter()
+            .flatten()
+            .flat_map(Diagnostics::iter)
+            .cloned()
+            .for_each(|d| all.push(d));
         all.remove_superseded(&["ignored-annotation", "unknown-property"]);
         let mut all = all.sorted();
         if self.tla_is_replaced() {
             all.retain(|d| d.code != "stale-translation");
         }
-        for d in all.iter_mut().filter(|d| self.options.deny.iter().any(|code| *code == d.code)) {
+        for d in all
+            .iter_mut()
+            .filter(|d| self.options.deny.iter().any(|code| *code == d.code))
+        {
             d.severity = Severity::Error;
         }
         all
@@ -270,7 +294,9 @@ impl Compilation {
     /// Returns `true` if any diagnostic reported so far is an error.
     #[must_use]
     pub fn has_errors(&self) -> bool {
-        self.diagnostics().iter().any(|d| d.severity == Severity::Error)
+        self.diagnostics()
+            .iter()
+            .any(|d| d.severity == Severity::Error)
     }
 
     /// Returns `true` if the model's file marks a region for the generated PlusCal. One marker is enough: either
@@ -291,8 +317,18 @@ impl Compilation {
     #[must_use]
     pub fn names(&self) -> &Names {
         self.names.get_or_init(|| {
-            let Some(ParsedModel { module, block, modules, .. }) = &self.parsed.value else { return Names::default() };
-            on_stack(&self.options, || Names::build(&self.sources, module, block.as_ref(), modules))
+            let Some(ParsedModel {
+                module,
+                block,
+                modules,
+                ..
+            }) = &self.parsed.value
+            else {
+                return Names::default();
+            };
+            on_stack(&self.options, || {
+                Names::build(&self.sources, module, block.as_ref(), modules)
+            })
         })
     }
 
@@ -314,7 +350,12 @@ impl Compilation {
             crate::front::check::warn_computed_inboxes(&model, &normal, out);
             crate::front::check::check_requests(&self.sources, &model, &normal, out);
             crate::front::check::warn_old_values(&model, &normal, out);
-            crate::middle::environment::warn_answers_in_one_step(&self.sources, &model, &normal, out);
+            crate::middle::environment::warn_answers_in_one_step(
+                &self.sources,
+                &model,
+                &normal,
+                out,
+            );
             Some(Trees { model, normal })
         };
         self.memoize(&self.normal, find).ok()
@@ -331,13 +372,22 @@ impl Compilation {
     #[must_use]
     pub fn declared_types(&self) -> &HashMap<Span, DeclaredType> {
         self.declared_types.get_or_init(|| {
-            let Some(TypedModel { model, normal, types }) = self.typed() else { return HashMap::new() };
+            let Some(TypedModel {
+                model,
+                normal,
+                types,
+            }) = self.typed()
+            else {
+                return HashMap::new();
+            };
             on_stack(&self.options, || {
-                let apalache = crate::middle::infer::declared_types(model, normal, types, &|t| types.text(t));
+                let apalache =
+                    crate::middle::infer::declared_types(model, normal, types, &|t| types.text(t));
                 let rust = crate::back::rust::type_printer(&self.sources, model, normal, types);
                 let rust = crate::middle::infer::declared_types(model, normal, types, &rust);
                 let both = apalache.into_iter().zip(rust);
-                both.map(|((span, apalache), (_, rust))| (span, DeclaredType { apalache, rust })).collect()
+                both.map(|((span, apalache), (_, rust))| (span, DeclaredType { apalache, rust }))
+                    .collect()
             })
         })
     }
@@ -346,12 +396,19 @@ impl Compilation {
     /// `parameter` is the span of the name in that parameter's declaration.
     #[must_use]
     pub fn mapping_macros_of(&self, parameter: Span) -> Vec<Symbol> {
-        let Some(model) = self.model() else { return Vec::new() };
+        let Some(model) = self.model() else {
+            return Vec::new();
+        };
         let mapped = model.processes.iter().flat_map(|process| {
             let parameters = &model.archetypes[process.archetype.index()].parameters;
-            parameters.iter().zip(&process.mappings).filter(|(id, _)| model.variable(**id).span == parameter)
+            parameters
+                .iter()
+                .zip(&process.mappings)
+                .filter(|(id, _)| model.variable(**id).span == parameter)
         });
-        mapped.filter_map(|(_, via)| Some(model.mapping_macros[(*via)?.index()].name)).collect()
+        mapped
+            .filter_map(|(_, via)| Some(model.mapping_macros[(*via)?.index()].name))
+            .collect()
     }
 
     /// Returns `true` if nothing prevents writing the PlusCal translation of the MPCal block.
@@ -375,15 +432,27 @@ impl Compilation {
     #[must_use]
     pub fn section_accesses(&self, label: Span) -> Option<ReadWriteSet> {
         let Trees { model, normal } = self.normal()?;
-        let mut sections = normal.archetypes.iter().chain(&normal.procedures).flat_map(|body| &body.sections);
-        sections.find(|section| section.span == label).map(|section| section.read_write_set(model))
+        let mut sections = normal
+            .archetypes
+            .iter()
+            .chain(&normal.procedures)
+            .flat_map(|body| &body.sections);
+        sections
+            .find(|section| section.span == label)
+            .map(|section| section.read_write_set(model))
     }
 
     /// Returns a human-readable listing of the inferred types.
     #[must_use]
     pub fn types(&self) -> Option<String> {
-        let TypedModel { model, normal, types } = self.typed()?;
-        Some(on_stack(&self.options, || crate::middle::infer::show(&self.sources, model, normal, types)))
+        let TypedModel {
+            model,
+            normal,
+            types,
+        } = self.typed()?;
+        Some(on_stack(&self.options, || {
+            crate::middle::infer::show(&self.sources, model, normal, types)
+        }))
     }
 
     /// Returns the model as the interpreter needs it: in specialized normal form, with the configuration's properties.
@@ -394,11 +463,14 @@ impl Compilation {
     pub fn checkable_model(&self) -> Option<&CheckableModel> {
         let find = |out: &mut Diagnostics| {
             let operators = self.configuration()?.checked_operators(out);
-            let is_checked =
-                operators.iter().any(|(role, name, _)| *role == Role::Property && &**name == "Termination");
-            PlusCalOptions::read(self.sources.model(), out).warn_unchecked_termination(is_checked, out);
+            let is_checked = operators
+                .iter()
+                .any(|(role, name, _)| *role == Role::Property && &**name == "Termination");
+            PlusCalOptions::read(self.sources.model(), out)
+                .warn_unchecked_termination(is_checked, out);
             let mut checkable = self.with_properties(&operators, out)?;
-            self.configuration()?.refuse_translated(&checkable.names, out);
+            self.configuration()?
+                .refuse_translated(&checkable.names, out);
             specialize::specialize(&mut checkable.model, &mut checkable.normal);
             Some(checkable)
         };
@@ -407,7 +479,11 @@ impl Compilation {
 
     /// Runs name resolution and normalization again, this time including the properties to check. `operators` lists
     /// those properties, each with its configuration keyword (such as `INVARIANT`), its name and its span.
-    fn with_properties(&self, operators: &[(Role, Symbol, Span)], out: &mut Diagnostics) -> Option<CheckableModel> {
+    fn with_properties(
+        &self,
+        operators: &[(Role, Symbol, Span)],
+        out: &mut Diagnostics,
+    ) -> Option<CheckableModel> {
         let (file, modules) = self.files()?;
         let Trees { model, normal } = self.normal()?;
         let names = pluscal::observe(&self.sources, file, modules, model, normal, out)?;
@@ -419,13 +495,24 @@ impl Compilation {
             operators,
         };
         let (module, block, configuration) = (&file.module, &file.block, self.configuration()?);
-        let mut model =
-            crate::front::resolve::resolve(&self.sources, module, modules, block, configuration, Some(&asked), out);
+        let mut model = crate::front::resolve::resolve(
+            &self.sources,
+            module,
+            modules,
+            block,
+            configuration,
+            Some(&asked),
+            out,
+        );
         crate::front::check::warn_impossible_labels(&model, &names, out);
         crate::front::check::warn_renamed_labels(&self.sources, &model, &names.labels, out);
         // Normalizing the block has already reported its diagnostics once.
         let normal = crate::middle::normalize::normalize(&mut model, &mut Diagnostics::default());
-        Some(CheckableModel { model, normal, names })
+        Some(CheckableModel {
+            model,
+            normal,
+            names,
+        })
     }
 
     /// Returns the model in normal form, with added assertions that make generated code check the invariants in
@@ -436,32 +523,57 @@ impl Compilation {
         }
         let at = self.files()?.0.block.name.span;
         let invariants = self.options.invariants.iter();
-        let operators: Vec<_> = invariants.map(|name| (Role::Property, Symbol::from(name.as_str()), at)).collect();
+        let operators: Vec<_> = invariants
+            .map(|name| (Role::Property, Symbol::from(name.as_str()), at))
+            .collect();
         let mut checkable = self.with_properties(&operators, out)?;
         crate::middle::assertions::insert(&mut checkable, at, out);
-        Some(Trees { model: checkable.model, normal: checkable.normal })
+        Some(Trees {
+            model: checkable.model,
+            normal: checkable.normal,
+        })
     }
 
     /// Makes the generated Rust module contain `deployment()` even if the model has no `import` and no `@durable`.
     #[must_use]
     pub fn with_deployment(self, deployment: bool) -> Self {
-        Self { deployment, rust: OnceLock::new(), ..self }
+        Self {
+            deployment,
+            rust: OnceLock::new(),
+            ..self
+        }
     }
 
     /// Returns the source code of the generated Rust module.
     #[must_use]
     pub fn rust(&self) -> Option<&str> {
         let find = |out: &mut Diagnostics| {
-            let typed @ TypedModel { model, normal, types } = self.typed()?;
+            let typed @ TypedModel {
+                model,
+                normal,
+                types,
+            } = self.typed()?;
             // Hash the model before specialization, because the copies of operators that it makes depend on the mapping
             // macros.
             let mut written = self.with_assertions(&mut Diagnostics::default())?;
             crate::front::configuration::configure(&mut written.model, self.configuration()?);
             let declared_count = self.files()?.0.block.archetypes.len();
-            let hash = crate::middle::fingerprint::model_hash(&written.model, &written.normal, typed, declared_count);
-            let flags = crate::back::rust::Flags { unoptimized: self.options.unoptimized, deployment: self.deployment };
-            let rust = crate::back::rust::emit(&self.sources, model, normal, types, hash, flags, out)?;
-            let is_reported = self.typed.get().is_some_and(|a| a.diagnostics.iter().any(|d| d.code == "untyped"));
+            let hash = crate::middle::fingerprint::model_hash(
+                &written.model,
+                &written.normal,
+                typed,
+                declared_count,
+            );
+            let flags = crate::back::rust::Flags {
+                unoptimized: self.options.unoptimized,
+                deployment: self.deployment,
+            };
+            let rust =
+                crate::back::rust::emit(&self.sources, model, normal, types, hash, flags, out)?;
+            let is_reported = self
+                .typed
+                .get()
+                .is_some_and(|a| a.diagnostics.iter().any(|d| d.code == "untyped"));
             if self.options.deny.iter().any(|code| code == "untyped") && !is_reported {
                 let block = self.files()?.0.block.name.span;
                 crate::back::rust::find_dynamic_value(&rust, typed, block)
@@ -486,8 +598,12 @@ impl Compilation {
     fn resolved(&self) -> &QueryResult<ResolvedModel> {
         self.memoize(&self.resolved, |out| {
             let parsed = self.parsed.ok()?;
-            let mut file = File { module: parsed.module.clone(), block: parsed.block.clone()? };
-            let durable_markers = crate::front::durable::annotate(&mut file.block, self.sources.model(), out);
+            let mut file = File {
+                module: parsed.module.clone(),
+                block: parsed.block.clone()?,
+            };
+            let durable_markers =
+                crate::front::durable::annotate(&mut file.block, self.sources.model(), out);
             // Afterwards, each seam is a variable, two mapping macros and a process.
             crate::front::seam::expand(&mut file.block, &parsed.seams);
             // Afterwards, the processes have the fairness that `PlusCal options` specifies.
@@ -514,7 +630,13 @@ impl Compilation {
             rules.no_multiple_writes |= crate::syntax::has_plain_algorithm(self.sources.model());
             // Afterwards, every critical section is well formed, unless an error was reported.
             crate::front::check::check(&file.block, &model, rules, out);
-            crate::middle::annotations::ignored::warn(&self.sources, &model, file.block.span, &durable_markers, out);
+            crate::middle::annotations::ignored::warn(
+                &self.sources,
+                &model,
+                file.block.span,
+                &durable_markers,
+                out,
+            );
             Some(ResolvedModel { file, model })
         })
     }
@@ -527,17 +649,29 @@ impl Compilation {
 
     /// Runs type inference and the checks that need types.
     fn infer(&self, out: &mut Diagnostics) -> Option<TypedModel> {
-        let Trees { mut model, mut normal } = self.specialized()?.clone();
+        let Trees {
+            mut model,
+            mut normal,
+        } = self.specialized()?.clone();
         // Afterwards, the initializers of an archetype use only its parameters, not global variables.
         specialize::pass_initials(&mut model);
         // Afterwards, the model contains the configured constant values and the author's type annotations.
         crate::front::configuration::configure(&mut model, self.configuration()?);
         self.configuration()?.warn_uncompiled(out);
-        model.annotations = crate::middle::annotations::find(&self.sources, &model, self.files()?.0.block.span, out);
+        model.annotations = crate::middle::annotations::find(
+            &self.sources,
+            &model,
+            self.files()?.0.block.span,
+            out,
+        );
         if self.options.untyped {
             let types = crate::middle::infer::all_dynamic(&mut model, &normal);
             self.share_reads(&model, &mut normal);
-            return Some(TypedModel { model, normal, types });
+            return Some(TypedModel {
+                model,
+                normal,
+                types,
+            });
         }
         crate::middle::monomorphize::monomorphize(&mut model, &mut normal);
         // Afterwards, every expression has a type.
@@ -552,7 +686,11 @@ impl Compilation {
         // Afterwards, no variable is read again while its value is known. This runs after inference, which narrows the
         // type of each separate read by its guards.
         self.share_reads(&model, &mut normal);
-        Some(TypedModel { model, normal, types })
+        Some(TypedModel {
+            model,
+            normal,
+            types,
+        })
     }
 
     fn share_reads(&self, model: &Model, normal: &mut Normal) {
@@ -571,10 +709,13 @@ fn parse(
 ) -> QueryResult<ParsedModel> {
     QueryResult::compute(|out| {
         let configuration = configuration.cloned().and_then(|file| sources.add(file));
-        let mut configuration =
-            configuration.map(|file| crate::front::configuration::parse(file, out)).unwrap_or_default();
+        let mut configuration = configuration
+            .map(|file| crate::front::configuration::parse(file, out))
+            .unwrap_or_default();
         let (mut module, block) = crate::syntax::parse(sources.model(), out);
-        crate::syntax::stale_translation(sources.model()).into_iter().for_each(|warning| out.push(warning));
+        crate::syntax::stale_translation(sources.model())
+            .into_iter()
+            .for_each(|warning| out.push(warning));
         let checked = crate::front::root::append(
             &mut module,
             block.as_ref(),
@@ -593,10 +734,25 @@ fn parse(
             if block.is_some() { out } else { &mut deferred },
         );
         // Without a block, only missing modules are reported, because the block may be in a module that cannot be read.
-        deferred.errors().into_iter().filter(|d| d.code == "module-not-found").for_each(|d| out.push(d.clone()));
-        sources.files().for_each(|file| crate::syntax::portability::warn_legacy_strings(file, out));
-        let seams = block.iter().flat_map(|block| crate::front::seam::parse(block, &modules, sources, out)).collect();
-        Some(ParsedModel { module, block, seams, modules, configuration })
+        deferred
+            .errors()
+            .into_iter()
+            .filter(|d| d.code == "module-not-found")
+            .for_each(|d| out.push(d.clone()));
+        sources
+            .files()
+            .for_each(|file| crate::syntax::portability::warn_legacy_strings(file, out));
+        let seams = block
+            .iter()
+            .flat_map(|block| crate::front::seam::parse(block, &modules, sources, out))
+            .collect();
+        Some(ParsedModel {
+            module,
+            block,
+            seams,
+            modules,
+            configuration,
+        })
     })
 }
 

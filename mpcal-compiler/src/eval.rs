@@ -116,9 +116,14 @@ pub fn explore(
     constants: &HashMap<String, Value>,
     limit: usize,
 ) -> Result<ExplorationSummary, String> {
-    let Some(Trees { model, normal }) = compilation.specialized() else { return Err(compilation.report(false)) };
-    let constants: HashMap<_, _> = configured_constants(compilation).chain(constants.clone()).collect();
-    with_stack(|| explore_states(model, normal, &constants, limit)).map_err(|fault| format!("error: {}", fault.message))
+    let Some(Trees { model, normal }) = compilation.specialized() else {
+        return Err(compilation.report(false));
+    };
+    let constants: HashMap<_, _> = configured_constants(compilation)
+        .chain(constants.clone())
+        .collect();
+    with_stack(|| explore_states(model, normal, &constants, limit))
+        .map_err(|fault| format!("error: {}", fault.message))
 }
 
 /// Measures how much of a model's execution is statically typed, along a reproducible random walk of `steps` steps.
@@ -126,13 +131,29 @@ pub fn explore(
 /// # Errors
 /// Returns an error report if the model does not compile, or if an assertion or an evaluation fails.
 pub fn coverage(compilation: &Compilation, steps: usize) -> Result<Coverage, String> {
-    let Some(TypedModel { model, normal, types }) = compilation.typed() else { return Err(compilation.report(false)) };
+    let Some(TypedModel {
+        model,
+        normal,
+        types,
+    }) = compilation.typed()
+    else {
+        return Err(compilation.report(false));
+    };
     let describe = |e: &Expr| {
         let file = compilation.sources().file(e.span);
-        format!("{}:{}: {}", file.path, file.line(e.span.start), file.slice(e.span))
+        format!(
+            "{}:{}: {}",
+            file.path,
+            file.line(e.span.start),
+            file.slice(e.span)
+        )
     };
     with_stack(|| {
-        let mut program = Program::new(model.clone(), normal.clone(), &configured_constants(compilation).collect())?;
+        let mut program = Program::new(
+            model.clone(),
+            normal.clone(),
+            &configured_constants(compilation).collect(),
+        )?;
         program.is_counting = true;
         coverage::coverage(&program, types, steps, &describe)
     })
@@ -141,7 +162,10 @@ pub fn coverage(compilation: &Compilation, steps: usize) -> Result<Coverage, Str
 
 /// Returns the names and values of the constants that the TLC configuration assigns.
 fn configured_constants(compilation: &Compilation) -> impl Iterator<Item = (String, Value)> + '_ {
-    compilation.configuration().into_iter().flat_map(Configuration::values)
+    compilation
+        .configuration()
+        .into_iter()
+        .flat_map(Configuration::values)
 }
 
 fn explore_states(
@@ -160,9 +184,10 @@ fn explore_states(
             continue;
         }
         if seen.len() > limit {
-            return Err(
-                format!("the model has more than {limit} states; use smaller constants or a higher limit").into()
-            );
+            return Err(format!(
+                "the model has more than {limit} states; use smaller constants or a higher limit"
+            )
+            .into());
         }
         if state.has_ended() {
             ends.insert(state.globals.clone());
@@ -171,5 +196,9 @@ fn explore_states(
         stuck += usize::from(next.is_empty() && !state.has_ended());
         stack.extend(next);
     }
-    Ok(ExplorationSummary { states: seen.len(), ends, stuck })
+    Ok(ExplorationSummary {
+        states: seen.len(),
+        ends,
+        stuck,
+    })
 }

@@ -66,7 +66,11 @@ pub(crate) struct File {
 /// The returned block is `None` if it is missing or its header cannot be parsed. The returned module contains the units
 /// that could be parsed.
 pub(crate) fn parse(source: &Source, out: &mut Diagnostics) -> (Module, Option<Block>) {
-    let Some(Header { range: Range { start, .. }, dialect }) = usable_header(source, out) else {
+    let Some(Header {
+        range: Range { start, .. },
+        dialect,
+    }) = usable_header(source, out)
+    else {
         // The missing block is the only error worth reporting, so the module's diagnostics are discarded.
         return (parse_module(source, &mut Diagnostics::default()), None);
     };
@@ -77,26 +81,41 @@ pub(crate) fn parse(source: &Source, out: &mut Diagnostics) -> (Module, Option<B
     if dialect == Dialect::Mpcal && !out.has_errors() {
         check_end(source, &block_tokens, out);
     }
-    let mut module = if source.text[..start].contains("MODULE") || lex::module_header(&source.text).is_some() {
-        check_comment_markers(source, &block_tokens, out);
-        if out.has_errors() {
-            // The comment around the block may end earlier than intended, so errors in the module could be spurious.
-            parse_module(source, &mut Diagnostics::default())
+    let mut module =
+        if source.text[..start].contains("MODULE") || lex::module_header(&source.text).is_some() {
+            check_comment_markers(source, &block_tokens, out);
+            if out.has_errors() {
+                // The comment around the block may end earlier than intended, so errors in the module could be spurious.
+                parse_module(source, &mut Diagnostics::default())
+            } else {
+                parse_module(source, out)
+            }
         } else {
-            parse_module(source, out)
-        }
-    } else {
-        Module::default()
-    };
-    module.instantiates.extend(module::instantiated(source, &block_tokens.tokens));
+            Module::default()
+        };
+    module
+        .instantiates
+        .extend(module::instantiated(source, &block_tokens.tokens));
     (module, block)
 }
 
 /// Returns the header of the file's block. If the file has no usable block, reports the reason and returns `None`.
 fn usable_header(source: &Source, out: &mut Diagnostics) -> Option<Header> {
     let Some(header) = header::find(source) else {
-        let line = |at: usize| source.span(at..at + source.text[at..].lines().next().unwrap_or("").trim_end().len());
-        let algorithm = ["--algorithm ", "--fair algorithm "].into_iter().find_map(|words| source.text.find(words));
+        let line = |at: usize| {
+            source.span(
+                at..at
+                    + source.text[at..]
+                        .lines()
+                        .next()
+                        .unwrap_or("")
+                        .trim_end()
+                        .len(),
+            )
+        };
+        let algorithm = ["--algorithm ", "--fair algorithm "]
+            .into_iter()
+            .find_map(|words| source.text.find(words));
         out.push(match (source.text.find("--mpcal "), algorithm) {
             (Some(at), _) => Diagnostic::error("no-block", line(at), "this block has no braces")
                 .because("an MPCal block is written in C-syntax, not in P-syntax (`begin … end`)")
@@ -109,14 +128,24 @@ fn usable_header(source: &Source, out: &mut Diagnostics) -> Option<Header> {
         return None;
     };
     // `pcal.trans` accepts an algorithm anywhere in the file.
-    let is_before = |module: &usize| header.dialect == Dialect::Mpcal && *module > header.range.start;
+    let is_before =
+        |module: &usize| header.dialect == Dialect::Mpcal && *module > header.range.start;
     if let Some(module) = lex::module_header(&source.text).filter(is_before) {
-        let line = source.text[module..].lines().next().unwrap_or("").trim_end().len();
+        let line = source.text[module..]
+            .lines()
+            .next()
+            .unwrap_or("")
+            .trim_end()
+            .len();
         out.push(
-            Diagnostic::error("no-block", source.span(header.range), "the block comes before the module")
-                .because("the module and what it extends are not known yet")
-                .and(source.span(module..module + line), "the module starts here")
-                .help("move the block into a comment of the module"),
+            Diagnostic::error(
+                "no-block",
+                source.span(header.range),
+                "the block comes before the module",
+            )
+            .because("the module and what it extends are not known yet")
+            .and(source.span(module..module + line), "the module starts here")
+            .help("move the block into a comment of the module"),
         );
         return None;
     }
@@ -204,26 +233,41 @@ pub(crate) fn parse_module(source: &Source, out: &mut Diagnostics) -> Module {
 ///
 /// Leaves `module` unchanged if that text has a syntax error.
 pub(crate) fn parse_translation(source: &Source, region: Range<usize>, module: &mut Module) {
-    let mut tokens = lex(source, region.start, lex::LexerStop::TextEnd, &mut Diagnostics::default()).tokens;
+    let mut tokens = lex(
+        source,
+        region.start,
+        lex::LexerStop::TextEnd,
+        &mut Diagnostics::default(),
+    )
+    .tokens;
     tokens.retain(|token| source.range(token.span).end <= region.end);
     let cx = tokens::ParseContext::new(source);
     if let Ok((_, units)) = module::definitions(tokens::Tokens::new(&cx, &tokens, false)) {
         module.translation = units;
-        module.instantiates.extend(module::instantiated(source, &tokens));
+        module
+            .instantiates
+            .extend(module::instantiated(source, &tokens));
     }
 }
 
 /// Warns if the file contains a second MPCal block, because only the first block is compiled.
 fn check_only_block(source: &Source, start: usize, block: &LexerOutput, out: &mut Diagnostics) {
-    let end = block.tokens.last().map_or(start, |t| source.range(t.span).end);
+    let end = block
+        .tokens
+        .last()
+        .map_or(start, |t| source.range(t.span).end);
     let mut headers = header::mpcal_blocks(&source.text).map(|header| header.range);
     let (first, second) = (headers.next(), headers.find(|h| h.start >= end));
     if let (Some(first), Some(second)) = (first, second) {
         out.push(
-            Diagnostic::warning("second-block", source.span(second), "a second MPCal block in one file")
-                .because("it is ignored: a file has one block")
-                .and(source.span(first), "only this block is compiled")
-                .help("move it to a module of its own, or remove it"),
+            Diagnostic::warning(
+                "second-block",
+                source.span(second),
+                "a second MPCal block in one file",
+            )
+            .because("it is ignored: a file has one block")
+            .and(source.span(first), "only this block is compiled")
+            .help("move it to a module of its own, or remove it"),
         );
     }
 }
@@ -233,7 +277,9 @@ fn check_only_block(source: &Source, start: usize, block: &LexerOutput, out: &mu
 /// The check looks at the text after the block, which is normally the author's prose. If that text starts with `}` or
 /// with a declaration, it is taken to be the rest of the block.
 fn check_end(source: &Source, block: &LexerOutput, out: &mut Diagnostics) {
-    let Some(last) = block.tokens.last().filter(|t| source.slice(t.span) == "}") else { return };
+    let Some(last) = block.tokens.last().filter(|t| source.slice(t.span) == "}") else {
+        return;
+    };
     let rest = lex::skip_trivia(&source.text[source.range(last.span).end..]);
     let start = source.text.len() - rest.len();
     let at = match rest.chars().next() {
@@ -242,7 +288,13 @@ fn check_end(source: &Source, block: &LexerOutput, out: &mut Diagnostics) {
         // slow.
         Some('a'..='z') => block::leading_part_span(
             source,
-            &lex(source, start, lex::LexerStop::BlockEnd, &mut Diagnostics::default()).tokens,
+            &lex(
+                source,
+                start,
+                lex::LexerStop::BlockEnd,
+                &mut Diagnostics::default(),
+            )
+            .tokens,
         ),
         _ => None,
     };
@@ -265,9 +317,13 @@ fn check_comment_markers(source: &Source, block: &LexerOutput, out: &mut Diagnos
         let closed = text.matches("*)").count();
         if opened != closed {
             out.push(
-                Diagnostic::error("comment-marker", *span, "unbalanced comment marker inside the block")
-                    .because("SANY reads the whole block as a comment, so it counts this marker")
-                    .help("write the marker differently, for example with a space in it"),
+                Diagnostic::error(
+                    "comment-marker",
+                    *span,
+                    "unbalanced comment marker inside the block",
+                )
+                .because("SANY reads the whole block as a comment, so it counts this marker")
+                .help("write the marker differently, for example with a space in it"),
             );
         }
     }

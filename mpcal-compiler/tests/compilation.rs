@@ -17,11 +17,19 @@ fn compilation(block: &str) -> Compilation {
 }
 
 fn with_options(block: &str, options: Options) -> Compilation {
-    Compilation::new(Source::new("m.tla", format!("--mpcal M {{ {block} }}")), &|_| None, options)
+    Compilation::new(
+        Source::new("m.tla", format!("--mpcal M {{ {block} }}")),
+        &|_| None,
+        options,
+    )
 }
 
 fn codes(model: &Compilation) -> Vec<&'static str> {
-    model.diagnostics().iter().map(|problem| problem.code).collect()
+    model
+        .diagnostics()
+        .iter()
+        .map(|problem| problem.code)
+        .collect()
 }
 
 #[test]
@@ -32,7 +40,9 @@ fn compilation_is_send_and_sync() {
 
 #[test]
 fn a_model_with_errors_gives_partial_results() {
-    let unknown = compilation("variables n = 0; archetype A() { l: await m; } process (p = 1) == instance A();");
+    let unknown = compilation(
+        "variables n = 0; archetype A() { l: await m; } process (p = 1) == instance A();",
+    );
     assert_eq!(unknown.model().map(|m| m.archetypes.len()), Some(1));
     assert!(unknown.pluscal().is_none() && unknown.rust().is_none());
     assert_eq!(codes(&unknown), ["unknown-name"]);
@@ -53,7 +63,13 @@ fn passes_run_only_on_demand() {
 #[test]
 fn each_step_may_assign_a_variable() {
     let codes = |body: &str| {
-        let options = Options { rules: Rules { no_multiple_writes: true, ..Rules::default() }, ..Options::default() };
+        let options = Options {
+            rules: Rules {
+                no_multiple_writes: true,
+                ..Rules::default()
+            },
+            ..Options::default()
+        };
         let model = with_options(&format!("variables n = 0; {{ {body} }}"), options);
         // Passes run on demand, so request a result to run the checks.
         let _ = model.pluscal();
@@ -66,9 +82,17 @@ fn each_step_may_assign_a_variable() {
 /// Plain PlusCal allows only one assignment to a variable per step, so the translation must rewrite these.
 #[test]
 fn a_variable_may_be_assigned_again_in_a_step() {
-    for body in ["n := n + 1; n := n * 2;", "if (n = 0) { n := 1; }; n := n + 1;", "n := 1 || m := n; n := m;"] {
+    for body in [
+        "n := n + 1; n := n * 2;",
+        "if (n = 0) { n := 1; }; n := n + 1;",
+        "n := 1 || m := n; n := m;",
+    ] {
         let model = compilation(&format!("variables n = 0, m = 0; {{ l: {body} }}"));
-        assert!(model.pluscal().is_some(), "{body}: {:?}", model.diagnostics());
+        assert!(
+            model.pluscal().is_some(),
+            "{body}: {:?}",
+            model.diagnostics()
+        );
     }
 }
 
@@ -84,10 +108,15 @@ fn macro_expansion_avoids_capture() {
 /// Explores a block in a module that defines `Op` and `++`. Returns the number of states, or the first error.
 #[cfg(feature = "interpret")]
 fn explore(block: &str) -> Result<usize, String> {
-    let head = "---- MODULE m ----\nEXTENDS Integers, Sequences, TLC\nOp(k) == k + 1\na ++ b == a + b";
-    let source = Source::new("m.tla", format!("{head}\n(*\n--mpcal m {{ {block} }}\n*)\n====\n"));
+    let head =
+        "---- MODULE m ----\nEXTENDS Integers, Sequences, TLC\nOp(k) == k + 1\na ++ b == a + b";
+    let source = Source::new(
+        "m.tla",
+        format!("{head}\n(*\n--mpcal m {{ {block} }}\n*)\n====\n"),
+    );
     let model = Compilation::new(source, &|_| None, Options::default());
-    mpcal_compiler::eval::explore(&model, &std::collections::HashMap::new(), 100).map(|summary| summary.states)
+    mpcal_compiler::eval::explore(&model, &std::collections::HashMap::new(), 100)
+        .map(|summary| summary.states)
 }
 
 #[test]
@@ -99,7 +128,11 @@ fn let_definitions_in_a_macro_capture_no_name() {
         ("LET F(e) == e + 1 IN F(100) + e", "5", 106),
         ("LET f[n \\in {7}] == n + e IN f[7]", "n", 8),
         ("LET e == e + 1 IN e", "5", 6),
-        ("LET RECURSIVE Op(_) Op(k) == IF k = 0 THEN e ELSE Op(k - 1) IN Op(3)", "Op(1)", 2),
+        (
+            "LET RECURSIVE Op(_) Op(k) == IF k = 0 THEN e ELSE Op(k - 1) IN Op(3)",
+            "Op(1)",
+            2,
+        ),
         ("LET a ++ b == a * b IN 10 ++ e", "1 ++ 2", 30),
         ("LET n == 100 IN n + e", "n + n_1", 111),
         ("LET n == 100 IN n + n_1 + e", "n", 111),
@@ -119,25 +152,43 @@ fn a_call_that_returns_to_error_fails_after_the_procedure() {
     assert!(explore(returns).is_err_and(|error| error.contains("the label Error")));
     let model = compilation(returns);
     let emitted = model.rust().expect("the model is valid");
-    assert!(emitted.contains("return_to: Label::Error") && emitted.contains("the label Error"), "{emitted}");
+    assert!(
+        emitted.contains("return_to: Label::Error") && emitted.contains("the label Error"),
+        "{emitted}"
+    );
     // `Q` has no `return`, so its call returns to `Error`. That is harmless, because `P` never returns.
-    assert_eq!(explore("procedure P() { p: goto p; } procedure Q() { q: call P(); } { l: call Q(); }"), Ok(3));
+    assert_eq!(
+        explore("procedure P() { p: goto p; } procedure Q() { q: call P(); } { l: call Q(); }"),
+        Ok(3)
+    );
 }
 
 #[test]
 #[cfg(feature = "interpret")]
 fn random_element_of_the_empty_set_fails_if_it_is_evaluated() {
-    let assign = |value: &str| explore(&format!("variables s = {{}}, n = 0; {{ l: n := {value}; }}"));
+    let assign = |value: &str| {
+        explore(&format!(
+            "variables s = {{}}, n = 0; {{ l: n := {value}; }}"
+        ))
+    };
     for value in ["RandomElement(s)", "IF n = 0 THEN RandomElement(s) ELSE 0"] {
-        assert!(assign(value).is_err_and(|error| error.contains("empty set")), "{value}");
+        assert!(
+            assign(value).is_err_and(|error| error.contains("empty set")),
+            "{value}"
+        );
     }
     assert_eq!(assign("IF s = {} THEN 0 ELSE RandomElement(s)"), Ok(2));
-    assert_eq!(assign("IF RandomElement(BOOLEAN) THEN RandomElement(1..3) ELSE 0"), Ok(5));
+    assert_eq!(
+        assign("IF RandomElement(BOOLEAN) THEN RandomElement(1..3) ELSE 0"),
+        Ok(5)
+    );
 }
 
 #[test]
 fn a_variable_has_the_types_of_all_assigned_values() {
-    let types = compilation("variables n = 0; { l: n := \"none\"; }").types().expect("the model is valid");
+    let types = compilation("variables n = 0; { l: n := \"none\"; }")
+        .types()
+        .expect("the model is valid");
     assert!(types.contains("$IntOrStr"), "{types}");
 }
 
@@ -146,9 +197,19 @@ fn an_assignment_ends_narrowing_by_a_guard() {
     let text = "---- MODULE m ----\nCONSTANT None\n(*\n--mpcal m { process (p = 1) variables a = 1, b = 2; \
                 { l: if (a # None) { a := None; b := a; }; } }\n*)\n====\n";
     let configuration = Some(Source::new("m.cfg", "CONSTANT None = None"));
-    let options = Options { configuration, ..Options::default() };
-    let types = Compilation::new(Source::new("m.tla", text), &|_| None, options).types().expect("the model is valid");
-    assert!(types.lines().any(|line| line.contains("p.b ") && line.ends_with("$IntOrNone")), "{types}");
+    let options = Options {
+        configuration,
+        ..Options::default()
+    };
+    let types = Compilation::new(Source::new("m.tla", text), &|_| None, options)
+        .types()
+        .expect("the model is valid");
+    assert!(
+        types
+            .lines()
+            .any(|line| line.contains("p.b ") && line.ends_with("$IntOrNone")),
+        "{types}"
+    );
 }
 
 #[test]
@@ -158,7 +219,10 @@ fn a_variable_has_a_value_if_every_path_assigns_it() {
             "archetype A(ref out) variables n; {{ a: either {{ n := 1; }} or {{ {branch} }}; b: out := n; }} \
              variables out = 0; process (p = 1) == instance A(ref out);"
         ));
-        model.rust().expect("the model is valid").contains("let n = self.state.n.get()?;")
+        model
+            .rust()
+            .expect("the model is valid")
+            .contains("let n = self.state.n.get()?;")
     };
     assert!(checks_once("n := 2;"));
     assert!(!checks_once("skip;"));
@@ -179,18 +243,43 @@ fn after_an_assignment_fields_are_those_of_the_new_record() {
 /// Checks a listing of each reference in `text`: its line and spelling, and the kind and line of its declaration.
 #[track_caller]
 fn check_names(text: &str, expected: Expect) {
-    let module = ("M.tla".to_owned(), "---- MODULE M ----\nCONSTANT C\nTwice(n) == n + n\n====\n".to_owned());
+    let module = (
+        "M.tla".to_owned(),
+        "---- MODULE M ----\nCONSTANT C\nTwice(n) == n + n\n====\n".to_owned(),
+    );
     let source = Source::new("m.tla", text.trim_start());
-    let model = Compilation::new(source, &|name| (name == "M").then(|| module.clone()), Options::default());
+    let model = Compilation::new(
+        source,
+        &|name| (name == "M").then(|| module.clone()),
+        Options::default(),
+    );
     let (names, sources) = (model.names(), model.sources());
     let mut shown = String::new();
-    for m in names.mentions.iter().filter(|m| sources.file(m.span).path == "m.tla") {
-        let Meaning::Declared(id) = m.meaning else { continue };
+    for m in names
+        .mentions
+        .iter()
+        .filter(|m| sources.file(m.span).path == "m.tla")
+    {
+        let Meaning::Declared(id) = m.meaning else {
+            continue;
+        };
         let d = &names.declarations[id];
         if d.span != m.span {
-            let (file, line) = (sources.file(m.span), sources.file(d.span).line(d.span.start));
-            let path = if sources.file(d.span).path == "m.tla" { "" } else { "M:" };
-            shown += &format!("{} {} {:?} {path}{line}\n", file.line(m.span.start), sources.slice(m.span), d.kind);
+            let (file, line) = (
+                sources.file(m.span),
+                sources.file(d.span).line(d.span.start),
+            );
+            let path = if sources.file(d.span).path == "m.tla" {
+                ""
+            } else {
+                "M:"
+            };
+            shown += &format!(
+                "{} {} {:?} {path}{line}\n",
+                file.line(m.span.start),
+                sources.slice(m.span),
+                d.kind
+            );
         }
     }
     expected.assert_eq(&shown);
@@ -259,9 +348,17 @@ fn names_resolve_despite_syntax_errors() {
 /// Checks the TLA+ action that is generated for a critical section with the given statements.
 #[track_caller]
 fn check_action(statements: &str, expected: Expect) {
-    let model = compilation(&format!("variables x = 0, y = 0, q = <<>>; {{ l: {statements} }}"));
-    let tla = model.tla().unwrap_or_else(|| panic!("{}", model.report(false)));
-    expected.assert_eq(tla.split("\n\n").find(|definition| definition.starts_with("l ==")).expect("`l` is an action"));
+    let model = compilation(&format!(
+        "variables x = 0, y = 0, q = <<>>; {{ l: {statements} }}"
+    ));
+    let tla = model
+        .tla()
+        .unwrap_or_else(|| panic!("{}", model.report(false)));
+    expected.assert_eq(
+        tla.split("\n\n")
+            .find(|definition| definition.starts_with("l =="))
+            .expect("`l` is an action"),
+    );
 }
 
 #[test]
@@ -308,8 +405,16 @@ fn a_value_stays_lazy_if_a_path_may_ignore_it() {
         "x := [i \\in DOMAIN q |-> h + h];",
         "with (i \\in DOMAIN q) { x := h + h; };",
     ] {
-        let model = compilation(&format!("variables x = 0, q = <<>>; {{ l: with (h = q[1]) {{ {statements} }} }}"));
-        assert!(model.tla().is_some_and(|tla| tla.contains("LET h == q[1] IN")), "{statements}: {:?}", model.tla());
+        let model = compilation(&format!(
+            "variables x = 0, q = <<>>; {{ l: with (h = q[1]) {{ {statements} }} }}"
+        ));
+        assert!(
+            model
+                .tla()
+                .is_some_and(|tla| tla.contains("LET h == q[1] IN")),
+            "{statements}: {:?}",
+            model.tla()
+        );
     }
 }
 
@@ -326,12 +431,20 @@ fn an_assigned_formula_keeps_its_parentheses() {
           /\ UNCHANGED q"#]],
     );
     let model = compilation("variables x = TRUE \\/ FALSE; { l: skip; }");
-    assert!(model.tla().is_some_and(|tla| tla.contains("x = (TRUE \\/ FALSE)")), "{:?}", model.tla());
+    assert!(
+        model
+            .tla()
+            .is_some_and(|tla| tla.contains("x = (TRUE \\/ FALSE)")),
+        "{:?}",
+        model.tla()
+    );
 }
 
 /// Compiles a module that extends `modules` and holds `block`, and returns its Rust. No back end may report anything.
 fn rust_of(modules: &str, block: &str) -> String {
-    let text = format!("---- MODULE m ----\nEXTENDS {modules}\nsender == 1\n(* --mpcal M {{ {block} }} *)\n====");
+    let text = format!(
+        "---- MODULE m ----\nEXTENDS {modules}\nsender == 1\n(* --mpcal M {{ {block} }} *)\n===="
+    );
     let model = Compilation::new(Source::new("m.tla", text), &|_| None, Options::default());
     let _ = (model.pluscal(), model.tla(), model.rust());
     assert_eq!(model.report(false), "");
@@ -348,8 +461,14 @@ fn a_standard_macro_is_typed_for_each_variable_and_avoids_the_names_of_the_model
            process (p = 1) == instance ReliableLink(ref queue[_], ref other[_])
              mapping queue[_] via ReliableLink mapping other[_] via ReliableLink;"#,
     );
-    assert!(rust.contains("pub use rt::standard::ReliableLink as ReliableLinkMapping;"), "{rust}");
-    assert!(rust.contains("type Write = i64;") && rust.contains("type Write = bool;"), "{rust}");
+    assert!(
+        rust.contains("pub use rt::standard::ReliableLink as ReliableLinkMapping;"),
+        "{rust}"
+    );
+    assert!(
+        rust.contains("type Write = i64;") && rust.contains("type Write = bool;"),
+        "{rust}"
+    );
 }
 
 #[test]
@@ -376,8 +495,14 @@ fn a_link_and_its_broadcast_have_the_types_of_the_identifiers_and_messages() {
            process (x = "a") == instance A(ref net) mapping net via Broadcast;
            process (y = "b") == instance B(ref net[_]) mapping net[_] via ReliableLink;"#,
     );
-    assert!(rust.contains("pub net: rt::Function<rt::Str, rt::Function<rt::Str, rt::Seq<bool>>>"), "{rust}");
-    assert!(rust.contains("rt::Bound<(), rt::Function<rt::Str, bool>> + Broadcast"), "{rust}");
+    assert!(
+        rust.contains("pub net: rt::Function<rt::Str, rt::Function<rt::Str, rt::Seq<bool>>>"),
+        "{rust}"
+    );
+    assert!(
+        rust.contains("rt::Bound<(), rt::Function<rt::Str, bool>> + Broadcast"),
+        "{rust}"
+    );
 }
 
 #[test]
@@ -393,7 +518,11 @@ fn a_link_may_not_promise_more_than_its_mailboxes() {
         codes(&model).contains(&"standard-mapping")
     };
     assert!(is_rejected("", "Broadcast", "LossyLink(ref f)"));
-    assert!(!is_rejected("", "LossyBroadcast(ref f)", "LossyLink(ref f)"));
+    assert!(!is_rejected(
+        "",
+        "LossyBroadcast(ref f)",
+        "LossyLink(ref f)"
+    ));
     assert!(is_rejected("(* @durable *)", "Broadcast", "ReliableLink"));
     assert!(!is_rejected("(* @durable *)", "Broadcast", "DurableLink"));
 }
@@ -425,7 +554,12 @@ fn restart_resets_an_entry_whose_index_is_another_name_for_self() {
              variables seen = [n \\in {{1}} |-> 7];
              process (p \\in {{1}}) == instance A(ref seen[_]);"
         ));
-        assert!(model.pluscal().is_some_and(|text| text.contains("seen[self] := 7")), "{access}");
+        assert!(
+            model
+                .pluscal()
+                .is_some_and(|text| text.contains("seen[self] := 7")),
+            "{access}"
+        );
     }
 }
 
@@ -470,7 +604,9 @@ fn a_link_starts_without_messages() {
         codes(&model).contains(&"standard-mapping")
     };
     assert!(is_rejected("IF n = 1 THEN 2 :> <<5>> ELSE <<>>"));
-    assert!(is_rejected("CASE n = 1 -> (2 :> <<5>>) @@ <<>> [] OTHER -> <<>>"));
+    assert!(is_rejected(
+        "CASE n = 1 -> (2 :> <<5>>) @@ <<>> [] OTHER -> <<>>"
+    ));
     assert!(!is_rejected("IF n = 1 THEN <<>> ELSE <<>>"));
 }
 

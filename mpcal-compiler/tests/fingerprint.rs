@@ -45,17 +45,35 @@ fn compile(model: &str, modules: &[(&str, &str)]) -> String {
 }
 
 fn compile_with(model: &str, modules: &[(&str, &str)], entries: &str) -> String {
-    let configuration = Some(Source::new("m.cfg", format!("CONSTANTS N = 2 Nil = Nil {entries}")));
+    let configuration = Some(Source::new(
+        "m.cfg",
+        format!("CONSTANTS N = 2 Nil = Nil {entries}"),
+    ));
     let load = |name: &str| {
-        modules.iter().find(|(n, _)| *n == name).map(|(_, text)| (format!("{name}.tla"), (*text).to_owned()))
+        modules
+            .iter()
+            .find(|(n, _)| *n == name)
+            .map(|(_, text)| (format!("{name}.tla"), (*text).to_owned()))
     };
-    let compilation =
-        Compilation::new(Source::new("m.tla", model), &load, Options { configuration, ..Options::default() });
-    compilation.rust().unwrap_or_else(|| panic!("{}", compilation.report(false))).to_owned()
+    let compilation = Compilation::new(
+        Source::new("m.tla", model),
+        &load,
+        Options {
+            configuration,
+            ..Options::default()
+        },
+    );
+    compilation
+        .rust()
+        .unwrap_or_else(|| panic!("{}", compilation.report(false)))
+        .to_owned()
 }
 
 fn between<'t>(text: &'t str, start: &str, end: char) -> &'t str {
-    text.split_once(start).and_then(|(_, rest)| rest.split_once(end)).expect(start).0
+    text.split_once(start)
+        .and_then(|(_, rest)| rest.split_once(end))
+        .expect(start)
+        .0
 }
 
 fn hash(model: &str) -> String {
@@ -75,7 +93,8 @@ fn the_hash_is_pinned() {
 
 #[test]
 fn a_configured_definition_counts_if_archetypes_use_it() {
-    let with = |entries| between(&compile_with(MODEL, &[], entries), "rt::model_hash(", ')').to_owned();
+    let with =
+        |entries| between(&compile_with(MODEL, &[], entries), "rt::model_hash(", ')').to_owned();
     assert_eq!(with("Spare = 8"), hash(MODEL));
     assert_ne!(with("Quorum = 5"), hash(MODEL));
     assert_ne!(with("Quorum = 5"), with("Quorum = 6"));
@@ -92,22 +111,39 @@ fn edits_outside_of_production_code_keep_the_hash() {
         ("Quorum", "Majority"),
         ("Twice(x) == <<x, x>>", "Twice(y) == <<y, y>>"),
         // Mapping macros. The second edit uses an operator of the archetypes at another type.
-        ("yield Append($variable, $value);", "either { yield Append($variable, $value); } or { yield $variable; };"),
-        ("write { yield", "write { await Twice(TRUE)[2] /\\ Len($variable) < Spare; yield"),
+        (
+            "yield Append($variable, $value);",
+            "either { yield Append($variable, $value); } or { yield $variable; };",
+        ),
+        (
+            "write { yield",
+            "write { await Twice(TRUE)[2] /\\ Len($variable) < Spare; yield",
+        ),
         ("Link", "Channel"),
         // Checker-only processes, instances and global variables.
         ("crashed := TRUE;", "crashed := Spare > Quorum; out := 5;"),
         ("process (crasher = -1) { crash: crashed := TRUE; }", ""),
-        ("process (client \\in 1..N)", "fair process (customer \\in 2..N)"),
+        (
+            "process (client \\in 1..N)",
+            "fair process (customer \\in 2..N)",
+        ),
         ("out = 0,", "out = 1, extra = {},"),
         // Declarations that shift the compiler's ids.
         ("CONSTANTS N, Nil", "CONSTANTS Nil, N"),
-        ("  procedure Report", "  procedure Unused(a) variables b = Spare; { unused: return; }\n  procedure Report"),
+        (
+            "  procedure Report",
+            "  procedure Unused(a) variables b = Spare; { unused: return; }\n  procedure Report",
+        ),
     ] {
         assert_eq!(hash(&edited(MODEL, from, to)), original, "{from} -> {to}");
     }
-    let client = &MODEL[MODEL.find("  archetype Client").unwrap()..MODEL.find("  archetype Server").unwrap()];
-    let reordered = edited(&edited(MODEL, client, ""), "  variables net", &format!("{client}  variables net"));
+    let client = &MODEL
+        [MODEL.find("  archetype Client").unwrap()..MODEL.find("  archetype Server").unwrap()];
+    let reordered = edited(
+        &edited(MODEL, client, ""),
+        "  variables net",
+        &format!("{client}  variables net"),
+    );
     assert_eq!(hash(&reordered), original);
 }
 
@@ -127,7 +163,10 @@ fn edits_of_behaviour_or_of_messages_change_the_hash() {
         ("assert LET", "await LET"),
         ("= \"ask\")", "= \"stop\")"),
         // The archetypes are unchanged, but a new tag shifts the positions of the others on the wire.
-        ("yield m;", "either { yield m; } or { yield [kind |-> \"abort\", n |-> 0]; };"),
+        (
+            "yield m;",
+            "either { yield m; } or { yield [kind |-> \"abort\", n |-> 0]; };",
+        ),
     ] {
         let hash = hash(&edited(MODEL, from, to));
         assert!(!seen.contains(&hash), "{from} -> {to}");
@@ -148,22 +187,58 @@ fn the_id_of_a_seam_is_pinned_and_follows_its_modules() {
         process (other = 2) == seam talk says Asked hears Told;
         process (a = 1) == instance A(ref talk, ref talk) mapping @1 via Asked mapping @2 via Told;
     } *)\n====";
-    let talk = "---- MODULE talk ----\nEXTENDS base\nAsked(said) == Words\nTold(said) == said.Asked\n====";
+    let talk =
+        "---- MODULE talk ----\nEXTENDS base\nAsked(said) == Words\nTold(said) == said.Asked\n====";
     let base = "---- MODULE base ----\nEXTENDS Naturals\nWords == 1..2\n====";
     let id = |talk: &str, base: &str| {
-        between(&compile(model, &[("talk", talk), ("base", base)]), "rt::Says<", ',').trim().to_owned()
+        between(
+            &compile(model, &[("talk", talk), ("base", base)]),
+            "rt::Says<",
+            ',',
+        )
+        .trim()
+        .to_owned()
     };
     let original = id(talk, base);
     assert_eq!(original, "6088613546069593213u64");
-    assert_eq!(id(&edited(talk, "Told(said) ==", "THEOREM TRUE\n\\* An answer.\nTold(said) ==\n "), base), original);
+    assert_eq!(
+        id(
+            &edited(
+                talk,
+                "Told(said) ==",
+                "THEOREM TRUE\n\\* An answer.\nTold(said) ==\n "
+            ),
+            base
+        ),
+        original
+    );
     assert_ne!(id(&edited(talk, "said.Asked", "Words"), base), original);
     assert_ne!(id(talk, &edited(base, "1..2", "1..3")), original);
 }
 
 #[test]
 fn the_arguments_of_a_mapping_macro_do_not_change_the_hash() {
-    let model = edited(MODEL, "mapping macro Link {", "import Timer; mapping macro Link(ref flag, Limit) {");
-    let model = edited(&model, "write { yield", "write { await Len($variable) < Limit; flag := TRUE; yield");
-    let model = edited(&model, "ref out) mapping net[_] via Link", "ref out) mapping net[_] via Link(ref crashed, 1)");
-    assert_eq!(hash(&edited(&model, "via Link;", "via Link(ref crashed, Spare + N);")), hash(MODEL));
+    let model = edited(
+        MODEL,
+        "mapping macro Link {",
+        "import Timer; mapping macro Link(ref flag, Limit) {",
+    );
+    let model = edited(
+        &model,
+        "write { yield",
+        "write { await Len($variable) < Limit; flag := TRUE; yield",
+    );
+    let model = edited(
+        &model,
+        "ref out) mapping net[_] via Link",
+        "ref out) mapping net[_] via Link(ref crashed, 1)",
+    );
+    assert_eq!(
+        hash(&edited(
+            &model,
+            "via Link;",
+            "via Link(ref crashed, Spare + N);"
+        )),
+        hash(MODEL)
+    );
 }

@@ -4,8 +4,11 @@ use mpcal_compiler::{Compilation, Options, Source};
 
 /// Translates a block to PlusCal, TLA+ and Rust, and returns the rendered diagnostics.
 fn report(block: &str) -> String {
-    let model =
-        Compilation::new(Source::new("m.tla", format!("--mpcal M {{ {block} }}")), &|_| None, Options::default());
+    let model = Compilation::new(
+        Source::new("m.tla", format!("--mpcal M {{ {block} }}")),
+        &|_| None,
+        Options::default(),
+    );
     let is_compiled = model.pluscal().is_some() && model.tla().is_some() && model.rust().is_some();
     assert_eq!(is_compiled, !model.has_errors());
     model.report(false)
@@ -29,7 +32,11 @@ fn a_mapping_macro_takes_a_global_variable_as_a_parameter() {
                  process (p = 1) == instance A(ref v) mapping v via Lossy{parameters};"
             )
         };
-        check(&model(""), "add a parameter `ref losses` to the mapping macro", &model("(ref losses)"));
+        check(
+            &model(""),
+            "add a parameter `ref losses` to the mapping macro",
+            &model("(ref losses)"),
+        );
     }
 }
 
@@ -44,7 +51,11 @@ fn an_archetype_takes_a_global_variable_as_a_parameter() {
 
 #[test]
 fn a_global_variable_is_declared_before_its_use() {
-    check("variables a = b, b = 0; { l: a := b; }", "declare `b` before", "variables b = 0, a = b; { l: a := b; }");
+    check(
+        "variables a = b, b = 0; { l: a := b; }",
+        "declare `b` before",
+        "variables b = 0, a = b; { l: a := b; }",
+    );
 }
 
 #[test]
@@ -63,12 +74,27 @@ fn a_label_moves_to_a_loop_through_macros_and_blocks() {
     let states = |body: &str| {
         let text = format!("--mpcal M {{ {LOOP} macro Two() {{ Count(); }} macro Three() {{ {{ Two(); }} }} {body} }}");
         let model = Compilation::new(Source::new("m.tla", text), &|_| None, Options::default());
-        let tla = model.tla().unwrap_or_else(|| panic!("{}", model.report(false)));
-        tla.lines().filter(|line| !line.contains("\\* Macro")).collect::<Vec<_>>().join("\n")
+        let tla = model
+            .tla()
+            .unwrap_or_else(|| panic!("{}", model.report(false)));
+        tla.lines()
+            .filter(|line| !line.contains("\\* Macro"))
+            .collect::<Vec<_>>()
+            .join("\n")
     };
     let direct = states("process (p = 1) { l: while (x < 2) { x := x + 1; } }");
-    for statement in ["Count();", "Two();", "Three();", "{ Three(); }", "{ while (x < 2) { x := x + 1; } }"] {
-        assert_eq!(states(&format!("process (p = 1) {{ l: {statement} }}")), direct, "{statement}");
+    for statement in [
+        "Count();",
+        "Two();",
+        "Three();",
+        "{ Three(); }",
+        "{ while (x < 2) { x := x + 1; } }",
+    ] {
+        assert_eq!(
+            states(&format!("process (p = 1) {{ l: {statement} }}")),
+            direct,
+            "{statement}"
+        );
     }
 }
 
@@ -100,6 +126,13 @@ fn a_variable_that_is_passed_twice_is_mapped_by_position() {
              process (p = 1) == instance A(ref c, ref c) {mappings};"
         )
     };
-    check(&model("mapping c via Plain"), "write `@2` to map `back`", &model("mapping @2 via Plain"));
-    assert_eq!(report(&model("mapping @1 via Plain mapping c via Plain")), "");
+    check(
+        &model("mapping c via Plain"),
+        "write `@2` to map `back`",
+        &model("mapping @2 via Plain"),
+    );
+    assert_eq!(
+        report(&model("mapping @1 via Plain mapping c via Plain")),
+        ""
+    );
 }

@@ -40,14 +40,23 @@ const MAX_BYTES: u64 = 1 << 30;
 pub(crate) fn serialize(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let path = m.as_string(a[1])?;
     let is_compressed = m.as_boolean(a[2])?;
-    if m.store.any_part(a[0], &mut |part| part.kind() == Kind::Symbolic) {
+    if m.store
+        .any_part(a[0], &mut |part| part.kind() == Kind::Symbolic)
+    {
         return Err(m.mismatch("a value whose sets can be enumerated", a[0]));
     }
 
-    let encoded = encode(&m.store.to_value(a[0]), &mut m.run.model_values.lock(), is_compressed);
+    let encoded = encode(
+        &m.store.to_value(a[0]),
+        &mut m.run.model_values.lock(),
+        is_compressed,
+    );
     let bytes = encoded.map_err(|cause| m.fail(format!("cannot write {path}: {cause}")))?;
     if !m.is_replaying {
-        m.run.host.write_file(&path, &bytes, false).map_err(|message| m.fail(message))?;
+        m.run
+            .host
+            .write_file(&path, &bytes, false)
+            .map_err(|message| m.fail(message))?;
     }
     Ok(ValueId::TRUE)
 }
@@ -57,16 +66,30 @@ pub(crate) fn deserialize(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eva
     let path = m.as_string(a[0])?;
     let is_compressed = m.as_boolean(a[1])?;
 
-    let mut bytes = m.run.host.read_file(&path).map_err(|message| m.fail(message))?;
+    let mut bytes = m
+        .run
+        .host
+        .read_file(&path)
+        .map_err(|message| m.fail(message))?;
     if is_compressed {
-        bytes = decompress(&bytes).map_err(|cause| m.fail(format!("cannot decompress {path}: {cause}")))?;
+        bytes = decompress(&bytes)
+            .map_err(|cause| m.fail(format!("cannot decompress {path}: {cause}")))?;
     }
-    Decoder { m, path: &path, rest: &bytes, numbered: Vec::new() }.value(0)
+    Decoder {
+        m,
+        path: &path,
+        rest: &bytes,
+        numbered: Vec::new(),
+    }
+    .value(0)
 }
 
 fn decompress(compressed: &[u8]) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
-    match MultiGzDecoder::new(compressed).take(MAX_BYTES + 1).read_to_end(&mut bytes) {
+    match MultiGzDecoder::new(compressed)
+        .take(MAX_BYTES + 1)
+        .read_to_end(&mut bytes)
+    {
         Ok(len) if len as u64 > MAX_BYTES => Err("its content is larger than 1 GiB".to_owned()),
         Ok(_) => Ok(bytes),
         Err(error) => Err(error.to_string()),
@@ -75,22 +98,35 @@ fn decompress(compressed: &[u8]) -> Result<Vec<u8>, String> {
 
 /// Returns the position of `name` in `model_values`, to which it is added if it is new.
 pub(crate) fn register_model_value(model_values: &mut Vec<Arc<str>>, name: &str) -> usize {
-    model_values.iter().position(|known| **known == *name).unwrap_or_else(|| {
-        model_values.push(name.into());
-        model_values.len() - 1
-    })
+    model_values
+        .iter()
+        .position(|known| **known == *name)
+        .unwrap_or_else(|| {
+            model_values.push(name.into());
+            model_values.len() - 1
+        })
 }
 
 /// Returns the content of a file that holds `value`. Fails if a number is too large for the format.
-pub(crate) fn encode(value: &Value, model_values: &mut Vec<Arc<str>>, is_compressed: bool) -> Result<Vec<u8>, String> {
-    let mut encoder = Encoder { bytes: Vec::new(), model_values };
+pub(crate) fn encode(
+    value: &Value,
+    model_values: &mut Vec<Arc<str>>,
+    is_compressed: bool,
+) -> Result<Vec<u8>, String> {
+    let mut encoder = Encoder {
+        bytes: Vec::new(),
+        model_values,
+    };
     encoder.value(value)?;
     if !is_compressed {
         return Ok(encoder.bytes);
     }
 
     let mut compressor = GzEncoder::new(Vec::new(), Compression::default());
-    compressor.write_all(&encoder.bytes).and_then(|()| compressor.finish()).map_err(|error| error.to_string())
+    compressor
+        .write_all(&encoder.bytes)
+        .and_then(|()| compressor.finish())
+        .map_err(|error| error.to_string())
 }
 
 /// A writer of values. It marks every collection as unsorted, because the order of strings depends on the reader's
@@ -102,14 +138,17 @@ struct Encoder<'e> {
 
 impl Encoder<'_> {
     fn integer(&mut self, number: i64) -> Result<(), String> {
-        let narrow = i32::try_from(number).map_err(|_| format!("{number} does not fit in 32 bits"))?;
+        let narrow =
+            i32::try_from(number).map_err(|_| format!("{number} does not fit in 32 bits"))?;
         self.bytes.extend(narrow.to_be_bytes());
         Ok(())
     }
 
     /// Writes a small number in two bytes, and a large one negated in four.
     fn natural(&mut self, number: usize) -> Result<(), String> {
-        let Ok(small) = i16::try_from(number) else { return self.integer(-(number as i64)) };
+        let Ok(small) = i16::try_from(number) else {
+            return self.integer(-(number as i64));
+        };
         self.bytes.extend(small.to_be_bytes());
         Ok(())
     }
@@ -124,12 +163,15 @@ impl Encoder<'_> {
             Value::Str(text) => {
                 // The first two numbers have a meaning only in the process of TLC that wrote them.
                 self.bytes.push(STRING);
-                [0, -1, text.as_str().len() as i64].into_iter().try_for_each(|number| self.integer(number))?;
+                [0, -1, text.as_str().len() as i64]
+                    .into_iter()
+                    .try_for_each(|number| self.integer(number))?;
                 self.bytes.extend(text.as_str().bytes());
             }
             Value::Model(name) => {
                 let position = register_model_value(self.model_values, name.as_str());
-                let position = i16::try_from(position).map_err(|_| "there are more than 32,768 model values")?;
+                let position = i16::try_from(position)
+                    .map_err(|_| "there are more than 32,768 model values")?;
                 self.bytes.push(MODEL_VALUE);
                 self.bytes.extend(position.to_be_bytes());
             }
@@ -152,7 +194,9 @@ impl Encoder<'_> {
                     self.natural(function.len())?;
                     self.bytes.push(UNSORTED_DOMAIN);
                 }
-                function.iter().try_for_each(|(key, value)| self.value(&key).and_then(|()| self.value(value)))?;
+                function.iter().try_for_each(|(key, value)| {
+                    self.value(&key).and_then(|()| self.value(value))
+                })?;
             }
         }
         Ok(())
@@ -170,11 +214,17 @@ struct Decoder<'d> {
 
 impl<'d> Decoder<'d> {
     fn invalid(&mut self, cause: &str) -> Failed {
-        self.m.fail(format!("cannot read {} as a value in TLC's binary format: {cause}", self.path))
+        self.m.fail(format!(
+            "cannot read {} as a value in TLC's binary format: {cause}",
+            self.path
+        ))
     }
 
     fn take(&mut self, len: usize) -> Eval<&'d [u8]> {
-        let (taken, rest) = self.rest.split_at_checked(len).ok_or_else(|| self.invalid("the file is truncated"))?;
+        let (taken, rest) = self
+            .rest
+            .split_at_checked(len)
+            .ok_or_else(|| self.invalid("the file is truncated"))?;
         self.rest = rest;
         Ok(taken)
     }
@@ -182,7 +232,11 @@ impl<'d> Decoder<'d> {
     /// Reads a signed number of `len` bytes.
     fn integer(&mut self, len: usize) -> Eval<i64> {
         let bytes = self.take(len)?;
-        Ok(bytes[1..].iter().fold(i64::from(bytes[0] as i8), |high, low| high << 8 | i64::from(*low)))
+        Ok(bytes[1..]
+            .iter()
+            .fold(i64::from(bytes[0] as i8), |high, low| {
+                high << 8 | i64::from(*low)
+            }))
     }
 
     /// Reads a size of four bytes, and ignores its sign.
@@ -200,7 +254,9 @@ impl<'d> Decoder<'d> {
     fn value(&mut self, depth: usize) -> Eval {
         self.m.tick()?;
         if depth > MAX_DEPTH {
-            return Err(self.invalid(&format!("the value is nested more than {MAX_DEPTH} levels deep")));
+            return Err(self.invalid(&format!(
+                "the value is nested more than {MAX_DEPTH} levels deep"
+            )));
         }
 
         match self.take(1)?[0] {
@@ -209,7 +265,9 @@ impl<'d> Decoder<'d> {
             MODEL_VALUE => {
                 let position = self.integer(2)? as usize;
                 let name = self.m.run.model_values.lock().get(position).cloned();
-                let name = name.ok_or_else(|| self.invalid("it has more model values than the configuration"))?;
+                let name = name.ok_or_else(|| {
+                    self.invalid("it has more model values than the configuration")
+                })?;
                 Ok(self.m.store.model_value(&name))
             }
             INTERVAL => {
@@ -220,7 +278,11 @@ impl<'d> Decoder<'d> {
             }
             REFERENCE => {
                 let number = self.natural()?;
-                self.numbered.get(number).copied().flatten().ok_or_else(|| self.invalid("a reference has no target"))
+                self.numbered
+                    .get(number)
+                    .copied()
+                    .flatten()
+                    .ok_or_else(|| self.invalid("a reference has no target"))
             }
             tag => {
                 let number = self.numbered.len();
@@ -241,7 +303,10 @@ impl<'d> Decoder<'d> {
 
                 // TLC writes only the low byte of each character, which preserves Latin-1.
                 let latin1 = |_| bytes.iter().copied().map(char::from).collect();
-                Ok(self.m.store.string(&String::from_utf8(bytes.to_vec()).unwrap_or_else(latin1)))
+                Ok(self
+                    .m
+                    .store
+                    .string(&String::from_utf8(bytes.to_vec()).unwrap_or_else(latin1)))
             }
             SET => {
                 let elements = self.size().and_then(|len| self.values(len, depth))?;
@@ -263,10 +328,15 @@ impl<'d> Decoder<'d> {
                 let low = self.integer(4)?;
                 let _high = self.integer(4)?;
                 let values = self.values(len, depth)?;
-                let entries = (low..).zip(values).map(|(key, value)| (self.m.store.integer(key), value)).collect();
+                let entries = (low..)
+                    .zip(values)
+                    .map(|(key, value)| (self.m.store.integer(key), value))
+                    .collect();
                 Ok(self.m.store.function_of_entries(entries))
             }
-            _ => Err(self.invalid(&format!("the tag {tag} is unknown; if the file is compressed, pass TRUE"))),
+            _ => Err(self.invalid(&format!(
+                "the tag {tag} is unknown; if the file is compressed, pass TRUE"
+            ))),
         }
     }
 
@@ -275,7 +345,9 @@ impl<'d> Decoder<'d> {
     }
 
     fn entries(&mut self, len: usize, depth: usize) -> Eval {
-        let entries = (0..len).map(|_| Ok((self.value(depth)?, self.value(depth)?))).collect::<Eval<_>>()?;
+        let entries = (0..len)
+            .map(|_| Ok((self.value(depth)?, self.value(depth)?)))
+            .collect::<Eval<_>>()?;
         Ok(self.m.store.function_of_entries(entries))
     }
 }

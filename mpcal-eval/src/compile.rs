@@ -114,9 +114,15 @@ fn share(shared: &Arc<Code>) -> Code {
 impl<'s> Compiler<'s> {
     pub(crate) fn new(spec: &'s Spec, mut machine: Machine) -> Self {
         let analysis = Analysis::new(spec);
-        let auxiliary = analysis.substitutions.iter().map(|id| spec.definitions[id.0 as usize].name.clone());
+        let auxiliary = analysis
+            .substitutions
+            .iter()
+            .map(|id| spec.definitions[id.0 as usize].name.clone());
         let variables: Vec<_> = spec.variables.iter().cloned().chain(auxiliary).collect();
-        machine.state = Registers::new(Arc::new(Layout::new(variables, &vec![Shape::Slot; spec.variables.len()])));
+        machine.state = Registers::new(Arc::new(Layout::new(
+            variables,
+            &vec![Shape::Slot; spec.variables.len()],
+        )));
         Self {
             spec,
             analysis,
@@ -152,14 +158,18 @@ impl<'s> Compiler<'s> {
     /// Compiles the conjunction of `parts` as the initial predicate of the specification with this name.
     pub(crate) fn initial_predicate(&mut self, name: &Arc<str>, parts: &[Scoped<'s>]) -> Action {
         let action = self.relation(name, parts, Goal::Initial);
-        self.starts_with_commands = self.has_commands && parts.iter().any(|part| self.summary(*part).has_output);
+        self.starts_with_commands =
+            self.has_commands && parts.iter().any(|part| self.summary(*part).has_output);
         action
     }
 
     fn count_term(&mut self, t: Scoped<'s>) -> Result<(), Code> {
         self.term_count += 1;
         if self.is_too_large() {
-            return Err(Code::failing(t.term.location, "the specification is too large"));
+            return Err(Code::failing(
+                t.term.location,
+                "the specification is too large",
+            ));
         }
         Ok(())
     }
@@ -178,7 +188,13 @@ impl<'s> Compiler<'s> {
     fn framed<T>(&mut self, compile: impl FnOnce(&mut Self) -> T) -> (T, Frame) {
         let (locals, cells) = (self.machine.locals.len(), self.machine.cells.len());
         let result = compile(self);
-        (result, Frame { locals: locals..self.machine.locals.len(), cells: cells..self.machine.cells.len() })
+        (
+            result,
+            Frame {
+                locals: locals..self.machine.locals.len(),
+                cells: cells..self.machine.cells.len(),
+            },
+        )
     }
 
     /// Compiles a term for its value.
@@ -210,7 +226,10 @@ impl<'s> Compiler<'s> {
     }
 
     fn values(&mut self, terms: &'s [Term], scope: Scope) -> Vec<Code> {
-        terms.iter().map(|term| self.value(Scoped { term, scope })).collect()
+        terms
+            .iter()
+            .map(|term| self.value(Scoped { term, scope }))
+            .collect()
     }
 
     /// Evaluates the code of a constant term if that succeeds within `budget`. Otherwise returns code that evaluates it
@@ -243,8 +262,10 @@ impl<'s> Compiler<'s> {
     fn site(&mut self, t: Scoped<'s>) -> Option<Site> {
         let facts = self.facts(t);
         let is_eligible = !facts.summary.is_impure && !facts.summary.is_constant();
-        (is_eligible && facts.locals.len() <= Site::MAX_LOCALS)
-            .then(|| Site { table: self.machine.memo.add_table(), locals: facts.locals.into() })
+        (is_eligible && facts.locals.len() <= Site::MAX_LOCALS).then(|| Site {
+            table: self.machine.memo.add_table(),
+            locals: facts.locals.into(),
+        })
     }
 
     /// Adds a memo table to `code`, whose result depends only on what the term `t` reads.
@@ -260,7 +281,12 @@ impl<'s> Compiler<'s> {
         match &t.term.kind {
             TermKind::Literal(value) => {
                 let value = self.machine.store.intern_value(value);
-                match self.machine.is_watching.then(|| self.machine.difference_in(value)).flatten() {
+                match self
+                    .machine
+                    .is_watching
+                    .then(|| self.machine.difference_in(value))
+                    .flatten()
+                {
                     Some(difference) => Code::at(location, move |m| {
                         m.notice(difference);
                         Ok(value)
@@ -270,10 +296,12 @@ impl<'s> Compiler<'s> {
             }
             TermKind::Variable(variable) => Code::Variable(*variable as u32),
             TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => self.reference(t),
-            TermKind::Builtin(builtin, operands) => {
-                self.environment_access(t).unwrap_or_else(|| self.builtin(t, *builtin, operands))
+            TermKind::Builtin(builtin, operands) => self
+                .environment_access(t)
+                .unwrap_or_else(|| self.builtin(t, *builtin, operands)),
+            TermKind::Lambda(..) => {
+                Code::failing(location, "an operator is used where a value is expected")
             }
-            TermKind::Lambda(..) => Code::failing(location, "an operator is used where a value is expected"),
             TermKind::Unsupported(message) => Code::failing(location, &**message),
             TermKind::Case(arms, other) => self.case(t, arms, other.as_deref(), &mut Self::value),
             TermKind::Record(fields) => {
@@ -292,7 +320,9 @@ impl<'s> Compiler<'s> {
                 Code::at(location, move |m| {
                     let start = base.run(m)?;
                     updates.iter().try_fold(start, |value, update| {
-                        update.with_keys(m, |m, keys| m.except(value, keys, &|m, old| update.new_value(m, old)))
+                        update.with_keys(m, |m, keys| {
+                            m.except(value, keys, &|m, old| update.new_value(m, old))
+                        })
                     })
                 })
             }
@@ -316,9 +346,14 @@ impl<'s> Compiler<'s> {
         other: Option<&'s Term>,
         result: &mut dyn FnMut(&mut Self, Scoped<'s>) -> Code,
     ) -> Code {
-        let arms: Vec<_> =
-            arms.iter().map(|(guard, value)| (self.value(t.with(guard)), result(self, t.with(value)))).collect();
-        let other = other.map_or_else(|| Code::failing(t.term.location, NO_CASE), |other| result(self, t.with(other)));
+        let arms: Vec<_> = arms
+            .iter()
+            .map(|(guard, value)| (self.value(t.with(guard)), result(self, t.with(value))))
+            .collect();
+        let other = other.map_or_else(
+            || Code::failing(t.term.location, NO_CASE),
+            |other| result(self, t.with(other)),
+        );
         Code::at(t.term.location, move |m| {
             for (guard, value) in &arms {
                 if guard.truth(m)? {
@@ -331,8 +366,12 @@ impl<'s> Compiler<'s> {
 
     /// Returns the shape of a record with these fields, and the code of the fields in the order of the shape.
     fn fields(&mut self, fields: &'s [(Arc<str>, Term)], scope: Scope) -> (ValueId, Vec<Code>) {
-        let field =
-            |(name, term): &'s (Arc<str>, Term)| (self.machine.store.string(name), self.value(Scoped { term, scope }));
+        let field = |(name, term): &'s (Arc<str>, Term)| {
+            (
+                self.machine.store.string(name),
+                self.value(Scoped { term, scope }),
+            )
+        };
         let mut fields: Vec<_> = fields.iter().map(field).collect();
         let store = &mut self.machine.store;
         fields.sort_by(|(a, _), (b, _)| store.compare(*a, *b));
@@ -345,8 +384,15 @@ impl<'s> Compiler<'s> {
     fn updates(&mut self, updates: &'s [Update], scope: Scope) -> Vec<assign::CompiledUpdate> {
         let compile = |update: &'s Update| {
             let (old, inner) = self.bind_local(update.old, scope);
-            let value = self.value(Scoped { term: &update.value, scope: inner });
-            assign::CompiledUpdate { keys: self.values(&update.path, scope), old, value }
+            let value = self.value(Scoped {
+                term: &update.value,
+                scope: inner,
+            });
+            assign::CompiledUpdate {
+                keys: self.values(&update.path, scope),
+                old,
+                value,
+            }
         };
         updates.iter().map(compile).collect()
     }
@@ -354,7 +400,12 @@ impl<'s> Compiler<'s> {
     /// Returns `true` if `value` is a set in which membership takes a few instructions.
     fn is_simple_set(&self, value: ValueId) -> bool {
         let form = self.machine.store.form(value);
-        matches!(form, None | Some(Symbolic::Interval | Symbolic::Naturals | Symbolic::Integers | Symbolic::Strings))
+        matches!(
+            form,
+            None | Some(
+                Symbolic::Interval | Symbolic::Naturals | Symbolic::Integers | Symbolic::Strings
+            )
+        )
     }
 
     fn level(&mut self, t: Scoped<'s>) -> Level {

@@ -81,7 +81,9 @@ impl RefUnwindSafe for Expressions {}
 
 impl fmt::Debug for Expressions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Expressions").field("len", &self.codes.len()).finish_non_exhaustive()
+        f.debug_struct("Expressions")
+            .field("len", &self.codes.len())
+            .finish_non_exhaustive()
     }
 }
 
@@ -92,10 +94,17 @@ impl<'s> Builder<'s> {
     pub fn new(spec: &'s Spec, settings: Settings) -> Self {
         let mut machine = Machine::new(spec, Dialect::Rust, Options::default());
         (machine.is_strict, machine.is_watching) = (settings.is_strict, settings.is_watching);
-        Self { compiler: Compiler::new(spec, machine), parameters: Vec::new() }
+        Self {
+            compiler: Compiler::new(spec, machine),
+            parameters: Vec::new(),
+        }
     }
 
-    fn add(&mut self, term: &'s Term, compile: impl FnOnce(&mut Compiler<'s>, Scoped<'s>) -> Code) -> usize {
+    fn add(
+        &mut self,
+        term: &'s Term,
+        compile: impl FnOnce(&mut Compiler<'s>, Scoped<'s>) -> Code,
+    ) -> usize {
         let t = self.compiler.with_parameters(term, &mut self.parameters);
         self.compiler.add_expression(t, compile)
     }
@@ -133,12 +142,17 @@ impl<'s> Builder<'s> {
         self.compiler.watch_property(Scoped::closed(term));
         let obligations = self.compiler.obligations(Scoped::closed(term))?;
         let compile = |obligation| match obligation {
-            Obligation::Steps { action, subscript, .. } => Ok([
+            Obligation::Steps {
+                action, subscript, ..
+            } => Ok([
                 self.compiler.add_expression(action, Compiler::value),
                 self.compiler.add_expression(subscript, Compiler::value),
             ]),
             Obligation::Initially(_) | Obligation::Invariant(_) | Obligation::Temporal(_) => {
-                Err(Error::new("expected a formula of the form `[][A]_v`", Some(term.location)))
+                Err(Error::new(
+                    "expected a formula of the form `[][A]_v`",
+                    Some(term.location),
+                ))
             }
         };
         obligations.into_iter().map(compile).collect()
@@ -150,14 +164,24 @@ impl<'s> Builder<'s> {
     /// number of slots allows. Earlier samples take precedence.
     #[must_use]
     pub fn finish(self, samples: &[(usize, Value)]) -> Expressions {
-        let Compiler { mut machine, predicates, probes, .. } = self.compiler;
+        let Compiler {
+            mut machine,
+            predicates,
+            probes,
+            ..
+        } = self.compiler;
         let variables = machine.state.layout.variables.clone();
         let (mut shapes, mut slot_count) = (vec![Shape::Slot; variables.len()], variables.len());
         for (variable, sample) in samples {
             let sample = machine.store.intern_value(sample);
-            let len = if sample.is_function() { machine.store.len(sample) } else { 0 };
+            let len = if sample.is_function() {
+                machine.store.len(sample)
+            } else {
+                0
+            };
             if len > 1 && slot_count + len <= Layout::MAX_EXACT_SLOTS {
-                shapes[*variable] = Shape::Split(machine.store.shape(sample), vec![Shape::Slot; len]);
+                shapes[*variable] =
+                    Shape::Split(machine.store.shape(sample), vec![Shape::Slot; len]);
                 slot_count += len;
             }
         }
@@ -191,6 +215,12 @@ impl Expressions {
     /// Returns the terms for which TLC may have had another result so far, in source order.
     #[must_use]
     pub fn differences(&self) -> Vec<(Location, Difference)> {
-        self.prototype.run.differences.lock().iter().copied().collect()
+        self.prototype
+            .run
+            .differences
+            .lock()
+            .iter()
+            .copied()
+            .collect()
     }
 }

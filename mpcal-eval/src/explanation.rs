@@ -37,7 +37,13 @@ pub struct Reason {
 
 impl Reason {
     pub(crate) fn new(kind: ReasonKind, location: Location, holds: bool) -> Self {
-        Self { kind, location, holds, bindings: Vec::new(), operands: Vec::new() }
+        Self {
+            kind,
+            location,
+            holds,
+            bindings: Vec::new(),
+            operands: Vec::new(),
+        }
     }
 }
 

@@ -16,7 +16,9 @@ pub trait Host: Send + Sync {
     /// # Errors
     /// Returns a message if the file cannot or must not be read.
     fn read_file(&self, path: &str) -> Result<Vec<u8>, String> {
-        Err(format!("cannot read {path}: this check has no access to files"))
+        Err(format!(
+            "cannot read {path}: this check has no access to files"
+        ))
     }
 
     /// Returns `true` if there is no file at `path`. A missing CSV file has no rows, whereas an unreadable one is an
@@ -31,7 +33,9 @@ pub trait Host: Send + Sync {
     /// Returns a message if the file cannot or must not be written.
     fn write_file(&self, path: &str, bytes: &[u8], append: bool) -> Result<(), String> {
         let _ = (bytes, append);
-        Err(format!("cannot write {path}: this check has no access to files"))
+        Err(format!(
+            "cannot write {path}: this check has no access to files"
+        ))
     }
 
     /// Returns the names and values of the environment variables.
@@ -42,7 +46,11 @@ pub trait Host: Send + Sync {
     /// Returns the value of one environment variable, or a message if it must not be read.
     #[doc(hidden)]
     fn environment_variable(&self, name: &str) -> Result<Option<String>, String> {
-        Ok(self.environment().into_iter().find(|(own, _)| own == name).map(|(_, value)| value))
+        Ok(self
+            .environment()
+            .into_iter()
+            .find(|(own, _)| own == name)
+            .map(|(_, value)| value))
     }
 
     /// Returns the fields of `TLCGet("config")` that the caller knows better than the evaluator, such as `deadlock`,
@@ -56,9 +64,15 @@ pub trait Host: Send + Sync {
     ///
     /// # Errors
     /// Returns a message if the command cannot or must not be run.
-    fn run(&self, command: &[String], environment: &[(String, String)]) -> Result<(i32, String, String), String> {
+    fn run(
+        &self,
+        command: &[String],
+        environment: &[(String, String)],
+    ) -> Result<(i32, String, String), String> {
         let _ = environment;
-        Err(format!("cannot run {command:?}: this check may not run commands"))
+        Err(format!(
+            "cannot run {command:?}: this check may not run commands"
+        ))
     }
 }
 

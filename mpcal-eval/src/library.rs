@@ -48,36 +48,85 @@ struct Module {
 impl Module {
     /// Returns the constructors for operators that TLC implements in Java.
     const fn overrides(name: &'static str) -> Self {
-        Self { name, is_override: true }
+        Self {
+            name,
+            is_override: true,
+        }
     }
 
     /// Returns the constructors for operators that TLC evaluates by their definitions.
     const fn definitions(name: &'static str) -> Self {
-        Self { name, is_override: false }
+        Self {
+            name,
+            is_override: false,
+        }
     }
 
-    const fn cheap(self, name: &'static str, parameters: &'static [usize], run: Implementation) -> Native {
-        let Self { name: module, is_override } = self;
-        Native { module, is_override, name, parameters, effect: Effect::Cheap, passing: Passing::Forced, run }
+    const fn cheap(
+        self,
+        name: &'static str,
+        parameters: &'static [usize],
+        run: Implementation,
+    ) -> Native {
+        let Self {
+            name: module,
+            is_override,
+        } = self;
+        Native {
+            module,
+            is_override,
+            name,
+            parameters,
+            effect: Effect::Cheap,
+            passing: Passing::Forced,
+            run,
+        }
     }
 
-    const fn pure(self, name: &'static str, parameters: &'static [usize], run: Implementation) -> Native {
-        Native { effect: Effect::Pure, ..self.cheap(name, parameters, run) }
+    const fn pure(
+        self,
+        name: &'static str,
+        parameters: &'static [usize],
+        run: Implementation,
+    ) -> Native {
+        Native {
+            effect: Effect::Pure,
+            ..self.cheap(name, parameters, run)
+        }
     }
 
-    const fn impure(self, name: &'static str, parameters: &'static [usize], run: Implementation) -> Native {
-        Native { effect: Effect::Impure, ..self.cheap(name, parameters, run) }
+    const fn impure(
+        self,
+        name: &'static str,
+        parameters: &'static [usize],
+        run: Implementation,
+    ) -> Native {
+        Native {
+            effect: Effect::Impure,
+            ..self.cheap(name, parameters, run)
+        }
     }
 
-    const fn stateful(self, name: &'static str, parameters: &'static [usize], run: Implementation) -> Native {
-        Native { effect: Effect::Stateful, ..self.cheap(name, parameters, run) }
+    const fn stateful(
+        self,
+        name: &'static str,
+        parameters: &'static [usize],
+        run: Implementation,
+    ) -> Native {
+        Native {
+            effect: Effect::Stateful,
+            ..self.cheap(name, parameters, run)
+        }
     }
 }
 
 impl Native {
     /// Returns `true` if the number of evaluations of this impure operator can be observed.
     pub(crate) fn has_output(&self) -> bool {
-        self.runs_command() || ["Print", "Write", "Serialize", "TLCSet"].iter().any(|verb| self.name.contains(verb))
+        self.runs_command()
+            || ["Print", "Write", "Serialize", "TLCSet"]
+                .iter()
+                .any(|verb| self.name.contains(verb))
     }
 
     pub(crate) fn runs_command(&self) -> bool {
@@ -139,7 +188,9 @@ fn natives() -> impl Iterator<Item = &'static Native> {
 }
 
 pub(crate) fn native(id: NativeId) -> &'static Native {
-    natives().nth(usize::from(id.0)).expect("an id comes from the tables")
+    natives()
+        .nth(usize::from(id.0))
+        .expect("an id comes from the tables")
 }
 
 /// An operator of a module that the evaluator implements itself, as TLC's Java overrides do.
@@ -161,16 +212,35 @@ pub struct LibraryOperator {
 
 /// Returns every operator that the evaluator implements for a module.
 pub fn operators() -> impl Iterator<Item = LibraryOperator> {
-    let core = CORE.iter().map(|&(module, name, parameters, builtin)| LibraryOperator {
-        module,
-        name,
-        parameters,
-        builtin,
-        is_override: true,
-    });
-    core.chain((0..).zip(natives()).map(|(id, &Native { module, name, parameters, is_override, .. })| {
-        LibraryOperator { module, name, parameters, builtin: Builtin::Native(NativeId(id)), is_override }
-    }))
+    let core = CORE
+        .iter()
+        .map(|&(module, name, parameters, builtin)| LibraryOperator {
+            module,
+            name,
+            parameters,
+            builtin,
+            is_override: true,
+        });
+    core.chain((0..).zip(natives()).map(
+        |(
+            id,
+            &Native {
+                module,
+                name,
+                parameters,
+                is_override,
+                ..
+            },
+        )| {
+            LibraryOperator {
+                module,
+                name,
+                parameters,
+                builtin: Builtin::Native(NativeId(id)),
+                is_override,
+            }
+        },
+    ))
 }
 
 /// The operators that the compiler generates special code for, each with its module, name and parameters.

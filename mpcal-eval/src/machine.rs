@@ -68,7 +68,12 @@ pub enum ErrorKind {
 impl Error {
     /// Creates an error of the kind [`ErrorKind::Evaluation`].
     pub fn new(message: impl Into<String>, location: Option<Location>) -> Self {
-        Self { kind: ErrorKind::Evaluation, message: message.into(), location, laziness: Laziness::Never }
+        Self {
+            kind: ErrorKind::Evaluation,
+            message: message.into(),
+            location,
+            laziness: Laziness::Never,
+        }
     }
 }
 
@@ -236,7 +241,10 @@ impl Machine {
 
     #[cold]
     pub(crate) fn fail_as(&mut self, kind: ErrorKind, message: impl Into<String>) -> Failed {
-        self.raise(Error { kind, ..Error::new(message, None) })
+        self.raise(Error {
+            kind,
+            ..Error::new(message, None)
+        })
     }
 
     #[cold]
@@ -275,12 +283,17 @@ impl Machine {
     /// Runs `work` and returns its error, if any, by value. An abandoned evaluation and a
     /// runaway recursion are not caught.
     #[inline]
-    pub(crate) fn catch<T>(&mut self, work: impl FnOnce(&mut Self) -> Eval<T>) -> Eval<Result<T, Error>> {
+    pub(crate) fn catch<T>(
+        &mut self,
+        work: impl FnOnce(&mut Self) -> Eval<T>,
+    ) -> Eval<Result<T, Error>> {
         let depth = self.stack.len();
         match work(self) {
             Ok(value) => Ok(Ok(value)),
             Err(failed) => match self.take_error(failed) {
-                error if matches!(error.kind, ErrorKind::Stopped | ErrorKind::Recursion) => Err(self.raise(error)),
+                error if matches!(error.kind, ErrorKind::Stopped | ErrorKind::Recursion) => {
+                    Err(self.raise(error))
+                }
                 error => {
                     self.stack.truncate(depth);
                     Ok(Err(error))
@@ -307,7 +320,9 @@ impl Machine {
         } else {
             self.run.stop_reason(&self.store, &self.shared.store)
         };
-        reason.map_or(Ok(()), |reason| Err(self.fail_as(ErrorKind::Stopped, reason)))
+        reason.map_or(Ok(()), |reason| {
+            Err(self.fail_as(ErrorKind::Stopped, reason))
+        })
     }
 
     /// Counts one unit of work like [`tick`](Self::tick), and fails if the evaluation has used too much stack.
@@ -343,7 +358,9 @@ impl Machine {
     #[cold]
     fn as_large_integer(&mut self, value: ValueId) -> Eval<i64> {
         let value = self.resolve(value)?;
-        self.store.as_integer(value).ok_or_else(|| self.mismatch("an integer", value))
+        self.store
+            .as_integer(value)
+            .ok_or_else(|| self.mismatch("an integer", value))
     }
 
     /// Returns the text of a forced string.
@@ -367,7 +384,9 @@ impl Machine {
     fn large_integer(&mut self, number: i64) -> Eval {
         if i32::try_from(number).is_err() {
             if self.store.dialect == Dialect::Tlc {
-                return Err(self.fail(format!("integer overflow: {number} does not fit in 32 bits")));
+                return Err(self.fail(format!(
+                    "integer overflow: {number} does not fit in 32 bits"
+                )));
             }
             self.notice(Difference::LargeInteger);
         }
@@ -377,7 +396,9 @@ impl Machine {
     /// Evaluates `one = other`, and fails if TLC refuses to compare the values.
     #[inline(always)]
     pub(crate) fn equal(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
-        if one.is_same_scalar_kind(other) && (one.kind() != Kind::Model || !self.store.names.has_typed_model_values()) {
+        if one.is_same_scalar_kind(other)
+            && (one.kind() != Kind::Model || !self.store.names.has_typed_model_values())
+        {
             return Ok(one == other);
         }
         self.equal_compound(one, other)
@@ -391,8 +412,10 @@ impl Machine {
             return Ok(true);
         }
 
-        if let Some((one, other)) =
-            self.store.incomparable_parts(one, other).filter(|(a, b)| !self.are_distinct(*a, *b))
+        if let Some((one, other)) = self
+            .store
+            .incomparable_parts(one, other)
+            .filter(|(a, b)| !self.are_distinct(*a, *b))
         {
             return Err(self.incomparable(one, other));
         }
@@ -400,7 +423,11 @@ impl Machine {
             self.has_huge_part(one)?;
             self.has_huge_part(other)?;
         }
-        if let Some(difference) = self.is_watching.then(|| self.store.refusal(one, other)).flatten() {
+        if let Some(difference) = self
+            .is_watching
+            .then(|| self.store.refusal(one, other))
+            .flatten()
+        {
             self.notice(difference);
         }
         Ok(false)

@@ -70,12 +70,24 @@ impl Probes {
     }
 
     pub(crate) fn get(&self, kind: ProbeKind, location: Location) -> Option<Flag> {
-        self.0.get(&(kind, location)).map(|probe| probe.flag.clone())
+        self.0
+            .get(&(kind, location))
+            .map(|probe| probe.flag.clone())
     }
 
     /// Makes [`unreached`](Self::unreached) list a probe, provided that one of the flags in `context` is set.
-    pub(crate) fn report(&mut self, kind: ProbeKind, at: Location, owner: &Arc<str>, context: Context) {
-        self.0.entry((kind, at)).or_default().uses.push((owner.clone(), context));
+    pub(crate) fn report(
+        &mut self,
+        kind: ProbeKind,
+        at: Location,
+        owner: &Arc<str>,
+        context: Context,
+    ) {
+        self.0
+            .entry((kind, at))
+            .or_default()
+            .uses
+            .push((owner.clone(), context));
     }
 
     /// Returns the probes whose events have not occurred, except those inside other code that was never exercised.
@@ -83,10 +95,21 @@ impl Probes {
     pub fn unreached(&self) -> Vec<Unreached> {
         let unreached = |((kind, location), probe): (&(ProbeKind, Location), &Probe)| {
             let is_live = |flags: &Arc<[Flag]>| flags.iter().any(Flag::is_set);
-            let (owner, _) = probe.uses.iter().find(|(_, context)| context.as_ref().is_none_or(is_live))?;
-            Some(Unreached { kind: *kind, location: *location, owner: owner.clone() })
+            let (owner, _) = probe
+                .uses
+                .iter()
+                .find(|(_, context)| context.as_ref().is_none_or(is_live))?;
+            Some(Unreached {
+                kind: *kind,
+                location: *location,
+                owner: owner.clone(),
+            })
         };
-        self.0.iter().filter(|(_, probe)| !probe.flag.is_set()).filter_map(unreached).collect()
+        self.0
+            .iter()
+            .filter(|(_, probe)| !probe.flag.is_set())
+            .filter_map(unreached)
+            .collect()
     }
 
     /// Returns the flags, for a checkpoint.
@@ -99,7 +122,11 @@ impl Probes {
     #[must_use]
     pub fn restore(&self, saved: &[bool]) -> bool {
         let fits = saved.len() == self.0.len();
-        self.0.values().zip(saved).filter(|(_, is_set)| fits && **is_set).for_each(|(probe, _)| probe.flag.set());
+        self.0
+            .values()
+            .zip(saved)
+            .filter(|(_, is_set)| fits && **is_set)
+            .for_each(|(probe, _)| probe.flag.set());
         fits
     }
 }

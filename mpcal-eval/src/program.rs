@@ -13,7 +13,9 @@ use mpcal_values::Value;
 
 use self::digests::Permutations;
 pub use self::evaluator::{Evaluator, Successor};
-use crate::compile::{Action, Compiler, FairnessChecks, Goal, Label, Obligation, Predicate, Scoped, Temporal};
+use crate::compile::{
+    Action, Compiler, FairnessChecks, Goal, Label, Obligation, Predicate, Scoped, Temporal,
+};
 use crate::difference::Difference;
 use crate::machine::{Code, Error, Machine, Options, Statistics};
 use crate::probe::Probes;
@@ -102,37 +104,50 @@ fn behaviour<'s>(
     behaviour: &'s Behaviour,
 ) -> Result<(Action, Action, Vec<Scoped<'s>>), Error> {
     let (mut initial, mut next, mut temporal) = (Vec::new(), Vec::new(), Vec::new());
-    let name = match behaviour {
-        Behaviour::InitAndNext(init, relation) => {
-            initial.push(Scoped::closed(&init.term));
-            next.push(Scoped::closed(&relation.term));
-            &relation.name
-        }
-        Behaviour::Specification(NamedTerm { name, term }) => {
-            let error =
-                |message: &str| Err(Error::new(format!("the specification {name} {message}"), Some(term.location)));
-            for obligation in compiler.obligations(Scoped::closed(term))? {
-                match obligation {
-                    Obligation::Initially(t) => initial.push(t),
-                    Obligation::Steps { action, .. } => next.push(action),
-                    Obligation::Temporal(t) => temporal.push(t),
-                    Obligation::Invariant(_) => {
-                        return error("has a conjunct `[]P`: add `P` and `P'` to its other conjuncts instead")
+    let name =
+        match behaviour {
+            Behaviour::InitAndNext(init, relation) => {
+                initial.push(Scoped::closed(&init.term));
+                next.push(Scoped::closed(&relation.term));
+                &relation.name
+            }
+            Behaviour::Specification(NamedTerm { name, term }) => {
+                let error = |message: &str| {
+                    Err(Error::new(
+                        format!("the specification {name} {message}"),
+                        Some(term.location),
+                    ))
+                };
+                for obligation in compiler.obligations(Scoped::closed(term))? {
+                    match obligation {
+                        Obligation::Initially(t) => initial.push(t),
+                        Obligation::Steps { action, .. } => next.push(action),
+                        Obligation::Temporal(t) => temporal.push(t),
+                        Obligation::Invariant(_) => return error(
+                            "has a conjunct `[]P`: add `P` and `P'` to its other conjuncts instead",
+                        ),
                     }
                 }
+                match (initial.len(), next.len()) {
+                    (0, _) => return error("has no initial predicate"),
+                    (_, 0) => return error("has no conjunct of the form `[][Next]_vars`"),
+                    (_, 1) => name,
+                    _ => return error("has more than one conjunct of the form `[][Next]_vars`"),
+                }
             }
-            match (initial.len(), next.len()) {
-                (0, _) => return error("has no initial predicate"),
-                (_, 0) => return error("has no conjunct of the form `[][Next]_vars`"),
-                (_, 1) => name,
-                _ => return error("has more than one conjunct of the form `[][Next]_vars`"),
-            }
-        }
-    };
-    Ok((compiler.initial_predicate(name, &initial), compiler.relation(name, &next, Goal::Successors), temporal))
+        };
+    Ok((
+        compiler.initial_predicate(name, &initial),
+        compiler.relation(name, &next, Goal::Successors),
+        temporal,
+    ))
 }
 
-fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<'s>>) -> Result<Checks, Error> {
+fn checks<'s>(
+    compiler: &mut Compiler<'s>,
+    spec: &'s Spec,
+    fairness: Vec<Scoped<'s>>,
+) -> Result<Checks, Error> {
     let mut list = |entries: &'s [NamedTerm]| {
         let check = |entry: &'s NamedTerm| Check {
             name: entry.name.clone(),
@@ -153,7 +168,9 @@ fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<
     for NamedTerm { name, term } in &spec.properties {
         compiler.watch_property(Scoped::closed(term));
         let obligations = compiler.obligations(Scoped::closed(term))?;
-        trivial = trivial.or(compiler.has_vanished(Scoped::closed(term), &obligations).then_some(term.location));
+        trivial = trivial.or(compiler
+            .has_vanished(Scoped::closed(term), &obligations)
+            .then_some(term.location));
 
         for obligation in obligations {
             let (list, t) = match obligation {
@@ -162,22 +179,36 @@ fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<
                 Obligation::Steps { whole, .. } => (&mut checks.steps, whole),
                 Obligation::Temporal(t) => {
                     trivial = trivial.or(Some(t.location()));
-                    checks.liveness.push((name.clone(), compiler.temporal(t, 0)?));
+                    checks
+                        .liveness
+                        .push((name.clone(), compiler.temporal(t, 0)?));
                     continue;
                 }
             };
-            list.push(Check { name: name.clone(), predicate: compiler.predicate(t) });
+            list.push(Check {
+                name: name.clone(),
+                predicate: compiler.predicate(t),
+            });
         }
     }
-    if let Some(location) = trivial.filter(|_| checks.liveness.iter().all(|(_, own)| own.is_trivially(true))) {
+    if let Some(location) = trivial.filter(|_| {
+        checks
+            .liveness
+            .iter()
+            .all(|(_, own)| own.is_trivially(true))
+    }) {
         compiler.machine.attribute(Difference::Tautology, location);
     }
 
     if !checks.liveness.is_empty() {
         compiler.fairness_checks = Some(FairnessChecks::default());
-        checks.fairness = fairness.into_iter().map(|t| compiler.temporal(t, 0)).collect::<Result<_, _>>()?;
+        checks.fairness = fairness
+            .into_iter()
+            .map(|t| compiler.temporal(t, 0))
+            .collect::<Result<_, _>>()?;
 
-        let FairnessChecks { guards, actions } = compiler.fairness_checks.take().unwrap_or_default();
+        let FairnessChecks { guards, actions } =
+            compiler.fairness_checks.take().unwrap_or_default();
         checks.fairness_guards = guards;
         checks.fairness_actions = actions;
     }
@@ -186,11 +217,25 @@ fn checks<'s>(compiler: &mut Compiler<'s>, spec: &'s Spec, fairness: Vec<Scoped<
 
 /// Returns a property that TLC refuses because no liveness formula is left once the constant parts are evaluated.
 fn tautology<'s>(spec: &'s Spec, checks: &Checks) -> Option<&'s NamedTerm> {
-    let (name, _) = checks.liveness.first().filter(|_| spec.dialect == Dialect::Tlc)?;
-    let is_trivial = checks.liveness.iter().all(|(_, formula)| formula.is_trivially(true));
-    let has_safety_part = checks.initial.iter().chain(&checks.invariants).chain(&checks.steps).any(|c| c.name == *name);
+    let (name, _) = checks
+        .liveness
+        .first()
+        .filter(|_| spec.dialect == Dialect::Tlc)?;
+    let is_trivial = checks
+        .liveness
+        .iter()
+        .all(|(_, formula)| formula.is_trivially(true));
+    let has_safety_part = checks
+        .initial
+        .iter()
+        .chain(&checks.invariants)
+        .chain(&checks.steps)
+        .any(|c| c.name == *name);
 
-    spec.properties.iter().find(|property| property.name == *name).filter(|_| is_trivial && !has_safety_part)
+    spec.properties
+        .iter()
+        .find(|property| property.name == *name)
+        .filter(|_| is_trivial && !has_safety_part)
 }
 
 impl Program {
@@ -205,17 +250,26 @@ impl Program {
         let mut compiler = Compiler::new(spec, Machine::new(spec, spec.dialect, options));
         compiler.machine.is_replaying = compiler.machine.run.options.mutes_setup;
         if compiler.machine.run.options.has_probes {
-            spec.invariants.iter().for_each(|NamedTerm { name, term }| compiler.probe_implications(name, term));
+            spec.invariants
+                .iter()
+                .for_each(|NamedTerm { name, term }| compiler.probe_implications(name, term));
         }
         for NamedTerm { term, .. } in &spec.assumptions {
             let code = compiler.expression(Scoped::closed(term));
-            let holds = compiler.machine.enter(|m| code.truth(m).map_err(|failed| m.locate(failed, term.location)));
+            let holds = compiler.machine.enter(|m| {
+                code.truth(m)
+                    .map_err(|failed| m.locate(failed, term.location))
+            });
             if !holds.map_err(SetupError::Assumption)? {
                 return Err(SetupError::FalseAssumption(term.location));
             }
         }
 
-        for NamedTerm { name, term } in spec.properties.iter().filter(|_| spec.dialect == Dialect::Tlc) {
+        for NamedTerm { name, term } in spec
+            .properties
+            .iter()
+            .filter(|_| spec.dialect == Dialect::Tlc)
+        {
             if let Some(location) = compiler.empty_quantifier(Scoped::closed(term)) {
                 let message = format!("the property {name} quantifies over an empty set, so there is nothing to check");
                 return Err(SetupError::Tautology(Error::new(message, Some(location))));
@@ -224,38 +278,74 @@ impl Program {
 
         let program = Self::compile(compiler, spec).map_err(SetupError::Formula)?;
         if let Some(NamedTerm { name, term }) = tautology(spec, program.checks()) {
-            let message = format!("the constants alone make the property {name} true, so there is nothing to check");
-            return Err(SetupError::Tautology(Error::new(message, Some(term.location))));
+            let message = format!(
+                "the constants alone make the property {name} true, so there is nothing to check"
+            );
+            return Err(SetupError::Tautology(Error::new(
+                message,
+                Some(term.location),
+            )));
         }
         Ok(program)
     }
 
     fn compile<'s>(mut compiler: Compiler<'s>, spec: &'s Spec) -> Result<Self, Error> {
         // As in TLC, an incomplete specification is ignored if there is nothing to assign or to check.
-        let is_needed = !(spec.variables.is_empty() && spec.invariants.is_empty() && spec.properties.is_empty());
-        let compiled = spec.behaviour.as_ref().map(|own| behaviour(&mut compiler, own));
-        let (behaviour, fairness) = match compiled.filter(|compiled| is_needed || compiled.is_ok()).transpose()? {
+        let is_needed = !(spec.variables.is_empty()
+            && spec.invariants.is_empty()
+            && spec.properties.is_empty());
+        let compiled = spec
+            .behaviour
+            .as_ref()
+            .map(|own| behaviour(&mut compiler, own));
+        let (behaviour, fairness) = match compiled
+            .filter(|compiled| is_needed || compiled.is_ok())
+            .transpose()?
+        {
             Some((initial, next, fairness)) => (Some((initial, next)), fairness),
             None => (None, Vec::new()),
         };
         let checks = checks(&mut compiler, spec, fairness)?;
-        let view = spec.view.as_ref().map(|view| compiler.components(Scoped::closed(&view.term)));
-        let mut expression = |entry: &'s NamedTerm| compiler.expression(Scoped::closed(&entry.term));
-        let (alias, symmetry) = (spec.alias.as_ref().map(&mut expression), spec.symmetry.as_ref().map(&mut expression));
+        let view = spec
+            .view
+            .as_ref()
+            .map(|view| compiler.components(Scoped::closed(&view.term)));
+        let mut expression =
+            |entry: &'s NamedTerm| compiler.expression(Scoped::closed(&entry.term));
+        let (alias, symmetry) = (
+            spec.alias.as_ref().map(&mut expression),
+            spec.symmetry.as_ref().map(&mut expression),
+        );
         if compiler.is_too_large() {
-            return Err(Error::new("the specification is too large once its definitions are expanded", None));
+            return Err(Error::new(
+                "the specification is too large once its definitions are expanded",
+                None,
+            ));
         }
-        let Compiler { mut machine, labels, predicates, probes, update_depths, is_stateful, is_impure, .. } = compiler;
+        let Compiler {
+            mut machine,
+            labels,
+            predicates,
+            probes,
+            update_depths,
+            is_stateful,
+            is_impure,
+            ..
+        } = compiler;
         let permutations = match (&spec.symmetry, symmetry) {
             (Some(entry), Some(code)) => machine.enter(|m| {
-                Permutations::generated_by(m, &code).map_err(|failed| m.locate(failed, entry.term.location))
+                Permutations::generated_by(m, &code)
+                    .map_err(|failed| m.locate(failed, entry.term.location))
             })?,
             _ => Permutations::identity(),
         };
         machine.is_replaying = false;
 
         // Choosing a layout evaluates the initial predicate, and a command cannot be muted.
-        if let Some((initial, _)) = behaviour.as_ref().filter(|_| !compiler.starts_with_commands) {
+        if let Some((initial, _)) = behaviour
+            .as_ref()
+            .filter(|_| !compiler.starts_with_commands)
+        {
             splitting::choose_layout(&mut machine, initial, &update_depths, &permutations);
         }
         Ok(Self {
@@ -324,7 +414,9 @@ impl Program {
 
     /// Returns the name and location of each action. [`Successor::label`] is an index into this list.
     pub fn labels(&self) -> impl ExactSizeIterator<Item = (&str, Location)> {
-        self.labels.iter().map(|label| (&*label.name, label.location))
+        self.labels
+            .iter()
+            .map(|label| (&*label.name, label.location))
     }
 
     /// Returns `true` if the action with this index in [`labels`](Self::labels) is not a mere choice between others.
@@ -353,23 +445,46 @@ impl Program {
 
     /// Stores `value` in the register `name`, as `TLCSet(name, value)` does.
     pub fn set_register(&self, name: &str, value: Value) {
-        self.prototype.run.registers.lock().insert(Value::Str(name.into()), value);
+        self.prototype
+            .run
+            .registers
+            .lock()
+            .insert(Value::Str(name.into()), value);
     }
 
     /// Returns the terms for which TLC may have had another result so far, in source order. Most kinds need
     /// [`Dialect::Rust`].
     #[must_use]
     pub fn differences(&self) -> Vec<(Location, Difference)> {
-        self.prototype.run.differences.lock().iter().copied().collect()
+        self.prototype
+            .run
+            .differences
+            .lock()
+            .iter()
+            .copied()
+            .collect()
     }
 
     /// Returns a text that is the same for two programs only if their state vectors have the same layout.
     #[must_use]
     pub fn layout_description(&self) -> String {
         let Machine { state, store, .. } = &self.prototype;
-        let domain = |shape| if shape == ValueId::SEQUENCE { String::new() } else { store.text(shape) };
-        let split = state.layout.nodes.iter().enumerate().filter(|(_, node)| node.child_count > 0);
-        split.map(|(at, node)| format!("{at} {} {}\n", node.child_count, domain(node.shape))).collect()
+        let domain = |shape| {
+            if shape == ValueId::SEQUENCE {
+                String::new()
+            } else {
+                store.text(shape)
+            }
+        };
+        let split = state
+            .layout
+            .nodes
+            .iter()
+            .enumerate()
+            .filter(|(_, node)| node.child_count > 0);
+        split
+            .map(|(at, node)| format!("{at} {} {}\n", node.child_count, domain(node.shape)))
+            .collect()
     }
 
     /// Returns the seed, if an operator has made a random choice so far.
@@ -377,7 +492,9 @@ impl Program {
     #[must_use]
     pub fn used_seed(&self) -> Option<u64> {
         let run = &self.prototype.run;
-        run.has_drawn.load(Ordering::Relaxed).then_some(run.options.seed)
+        run.has_drawn
+            .load(Ordering::Relaxed)
+            .then_some(run.options.seed)
     }
 
     /// Records that a resumed search has [used](Self::used_seed) `seed`. Returns `false` if this program has another.
@@ -423,19 +540,26 @@ impl Program {
     fn save_names_with(&self, values: &[u32]) -> Vec<u8> {
         let Machine { store, run, .. } = &self.prototype;
         let names: Vec<_> = store.names.all().collect();
-        postcard::to_allocvec(&(names, values, &*run.registers.lock())).expect("serializing to memory cannot fail")
+        postcard::to_allocvec(&(names, values, &*run.registers.lock()))
+            .expect("serializing to memory cannot fail")
     }
 
     /// Restores the result of [`save_values`](Self::save_values) before any state is computed. Returns `false` if it does
     /// not belong to this program.
     #[must_use]
     pub fn restore_values(&self, saved: &[u8]) -> bool {
-        let Machine { shared, store, run, .. } = &self.prototype;
-        let Ok((names, values, registers)) = postcard::from_bytes::<(Vec<&str>, Vec<u32>, _)>(saved) else {
+        let Machine {
+            shared, store, run, ..
+        } = &self.prototype;
+        let Ok((names, values, registers)) =
+            postcard::from_bytes::<(Vec<&str>, Vec<u32>, _)>(saved)
+        else {
             return false;
         };
         *run.registers.lock() = registers;
-        (0..).zip(names).all(|(index, name)| store.names.intern(name) == index)
+        (0..)
+            .zip(names)
+            .all(|(index, name)| store.names.intern(name) == index)
             && shared.store.restore(&values).is_some()
     }
 }

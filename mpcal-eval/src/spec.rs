@@ -355,23 +355,37 @@ impl Term {
             }
             TermKind::Lambda(_, body) => visit(body),
             TermKind::Let(definitions, body) => {
-                definitions.iter().map(|(_, definition)| &definition.body).chain([&**body]).for_each(visit);
+                definitions
+                    .iter()
+                    .map(|(_, definition)| &definition.body)
+                    .chain([&**body])
+                    .for_each(visit);
             }
             TermKind::Case(arms, other) => {
-                arms.iter().flat_map(|(guard, value)| [guard, value]).chain(other.as_deref()).for_each(visit);
+                arms.iter()
+                    .flat_map(|(guard, value)| [guard, value])
+                    .chain(other.as_deref())
+                    .for_each(visit);
             }
             TermKind::Record(fields) | TermKind::RecordSet(fields) => {
                 fields.iter().map(|(_, value)| value).for_each(visit);
             }
             TermKind::Except(base, updates) => {
                 visit(base);
-                updates.iter().flat_map(|update| update.path.iter().chain([&update.value])).for_each(visit);
+                updates
+                    .iter()
+                    .flat_map(|update| update.path.iter().chain([&update.value]))
+                    .for_each(visit);
             }
             TermKind::ForAll(binders, body)
             | TermKind::Exists(binders, body)
             | TermKind::Map(binders, body)
             | TermKind::Function(binders, body) => {
-                binders.iter().map(|binder| &binder.set).chain([&**body]).for_each(visit);
+                binders
+                    .iter()
+                    .map(|binder| &binder.set)
+                    .chain([&**body])
+                    .for_each(visit);
             }
             TermKind::Choose(binder, body, _) | TermKind::Filter(binder, body) => {
                 visit(&binder.set);

@@ -92,7 +92,9 @@ impl ValueId {
     /// Returns the id of `number` if it is small enough to need no store.
     #[inline(always)]
     pub(crate) fn small(number: i64) -> Option<Self> {
-        (-ZERO..ZERO).contains(&number).then(|| Self::new(INTEGER, (number + ZERO) as u32))
+        (-ZERO..ZERO)
+            .contains(&number)
+            .then(|| Self::new(INTEGER, (number + ZERO) as u32))
     }
 
     /// Returns the id of a length or an index, which is always small.

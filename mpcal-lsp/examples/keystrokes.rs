@@ -35,10 +35,15 @@ fn generate_model(count: usize) -> String {
   }}\n"
         )
     };
-    let process =
-        |n: usize| format!("  process (node{n} = {n}) == instance Node{n}(ref net[_]) mapping net[_] via Queue;\n");
-    let (archetypes, processes): (String, String) =
-        ((0..count).map(archetype).collect(), (0..count).map(process).collect());
+    let process = |n: usize| {
+        format!(
+            "  process (node{n} = {n}) == instance Node{n}(ref net[_]) mapping net[_] via Queue;\n"
+        )
+    };
+    let (archetypes, processes): (String, String) = (
+        (0..count).map(archetype).collect(),
+        (0..count).map(process).collect(),
+    );
     format!(
         "---- MODULE large ----\nEXTENDS Naturals, Sequences, FiniteSets, TLC\n(* --mpcal large {{
   mapping macro Queue {{
@@ -49,18 +54,33 @@ fn generate_model(count: usize) -> String {
 }
 
 fn main() -> std::io::Result<()> {
-    let text = std::env::args().nth(1).map_or_else(|| Ok(generate_model(250)), std::fs::read_to_string)?;
-    let line = text.lines().position(|l| l.trim_start().starts_with("while")).unwrap_or_default();
-    println!("{} lines, {} bytes; typing at line {}", text.lines().count(), text.len(), line + 1);
+    let text = std::env::args()
+        .nth(1)
+        .map_or_else(|| Ok(generate_model(250)), std::fs::read_to_string)?;
+    let line = text
+        .lines()
+        .position(|l| l.trim_start().starts_with("while"))
+        .unwrap_or_default();
+    println!(
+        "{} lines, {} bytes; typing at line {}",
+        text.lines().count(),
+        text.len(),
+        line + 1
+    );
 
     let (to_server, incoming) = mpsc::channel();
     let (outgoing, from_server) = mpsc::channel();
-    let server = Server::new(Settings::default(), Arc::new(move |m| drop(outgoing.send(m))));
+    let server = Server::new(
+        Settings::default(),
+        Arc::new(move |m| drop(outgoing.send(m))),
+    );
     std::thread::spawn(move || server.serve(&incoming));
     let send = |message: Message| to_server.send(message).map_err(std::io::Error::other);
-    let notify = |method: &str, params: Value| send(Notification::new(method.to_owned(), params).into());
-    let request =
-        |id: i32, method: &str, params: Value| send(Request::new(id.into(), method.to_owned(), params).into());
+    let notify =
+        |method: &str, params: Value| send(Notification::new(method.to_owned(), params).into());
+    let request = |id: i32, method: &str, params: Value| {
+        send(Request::new(id.into(), method.to_owned(), params).into())
+    };
 
     request(0, "initialize", json!({ "capabilities": {} }))?;
     let document = json!({ "uri": URI, "languageId": "tlaplus", "version": 0, "text": text });
@@ -79,7 +99,11 @@ fn main() -> std::io::Result<()> {
         )?;
         for (n, request_method) in METHODS.iter().enumerate() {
             let id = version * 10 + n as i32;
-            request(id, request_method, json!({ "textDocument": { "uri": URI }, "position": at }))?;
+            request(
+                id,
+                request_method,
+                json!({ "textDocument": { "uri": URI }, "position": at }),
+            )?;
             while !matches!(from_server.recv(), Ok(Message::Response(r)) if r.id == id.into()) {}
             times[n].push(start.elapsed());
         }
@@ -87,8 +111,14 @@ fn main() -> std::io::Result<()> {
     println!("time since the keystroke, in ms: median, 99th percentile, maximum");
     for (request_method, mut times) in METHODS.iter().zip(times) {
         times.sort();
-        let at = |percentile: usize| times[(times.len() - 1) * percentile / 100].as_secs_f64() * 1000.0;
-        println!("{request_method:36} {:6.1} {:6.1} {:6.1}", at(50), at(99), at(100));
+        let at =
+            |percentile: usize| times[(times.len() - 1) * percentile / 100].as_secs_f64() * 1000.0;
+        println!(
+            "{request_method:36} {:6.1} {:6.1} {:6.1}",
+            at(50),
+            at(99),
+            at(100)
+        );
     }
     Ok(())
 }

@@ -8,7 +8,9 @@ use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::sync::mpsc::{self, Sender};
 use std::sync::Arc;
 
-use gen_lsp_types::{Diagnostic, Notification as _, PublishDiagnosticsNotification, PublishDiagnosticsParams, Uri};
+use gen_lsp_types::{
+    Diagnostic, Notification as _, PublishDiagnosticsNotification, PublishDiagnosticsParams, Uri,
+};
 use lsp_server::Notification;
 
 use crate::features::diagnostics;
@@ -31,14 +33,18 @@ impl DiagnosticsWorker {
     pub(crate) fn start(outgoing: Outgoing) -> Self {
         let (queue, tasks) = mpsc::channel();
         std::thread::spawn(move || {
-            let mut published = PublishedDiagnostics { outgoing, files: HashMap::new() };
+            let mut published = PublishedDiagnostics {
+                outgoing,
+                files: HashMap::new(),
+            };
             for task in tasks {
                 match task {
                     DiagnosticsTask::Clear(uri) => published.publish(&uri, None, BTreeMap::new()),
                     DiagnosticsTask::Check(snapshot) if snapshot.is_outdated() => {}
                     DiagnosticsTask::Check(snapshot) => {
                         // A compiler panic must not kill the thread, which also serves the other documents.
-                        let result = catch_unwind(AssertUnwindSafe(|| diagnostics::compute(&snapshot)));
+                        let result =
+                            catch_unwind(AssertUnwindSafe(|| diagnostics::compute(&snapshot)));
                         if let Ok(Some(by_file)) = result {
                             published.publish(&snapshot.uri, Some(snapshot.version), by_file);
                         }
@@ -79,18 +85,38 @@ impl PublishedDiagnostics {
     /// editor the current diagnostics of each file that either compilation reported on.
     ///
     /// A module that several models extend shows the diagnostics from all of those models, without duplicates.
-    fn publish(&mut self, model: &Uri, version: Option<i32>, by_file: BTreeMap<String, Vec<Diagnostic>>) {
-        let old = self.files.insert(model.0.clone(), by_file).unwrap_or_default();
-        let affected: BTreeSet<String> = old.into_keys().chain(self.files[&model.0].keys().cloned()).collect();
+    fn publish(
+        &mut self,
+        model: &Uri,
+        version: Option<i32>,
+        by_file: BTreeMap<String, Vec<Diagnostic>>,
+    ) {
+        let old = self
+            .files
+            .insert(model.0.clone(), by_file)
+            .unwrap_or_default();
+        let affected: BTreeSet<String> = old
+            .into_keys()
+            .chain(self.files[&model.0].keys().cloned())
+            .collect();
         for file in affected {
             let mut diagnostics: Vec<Diagnostic> = Vec::new();
-            for d in self.files.values().filter_map(|files| files.get(&file)).flatten() {
+            for d in self
+                .files
+                .values()
+                .filter_map(|files| files.get(&file))
+                .flatten()
+            {
                 if !diagnostics.contains(d) {
                     diagnostics.push(d.clone());
                 }
             }
             let version = version.filter(|_| file == model.0);
-            let params = PublishDiagnosticsParams { uri: Uri(file), version, diagnostics };
+            let params = PublishDiagnosticsParams {
+                uri: Uri(file),
+                version,
+                diagnostics,
+            };
             let method = PublishDiagnosticsNotification::METHOD.to_string();
             (self.outgoing)(Notification::new(method, params).into());
         }

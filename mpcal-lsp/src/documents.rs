@@ -22,7 +22,10 @@ pub(crate) struct Documents {
 
 impl Documents {
     pub(crate) fn new(settings: Settings) -> Self {
-        Self { open: BTreeMap::new(), settings: Arc::new(settings) }
+        Self {
+            open: BTreeMap::new(),
+            settings: Arc::new(settings),
+        }
     }
 
     pub(crate) fn settings(&self) -> &Settings {
@@ -42,7 +45,13 @@ impl Documents {
     /// open documents that depend on it, so that the caller can recompute their diagnostics.
     pub(crate) fn put(&mut self, uri: Uri, version: i32, text: String) -> Vec<Arc<Snapshot>> {
         let key = uri.0.clone();
-        let new = Arc::new(Snapshot::new(uri, version, text, Arc::default(), self.settings.clone()));
+        let new = Arc::new(Snapshot::new(
+            uri,
+            version,
+            text,
+            Arc::default(),
+            self.settings.clone(),
+        ));
         if let Some(old) = self.open.insert(key.clone(), new) {
             old.supersede();
         }
@@ -52,8 +61,15 @@ impl Documents {
     /// Applies the edits of a `didChange` notification. Returns the snapshots that need new diagnostics.
     ///
     /// Edits to a document that is not open are ignored, and invalid ranges are clamped.
-    pub(crate) fn change(&mut self, uri: Uri, version: i32, changes: Vec<Change>) -> Vec<Arc<Snapshot>> {
-        let Some(old) = self.get(&uri) else { return Vec::new() };
+    pub(crate) fn change(
+        &mut self,
+        uri: Uri,
+        version: i32,
+        changes: Vec<Change>,
+    ) -> Vec<Arc<Snapshot>> {
+        let Some(old) = self.get(&uri) else {
+            return Vec::new();
+        };
         let mut source = old.source.clone();
         for change in changes {
             source = match change {
@@ -61,8 +77,9 @@ impl Documents {
                     mpcal_compiler::Source::new(source.path, whole.text)
                 }
                 Change::TextDocumentContentChangePartial(part) => {
-                    let at =
-                        |p: gen_lsp_types::Position| source.from_utf16(p.line as usize, p.character as usize) as usize;
+                    let at = |p: gen_lsp_types::Position| {
+                        source.from_utf16(p.line as usize, p.character as usize) as usize
+                    };
                     let (start, end) = (at(part.range.start), at(part.range.end));
                     let mut text = snapshot::buffer_text(&source);
                     text.replace_range(start..end.max(start), &part.text);
@@ -89,8 +106,15 @@ impl Documents {
     /// snapshots.
     pub(crate) fn invalidate(&mut self, changed: &Uri) -> Vec<Arc<Snapshot>> {
         let path = uri::to_path(changed);
-        let is_affected = |s: &Arc<Snapshot>| s.uri == *changed || path.as_ref().is_some_and(|path| s.depends_on(path));
-        let stale: Vec<_> = self.open.values().filter(|s| is_affected(s)).cloned().collect();
+        let is_affected = |s: &Arc<Snapshot>| {
+            s.uri == *changed || path.as_ref().is_some_and(|path| s.depends_on(path))
+        };
+        let stale: Vec<_> = self
+            .open
+            .values()
+            .filter(|s| is_affected(s))
+            .cloned()
+            .collect();
         // A document never reads its own buffer, so copying the buffers is unnecessary if only one is open.
         let buffers: Arc<Buffers> = Arc::new(match self.open.len() {
             0 | 1 => Buffers::new(),
@@ -108,27 +132,55 @@ impl Documents {
     /// Returns snapshots of the modules that may depend on `file`: the `.tla` files in its directory, open or not,
     /// whose text contains its module name.
     pub(crate) fn dependents_of(&self, file: &Uri) -> Vec<Arc<Snapshot>> {
-        let Some(path) = uri::to_path(file) else { return Vec::new() };
-        let Some((directory, module)) = path.parent().zip(path.file_stem().and_then(|stem| stem.to_str())) else {
+        let Some(path) = uri::to_path(file) else {
+            return Vec::new();
+        };
+        let Some((directory, module)) = path
+            .parent()
+            .zip(path.file_stem().and_then(|stem| stem.to_str()))
+        else {
             return Vec::new();
         };
         let buffers = Arc::new(self.buffers());
-        let on_disk = std::fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
-        let open = buffers.keys().filter(|path| path.parent() == Some(directory)).cloned();
+        let on_disk = std::fs::read_dir(directory)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|entry| entry.path());
+        let open = buffers
+            .keys()
+            .filter(|path| path.parent() == Some(directory))
+            .cloned();
         let files: BTreeSet<PathBuf> = on_disk.take(MAX_SCANNED_FILES).chain(open).collect();
-        let modules = files.into_iter().filter(|file| *file != path && file.extension().is_some_and(|e| e == "tla"));
+        let modules = files
+            .into_iter()
+            .filter(|file| *file != path && file.extension().is_some_and(|e| e == "tla"));
         let dependents = modules.filter_map(|file| {
-            let text =
-                snapshot::read(&buffers, &file).ok()?.map(|source| source.text).filter(|text| text.contains(module))?;
-            let uri = buffers.get(&file).map_or_else(|| uri::from_path(&file), |(uri, _)| uri.clone());
-            Some(Arc::new(Snapshot::new(uri, 0, text, buffers.clone(), self.settings.clone())))
+            let text = snapshot::read(&buffers, &file)
+                .ok()?
+                .map(|source| source.text)
+                .filter(|text| text.contains(module))?;
+            let uri = buffers
+                .get(&file)
+                .map_or_else(|| uri::from_path(&file), |(uri, _)| uri.clone());
+            Some(Arc::new(Snapshot::new(
+                uri,
+                0,
+                text,
+                buffers.clone(),
+                self.settings.clone(),
+            )))
         });
         dependents.collect()
     }
 
     fn buffers(&self) -> Buffers {
-        let buffer =
-            |s: &Arc<Snapshot>| Some((uri::to_path(&s.uri)?, (s.uri.clone(), Arc::from(s.source.text.as_str()))));
+        let buffer = |s: &Arc<Snapshot>| {
+            Some((
+                uri::to_path(&s.uri)?,
+                (s.uri.clone(), Arc::from(s.source.text.as_str())),
+            ))
+        };
         self.open.values().filter_map(buffer).collect()
     }
 }

@@ -16,11 +16,12 @@ mod semantic_tokens;
 mod symbols;
 
 use gen_lsp_types::{
-    CodeActionRequest, CodeLensOptions, CodeLensRequest, CompletionOptions, CompletionRequest, DefinitionRequest,
-    DocumentFormattingRequest, DocumentHighlightRequest, DocumentSymbolRequest, FoldingRangeRequest, HoverRequest,
-    InlayHintRequest, LspRequestMethod, Position, PrepareRenameRequest, ReferencesRequest, RenameOptions,
-    RenameRequest, Request as TypedRequest, SemanticTokensRequest, ServerCapabilities, TextDocumentPositionParams,
-    TextDocumentSyncKind, Uri, WorkspaceSymbolRequest,
+    CodeActionRequest, CodeLensOptions, CodeLensRequest, CompletionOptions, CompletionRequest,
+    DefinitionRequest, DocumentFormattingRequest, DocumentHighlightRequest, DocumentSymbolRequest,
+    FoldingRangeRequest, HoverRequest, InlayHintRequest, LspRequestMethod, Position,
+    PrepareRenameRequest, ReferencesRequest, RenameOptions, RenameRequest, Request as TypedRequest,
+    SemanticTokensRequest, ServerCapabilities, TextDocumentPositionParams, TextDocumentSyncKind,
+    Uri, WorkspaceSymbolRequest,
 };
 use lsp_server::{ErrorCode, Request};
 use serde_json::Value;
@@ -40,7 +41,11 @@ pub(crate) type HandlerResult = Result<Value, (ErrorCode, String)>;
 
 /// Dispatches a request to the handler for its method. Returns a `MethodNotFound` error if there is no such handler.
 pub(crate) fn dispatch(cx: &RequestContext<'_>, request: &Request) -> HandlerResult {
-    let mut dispatcher = Dispatcher { cx, request, result: None };
+    let mut dispatcher = Dispatcher {
+        cx,
+        request,
+        result: None,
+    };
     dispatcher
         .on::<HoverRequest>(hover::hover)
         .on::<DefinitionRequest>(navigation::definition)
@@ -58,7 +63,12 @@ pub(crate) fn dispatch(cx: &RequestContext<'_>, request: &Request) -> HandlerRes
         .on::<CodeLensRequest>(code_lenses::lenses)
         .on::<CodeActionRequest>(code_actions::code_actions)
         .on::<output::OutputRequest>(output::output);
-    let unknown = || Err((ErrorCode::MethodNotFound, format!("unknown request method `{}`", request.method)));
+    let unknown = || {
+        Err((
+            ErrorCode::MethodNotFound,
+            format!("unknown request method `{}`", request.method),
+        ))
+    };
     dispatcher.result.unwrap_or_else(unknown)
 }
 
@@ -71,7 +81,13 @@ pub(crate) fn capabilities(has_lenses: bool) -> ServerCapabilities {
         definition_provider: Some(true.into()),
         references_provider: Some(true.into()),
         document_highlight_provider: Some(true.into()),
-        rename_provider: Some(RenameOptions { prepare_provider: Some(true), ..RenameOptions::default() }.into()),
+        rename_provider: Some(
+            RenameOptions {
+                prepare_provider: Some(true),
+                ..RenameOptions::default()
+            }
+            .into(),
+        ),
         document_symbol_provider: Some(true.into()),
         workspace_symbol_provider: Some(true.into()),
         folding_range_provider: Some(true.into()),
@@ -99,11 +115,15 @@ struct Dispatcher<'a> {
 impl Dispatcher<'_> {
     /// Offers the request being dispatched to `handler`, which handles LSP requests of type `R`. If the request has
     /// that type and has not been handled yet, calls `handler` and stores its result. Returns `self` for chaining.
-    fn on<R: TypedRequest>(&mut self, handler: fn(&RequestContext<'_>, R::Params) -> R::Result) -> &mut Self {
+    fn on<R: TypedRequest>(
+        &mut self,
+        handler: fn(&RequestContext<'_>, R::Params) -> R::Result,
+    ) -> &mut Self {
         if self.result.is_none() && R::METHOD == LspRequestMethod::from(&*self.request.method) {
             let params = serde_json::from_value(self.request.params.clone());
             let result = params.and_then(|params| serde_json::to_value(handler(self.cx, params)));
-            self.result = Some(result.map_err(|error| (ErrorCode::InvalidParams, error.to_string())));
+            self.result =
+                Some(result.map_err(|error| (ErrorCode::InvalidParams, error.to_string())));
         }
         self
     }
@@ -117,9 +137,15 @@ impl<'a> RequestContext<'a> {
     /// Returns the snapshot and the byte offset that a request refers to, or `None` if the document is not open.
     fn at(&self, params: &TextDocumentPositionParams) -> Option<(&'a Snapshot, u32)> {
         let snapshot = self.snapshot(&params.text_document.uri)?;
-        Some((snapshot, position::offset(&snapshot.source, params.position)))
+        Some((
+            snapshot,
+            position::offset(&snapshot.source, params.position),
+        ))
     }
 }
 
 /// The position of the first character of a document.
-const START: Position = Position { line: 0, character: 0 };
+const START: Position = Position {
+    line: 0,
+    character: 0,
+};

@@ -8,8 +8,9 @@ use std::sync::mpsc::Receiver;
 use std::sync::Arc;
 
 use gen_lsp_types::{
-    DidChangeTextDocumentParams, DidChangeWatchedFilesParams, DidCloseTextDocumentParams, DidOpenTextDocumentParams,
-    InitializeParams, InitializeResult, LspNotificationMethod, ServerInfo,
+    DidChangeTextDocumentParams, DidChangeWatchedFilesParams, DidCloseTextDocumentParams,
+    DidOpenTextDocumentParams, InitializeParams, InitializeResult, LspNotificationMethod,
+    ServerInfo,
 };
 use lsp_server::{ErrorCode, Message, Notification, Request, RequestId, Response};
 use serde_json::Value;
@@ -53,11 +54,25 @@ impl Server {
     #[must_use]
     pub fn new(mut settings: Settings, outgoing: Outgoing) -> Self {
         // The editor identifies files by absolute paths, so the configured paths must be absolute to match.
-        for path in settings.include.iter_mut().chain(&mut settings.configuration) {
+        for path in settings
+            .include
+            .iter_mut()
+            .chain(&mut settings.configuration)
+        {
             *path = std::path::absolute(&path).unwrap_or_else(|_| path.clone());
         }
-        let (documents, worker) = (Documents::new(settings), DiagnosticsWorker::start(outgoing.clone()));
-        Self { documents, worker, outgoing, has_lenses: false, registration: None, state: Lifecycle::New }
+        let (documents, worker) = (
+            Documents::new(settings),
+            DiagnosticsWorker::start(outgoing.clone()),
+        );
+        Self {
+            documents,
+            worker,
+            outgoing,
+            has_lenses: false,
+            registration: None,
+            state: Lifecycle::New,
+        }
     }
 
     /// Handles messages until the editor sends `exit` or the `incoming` channel is closed.
@@ -68,19 +83,25 @@ impl Server {
         let mut queue = VecDeque::new();
         loop {
             if queue.is_empty() {
-                let Ok(message) = incoming.recv() else { return self.exit_result("closed the connection") };
+                let Ok(message) = incoming.recv() else {
+                    return self.exit_result("closed the connection");
+                };
                 queue.push_back(message);
             }
             let capacity = MAX_LOOKAHEAD.saturating_sub(queue.len());
             queue.extend(incoming.try_iter().take(capacity));
             match queue.pop_front() {
-                Some(Message::Notification(n)) if n.method == "exit" => return self.exit_result("sent `exit`"),
+                Some(Message::Notification(n)) if n.method == "exit" => {
+                    return self.exit_result("sent `exit`")
+                }
                 Some(Message::Notification(n)) => self.handle_notification(n),
                 Some(Message::Request(request)) => {
                     let response = match is_cancelled(&request.id, &queue) {
-                        true => {
-                            error_response(request.id, ErrorCode::RequestCanceled, "the editor cancelled the request")
-                        }
+                        true => error_response(
+                            request.id,
+                            ErrorCode::RequestCanceled,
+                            "the editor cancelled the request",
+                        ),
                         false => self.handle_request(request),
                     };
                     (self.outgoing)(response.into());
@@ -95,9 +116,9 @@ impl Server {
     fn exit_result(&self, event: &str) -> io::Result<()> {
         match self.state {
             Lifecycle::ShutDown => Ok(()),
-            Lifecycle::New | Lifecycle::Running => {
-                Err(io::Error::other(format!("the editor {event} without `shutdown`")))
-            }
+            Lifecycle::New | Lifecycle::Running => Err(io::Error::other(format!(
+                "the editor {event} without `shutdown`"
+            ))),
         }
     }
 
@@ -107,7 +128,8 @@ impl Server {
             ("initialize", Lifecycle::New) => {
                 match serde_json::from_value::<InitializeParams>(request.params.clone()) {
                     Ok(params) => {
-                        self.registration = watchers::registration(&request.params, self.documents.settings());
+                        self.registration =
+                            watchers::registration(&request.params, self.documents.settings());
                         self.initialize(id, params)
                     }
                     Err(error) => error_response(id, ErrorCode::InvalidParams, &error.to_string()),
@@ -127,11 +149,16 @@ impl Server {
                 ErrorCode::InvalidRequest,
                 &format!("received `{}` after `shutdown`", request.method),
             ),
-            ("initialize", Lifecycle::Running) => {
-                error_response(id, ErrorCode::InvalidRequest, "the server is already initialized")
-            }
+            ("initialize", Lifecycle::Running) => error_response(
+                id,
+                ErrorCode::InvalidRequest,
+                "the server is already initialized",
+            ),
             (_, Lifecycle::Running) => {
-                let context = features::RequestContext { documents: &self.documents, has_lenses: self.has_lenses };
+                let context = features::RequestContext {
+                    documents: &self.documents,
+                    has_lenses: self.has_lenses,
+                };
                 // A compiler panic fails only this request, not the whole server.
                 match catch_unwind(AssertUnwindSafe(|| features::dispatch(&context, &request))) {
                     Ok(Ok(value)) => Response::new_ok(id, value),
@@ -139,7 +166,10 @@ impl Server {
                     Err(_) => error_response(
                         id,
                         ErrorCode::InternalError,
-                        &format!("internal error in `{}`: please report this bug in mpcal-build", request.method),
+                        &format!(
+                            "internal error in `{}`: please report this bug in mpcal-build",
+                            request.method
+                        ),
                     ),
                 }
             }
@@ -147,11 +177,22 @@ impl Server {
     }
 
     fn initialize(&mut self, id: RequestId, params: InitializeParams) -> Response {
-        self.has_lenses = params.initialization_options.is_some_and(|o| o["lenses"] == true);
+        self.has_lenses = params
+            .initialization_options
+            .is_some_and(|o| o["lenses"] == true);
         self.state = Lifecycle::Running;
-        let info = ServerInfo { name: "mpcal-build".into(), version: Some(env!("CARGO_PKG_VERSION").into()) };
+        let info = ServerInfo {
+            name: "mpcal-build".into(),
+            version: Some(env!("CARGO_PKG_VERSION").into()),
+        };
         let capabilities = features::capabilities(self.has_lenses);
-        Response::new_ok(id, InitializeResult { capabilities, server_info: Some(info) })
+        Response::new_ok(
+            id,
+            InitializeResult {
+                capabilities,
+                server_info: Some(info),
+            },
+        )
     }
 
     fn handle_notification(&mut self, notification: Notification) {
@@ -161,38 +202,58 @@ impl Server {
         let Notification { method, params } = notification;
         let changed = match LspNotificationMethod::from(&*method) {
             LspNotificationMethod::Initialized => {
-                self.registration.take().into_iter().for_each(|request| (self.outgoing)(request.into()));
+                self.registration
+                    .take()
+                    .into_iter()
+                    .for_each(|request| (self.outgoing)(request.into()));
                 None
             }
-            LspNotificationMethod::TextDocumentDidOpen => parse_params(params).map(|p: DidOpenTextDocumentParams| {
-                let document = p.text_document;
-                self.documents.put(document.uri, document.version, document.text)
-            }),
+            LspNotificationMethod::TextDocumentDidOpen => {
+                parse_params(params).map(|p: DidOpenTextDocumentParams| {
+                    let document = p.text_document;
+                    self.documents
+                        .put(document.uri, document.version, document.text)
+                })
+            }
             LspNotificationMethod::TextDocumentDidChange => {
                 parse_params(params).map(|p: DidChangeTextDocumentParams| {
                     let document = p.text_document;
-                    self.documents.change(document.text_document_identifier.uri, document.version, p.content_changes)
+                    self.documents.change(
+                        document.text_document_identifier.uri,
+                        document.version,
+                        p.content_changes,
+                    )
                 })
             }
-            LspNotificationMethod::TextDocumentDidClose => parse_params(params).map(|p: DidCloseTextDocumentParams| {
-                self.worker.clear(p.text_document.uri.clone());
-                self.documents.close(&p.text_document.uri)
-            }),
+            LspNotificationMethod::TextDocumentDidClose => {
+                parse_params(params).map(|p: DidCloseTextDocumentParams| {
+                    self.worker.clear(p.text_document.uri.clone());
+                    self.documents.close(&p.text_document.uri)
+                })
+            }
             LspNotificationMethod::WorkspaceDidChangeWatchedFiles => {
                 parse_params(params).map(|p: DidChangeWatchedFilesParams| {
-                    p.changes.iter().flat_map(|change| self.documents.invalidate(&change.uri)).collect()
+                    p.changes
+                        .iter()
+                        .flat_map(|change| self.documents.invalidate(&change.uri))
+                        .collect()
                 })
             }
             _ => None,
         };
-        changed.into_iter().flatten().for_each(|snapshot: Arc<Snapshot>| self.worker.check(snapshot));
+        changed
+            .into_iter()
+            .flatten()
+            .for_each(|snapshot: Arc<Snapshot>| self.worker.check(snapshot));
     }
 }
 
 /// Deserializes the parameters of a notification. Logs an error and returns `None` if they are invalid.
 fn parse_params<T: for<'de> serde::Deserialize<'de>>(params: Value) -> Option<T> {
     serde_json::from_value(params)
-        .map_err(|error| eprintln!("error: ignoring a notification with invalid parameters: {error}"))
+        .map_err(|error| {
+            eprintln!("error: ignoring a notification with invalid parameters: {error}")
+        })
         .ok()
 }
 
@@ -200,7 +261,8 @@ fn parse_params<T: for<'de> serde::Deserialize<'de>>(params: Value) -> Option<T>
 fn is_cancelled(id: &RequestId, later: &VecDeque<Message>) -> bool {
     later.iter().any(|m| match m {
         Message::Notification(n) if n.method == "$/cancelRequest" => {
-            serde_json::from_value::<RequestId>(n.params["id"].clone()).is_ok_and(|cancelled| cancelled == *id)
+            serde_json::from_value::<RequestId>(n.params["id"].clone())
+                .is_ok_and(|cancelled| cancelled == *id)
         }
         _ => false,
     })

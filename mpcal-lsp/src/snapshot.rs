@@ -12,7 +12,9 @@ use std::sync::{Arc, OnceLock};
 
 use gen_lsp_types::Uri;
 use mpcal_compiler::diagnostic::Diagnostic;
-use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, Compilation, DecodeError, Options, Source, Span};
+use mpcal_compiler::{
+    has_plain_algorithm, mentions_mpcal_block, Compilation, DecodeError, Options, Source, Span,
+};
 use mpcal_compiler::{SpecCompilation, SpecOptions, MAX_BYTES};
 
 use crate::settings::Settings;
@@ -40,18 +42,40 @@ pub(crate) struct Snapshot {
 }
 
 impl Snapshot {
-    pub(crate) fn new(uri: Uri, version: i32, text: String, buffers: Arc<Buffers>, settings: Arc<Settings>) -> Self {
+    pub(crate) fn new(
+        uri: Uri,
+        version: i32,
+        text: String,
+        buffers: Arc<Buffers>,
+        settings: Arc<Settings>,
+    ) -> Self {
         // A buffer that was never saved has no path, so its URI serves as its file name.
         let path = uri::to_path(&uri).unwrap_or_else(|| PathBuf::from(&uri.0));
         let source = Source::new(path.display().to_string(), text);
         let (compilation, outdated) = (OnceLock::new(), AtomicBool::new(false));
-        Self { uri, version, source, path, buffers, settings, compilation, specification: OnceLock::new(), outdated }
+        Self {
+            uri,
+            version,
+            source,
+            path,
+            buffers,
+            settings,
+            compilation,
+            specification: OnceLock::new(),
+            outdated,
+        }
     }
 
     /// Returns a new snapshot of the same document text, which takes the texts of the other open documents from
     /// `buffers`. The new snapshot has not been compiled yet.
     pub(crate) fn with_buffers(&self, buffers: Arc<Buffers>) -> Self {
-        Self::new(self.uri.clone(), self.version, buffer_text(&self.source), buffers, self.settings.clone())
+        Self::new(
+            self.uri.clone(),
+            self.version,
+            buffer_text(&self.source),
+            buffers,
+            self.settings.clone(),
+        )
     }
 
     /// Returns the compilation of this snapshot. The first call creates it, which blocks while the model's files are
@@ -60,7 +84,12 @@ impl Snapshot {
         self.compilation.get_or_init(|| {
             let configuration = self.read_configuration().ok().flatten();
             let Settings { rules, deny, .. } = &*self.settings;
-            let options = Options { configuration, rules: *rules, deny: deny.clone(), ..Options::default() };
+            let options = Options {
+                configuration,
+                rules: *rules,
+                deny: deny.clone(),
+                ..Options::default()
+            };
             Compilation::with_reader(self.source.clone(), &|name| self.read_module(name), options)
         })
     }
@@ -74,12 +103,16 @@ impl Snapshot {
             options.deny.clone_from(&self.settings.deny);
             SpecCompilation::new(self.source.clone(), &|name| self.read_module(name), options)
         };
-        self.is_specification().then(|| self.specification.get_or_init(compile))
+        self.is_specification()
+            .then(|| self.specification.get_or_init(compile))
     }
 
     /// Returns the path of the model's TLC configuration. The file may not exist.
     fn configuration_path(&self) -> PathBuf {
-        self.settings.configuration.clone().unwrap_or_else(|| self.path.with_extension("cfg"))
+        self.settings
+            .configuration
+            .clone()
+            .unwrap_or_else(|| self.path.with_extension("cfg"))
     }
 
     fn read_configuration(&self) -> io::Result<Option<Source>> {
@@ -93,7 +126,10 @@ impl Snapshot {
     /// the model.
     pub(crate) fn unreadable_configuration(&self) -> Option<Diagnostic> {
         let cause = self.read_configuration().err()?;
-        let message = format!("cannot read the configuration {}: {cause}", self.configuration_path().display());
+        let message = format!(
+            "cannot read the configuration {}: {cause}",
+            self.configuration_path().display()
+        );
         Some(Diagnostic::error("configuration", Span::default(), message))
     }
 
@@ -101,7 +137,9 @@ impl Snapshot {
     pub(crate) fn depends_on(&self, path: &Path) -> bool {
         let (sources, diagnostics) = match (self.specification.get(), self.compilation.get()) {
             (Some(specification), _) => (specification.sources(), specification.diagnostics()),
-            (None, Some(compilation)) if !self.is_specification() => (compilation.sources(), compilation.diagnostics()),
+            (None, Some(compilation)) if !self.is_specification() => {
+                (compilation.sources(), compilation.diagnostics())
+            }
             (None, _) => return true,
         };
         let name = path.file_name();
@@ -124,13 +162,21 @@ impl Snapshot {
     /// Returns the byte offset of the keyword `MODULE` in the module's header, or `None` if there is no header.
     pub(crate) fn module_keyword(&self) -> Option<usize> {
         let text = &self.source.text;
-        text.match_indices("MODULE").map(|(at, _)| at).find(|at| text[..*at].trim_end().ends_with("----"))
+        text.match_indices("MODULE")
+            .map(|(at, _)| at)
+            .find(|at| text[..*at].trim_end().ends_with("----"))
     }
 
     /// Returns `true` if the crate that contains the model has a binary target.
     pub(crate) fn has_binary_target(&self) -> bool {
-        let krate = self.path.ancestors().skip(1).find(|directory| directory.join("Cargo.toml").is_file());
-        krate.is_some_and(|krate| krate.join("src/main.rs").is_file() || krate.join("src/bin").is_dir())
+        let krate = self
+            .path
+            .ancestors()
+            .skip(1)
+            .find(|directory| directory.join("Cargo.toml").is_file());
+        krate.is_some_and(|krate| {
+            krate.join("src/main.rs").is_file() || krate.join("src/bin").is_dir()
+        })
     }
 
     /// Marks this snapshot as outdated, so that the diagnostics thread stops working on it.
@@ -154,9 +200,18 @@ impl Snapshot {
 
     /// Loads the module `name` from the document's directory or, failing that, from the include directories.
     fn read_module(&self, name: &str) -> Result<Option<Source>, String> {
-        let directories = self.path.parent().into_iter().chain(self.settings.include.iter().map(PathBuf::as_path));
-        let read = |path: PathBuf| read(&self.buffers, &path).map_err(|error| format!("{}: {error}", path.display()));
-        directories.map(|d| d.join(format!("{name}.tla"))).find_map(|path| read(path).transpose()).transpose()
+        let directories = self
+            .path
+            .parent()
+            .into_iter()
+            .chain(self.settings.include.iter().map(PathBuf::as_path));
+        let read = |path: PathBuf| {
+            read(&self.buffers, &path).map_err(|error| format!("{}: {error}", path.display()))
+        };
+        directories
+            .map(|d| d.join(format!("{name}.tla")))
+            .find_map(|path| read(path).transpose())
+            .transpose()
     }
 }
 
@@ -169,17 +224,25 @@ pub(crate) fn buffer_text(source: &Source) -> String {
 /// Returns the editor's text of the file at `path` if that file is open, and otherwise reads the file from disk.
 /// Returns `Ok(None)` only if the file is neither open nor on disk.
 pub(crate) fn read(buffers: &Buffers, path: &Path) -> io::Result<Option<Source>> {
-    let decode = |bytes: &[u8]| Source::decode(path.display().to_string(), bytes).map(Some).map_err(io::Error::other);
+    let decode = |bytes: &[u8]| {
+        Source::decode(path.display().to_string(), bytes)
+            .map(Some)
+            .map_err(io::Error::other)
+    };
     if let Some((_, text)) = buffers.get(path) {
         return decode(text.as_bytes());
     }
-    if fs::symlink_metadata(path).is_err_and(|e| matches!(e.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory)) {
+    if fs::symlink_metadata(path)
+        .is_err_and(|e| matches!(e.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory))
+    {
         return Ok(None);
     }
     match fs::metadata(path)? {
         // Reading a pipe or a device might never finish.
         metadata if !metadata.is_file() => Err(io::Error::other("it is not a regular file")),
-        metadata if metadata.len() >= MAX_BYTES as u64 => Err(io::Error::other(DecodeError::TooLarge)),
+        metadata if metadata.len() >= MAX_BYTES as u64 => {
+            Err(io::Error::other(DecodeError::TooLarge))
+        }
         _ => decode(&fs::read(path)?),
     }
 }

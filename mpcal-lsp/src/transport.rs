@@ -45,7 +45,9 @@ pub(crate) fn read_in_background(mut input: impl BufRead + Send + 'static) -> Re
                 }
             }
             Ok(None) => return,
-            Err(error) => return eprintln!("error: cannot read a message from the editor: {error}"),
+            Err(error) => {
+                return eprintln!("error: cannot read a message from the editor: {error}")
+            }
         }
     });
     receiver
@@ -59,7 +61,10 @@ fn read(input: &mut impl BufRead) -> io::Result<Option<Message>> {
         match Message::read(&mut header.as_bytes().chain(&mut body)) {
             // The whole body was consumed, so the next message starts here. The error quotes the body, so shorten it.
             Err(error) if body.limit() == 0 => {
-                eprintln!("error: ignoring an invalid message from the editor: {:.200}", error.to_string());
+                eprintln!(
+                    "error: ignoring an invalid message from the editor: {:.200}",
+                    error.to_string()
+                );
             }
             result => return result,
         }
@@ -78,7 +83,9 @@ fn read_header(input: &mut impl BufRead) -> io::Result<Option<u64>> {
             return Ok(None);
         }
         match line.split_once(':') {
-            Some((name, value)) if name.eq_ignore_ascii_case("Content-Length") => length = value.trim().parse().ok(),
+            Some((name, value)) if name.eq_ignore_ascii_case("Content-Length") => {
+                length = value.trim().parse().ok()
+            }
             Some(_) => {}
             None if line.trim().is_empty() && line.ends_with('\n') => break,
             None => {
@@ -89,7 +96,11 @@ fn read_header(input: &mut impl BufRead) -> io::Result<Option<u64>> {
         }
     }
     let length = length.filter(|length| *length <= MAX_BODY_BYTES);
-    length.map(Some).ok_or_else(|| io::Error::other(format!("expected a `Content-Length` of at most {MAX_BODY_BYTES}")))
+    length.map(Some).ok_or_else(|| {
+        io::Error::other(format!(
+            "expected a `Content-Length` of at most {MAX_BODY_BYTES}"
+        ))
+    })
 }
 
 #[cfg(test)]
@@ -105,19 +116,31 @@ mod tests {
     #[track_caller]
     fn check(input: &str, expected: &[&str]) {
         let messages = read_in_background(Cursor::new(input.to_owned()));
-        let method = |m: Message| if let Message::Notification(n) = m { n.method } else { "?".to_owned() };
+        let method = |m: Message| {
+            if let Message::Notification(n) = m {
+                n.method
+            } else {
+                "?".to_owned()
+            }
+        };
         assert_eq!(messages.iter().map(method).collect::<Vec<_>>(), expected);
     }
 
     #[test]
     fn an_invalid_body_is_skipped() {
         check("Content-Length: 3\r\n\r\n{x}Content-Type: x\r\ncontent-length: 14\r\n\r\n{\"method\":\"a\"}", &["a"]);
-        check(&format!("{VALID}Content-Length: 0\r\n\r\n{VALID}"), &["a", "a"]);
+        check(
+            &format!("{VALID}Content-Length: 0\r\n\r\n{VALID}"),
+            &["a", "a"],
+        );
     }
 
     #[test]
     fn headers_may_have_any_spacing_and_line_ending() {
-        check("Content-Length:14\n\n{\"method\":\"a\"}Content-Length:  14 \r\n\r\n{\"method\":\"b\"}", &["a", "b"]);
+        check(
+            "Content-Length:14\n\n{\"method\":\"a\"}Content-Length:  14 \r\n\r\n{\"method\":\"b\"}",
+            &["a", "b"],
+        );
     }
 
     #[test]
@@ -131,7 +154,10 @@ mod tests {
     #[test]
     fn an_oversized_message_ends_the_session() {
         check("Content-Length: 99999999999999999\r\n\r\n{}", &[]);
-        check("Content-Length: 2\r\nContent-Length: 99999999999999999\r\n\r\n{}", &[]);
+        check(
+            "Content-Length: 2\r\nContent-Length: 99999999999999999\r\n\r\n{}",
+            &[],
+        );
         check(&format!("Padding: {}\r\n{VALID}", "x".repeat(5000)), &[]);
     }
 }

@@ -19,12 +19,30 @@ pub(crate) fn registration(initialize: &Value, settings: &Settings) -> Option<Re
     // Plain glob patterns match only inside the workspace, so directories outside it need relative patterns.
     if capability["relativePatternSupport"] == true {
         let relative = |directory: &Path, pattern| json!({ "baseUri": uri::from_path(directory), "pattern": pattern });
-        patterns.extend(settings.include.iter().map(|directory| relative(directory, "*.tla")));
+        patterns.extend(
+            settings
+                .include
+                .iter()
+                .map(|directory| relative(directory, "*.tla")),
+        );
         // Watch the whole directory, because the configuration's file name might contain glob metacharacters.
-        patterns.extend(settings.configuration.as_deref().and_then(Path::parent).map(|parent| relative(parent, "*")));
+        patterns.extend(
+            settings
+                .configuration
+                .as_deref()
+                .and_then(Path::parent)
+                .map(|parent| relative(parent, "*")),
+        );
     }
-    let watchers: Vec<_> = patterns.into_iter().map(|pattern| json!({ "globPattern": pattern })).collect();
+    let watchers: Vec<_> = patterns
+        .into_iter()
+        .map(|pattern| json!({ "globPattern": pattern }))
+        .collect();
     let registration = json!({ "id": "files", "method": "workspace/didChangeWatchedFiles", "registerOptions": { "watchers": watchers } });
     let params = json!({ "registrations": [registration] });
-    Some(Request::new("watch-files".to_owned().into(), "client/registerCapability".to_owned(), params))
+    Some(Request::new(
+        "watch-files".to_owned().into(),
+        "client/registerCapability".to_owned(),
+        params,
+    ))
 }

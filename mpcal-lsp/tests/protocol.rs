@@ -37,7 +37,12 @@ impl Editor {
         let (outgoing, from_server) = mpsc::channel();
         let server = Server::new(settings, Arc::new(move |m| drop(outgoing.send(m))));
         std::thread::spawn(move || server.serve(&incoming));
-        let mut editor = Self { to_server, from_server, pending: VecDeque::new(), request_count: 0 };
+        let mut editor = Self {
+            to_server,
+            from_server,
+            pending: VecDeque::new(),
+            request_count: 0,
+        };
         editor.request(
             "initialize",
             json!({ "capabilities": capabilities, "initializationOptions": { "lenses": true } }),
@@ -59,27 +64,38 @@ impl Editor {
 
     /// Sends an edit that replaces a range of the model, given as start line, start column, end line and end column.
     fn edit(&self, version: i32, [line, column, end_line, end_column]: [u32; 4], text: &str) {
-        let (start, end) =
-            (json!({ "line": line, "character": column }), json!({ "line": end_line, "character": end_column }));
+        let (start, end) = (
+            json!({ "line": line, "character": column }),
+            json!({ "line": end_line, "character": end_column }),
+        );
         let change = json!({ "range": { "start": start, "end": end }, "text": text });
         let document = json!({ "uri": MODEL, "version": version });
-        self.notify("textDocument/didChange", json!({ "textDocument": document, "contentChanges": [change] }));
+        self.notify(
+            "textDocument/didChange",
+            json!({ "textDocument": document, "contentChanges": [change] }),
+        );
     }
 
     fn notify(&self, method: &str, params: Value) {
-        self.to_server.send(Notification::new(method.to_owned(), params).into()).unwrap();
+        self.to_server
+            .send(Notification::new(method.to_owned(), params).into())
+            .unwrap();
     }
 
     fn send_request(&mut self, method: &str, params: Value) -> RequestId {
         self.request_count += 1;
         let id = RequestId::from(self.request_count);
-        self.to_server.send(Request::new(id.clone(), method.to_owned(), params).into()).unwrap();
+        self.to_server
+            .send(Request::new(id.clone(), method.to_owned(), params).into())
+            .unwrap();
         id
     }
 
     /// Returns the next message from the server. The timeout is long, because it only has to stop a test that hangs.
     fn receive(&self) -> Message {
-        self.from_server.recv_timeout(Duration::from_secs(120)).expect("the server sends a message within the timeout")
+        self.from_server
+            .recv_timeout(Duration::from_secs(120))
+            .expect("the server sends a message within the timeout")
     }
 
     fn response(&mut self, id: &RequestId) -> Response {
@@ -100,8 +116,10 @@ impl Editor {
     /// Sends a request for a cursor position in the ASCII string `text`. `fragment` is a substring of `text` with `|`
     /// inserted at the cursor.
     fn request_at(&mut self, method: &str, text: &str, fragment: &str, mut params: Value) -> Value {
-        let at =
-            text.find(&fragment.replace('|', "")).expect("the fragment is in the text") + fragment.find('|').unwrap();
+        let at = text
+            .find(&fragment.replace('|', ""))
+            .expect("the fragment is in the text")
+            + fragment.find('|').unwrap();
         let before = &text[..at];
         let column = before.len() - before.rfind('\n').map_or(0, |n| n + 1);
         params["textDocument"] = json!({ "uri": MODEL });
@@ -120,14 +138,25 @@ impl Editor {
     /// Waits for the diagnostics of a file, and returns them one per line. A `version` of `None` accepts any version.
     fn diagnostics(&mut self, uri: &str, version: Option<i32>) -> String {
         loop {
-            let n = self.pending.pop_front().unwrap_or_else(|| match self.receive() {
-                Message::Notification(n) => n,
-                other => panic!("unexpected: {other:?}"),
-            });
-            if n.params["uri"] == uri && (version.is_none() || n.params["version"] == json!(version)) {
+            let n = self
+                .pending
+                .pop_front()
+                .unwrap_or_else(|| match self.receive() {
+                    Message::Notification(n) => n,
+                    other => panic!("unexpected: {other:?}"),
+                });
+            if n.params["uri"] == uri
+                && (version.is_none() || n.params["version"] == json!(version))
+            {
                 let mut lines = String::new();
                 for d in n.params["diagnostics"].as_array().unwrap() {
-                    let _ = writeln!(lines, "{} {} {}", range(&d["range"]), d["code"].as_str().unwrap(), d["message"]);
+                    let _ = writeln!(
+                        lines,
+                        "{} {} {}",
+                        range(&d["range"]),
+                        d["code"].as_str().unwrap(),
+                        d["message"]
+                    );
                 }
                 return lines;
             }
@@ -138,12 +167,22 @@ impl Editor {
 /// Formats an LSP range as `line:column-line:column`, with zero-based numbers.
 fn range(r: &Value) -> String {
     let (start, end) = (&r["start"], &r["end"]);
-    format!("{}:{}-{}:{}", start["line"], start["character"], end["line"], end["character"])
+    format!(
+        "{}:{}-{}:{}",
+        start["line"], start["character"], end["line"], end["character"]
+    )
 }
 
 fn locations(list: &Value) -> Vec<String> {
     let list = list.as_array().unwrap().iter();
-    list.map(|l| format!("{} {}", l["uri"].as_str().unwrap().rsplit('/').next().unwrap(), range(&l["range"]))).collect()
+    list.map(|l| {
+        format!(
+            "{} {}",
+            l["uri"].as_str().unwrap().rsplit('/').next().unwrap(),
+            range(&l["range"])
+        )
+    })
+    .collect()
 }
 
 const LOCK: &str = r"---- MODULE lock ----
@@ -166,7 +205,8 @@ EXTENDS Naturals, Sequences, TLC
 
 #[track_caller]
 fn check_hover(fragment: &str, expected: Expect) {
-    let hover = Editor::with_model(LOCK).request_at("textDocument/hover", LOCK, fragment, json!({}));
+    let hover =
+        Editor::with_model(LOCK).request_at("textDocument/hover", LOCK, fragment, json!({}));
     expected.assert_eq(hover["contents"]["value"].as_str().unwrap_or("nothing"));
 }
 
@@ -180,13 +220,17 @@ fn diagnostics_follow_edits_and_are_cleared_on_close() {
         10:9-10:13 unknown-name "there is no variable `hold`\nhelp: did you mean `held`?"
     "#]]
     .assert_eq(&editor.diagnostics(MODEL, Some(2)));
-    let span = json!({ "start": { "line": 10, "character": 9 }, "end": { "line": 10, "character": 9 } });
+    let span =
+        json!({ "start": { "line": 10, "character": 9 }, "end": { "line": 10, "character": 9 } });
     let params = json!({ "textDocument": { "uri": MODEL }, "range": span, "context": { "diagnostics": [] } });
     let fixes = editor.request("textDocument/codeAction", params);
     assert_eq!(fixes[0]["edit"]["changes"][MODEL][0]["newText"], "held");
     editor.edit(3, [10, 10, 10, 11], "e");
     assert_eq!(editor.diagnostics(MODEL, Some(3)), "");
-    editor.notify("textDocument/didClose", json!({ "textDocument": { "uri": MODEL } }));
+    editor.notify(
+        "textDocument/didClose",
+        json!({ "textDocument": { "uri": MODEL } }),
+    );
     assert_eq!(editor.diagnostics(MODEL, None), "");
 }
 
@@ -252,12 +296,38 @@ fn hover_describes_the_name() {
 fn rename_edits_every_reference() {
     let mut editor = Editor::with_model(LOCK);
     let all = json!({ "context": { "includeDeclaration": true } });
-    let found = editor.request_at("textDocument/references", LOCK, "Client(ref n|et[_], ref held) {", all);
-    assert_eq!(locations(&found), ["lock.tla 8:23-8:26", "lock.tla 9:9-9:12", "lock.tla 10:17-10:20"]);
-    let renamed = editor.request_at("textDocument/rename", LOCK, "variables n|et", json!({ "newName": "network" }));
+    let found = editor.request_at(
+        "textDocument/references",
+        LOCK,
+        "Client(ref n|et[_], ref held) {",
+        all,
+    );
+    assert_eq!(
+        locations(&found),
+        [
+            "lock.tla 8:23-8:26",
+            "lock.tla 9:9-9:12",
+            "lock.tla 10:17-10:20"
+        ]
+    );
+    let renamed = editor.request_at(
+        "textDocument/rename",
+        LOCK,
+        "variables n|et",
+        json!({ "newName": "network" }),
+    );
     assert_eq!(renamed["changes"][MODEL].as_array().map(Vec::len), Some(3));
-    for (fragment, name) in [("variables n|et", "not a name"), ("Hea|d(", "First"), ("MODULE l|ock", "key")] {
-        let renamed = editor.request_at("textDocument/rename", LOCK, fragment, json!({ "newName": name }));
+    for (fragment, name) in [
+        ("variables n|et", "not a name"),
+        ("Hea|d(", "First"),
+        ("MODULE l|ock", "key"),
+    ] {
+        let renamed = editor.request_at(
+            "textDocument/rename",
+            LOCK,
+            fragment,
+            json!({ "newName": name }),
+        );
         assert_eq!(renamed, Value::Null, "{fragment}");
     }
 }
@@ -269,21 +339,46 @@ fn rename_edits_dependent_modules() {
     let path = |name: &str| directory.path().join(name);
     let user = "---- MODULE user ----\nEXTENDS Numbers\nTwo == One + One\n====\n";
     std::fs::write(path("user.tla"), user).unwrap();
-    std::fs::write(path("other.tla"), "---- MODULE other ----\n\\* no Numbers here\nOne == 1\n====\n").unwrap();
-    let (uri, text) =
-        (format!("file://{}", path("Numbers.tla").display()), "---- MODULE Numbers ----\nOne == 1\n====\n");
+    std::fs::write(
+        path("other.tla"),
+        "---- MODULE other ----\n\\* no Numbers here\nOne == 1\n====\n",
+    )
+    .unwrap();
+    let (uri, text) = (
+        format!("file://{}", path("Numbers.tla").display()),
+        "---- MODULE Numbers ----\nOne == 1\n====\n",
+    );
     let mut editor = Editor::start();
     editor.open(&uri, text);
     let params_with = |extra: Value| {
-        let mut all = json!({ "textDocument": { "uri": uri }, "position": { "line": 1, "character": 1 } });
-        all.as_object_mut().unwrap().extend(extra.as_object().unwrap().clone());
+        let mut all =
+            json!({ "textDocument": { "uri": uri }, "position": { "line": 1, "character": 1 } });
+        all.as_object_mut()
+            .unwrap()
+            .extend(extra.as_object().unwrap().clone());
         all
     };
-    let found =
-        editor.request("textDocument/references", params_with(json!({ "context": { "includeDeclaration": true } })));
-    assert_eq!(locations(&found), ["Numbers.tla 1:0-1:3", "user.tla 2:7-2:10", "user.tla 2:13-2:16"]);
-    let renamed = editor.request("textDocument/rename", params_with(json!({ "newName": "Uno" })));
-    let edits = renamed["changes"].as_object().unwrap().values().map(|edits| edits.as_array().unwrap().len());
+    let found = editor.request(
+        "textDocument/references",
+        params_with(json!({ "context": { "includeDeclaration": true } })),
+    );
+    assert_eq!(
+        locations(&found),
+        [
+            "Numbers.tla 1:0-1:3",
+            "user.tla 2:7-2:10",
+            "user.tla 2:13-2:16"
+        ]
+    );
+    let renamed = editor.request(
+        "textDocument/rename",
+        params_with(json!({ "newName": "Uno" })),
+    );
+    let edits = renamed["changes"]
+        .as_object()
+        .unwrap()
+        .values()
+        .map(|edits| edits.as_array().unwrap().len());
     assert_eq!(edits.sum::<usize>(), 3, "{renamed}");
 }
 
@@ -294,12 +389,18 @@ fn diagnostics_offer_quick_fixes() {
     expect![[r#"
         3:23-3:47 label-required "statement needs a label: this is the first statement of the body\nhelp: write a label before it, e.g. `start: …`"
     "#]].assert_eq(&editor.diagnostics(MODEL, Some(1)));
-    let everything = json!({ "start": { "line": 0, "character": 0 }, "end": { "line": 9, "character": 0 } });
+    let everything =
+        json!({ "start": { "line": 0, "character": 0 }, "end": { "line": 9, "character": 0 } });
     let params = json!({ "textDocument": { "uri": MODEL }, "range": everything, "context": { "diagnostics": [] } });
     let fixes = editor.request("textDocument/codeAction", params);
     let edits = fixes.as_array().unwrap().iter().map(|f| {
         let edit = &f["edit"]["changes"][MODEL][0];
-        format!("{}: {} {}\n", f["title"].as_str().unwrap(), range(&edit["range"]), edit["newText"])
+        format!(
+            "{}: {} {}\n",
+            f["title"].as_str().unwrap(),
+            range(&edit["range"]),
+            edit["newText"]
+        )
     });
     expect![[r#"
         write a label before it, e.g. `start: …`: 3:23-3:23 "start: "
@@ -310,12 +411,18 @@ fn diagnostics_offer_quick_fixes() {
 #[test]
 fn quick_fix_adds_a_missing_module() {
     let mut editor = Editor::with_model(&LOCK.replace(", Sequences", ""));
-    assert!(editor.diagnostics(MODEL, Some(1)).contains("add `Sequences`"));
-    let everything = json!({ "start": { "line": 0, "character": 0 }, "end": { "line": 9, "character": 0 } });
+    assert!(editor
+        .diagnostics(MODEL, Some(1))
+        .contains("add `Sequences`"));
+    let everything =
+        json!({ "start": { "line": 0, "character": 0 }, "end": { "line": 9, "character": 0 } });
     let params = json!({ "textDocument": { "uri": MODEL }, "range": everything, "context": { "diagnostics": [] } });
     let fixes = editor.request("textDocument/codeAction", params);
     let edit = &fixes[0]["edit"]["changes"][MODEL][0];
-    assert_eq!((range(&edit["range"]), edit["newText"].as_str()), ("1:21-1:21".to_owned(), Some(", Sequences")));
+    assert_eq!(
+        (range(&edit["range"]), edit["newText"].as_str()),
+        ("1:21-1:21".to_owned(), Some(", Sequences"))
+    );
 }
 
 #[test]
@@ -323,14 +430,19 @@ fn unsaved_modules_are_used() {
     let module = "file:///models/Numbers.tla";
     let mut editor = Editor::start();
     editor.open(module, "---- MODULE Numbers ----\nOne == 1\n====\n");
-    let text = LOCK.replace("EXTENDS", "EXTENDS Numbers,").replace(":= self", ":= One");
+    let text = LOCK
+        .replace("EXTENDS", "EXTENDS Numbers,")
+        .replace(":= self", ":= One");
     editor.open(MODEL, &text);
     assert_eq!(editor.diagnostics(MODEL, Some(1)), "");
     let found = editor.request_at("textDocument/definition", &text, ":= On|e", json!({}));
     assert_eq!(locations(&found), ["Numbers.tla 1:0-1:3"]);
     let change = json!({ "text": "---- MODULE Numbers ----\nTwo == 2\n====\n" });
     let document = json!({ "uri": module, "version": 2 });
-    editor.notify("textDocument/didChange", json!({ "textDocument": document, "contentChanges": [change] }));
+    editor.notify(
+        "textDocument/didChange",
+        json!({ "textDocument": document, "contentChanges": [change] }),
+    );
     expect![[r#"
         9:19-9:22 unknown-name "there is no `One`"
     "#]]
@@ -339,35 +451,57 @@ fn unsaved_modules_are_used() {
 
 #[test]
 fn a_plain_specification_has_diagnostics_and_lenses() {
-    let mut editor = Editor::with_model("---- MODULE lock ----\nVARIABLE held\nNext == held' = ~hold\n====\n");
+    let mut editor =
+        Editor::with_model("---- MODULE lock ----\nVARIABLE held\nNext == held' = ~hold\n====\n");
     let diagnostics = editor.diagnostics(MODEL, Some(1));
-    assert!(diagnostics.starts_with("2:17-2:21 unknown-name") && diagnostics.lines().count() == 1, "{diagnostics}");
+    assert!(
+        diagnostics.starts_with("2:17-2:21 unknown-name") && diagnostics.lines().count() == 1,
+        "{diagnostics}"
+    );
     editor.edit(2, [2, 17, 2, 21], "held");
     assert_eq!(editor.diagnostics(MODEL, Some(2)), "");
     let lenses = editor.request_document("textDocument/codeLens");
-    let titles = lenses.as_array().unwrap().iter().map(|l| l["command"]["title"].as_str().unwrap().to_owned());
+    let titles = lenses
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|l| l["command"]["title"].as_str().unwrap().to_owned());
     assert_eq!(titles.collect::<Vec<_>>(), ["check", "check with TLC"]);
 }
 
 #[test]
 fn an_error_in_an_algorithm_is_reported_once() {
-    let algorithm = "(* --algorithm lock\nvariables n = 0;\nbegin\n  add: n := missing;\nend algorithm *)";
+    let algorithm =
+        "(* --algorithm lock\nvariables n = 0;\nbegin\n  add: n := missing;\nend algorithm *)";
     let mut editor = Editor::with_model(&format!("---- MODULE lock ----\n{algorithm}\n====\n"));
     let diagnostics = editor.diagnostics(MODEL, Some(1));
-    assert!(diagnostics.starts_with("4:12-4:19 unknown-name") && diagnostics.lines().count() == 1, "{diagnostics}");
+    assert!(
+        diagnostics.starts_with("4:12-4:19 unknown-name") && diagnostics.lines().count() == 1,
+        "{diagnostics}"
+    );
 }
 
 #[test]
 fn a_model_has_an_outline_and_folding_ranges() {
     fn outline(list: &Value, depth: usize, out: &mut String) {
         for s in list.as_array().into_iter().flatten() {
-            let _ = writeln!(out, "{}{} {}", "  ".repeat(depth), s["name"].as_str().unwrap(), range(&s["range"]));
+            let _ = writeln!(
+                out,
+                "{}{} {}",
+                "  ".repeat(depth),
+                s["name"].as_str().unwrap(),
+                range(&s["range"])
+            );
             outline(&s["children"], depth + 1, out);
         }
     }
     let mut editor = Editor::with_model(LOCK);
     let mut shown = String::new();
-    outline(&editor.request_document("textDocument/documentSymbol"), 0, &mut shown);
+    outline(
+        &editor.request_document("textDocument/documentSymbol"),
+        0,
+        &mut shown,
+    );
     expect![[r#"
         Queue 4:2-7:3
         Client 8:2-11:3
@@ -381,7 +515,11 @@ fn a_model_has_an_outline_and_folding_ranges() {
     "#]]
     .assert_eq(&shown);
     let folds = editor.request_document("textDocument/foldingRange");
-    let lines = folds.as_array().unwrap().iter().map(|f| format!("{}-{}", f["startLine"], f["endLine"]));
+    let lines = folds
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|f| format!("{}-{}", f["startLine"], f["endLine"]));
     assert_eq!(lines.collect::<Vec<_>>(), ["4-7", "8-11"]);
 }
 
@@ -390,13 +528,23 @@ fn completion_depends_on_the_context() {
     let mut editor = Editor::with_model(LOCK);
     let mut offered = |fragment| {
         let items = editor.request_at("textDocument/completion", LOCK, fragment, json!({}));
-        items.as_array().unwrap().iter().map(|i| i["label"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
+        items
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|i| i["label"].as_str().unwrap().to_owned())
+            .collect::<Vec<_>>()
     };
     assert_eq!(offered("goto |ask"), ["ask", "use"]);
     assert_eq!(offered("via |Queue"), ["Queue"]);
     assert_eq!(offered("instance |Client"), ["Client"]);
     let names = offered("held := |net");
-    assert!(["net", "held", "Append", "await"].iter().all(|n| names.iter().any(|name| name == n)), "{names:?}");
+    assert!(
+        ["net", "held", "Append", "await"]
+            .iter()
+            .all(|n| names.iter().any(|name| name == n)),
+        "{names:?}"
+    );
     assert!(!names.contains(&"m".to_owned()), "`m` is out of scope");
 }
 
@@ -406,25 +554,46 @@ fn imports_have_hover_and_completion_but_cannot_be_renamed() {
     let mut editor = Editor::with_model(&text);
     let hover = editor.request_at("textDocument/hover", &text, "import Cr|ash", json!({}));
     let hover = hover["contents"]["value"].as_str().unwrap();
-    assert!(hover.contains("mapping macro Crash(ref budget)") && hover.contains("Initial value:"), "{hover}");
+    assert!(
+        hover.contains("mapping macro Crash(ref budget)") && hover.contains("Initial value:"),
+        "{hover}"
+    );
     let mut offered = |fragment| {
         let items = editor.request_at("textDocument/completion", &text, fragment, json!({}));
-        items.as_array().unwrap().iter().map(|i| i["label"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
+        items
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|i| i["label"].as_str().unwrap().to_owned())
+            .collect::<Vec<_>>()
     };
     assert_eq!(offered("via |Queue"), ["Crash", "Queue", "Timer"]);
     assert!(offered("Crash, |Timer").contains(&"LossyLink".to_owned()));
-    let renamed = editor.request_at("textDocument/rename", &text, "import Cr|ash", json!({ "newName": "Fail" }));
+    let renamed = editor.request_at(
+        "textDocument/rename",
+        &text,
+        "import Cr|ash",
+        json!({ "newName": "Fail" }),
+    );
     assert_eq!(renamed, Value::Null);
 }
 
 #[test]
 fn a_model_has_inlay_hints_lenses_and_output() {
     let mut editor = Editor::with_model(LOCK);
-    let everything = json!({ "start": { "line": 0, "character": 0 }, "end": { "line": 99, "character": 0 } });
-    let hints =
-        editor.request("textDocument/inlayHint", json!({ "textDocument": { "uri": MODEL }, "range": everything }));
+    let everything =
+        json!({ "start": { "line": 0, "character": 0 }, "end": { "line": 99, "character": 0 } });
+    let hints = editor.request(
+        "textDocument/inlayHint",
+        json!({ "textDocument": { "uri": MODEL }, "range": everything }),
+    );
     let shown = hints.as_array().unwrap().iter().map(|h| {
-        format!("{}:{} {}\n", h["position"]["line"], h["position"]["character"], h["label"].as_str().unwrap())
+        format!(
+            "{}:{} {}\n",
+            h["position"]["line"],
+            h["position"]["character"],
+            h["label"].as_str().unwrap()
+        )
     });
     expect![[r#"
         12:15 : Int -> Seq(Int)
@@ -433,8 +602,15 @@ fn a_model_has_inlay_hints_lenses_and_output() {
     "#]]
     .assert_eq(&shown.collect::<String>());
     let lenses = editor.request_document("textDocument/codeLens");
-    let titles = lenses.as_array().unwrap().iter().map(|l| l["command"]["title"].as_str().unwrap().to_owned());
-    assert_eq!(titles.collect::<Vec<_>>(), ["check", "check with TLC", "show PlusCal", "show Rust"]);
+    let titles = lenses
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|l| l["command"]["title"].as_str().unwrap().to_owned());
+    assert_eq!(
+        titles.collect::<Vec<_>>(),
+        ["check", "check with TLC", "show PlusCal", "show Rust"]
+    );
     let rust = editor.request("mpcal/output", json!({ "uri": MODEL, "language": "rust" }));
     assert!(rust.as_str().unwrap().contains("pub struct Client"));
 }
@@ -443,12 +619,24 @@ fn a_model_has_inlay_hints_lenses_and_output() {
 fn a_binary_crate_gets_the_run_lens() {
     let directory = tempfile::tempdir().unwrap();
     std::fs::create_dir(directory.path().join("src")).unwrap();
-    ["Cargo.toml", "src/main.rs"].iter().for_each(|file| std::fs::write(directory.path().join(file), "").unwrap());
+    ["Cargo.toml", "src/main.rs"]
+        .iter()
+        .for_each(|file| std::fs::write(directory.path().join(file), "").unwrap());
     let uri = format!("file://{}", directory.path().join("lock.tla").display());
     let mut editor = Editor::start();
     editor.open(&uri, LOCK);
-    let lenses = editor.request("textDocument/codeLens", json!({ "textDocument": { "uri": uri } }));
-    assert!(lenses.as_array().unwrap().iter().any(|lens| lens["command"]["command"] == "mpcal.run"), "{lenses}");
+    let lenses = editor.request(
+        "textDocument/codeLens",
+        json!({ "textDocument": { "uri": uri } }),
+    );
+    assert!(
+        lenses
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(|lens| lens["command"]["command"] == "mpcal.run"),
+        "{lenses}"
+    );
 }
 
 #[test]
@@ -456,9 +644,15 @@ fn command_line_rules_and_configuration_apply() {
     let directory = tempfile::tempdir().unwrap();
     let configuration = directory.path().join("small.cfg");
     std::fs::write(&configuration, "CONSTANT N = {1, 2}\n").unwrap();
-    let rules = Rules { no_multiple_writes: true, ..Rules::default() };
-    let mut editor =
-        Editor::with_settings(Settings { configuration: Some(configuration), rules, ..Settings::default() });
+    let rules = Rules {
+        no_multiple_writes: true,
+        ..Rules::default()
+    };
+    let mut editor = Editor::with_settings(Settings {
+        configuration: Some(configuration),
+        rules,
+        ..Settings::default()
+    });
     let model = |steps| {
         format!("---- MODULE lock ----\nCONSTANT N\n(* --mpcal lock {{ variables n = N; k = 0; {{ l: {steps} }} }} *)\n====\n")
     };
@@ -482,14 +676,23 @@ fn command_line_rules_and_configuration_apply() {
 #[test]
 fn semantic_tokens_count_utf16_code_units() {
     // The character in the string literal is four UTF-8 bytes and two UTF-16 code units long.
-    let mut editor = Editor::with_model("--mpcal m { variables n = 0; { l: n := \"\u{1D538}\" \\o n; } }");
+    let mut editor =
+        Editor::with_model("--mpcal m { variables n = 0; { l: n := \"\u{1D538}\" \\o n; } }");
     let tokens = editor.request_document("textDocument/semanticTokens/full");
-    let numbers: Vec<u64> = tokens["data"].as_array().unwrap().iter().filter_map(Value::as_u64).collect();
+    let numbers: Vec<u64> = tokens["data"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter_map(Value::as_u64)
+        .collect();
     let starts = numbers.chunks(5).scan(0, |at, token| {
         *at += token[1];
         Some((*at, token[2]))
     });
-    assert_eq!(starts.collect::<Vec<_>>(), [(8, 1), (22, 1), (31, 1), (34, 1), (47, 1)]);
+    assert_eq!(
+        starts.collect::<Vec<_>>(),
+        [(8, 1), (22, 1), (31, 1), (34, 1), (47, 1)]
+    );
 }
 
 #[test]
@@ -498,25 +701,34 @@ fn formatting_changes_only_the_block() {
     let mut editor = Editor::with_model(&text);
     let edits = editor.request_document("textDocument/formatting");
     let new = edits[0]["newText"].as_str().unwrap();
-    assert!(new.contains("net[0] := self;") && !new.contains("MODULE"), "{new}");
+    assert!(
+        new.contains("net[0] := self;") && !new.contains("MODULE"),
+        "{new}"
+    );
 }
 
 #[test]
 fn the_server_survives_invalid_messages() {
     let mut editor = Editor::with_model(LOCK);
-    let nowhere =
-        json!({ "textDocument": { "uri": "file:///no/such.tla" }, "position": { "line": 0, "character": 0 } });
+    let nowhere = json!({ "textDocument": { "uri": "file:///no/such.tla" }, "position": { "line": 0, "character": 0 } });
     assert_eq!(editor.request("textDocument/hover", nowhere), Value::Null);
     let far = json!({ "textDocument": { "uri": MODEL }, "position": { "line": u32::MAX, "character": u32::MAX } });
     assert_eq!(editor.request("textDocument/hover", far), Value::Null);
-    for (method, params) in [("textDocument/hover", json!(7)), ("no/such", json!({})), ("initialize", json!({}))] {
+    for (method, params) in [
+        ("textDocument/hover", json!(7)),
+        ("no/such", json!({})),
+        ("initialize", json!({})),
+    ] {
         let id = editor.send_request(method, params);
         assert!(editor.response(&id).response_result.is_err(), "{method}");
     }
     // Send a reversed range with garbage text, malformed parameters, and a close for a document that is not open.
     editor.edit(2, [9, 0, 2, 0], "\u{0}(* \" {{{{");
     editor.notify("textDocument/didChange", json!({ "textDocument": 1 }));
-    editor.notify("textDocument/didClose", json!({ "textDocument": { "uri": "file:///no/such.tla" } }));
+    editor.notify(
+        "textDocument/didClose",
+        json!({ "textDocument": { "uri": "file:///no/such.tla" } }),
+    );
     assert_ne!(editor.diagnostics(MODEL, Some(2)), "");
     assert_eq!(editor.request("shutdown", Value::Null), Value::Null);
 }
@@ -525,7 +737,8 @@ fn the_server_survives_invalid_messages() {
 fn a_cancelled_request_is_not_computed() {
     let (to_server, incoming) = mpsc::channel();
     let (outgoing, from_server) = mpsc::channel();
-    let request = |id: i32, method: &str, params| Request::new(id.into(), method.to_owned(), params).into();
+    let request =
+        |id: i32, method: &str, params| Request::new(id.into(), method.to_owned(), params).into();
     let notification = |method: &str, params| Notification::new(method.to_owned(), params).into();
     // Queue all messages before the server starts, so that it sees the cancellation before it handles the request.
     let messages: [Message; 5] = [
@@ -535,8 +748,15 @@ fn a_cancelled_request_is_not_computed() {
         request(3, "shutdown", Value::Null),
         notification("exit", json!({})),
     ];
-    messages.into_iter().for_each(|m| to_server.send(m).unwrap());
-    Server::new(Settings::default(), Arc::new(move |m| drop(outgoing.send(m)))).serve(&incoming).unwrap();
+    messages
+        .into_iter()
+        .for_each(|m| to_server.send(m).unwrap());
+    Server::new(
+        Settings::default(),
+        Arc::new(move |m| drop(outgoing.send(m))),
+    )
+    .serve(&incoming)
+    .unwrap();
     let errors = from_server.try_iter().filter_map(|m| match m {
         Message::Response(r) => r.response_result.err().map(|e| (r.id, e.code)),
         _ => None,
@@ -547,9 +767,17 @@ fn a_cancelled_request_is_not_computed() {
 #[test]
 fn watchers_are_registered_if_the_editor_supports_it() {
     let capability = json!({ "dynamicRegistration": true, "relativePatternSupport": true });
-    let settings = Settings { include: vec!["/library".into()], ..Settings::default() };
-    let editor = Editor::with_capabilities(settings, json!({ "workspace": { "didChangeWatchedFiles": capability } }));
-    let Message::Request(request) = editor.receive() else { panic!("the first message is not a request") };
+    let settings = Settings {
+        include: vec!["/library".into()],
+        ..Settings::default()
+    };
+    let editor = Editor::with_capabilities(
+        settings,
+        json!({ "workspace": { "didChangeWatchedFiles": capability } }),
+    );
+    let Message::Request(request) = editor.receive() else {
+        panic!("the first message is not a request")
+    };
     assert_eq!(request.method, "client/registerCapability");
     let registration = &request.params["registrations"][0];
     assert_eq!(registration["method"], "workspace/didChangeWatchedFiles");
@@ -562,8 +790,12 @@ fn watchers_are_registered_if_the_editor_supports_it() {
 fn files_on_disk_are_decoded_and_unreadable_ones_are_errors() {
     let directory = tempfile::tempdir().unwrap();
     let uri = |file: &str| format!("file:{}", directory.path().join(file).display());
-    let write = |file: &str, bytes: &[u8]| std::fs::write(directory.path().join(file), bytes).unwrap();
-    write("Folds.tla", b"---- MODULE Folds ----\r\\* Pr\xFCfung\rOwn == 1\r====\r");
+    let write =
+        |file: &str, bytes: &[u8]| std::fs::write(directory.path().join(file), bytes).unwrap();
+    write(
+        "Folds.tla",
+        b"---- MODULE Folds ----\r\\* Pr\xFCfung\rOwn == 1\r====\r",
+    );
     write("m.cfg", b"\xEF\xBB\xBFSPECIFICATION Spec\r");
     let mut editor = Editor::start();
     let model =
@@ -571,12 +803,19 @@ fn files_on_disk_are_decoded_and_unreadable_ones_are_errors() {
     editor.open(&uri("m.tla"), model);
     assert_eq!(editor.diagnostics(&uri("m.tla"), Some(1)), "");
 
-    for (file, start) in [("Folds.tla", "1:8-1:13 module-not-found"), ("m.cfg", "0:0-0:0 configuration")] {
+    for (file, start) in [
+        ("Folds.tla", "1:8-1:13 module-not-found"),
+        ("m.cfg", "0:0-0:0 configuration"),
+    ] {
         write(file, b"\xFF\xFE-\0");
-        editor.notify("workspace/didChangeWatchedFiles", json!({ "changes": [{ "uri": uri(file), "type": 2 }] }));
+        editor.notify(
+            "workspace/didChangeWatchedFiles",
+            json!({ "changes": [{ "uri": uri(file), "type": 2 }] }),
+        );
         let diagnostics = editor.diagnostics(&uri("m.tla"), Some(1));
         assert!(
-            diagnostics.starts_with(start) && diagnostics.contains(&format!("{file}: the file is encoded in UTF-16")),
+            diagnostics.starts_with(start)
+                && diagnostics.contains(&format!("{file}: the file is encoded in UTF-16")),
             "{diagnostics}"
         );
     }
@@ -588,5 +827,8 @@ fn formatting_keeps_lone_carriage_returns() {
     editor.edit(2, [1, 2, 1, 3], "b");
     let edits = editor.request_document("textDocument/formatting");
     let text = edits[0]["newText"].as_str().unwrap();
-    assert!(text.contains("b:") && text.contains('\r') && !text.contains('\n'), "{text:?}");
+    assert!(
+        text.contains("b:") && text.contains('\r') && !text.contains('\n'),
+        "{text:?}"
+    );
 }

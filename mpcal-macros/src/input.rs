@@ -57,5 +57,7 @@ fn parse_strings(input: ParseStream<'_>) -> syn::Result<Vec<LitStr>> {
 
     let list;
     bracketed!(list in input);
-    Ok(Punctuated::<LitStr, Token![,]>::parse_terminated(&list)?.into_iter().collect())
+    Ok(Punctuated::<LitStr, Token![,]>::parse_terminated(&list)?
+        .into_iter()
+        .collect())
 }

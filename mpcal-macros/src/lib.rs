@@ -77,14 +77,22 @@ pub fn mpcal(input: TokenStream) -> TokenStream {
 impl MacroInput {
     fn expand(&self) -> Result<Tokens, Error> {
         let text = self.model.value();
-        let directory = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from).unwrap_or_default();
+        let directory = std::env::var_os("CARGO_MANIFEST_DIR")
+            .map(PathBuf::from)
+            .unwrap_or_default();
 
-        let is_inline = ["--mpcal", "--algorithm", "--fair"].iter().any(|keyword| text.contains(keyword));
+        let is_inline = ["--mpcal", "--algorithm", "--fair"]
+            .iter()
+            .any(|keyword| text.contains(keyword));
         let (compiled, file) = if is_inline {
             // Pad the model with blank lines so that line numbers in diagnostics match those of the Rust file.
             let span = self.model.span().unwrap();
             let text = format!("{}{text}", "\n".repeat(span.line().saturating_sub(1)));
-            (self.config.compile_text(&span.file(), &text, Some(&directory))?, None)
+            (
+                self.config
+                    .compile_text(&span.file(), &text, Some(&directory))?,
+                None,
+            )
         } else {
             let path = directory.join(&text);
             (self.config.compile_file(&path)?, Some(path))
@@ -102,7 +110,10 @@ impl MacroInput {
 /// Returns the generated items, plus an `include_bytes!` of each source file so that rustc tracks the files as
 /// dependencies.
 fn tokens(compiled: &Compiled, files: &[PathBuf]) -> Tokens {
-    let items: Tokens = compiled.rust.parse().expect("the compiler emits valid Rust tokens");
+    let items: Tokens = compiled
+        .rust
+        .parse()
+        .expect("the compiler emits valid Rust tokens");
     let files = files.iter().chain(&compiled.modules).map(|f| absolute(f));
     quote! {
         #items
@@ -111,5 +122,8 @@ fn tokens(compiled: &Compiled, files: &[PathBuf]) -> Tokens {
 }
 
 fn absolute(path: &Path) -> String {
-    path.canonicalize().unwrap_or_else(|_| path.to_path_buf()).display().to_string()
+    path.canonicalize()
+        .unwrap_or_else(|_| path.to_path_buf())
+        .display()
+        .to_string()
 }

@@ -10,9 +10,15 @@ fn compile_errors_match_the_snapshots() {
 /// A wrong binding produces exactly one error, and no error mentions the runtime's internal `generated` module.
 #[test]
 fn wrong_binding_gives_one_error_without_internal_paths() {
-    let wrong = ["wrong_type", "network_has_other_messages", "network_has_no_index", "alarm_is_a_number"];
+    let wrong = [
+        "wrong_type",
+        "network_has_other_messages",
+        "network_has_no_index",
+        "alarm_is_a_number",
+    ];
     for name in wrong {
-        let text = std::fs::read_to_string(format!("tests/ui/{name}.stderr")).expect("the snapshot exists");
+        let text = std::fs::read_to_string(format!("tests/ui/{name}.stderr"))
+            .expect("the snapshot exists");
         assert_eq!(text.matches("error[").count(), 1, "{name}: {text}");
     }
     for file in std::fs::read_dir("tests/ui").expect("the test directory exists") {

@@ -69,7 +69,10 @@ mod hash {
 
     #[doc(hidden)]
     pub const fn model_hash(bits: u64) -> ModelHash {
-        ModelHash { model: bits, constants: 0 }
+        ModelHash {
+            model: bits,
+            constants: 0,
+        }
     }
 
     #[doc(hidden)]
@@ -144,8 +147,9 @@ macro_rules! __builder {
 /// Returns the value that a builder was given for a parameter, or `Err` if the parameter was not set.
 #[doc(hidden)]
 pub fn required<T>(value: Option<T>, archetype: &str, parameter: &str) -> crate::value::Eval<T> {
-    let missing =
-        || format!("the parameter `{parameter}` of `{archetype}` is missing: call `.{parameter}(…)` before `.build()`");
+    let missing = || {
+        format!("the parameter `{parameter}` of `{archetype}` is missing: call `.{parameter}(…)` before `.build()`")
+    };
     value.ok_or_else(|| crate::value::EvalError(missing()))
 }
 

@@ -80,7 +80,11 @@ pub struct Violation {
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} violates `{}`: {}", self.resource, self.obligation, self.seen)
+        write!(
+            f,
+            "{} violates `{}`: {}",
+            self.resource, self.obligation, self.seen
+        )
     }
 }
 
@@ -88,7 +92,11 @@ impl std::error::Error for Violation {}
 
 impl Violation {
     fn of(resource: &'static str, obligation: &'static str, seen: &str) -> Self {
-        Self { resource, obligation, seen: seen.to_owned() }
+        Self {
+            resource,
+            obligation,
+            seen: seen.to_owned(),
+        }
     }
 
     /// Compares the result of a read, `found`, with `expected`, and returns a violation if they differ. `context` says
@@ -103,7 +111,11 @@ impl Violation {
         if found == expected {
             Ok(())
         } else {
-            Err(Self::of(resource, obligation, &format!("{context}: expected {expected:?}, found {found:?}")))
+            Err(Self::of(
+                resource,
+                obligation,
+                &format!("{context}: expected {expected:?}, found {found:?}"),
+            ))
         }
     }
 }
@@ -127,7 +139,9 @@ where
     W: MappingMacro<Index = R::Index>,
     M: Fn() -> (W, R),
 {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
     let runtime = runtime.map_err(|e| subject.violation("setup", &e.to_string()))?;
     runtime.block_on(async {
         subject.abort().await?;
@@ -172,13 +186,16 @@ pub async fn commit<T>(mut run: impl FnMut(&mut Section) -> StepResult<T>) -> St
     let mut section = section();
     loop {
         let attempt = match run(&mut section) {
-            Ok(value) => std::future::poll_fn(|cx| section.poll_pre_commit(cx)).await.map(|()| value),
+            Ok(value) => std::future::poll_fn(|cx| section.poll_pre_commit(cx))
+                .await
+                .map(|()| value),
             Err(abort) => Err(abort),
         };
         match attempt.and_then(|value| section.commit("conformance").map(|()| value)) {
             Ok(value) => return Ok(value),
             Err(abort)
-                if !matches!(abort, Abort::Conflict) && (matches!(abort, Abort::Retry) || section.is_valid()) =>
+                if !matches!(abort, Abort::Conflict)
+                    && (matches!(abort, Abort::Retry) || section.is_valid()) =>
             {
                 section.abort();
                 return Err(abort);
@@ -192,7 +209,10 @@ pub async fn commit<T>(mut run: impl FnMut(&mut Section) -> StepResult<T>) -> St
 /// Tries to commit the critical section `section`, and returns `true` on success. First waits for the pre-commit phase,
 /// in which the section's resources prepare to commit or refuse.
 async fn try_commit(section: &mut Section) -> bool {
-    std::future::poll_fn(|cx| section.poll_pre_commit(cx)).await.is_ok() && section.commit("conformance").is_ok()
+    std::future::poll_fn(|cx| section.poll_pre_commit(cx))
+        .await
+        .is_ok()
+        && section.commit("conformance").is_ok()
 }
 
 /// A reference implementation that predicts the reads of the resource under test.
@@ -287,7 +307,10 @@ where
             }
             section.next_path();
             let alarm = Arc::default();
-            if crate::host::timeout(READ_TIMEOUT, section.watch_set().sleep(&alarm)).await.is_err() {
+            if crate::host::timeout(READ_TIMEOUT, section.watch_set().sleep(&alarm))
+                .await
+                .is_err()
+            {
                 return found;
             }
             section.begin("conformance");
@@ -296,7 +319,12 @@ where
 
     fn write(&self, writer: &mut W, section: &mut Section, at: usize) -> Result<(), Violation> {
         let wrote = writer.write(section, &self.index, self.values[at].clone());
-        wrote.map_err(|e| self.violation("write", &format!("writing to a new resource failed with {e:?}")))
+        wrote.map_err(|e| {
+            self.violation(
+                "write",
+                &format!("writing to a new resource failed with {e:?}"),
+            )
+        })
     }
 
     fn value(&self, at: usize) -> ReadOutcome {
@@ -319,8 +347,18 @@ where
         let mut second = section();
         self.write(&mut writer, &mut second, 1)?;
         try_commit(&mut second).await;
-        self.expect_outcome("abort", "first read", &self.peek(&mut reader).await, &self.value(1))?;
-        self.expect_outcome("abort", "read after an aborted read", &self.take(&mut reader).await, &self.value(1))?;
+        self.expect_outcome(
+            "abort",
+            "first read",
+            &self.peek(&mut reader).await,
+            &self.value(1),
+        )?;
+        self.expect_outcome(
+            "abort",
+            "read after an aborted read",
+            &self.take(&mut reader).await,
+            &self.value(1),
+        )?;
         if self.behaviour == Behaviour::Queue {
             self.expect_outcome(
                 "abort",
@@ -344,9 +382,17 @@ where
             &self.initial().await,
         )?;
         if !try_commit(&mut open).await {
-            return Err(self.violation("isolation", "a write conflicts with a read that was aborted"));
+            return Err(self.violation(
+                "isolation",
+                "a write conflicts with a read that was aborted",
+            ));
         }
-        self.expect_outcome("isolation", "read after the commit", &self.peek(&mut reader).await, &self.value(0))
+        self.expect_outcome(
+            "isolation",
+            "read after the commit",
+            &self.peek(&mut reader).await,
+            &self.value(0),
+        )
     }
 
     /// Checks that a critical section reads its own writes.
@@ -356,7 +402,12 @@ where
         self.write(&mut writer, &mut both, 0)?;
         let found = read_outcome(reader.read(&mut both, &self.index));
         both.abort();
-        self.expect_outcome("own-writes", "read in the section that wrote", &found, &self.value(0))
+        self.expect_outcome(
+            "own-writes",
+            "read in the section that wrote",
+            &found,
+            &self.value(0),
+        )
     }
 
     /// Checks that the writes of one critical section take effect in order.
@@ -367,12 +418,25 @@ where
         self.write(&mut writer, &mut both, 1)?;
         try_commit(&mut both).await;
         match self.behaviour {
-            Behaviour::Variable => {
-                self.expect_outcome("order", "read after two writes", &self.take(&mut reader).await, &self.value(1))
-            }
+            Behaviour::Variable => self.expect_outcome(
+                "order",
+                "read after two writes",
+                &self.take(&mut reader).await,
+                &self.value(1),
+            ),
             Behaviour::Queue => {
-                self.expect_outcome("order", "first read", &self.take(&mut reader).await, &self.value(0))?;
-                self.expect_outcome("order", "second read", &self.take(&mut reader).await, &self.value(1))
+                self.expect_outcome(
+                    "order",
+                    "first read",
+                    &self.take(&mut reader).await,
+                    &self.value(0),
+                )?;
+                self.expect_outcome(
+                    "order",
+                    "second read",
+                    &self.take(&mut reader).await,
+                    &self.value(1),
+                )
             }
         }
     }
@@ -397,7 +461,10 @@ where
         let committed = try_commit(&mut slow).await;
         slow.abort();
         if committed {
-            Err(self.violation("stale", "a section committed although another section had invalidated its read"))
+            Err(self.violation(
+                "stale",
+                "a section committed although another section had invalidated its read",
+            ))
         } else {
             Ok(())
         }
@@ -427,11 +494,18 @@ where
                         match writer.write(&mut section, &self.index, self.values[at].clone()) {
                             Ok(()) => view.written.push(self.value(at)),
                             Err(Abort::Retry | Abort::Conflict) => blocked = true,
-                            Err(Abort::Fatal(error)) => return Err(self.violation("random", &error.to_string())),
+                            Err(Abort::Fatal(error)) => {
+                                return Err(self.violation("random", &error.to_string()))
+                            }
                         }
                     } else {
                         let found = read_outcome(reader.read(&mut section, &self.index));
-                        self.expect_outcome("random", "read in a random section", &found, &view.read())?;
+                        self.expect_outcome(
+                            "random",
+                            "read in a random section",
+                            &found,
+                            &view.read(),
+                        )?;
                         blocked = found == ReadOutcome::Blocked;
                     }
                     if blocked {
@@ -443,12 +517,18 @@ where
                     0 => section.abort(),
                     1 => drop(section),
                     2 => {
-                        let waits = std::future::poll_fn(|cx| Poll::Ready(section.poll_pre_commit(cx).is_pending()));
+                        let waits = std::future::poll_fn(|cx| {
+                            Poll::Ready(section.poll_pre_commit(cx).is_pending())
+                        });
                         let _ = waits.await;
                         drop(section);
                     }
                     _ if try_commit(&mut section).await => model = view,
-                    _ => return Err(self.violation("random", "an uncontended section failed to commit")),
+                    _ => {
+                        return Err(
+                            self.violation("random", "an uncontended section failed to commit")
+                        )
+                    }
                 }
             }
         }
@@ -461,22 +541,37 @@ where
         let mut waiting = section();
         let found = self.read(&mut reader, &mut waiting).await;
         if self.behaviour == Behaviour::Queue {
-            self.expect_outcome("wake-up", "read of an empty queue", &found, &ReadOutcome::Blocked)?;
+            self.expect_outcome(
+                "wake-up",
+                "read of an empty queue",
+                &found,
+                &ReadOutcome::Blocked,
+            )?;
         }
         waiting.next_path();
         if waiting.watch_set().is_empty() {
-            return Err(self.violation("wake-up", "the read staged no cell, so nothing can wake a blocked reader"));
+            return Err(self.violation(
+                "wake-up",
+                "the read staged no cell, so nothing can wake a blocked reader",
+            ));
         }
         let alarm = Arc::default();
         let mut sleep = Box::pin(waiting.watch_set().sleep(&alarm));
-        let asleep = crate::host::timeout(Duration::from_millis(20), &mut sleep).await.is_err();
+        let asleep = crate::host::timeout(Duration::from_millis(20), &mut sleep)
+            .await
+            .is_err();
         if !asleep {
-            return Err(self.violation("wake-up", "a blocked reader was woken although nothing changed"));
+            return Err(self.violation(
+                "wake-up",
+                "a blocked reader was woken although nothing changed",
+            ));
         }
         let mut change = section();
         self.write(&mut writer, &mut change, 0)?;
         try_commit(&mut change).await;
         let woken = crate::host::timeout(Duration::from_millis(500), &mut sleep).await;
-        woken.map(|_| ()).map_err(|_| self.violation("wake-up", "a commit did not wake the blocked reader"))
+        woken
+            .map(|_| ())
+            .map_err(|_| self.violation("wake-up", "a commit did not wake the blocked reader"))
     }
 }

@@ -70,8 +70,8 @@ pub use self::signatures::Keyring;
 pub use self::status::ProcessStatus;
 pub use self::wiring::Variable;
 use self::wiring::{
-    Argument, Binder, Bindings, Console, ConstantSource, Erased, Launches, Mode, NodeWiring, OwnIndex, ServiceFactory,
-    Start, Wiring,
+    Argument, Binder, Bindings, Console, ConstantSource, Erased, Launches, Mode, NodeWiring,
+    OwnIndex, ServiceFactory, Start, Wiring,
 };
 use crate::base::identity::Identity;
 use crate::exec::node::Node;
@@ -145,7 +145,10 @@ impl<M: Wiring> Default for Deployment<M> {
 impl<M: Wiring> Deployment<M> {
     #[must_use]
     pub fn constants(self, constants: M::Constants) -> Self {
-        Self { constants: Some(Arc::new(constants)), ..self }
+        Self {
+            constants: Some(Arc::new(constants)),
+            ..self
+        }
     }
 
     #[must_use]
@@ -156,7 +159,9 @@ impl<M: Wiring> Deployment<M> {
 
     #[must_use]
     pub fn stored_as(mut self, name: &str, stored: &str) -> Self {
-        self.bindings.stored_names.insert(name.to_owned(), stored.to_owned());
+        self.bindings
+            .stored_names
+            .insert(name.to_owned(), stored.to_owned());
         self
     }
 
@@ -203,7 +208,10 @@ impl<M: Wiring> Deployment<M> {
         mut self,
         service: impl Fn(NodeHandle<M::Constants>) -> T + Send + Sync + 'static,
     ) -> Self {
-        self.services.push((None, Arc::new(move |node| vec![Box::pin(service(node.clone()))])));
+        self.services.push((
+            None,
+            Arc::new(move |node| vec![Box::pin(service(node.clone()))]),
+        ));
         self
     }
 
@@ -213,7 +221,10 @@ impl<M: Wiring> Deployment<M> {
         service: impl Fn(H) -> T + Send + Sync + 'static,
     ) -> Self {
         let tasks = move |node: &NodeHandle<M::Constants>| {
-            node.processes().into_iter().map(|process| Box::pin(service(process)) as Boxed<_>).collect()
+            node.processes()
+                .into_iter()
+                .map(|process| Box::pin(service(process)) as Boxed<_>)
+                .collect()
         };
         self.services.push((Some(H::NAME), Arc::new(tasks)));
         self
@@ -234,16 +245,24 @@ impl<M: Wiring> Deployment<M> {
         binding: &'static str,
         make: impl Fn(&BindContext<M::Constants, I>) -> Result<R, BoxError> + Send + Sync + 'static,
     ) -> Self {
-        self.bind_erased(binding, move |context| Ok(OwnIndex::erase(context.id(), make(context)?)))
+        self.bind_erased(binding, move |context| {
+            Ok(OwnIndex::erase(context.id(), make(context)?))
+        })
     }
 
     fn bind_erased<Id: Data, I: Data, R: Data, W: Data>(
         mut self,
         binding: &'static str,
-        make: impl Fn(&BindContext<M::Constants, Id>) -> Result<Erased<I, R, W>, BoxError> + Send + Sync + 'static,
+        make: impl Fn(&BindContext<M::Constants, Id>) -> Result<Erased<I, R, W>, BoxError>
+            + Send
+            + Sync
+            + 'static,
     ) -> Self {
         let binder: Binder<I, R, W> = Box::new(move |core, target| {
-            let context = BindContext { process: Process::new(core, target.process), target: target.clone() };
+            let context = BindContext {
+                process: Process::new(core, target.process),
+                target: target.clone(),
+            };
             make(&context).map_err(|error| Error::of_user(&error))
         });
         self.bindings.binders.insert(binding, Arc::new(binder));
@@ -293,7 +312,11 @@ impl<M: Wiring> Deployment<M> {
     ///
     /// # Errors
     /// Fails if a binding is missing, if `cluster` does not fit the model, or if a resource cannot be opened.
-    pub async fn start(&self, cluster: &Cluster<M::Constants>, name: &str) -> Result<RunningNode<M::Constants>> {
+    pub async fn start(
+        &self,
+        cluster: &Cluster<M::Constants>,
+        name: &str,
+    ) -> Result<RunningNode<M::Constants>> {
         self.start_with(cluster, name, None).await
     }
 
@@ -301,7 +324,10 @@ impl<M: Wiring> Deployment<M> {
     ///
     /// # Errors
     /// Fails if any node fails to [start](Self::start).
-    pub async fn start_all(&self, cluster: &Cluster<M::Constants>) -> Result<RunningCluster<M::Constants>> {
+    pub async fn start_all(
+        &self,
+        cluster: &Cluster<M::Constants>,
+    ) -> Result<RunningCluster<M::Constants>> {
         self.start_all_with(cluster, None).await
     }
 
@@ -315,7 +341,9 @@ impl<M: Wiring> Deployment<M> {
         cluster: &Cluster<M::Constants>,
         process: Option<impl Data>,
     ) -> Result<RunningCluster<M::Constants>> {
-        let Some(id) = process else { return self.start_all(cluster).await };
+        let Some(id) = process else {
+            return self.start_all(cluster).await;
+        };
         let node = self.start(cluster, cluster.node_of(id)?).await?;
         Ok(RunningCluster::new(cluster.clone(), vec![node]))
     }
@@ -324,7 +352,11 @@ impl<M: Wiring> Deployment<M> {
     ///
     /// # Errors
     /// Fails if no node lists the process, or if the node fails to [start](Self::start).
-    pub async fn restart(&self, running: &mut RunningCluster<M::Constants>, id: impl Data) -> Result<()> {
+    pub async fn restart(
+        &self,
+        running: &mut RunningCluster<M::Constants>,
+        id: impl Data,
+    ) -> Result<()> {
         let cluster = running.cluster().clone();
         running.insert(self.start(&cluster, cluster.node_of(id)?).await?);
         Ok(())
@@ -357,16 +389,25 @@ impl<M: Wiring> Deployment<M> {
 
     /// Returns the constants that the program has set, or else those of the model's configuration.
     fn own_constants(&self) -> Result<Arc<M::Constants>> {
-        self.constants.clone().map_or_else(|| self.read_constants(&mut NoConstants).map(Arc::new), Ok)
+        self.constants
+            .clone()
+            .map_or_else(|| self.read_constants(&mut NoConstants).map(Arc::new), Ok)
     }
 
     /// Checks the model's assumptions, and finds out what each process needs.
     fn survey(&self, constants: &Arc<M::Constants>) -> Result<(Plan, Identity)> {
-        let identity = M::identify(constants).map_err(|error| Error::from(error).about("invalid constants"))?;
+        let identity = M::identify(constants)
+            .map_err(|error| Error::from(error).about("invalid constants"))?;
         let mut plan = Plan::default();
-        M::wire(constants, &mut NodeWiring::new(Mode::Survey(&mut plan), &self.bindings))?;
+        M::wire(
+            constants,
+            &mut NodeWiring::new(Mode::Survey(&mut plan), &self.bindings),
+        )?;
         if plan.processes.is_empty() {
-            return Err(Error::new(format!("`{}` has no instance of an archetype to run", M::NAME)));
+            return Err(Error::new(format!(
+                "`{}` has no instance of an archetype to run",
+                M::NAME
+            )));
         }
         plan.stored_names.clone_from(&self.bindings.stored_names);
         plan.check_stored_names()?;
@@ -374,8 +415,15 @@ impl<M: Wiring> Deployment<M> {
             plan.embed(embedding(constants, &plan)?)?;
         }
 
-        let embedded_sets = plan.embedded.iter().flat_map(|model| &model.plan.opaque_sets);
-        plan.opaque_sets = M::OPAQUE_SETS.iter().chain(embedded_sets).copied().collect();
+        let embedded_sets = plan
+            .embedded
+            .iter()
+            .flat_map(|model| &model.plan.opaque_sets);
+        plan.opaque_sets = M::OPAQUE_SETS
+            .iter()
+            .chain(embedded_sets)
+            .copied()
+            .collect();
         Ok((plan, identity))
     }
 
@@ -385,7 +433,9 @@ impl<M: Wiring> Deployment<M> {
         plan.check_bindings()?;
         aliasing::check(&plan.aliases)?;
         let placement = plan.place(&cluster.nodes, &cluster.settings)?;
-        let absent: Vec<_> = (0..placement.len()).filter(|process| placement[*process].is_none()).collect();
+        let absent: Vec<_> = (0..placement.len())
+            .filter(|process| placement[*process].is_none())
+            .collect();
         if !absent.is_empty() {
             let absent = error::list(absent.into_iter().map(|process| plan.describe(process)));
             tracing::warn!("no node of the cluster runs {absent}");
@@ -402,7 +452,10 @@ impl<M: Wiring> Deployment<M> {
         let index = cluster.position(name)?;
         let checked = self.check(cluster)?;
         if let Some(node) = cluster.nodes.iter().find(|node| node.address.port() == 0) {
-            return Err(Error::new(format!("the node `{}` has port 0, which only `start_all` can replace", node.name)));
+            return Err(Error::new(format!(
+                "the node `{}` has port 0, which only `start_all` can replace",
+                node.name
+            )));
         }
         let listener = listen(&cluster.nodes[index], &cluster.settings).await?;
         self.open(cluster, index, &checked, listener, console)
@@ -426,7 +479,11 @@ impl<M: Wiring> Deployment<M> {
             let opened = self.open(&cluster, index, &checked, listener, console);
             opened.map_err(|error| error.about(format!("node `{}`", cluster.nodes[index].name)))
         };
-        let nodes = listeners.into_iter().enumerate().map(open).collect::<Result<_>>()?;
+        let nodes = listeners
+            .into_iter()
+            .enumerate()
+            .map(open)
+            .collect::<Result<_>>()?;
         Ok(RunningCluster::new(cluster, nodes))
     }
 
@@ -448,7 +505,10 @@ impl<M: Wiring> Deployment<M> {
         if let Some(open) = &cluster.step_logs {
             node.record(&open(name)?);
         }
-        let monitor = Monitor::serve(channels.listener(HEARTBEATS), cluster.settings.failure_detector);
+        let monitor = Monitor::serve(
+            channels.listener(HEARTBEATS),
+            cluster.settings.failure_detector,
+        );
         let core = Arc::new(NodeCore {
             cluster: cluster.erased(),
             index,
@@ -460,16 +520,28 @@ impl<M: Wiring> Deployment<M> {
             outer: None,
             resources: NodeResources::new(channels).into(),
         });
-        let mut tasks = Tasks { core: core.clone(), node, services: JoinSet::new(), monitor, is_interrupted: false };
+        let mut tasks = Tasks {
+            core: core.clone(),
+            node,
+            services: JoinSet::new(),
+            monitor,
+            is_interrupted: false,
+        };
         let mut launches = Launches::default();
         self.wire(&core, &mut launches, console)?;
         // No archetype takes a step before every resource of the node is open.
-        launches.spawns.into_iter().for_each(|spawn| spawn(&mut tasks.node));
+        launches
+            .spawns
+            .into_iter()
+            .for_each(|spawn| spawn(&mut tasks.node));
         if let Some(wal) = &core.resources.lock().wal {
             tasks.node.stop_with(wal);
             let unclaimed = wal.unclaimed();
             if !unclaimed.is_empty() {
-                tracing::warn!("the log holds values that no process of this node uses: {}", error::list(unclaimed));
+                tracing::warn!(
+                    "the log holds values that no process of this node uses: {}",
+                    error::list(unclaimed)
+                );
             }
         }
         for task in launches.services {
@@ -480,15 +552,34 @@ impl<M: Wiring> Deployment<M> {
     }
 
     /// Opens the model's resources on a node, and adds its archetypes and services to `launches`.
-    fn wire(&self, core: &Arc<NodeCore>, launches: &mut Launches, console: Option<&Console>) -> Result<()> {
+    fn wire(
+        &self,
+        core: &Arc<NodeCore>,
+        launches: &mut Launches,
+        console: Option<&Console>,
+    ) -> Result<()> {
         let handle = NodeHandle::new(core);
-        self.hooks.iter().try_for_each(|hook| hook(&handle)).map_err(|error| Error::of_user(&error))?;
+        self.hooks
+            .iter()
+            .try_for_each(|hook| hook(&handle))
+            .map_err(|error| Error::of_user(&error))?;
         core.open_embedded(launches)?;
         // A service of the whole node may serve any process, so it leaves nothing to the console.
         let served: Option<Vec<_>> = self.services.iter().map(|(process, _)| *process).collect();
-        let start = Start { core, spawns: &mut launches.spawns, console: console.zip(served.as_deref()) };
-        M::wire(handle.constants(), &mut NodeWiring::new(Mode::Start(start), &self.bindings))?;
-        launches.services.extend(self.services.iter().flat_map(|(_, service)| service(&handle)));
+        let start = Start {
+            core,
+            spawns: &mut launches.spawns,
+            console: console.zip(served.as_deref()),
+        };
+        M::wire(
+            handle.constants(),
+            &mut NodeWiring::new(Mode::Start(start), &self.bindings),
+        )?;
+        launches.services.extend(
+            self.services
+                .iter()
+                .flat_map(|(_, service)| service(&handle)),
+        );
         Ok(())
     }
 }
@@ -501,13 +592,17 @@ async fn listen(node: &NodeSpec, settings: &Settings) -> Result<Listener> {
             io::ErrorKind::AddrNotAvailable => "set `listen` to an address of this machine",
             _ => "choose another port",
         };
-        Error::of_port(format!("the node `{name}` cannot listen on {address}: {error}; {help}"))
+        Error::of_port(format!(
+            "the node `{name}` cannot listen on {address}: {error}; {help}"
+        ))
     })?;
     let is_protected = settings.mailboxes.secret.is_some();
     #[cfg(feature = "tls")]
     let is_protected = is_protected || settings.mailboxes.tls.is_some();
     if !is_protected && !address.ip().is_loopback() {
-        tracing::warn!("`{name}` listens on {address} without a secret or TLS, so anyone can send it messages");
+        tracing::warn!(
+            "`{name}` listens on {address} without a secret or TLS, so anyone can send it messages"
+        );
     }
     Ok(listener)
 }
@@ -516,7 +611,9 @@ async fn listen(node: &NodeSpec, settings: &Settings) -> Result<Listener> {
 async fn bind(address: SocketAddr) -> io::Result<Listener> {
     for _ in 0..20 {
         match Listener::bind(address).await {
-            Err(error) if error.kind() == io::ErrorKind::AddrInUse => host::sleep(Duration::from_millis(10)).await,
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
+                host::sleep(Duration::from_millis(10)).await
+            }
             bound => return bound,
         }
     }

@@ -9,8 +9,8 @@ pub use crate::exec::initial::initial;
 pub use crate::resource::{Hears, Says, Shared};
 pub use crate::standard;
 pub use crate::{
-    Abort, Archetype, Bound, Durability as Class, Fairness, Identity, MappingMacro, Node, PlainVariable, Resource,
-    Section, Spawn, StepResult as Step,
+    Abort, Archetype, Bound, Durability as Class, Fairness, Identity, MappingMacro, Node,
+    PlainVariable, Resource, Section, Spawn, StepResult as Step,
 };
 pub use mpcal_values::generated::*;
 pub use mpcal_values::operators::*;
@@ -48,7 +48,9 @@ pub fn no_frame() -> Abort {
 /// # Errors
 /// Fails like any `CHOOSE` if the set is empty.
 pub fn greatest(set: &Set<i64>) -> Eval<i64> {
-    set.iter().max().map_or_else(|| least(set), |greatest| Ok(*greatest))
+    set.iter()
+        .max()
+        .map_or_else(|| least(set), |greatest| Ok(*greatest))
 }
 
 /// Evaluates `CHOOSE x \in set : \A y \in set : x <= y`.
@@ -67,7 +69,9 @@ pub fn identity_of(model: ModelHash, constants: &impl Serialize) -> Identity {
 /// Returns an arbitrary value, for a checker-only constant that the configuration does not assign.
 pub fn placeholder<T: Data>() -> T {
     // Zeros decode to the first variant, the empty collection, `FALSE` or 0.
-    crate::base::encoding::decode_prefix(&[0; 4096]).expect("zeros are a valid encoding of every generated type").0
+    crate::base::encoding::decode_prefix(&[0; 4096])
+        .expect("zeros are a valid encoding of every generated type")
+        .0
 }
 
 /// Fails at compile time unless `generator`, the version of mpcal-build, equals the runtime's version.
@@ -79,7 +83,10 @@ pub const fn assert_version(generator: &str) {
         same = ours[i] == theirs[i];
         i += 1;
     }
-    assert!(same, "mpcal-build and mpcal-runtime must have the same version: update both");
+    assert!(
+        same,
+        "mpcal-build and mpcal-runtime must have the same version: update both"
+    );
 }
 
 /// Reads a resource now, but defers an evaluation error, such as an index outside the domain, until the value is used.

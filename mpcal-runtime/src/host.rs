@@ -52,7 +52,9 @@ pub use self::datagram::{DatagramSocket, Datagrams};
 pub(crate) use self::disk::read_to_string;
 pub use self::disk::{disk, Access, Disk, DiskFile};
 use self::inspection::{Inspection, LogPosition, StepEffects};
-pub(crate) use self::network::{log_warning, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL};
+pub(crate) use self::network::{
+    log_warning, HandshakeStage, Members, PendingHandshakes, Warnings, RESOLVE_INTERVAL,
+};
 pub use self::network::{Accept, Address, AddressError, Channels, Duplex, Listener, Stream};
 pub(crate) use self::os::create_private_file;
 use self::os::Os;
@@ -204,7 +206,10 @@ fn with<T>(f: impl FnOnce(&dyn Host) -> T) -> T {
 /// Wraps the future `task` so that it gets its clock, network and disk from `host` instead of the operating system. Any
 /// task that the future starts through this crate uses the same host.
 pub fn within<F: Future>(host: Arc<dyn Host>, task: F) -> Within<F> {
-    Within { host: Some(host), task: Box::pin(task) }
+    Within {
+        host: Some(host),
+        task: Box::pin(task),
+    }
 }
 
 /// A future that runs on a particular [`Host`]. Created by [`within`] and [`task`].
@@ -226,7 +231,9 @@ impl<F: Future> Future for Within<F> {
     type Output = F::Output;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
-        let Some(host) = self.host.clone() else { return self.task.as_mut().poll(cx) };
+        let Some(host) = self.host.clone() else {
+            return self.task.as_mut().poll(cx);
+        };
         ready!(host.poll_task(cx));
         let _entered = HostGuard::enter(host);
         self.task.as_mut().poll(cx)
@@ -253,7 +260,10 @@ impl Drop for HostGuard {
 /// Use it for a node's own background tasks, so that they also run under a simulator:
 /// `tokio::spawn(host::task(future))`.
 pub fn task<F: Future>(task: F) -> Within<F> {
-    Within { host: current(), task: Box::pin(task) }
+    Within {
+        host: current(),
+        task: Box::pin(task),
+    }
 }
 
 /// Like [`task`], but erases the future's type, so that tokio's task machinery is compiled only once.
@@ -262,7 +272,10 @@ pub(crate) fn boxed_task(future: impl Future<Output = ()> + Send + 'static) -> W
 }
 
 /// Spawns a task that inherits the current task's host.
-#[allow(clippy::disallowed_methods, reason = "the wrapper lets the host schedule the task")]
+#[allow(
+    clippy::disallowed_methods,
+    reason = "the wrapper lets the host schedule the task"
+)]
 pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static) -> AbortHandle {
     tokio::spawn(boxed_task(future)).abort_handle()
 }

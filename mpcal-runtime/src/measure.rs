@@ -47,13 +47,19 @@ pub(crate) enum CounterKind {
 
 impl Meter {
     pub(crate) fn new(archetype: &'static str) -> Self {
-        Self { archetype, labels: Vec::new() }
+        Self {
+            archetype,
+            labels: Vec::new(),
+        }
     }
 
     #[inline]
     pub(crate) fn count(&mut self, label: &'static str, kind: CounterKind) {
         // Labels are string constants, so comparing pointers nearly always finds the existing entry.
-        let at = self.labels.iter().position(|entry| std::ptr::eq(entry.name, label));
+        let at = self
+            .labels
+            .iter()
+            .position(|entry| std::ptr::eq(entry.name, label));
         let at = at.unwrap_or_else(|| self.add(label));
         self.labels[at].counts[kind as usize] += 1;
     }
@@ -66,7 +72,11 @@ impl Meter {
             metrics::counter!("mpcal_retries_total", "archetype" => archetype, "label" => name),
             metrics::counter!("mpcal_conflicts_total", "archetype" => archetype, "label" => name),
         ];
-        self.labels.push(LabelCounters { name, counts: [0; 3], counters });
+        self.labels.push(LabelCounters {
+            name,
+            counts: [0; 3],
+            counters,
+        });
         self.labels.len() - 1
     }
 

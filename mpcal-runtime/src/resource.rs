@@ -22,7 +22,8 @@ mod net;
 mod replicated;
 
 pub use crdt::{
-    AddWinsSet, Crdt, CrdtConfig, GrowOnlyCounter, LastWriterWinsMap, LastWriterWinsSet, PnCounter, Replica, ReplicaId,
+    AddWinsSet, Crdt, CrdtConfig, GrowOnlyCounter, LastWriterWinsMap, LastWriterWinsSet, PnCounter,
+    Replica, ReplicaId,
 };
 pub use durable::files::Files;
 pub use durable::{Durable, DurableLog};
@@ -41,7 +42,9 @@ pub use local::timer::Timer;
 #[cfg(feature = "swim")]
 pub use net::failure_detector::SwimConfig;
 pub use net::failure_detector::{FailureDetector, FailureDetectorConfig, Monitor};
-pub use net::mailbox::{Delivery, MailboxConfig, MailboxLengths, Mailboxes, MailboxesBuilder, Message};
+pub use net::mailbox::{
+    Delivery, MailboxConfig, MailboxLengths, Mailboxes, MailboxesBuilder, Message,
+};
 #[cfg(feature = "tls")]
 pub use net::mailbox::{Tls, TlsProfile, TlsVerifiers};
 pub use net::peers::Peers;

@@ -22,7 +22,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
 use mpcal_values::opaque::abbreviating;
-use mpcal_values::steps::{Access, Cause, Digest, Frame, Merge, MessageId, Parameter, ReplicaVersion, Step};
+use mpcal_values::steps::{
+    Access, Cause, Digest, Frame, Merge, MessageId, Parameter, ReplicaVersion, Step,
+};
 use mpcal_values::steps::{CAUSES, DIGEST, MERGE};
 use mpcal_values::Schema;
 use parking_lot::Mutex;
@@ -80,8 +82,17 @@ impl StepLog {
     /// Fails if the file cannot be created or written.
     pub fn create(path: impl AsRef<Path>) -> io::Result<Self> {
         let file = StepFile::create(path.as_ref())?;
-        let writer = StepLogWriter { file, names: HashMap::new(), parameters: HashMap::new(), processes: 0, time: 0 };
-        Ok(Self { writer: Arc::new(Mutex::new(writer)), logs_blocked: false })
+        let writer = StepLogWriter {
+            file,
+            names: HashMap::new(),
+            parameters: HashMap::new(),
+            processes: 0,
+            time: 0,
+        };
+        Ok(Self {
+            writer: Arc::new(Mutex::new(writer)),
+            logs_blocked: false,
+        })
     }
 
     /// Enables the logging of blocked attempts as well, which shows the condition that an archetype is waiting for.
@@ -89,7 +100,10 @@ impl StepLog {
     /// An attempt that blocks repeatedly with the same values is logged once, with a repeat count.
     #[must_use]
     pub fn with_refusals(self) -> Self {
-        Self { logs_blocked: true, ..self }
+        Self {
+            logs_blocked: true,
+            ..self
+        }
     }
 
     /// Returns the process-wide log in the directory `MPCAL_STEP_LOG`, or `None` if that environment variable is unset.
@@ -99,7 +113,10 @@ impl StepLog {
             let directory = std::env::var_os(DIRECTORY_VARIABLE)?;
             let path = Path::new(&directory).join(format!("{}.steps", std::process::id()));
             match Self::create(&path) {
-                Ok(log) => Some(Self { logs_blocked: std::env::var_os(BLOCKED_VARIABLE).is_some(), ..log }),
+                Ok(log) => Some(Self {
+                    logs_blocked: std::env::var_os(BLOCKED_VARIABLE).is_some(),
+                    ..log
+                }),
                 Err(error) => {
                     let _ = writeln!(
                         io::stderr(),
@@ -142,9 +159,20 @@ impl StepLog {
 
     /// Writes one execution of a critical section to the step log, with its encoded reads and writes in `accesses`.
     /// `frame` builds the log record, and so marks the execution as either committed or blocked.
-    fn attempt(&self, process: u32, label: u32, causes: &[u8], accesses: &[u8], frame: fn(Step) -> Frame) {
+    fn attempt(
+        &self,
+        process: u32,
+        label: u32,
+        causes: &[u8],
+        accesses: &[u8],
+        frame: fn(Step) -> Frame,
+    ) {
         let mut writer = self.writer.lock();
-        let frame = frame(Step { process, label, after: writer.advance_time() });
+        let frame = frame(Step {
+            process,
+            label,
+            after: writer.advance_time(),
+        });
         writer.file.write(|frames| {
             if !causes.is_empty() {
                 frames.add(&CAUSES, causes);
@@ -197,7 +225,10 @@ impl StepLogWriter {
 pub(crate) fn message_id(sender: u64, index: &impl Hash, number: u64) -> MessageId {
     let mut hasher = StreamHasher(sender);
     index.hash(&mut hasher);
-    MessageId { stream: hasher.finish() as u32, number }
+    MessageId {
+        stream: hasher.finish() as u32,
+        number,
+    }
 }
 
 /// A hasher for the stream of a message. Unlike the standard one, it is quick for integers.
@@ -217,10 +248,15 @@ impl Hasher for StreamHasher {
 /// Returns the wall-clock time in nanoseconds since the Unix epoch.
 ///
 /// Timestamps give an approximate order to the logs of different machines. Correctness does not depend on them.
-#[expect(clippy::disallowed_methods, reason = "a simulation never reads these timestamps")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "a simulation never reads these timestamps"
+)]
 fn now() -> i64 {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
-    since.map_or(0, |since| i64::try_from(since.as_nanos()).unwrap_or(i64::MAX))
+    since.map_or(0, |since| {
+        i64::try_from(since.as_nanos()).unwrap_or(i64::MAX)
+    })
 }
 
 /// The most memory, in bytes, that a reusable buffer of the step log keeps when it is cleared. The limit prevents one
@@ -353,15 +389,27 @@ impl Recorder {
         let at = self.parameter_index::<I, V>(parameter);
         let is_logged = || {
             self.parameters[at].is_logged
-                || self.parameters.iter().any(|entry| entry.is_logged && entry.name == parameter)
+                || self
+                    .parameters
+                    .iter()
+                    .any(|entry| entry.is_logged && entry.name == parameter)
         };
         // Each item of a collection takes at least a byte in the log, so a long one need not be measured.
-        let is_large =
-            || value.item_count() > MAX_REPEATED_VALUE || !abbreviating(|| fits_in(value, MAX_REPEATED_VALUE));
+        let is_large = || {
+            value.item_count() > MAX_REPEATED_VALUE
+                || !abbreviating(|| fits_in(value, MAX_REPEATED_VALUE))
+        };
         let is_repeated = is_variable && (is_write || is_logged()) && is_large();
         if is_write || !is_repeated {
-            let LoggedParameter { number, has_schemas, .. } = self.parameters[at];
-            encode_into(&mut self.accesses, &Access::number(number, is_write, !is_repeated));
+            let LoggedParameter {
+                number,
+                has_schemas,
+                ..
+            } = self.parameters[at];
+            encode_into(
+                &mut self.accesses,
+                &Access::number(number, is_write, !is_repeated),
+            );
             put(&mut self.accesses, index, has_schemas.0);
             if !is_repeated {
                 put(&mut self.accesses, value, has_schemas.1);
@@ -378,7 +426,11 @@ impl Recorder {
     pub(crate) fn blocked_read<I: Data, V: Data>(&mut self, parameter: &'static str, index: &I) {
         if self.log.logs_blocked {
             let at = self.parameter_index::<I, V>(parameter);
-            let LoggedParameter { number, has_schemas, .. } = self.parameters[at];
+            let LoggedParameter {
+                number,
+                has_schemas,
+                ..
+            } = self.parameters[at];
             encode_into(&mut self.accesses, &Access::number(number, false, false));
             put(&mut self.accesses, index, has_schemas.0);
         }
@@ -388,21 +440,36 @@ impl Recorder {
     /// The first call for a parameter creates that state. `I` is the parameter's index type and `V` is its value type.
     fn parameter_index<I: Data, V: Data>(&mut self, name: &'static str) -> usize {
         let types = TypeId::of::<(I, V)>();
-        let index = self.parameters.iter().position(|entry| entry.types == types && is_same(entry.name, name));
+        let index = self
+            .parameters
+            .iter()
+            .position(|entry| entry.types == types && is_same(entry.name, name));
         index.unwrap_or_else(|| {
             let (parameter, number) = self.log.parameter::<I, V>(name);
-            let has_schemas = (parameter.index != Schema::Value, parameter.value != Schema::Value);
-            self.parameters.push(LoggedParameter { name, types, number, has_schemas, is_logged: false });
+            let has_schemas = (
+                parameter.index != Schema::Value,
+                parameter.value != Schema::Value,
+            );
+            self.parameters.push(LoggedParameter {
+                name,
+                types,
+                number,
+                has_schemas,
+                is_logged: false,
+            });
             self.parameters.len() - 1
         })
     }
 
     /// Logs the current attempt as a step, just before it commits.
     pub(crate) fn log_commit(&mut self, process: &Value, label: &'static str) {
-        self.first_accessed.iter().for_each(|at| self.parameters[*at].is_logged = true);
+        self.first_accessed
+            .iter()
+            .for_each(|at| self.parameters[*at].is_logged = true);
         self.flush_blocked();
         let (process, label) = (self.number(process), self.label(label));
-        self.log.attempt(process, label, &self.causes, &self.accesses, Frame::Step);
+        self.log
+            .attempt(process, label, &self.causes, &self.accesses, Frame::Step);
     }
 
     /// Logs that the critical section at `label` blocked, with the reads and writes that it made. Does nothing unless
@@ -411,12 +478,20 @@ impl Recorder {
         if !self.log.logs_blocked {
             return;
         }
-        if let Some(attempt) = self.blocked.iter_mut().find(|attempt| attempt.accesses == self.accesses) {
+        if let Some(attempt) = self
+            .blocked
+            .iter_mut()
+            .find(|attempt| attempt.accesses == self.accesses)
+        {
             attempt.repeat_count += 1;
         } else if self.blocked.len() < MAX_BLOCKED_ATTEMPTS {
             let (process, label) = (self.number(process), self.label(label));
-            self.log.attempt(process, label, &[], &self.accesses, Frame::Refused);
-            self.blocked.push(BlockedAttempt { accesses: self.accesses.clone(), repeat_count: 0 });
+            self.log
+                .attempt(process, label, &[], &self.accesses, Frame::Refused);
+            self.blocked.push(BlockedAttempt {
+                accesses: self.accesses.clone(),
+                repeat_count: 0,
+            });
         }
     }
 
@@ -428,19 +503,26 @@ impl Recorder {
         }
         for (n, BlockedAttempt { repeat_count, .. }) in (0..).zip(self.blocked.drain(..)) {
             if let (Some(process), 1..) = (self.process, repeat_count) {
-                self.log.write_frame(&Frame::Again(process, n, repeat_count));
+                self.log
+                    .write_frame(&Frame::Again(process, n, repeat_count));
             }
         }
     }
 
     /// Returns the process's id in the log, and declares the process on first use.
     fn number(&mut self, process: &Value) -> u32 {
-        *self.process.get_or_insert_with(|| self.log.process(self.archetype, process, self.is_durable))
+        *self
+            .process
+            .get_or_insert_with(|| self.log.process(self.archetype, process, self.is_durable))
     }
 
     /// Returns the id of `label` in the log.
     fn label(&mut self, label: &'static str) -> u32 {
-        let known = self.labels.iter().find(|(own, _)| is_same(own, label)).map(|(_, id)| *id);
+        let known = self
+            .labels
+            .iter()
+            .find(|(own, _)| is_same(own, label))
+            .map(|(_, id)| *id);
         known.unwrap_or_else(|| {
             let id = self.log.writer.lock().name(label);
             self.labels.push((label, id));
@@ -450,7 +532,9 @@ impl Recorder {
 
     /// Logs that the last logged step did not commit after all.
     pub(crate) fn log_withdrawal(&mut self) {
-        self.first_accessed.iter().for_each(|at| self.parameters[*at].is_logged = false);
+        self.first_accessed
+            .iter()
+            .for_each(|at| self.parameters[*at].is_logged = false);
         if let Some(process) = self.process {
             self.log.write_frame(&Frame::Withdrawn(process));
         }
@@ -475,5 +559,11 @@ fn is_same(a: &str, b: &str) -> bool {
 /// Appends the encoding of `value` to `out`. If `has_schema` is `true`, the step log describes the value's Rust type,
 /// so that type's own encoding is used. Otherwise the value is encoded as a self-describing `Value`.
 fn put(out: &mut Vec<u8>, value: &impl Data, has_schema: bool) {
-    abbreviating(|| if has_schema { encode_into(out, value) } else { encode_into(out, &value.to_value()) });
+    abbreviating(|| {
+        if has_schema {
+            encode_into(out, value)
+        } else {
+            encode_into(out, &value.to_value())
+        }
+    });
 }

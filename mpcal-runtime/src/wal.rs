@@ -112,7 +112,12 @@ pub struct WalConfig {
 
 impl Default for WalConfig {
     fn default() -> Self {
-        Self { schema: 0, migrate: None, compact_at: 64 << 20, max_waiting: 64 << 20 }
+        Self {
+            schema: 0,
+            migrate: None,
+            compact_at: 64 << 20,
+            max_waiting: 64 << 20,
+        }
     }
 }
 
@@ -306,7 +311,12 @@ impl Wal {
     }
 
     /// Opens the log, which calls `observer` before each step of a compaction.
-    fn open_observed(path: &Path, config: &WalConfig, has_watermark: bool, observer: Observer) -> io::Result<Self> {
+    fn open_observed(
+        path: &Path,
+        config: &WalConfig,
+        has_watermark: bool,
+        observer: Observer,
+    ) -> io::Result<Self> {
         let files = LogFiles::new(path);
         let lock = files.lock()?;
         let stored_watermark = has_watermark.then(|| watermark::read(&files)).transpose()?;
@@ -324,16 +334,37 @@ impl Wal {
         if found.torn > 0 {
             tracing::warn!(path = %path.display(), bytes = found.torn, "discarded the torn tail of the log");
         }
-        let inner = Arc::new(WalInner::new(found, opened.active.header.nonce, config.max_waiting));
-        let mut log = LogFile::new(files.clone(), opened, inner.flushed(), config, observer, lock);
+        let inner = Arc::new(WalInner::new(
+            found,
+            opened.active.header.nonce,
+            config.max_waiting,
+        ));
+        let mut log = LogFile::new(
+            files.clone(),
+            opened,
+            inner.flushed(),
+            config,
+            observer,
+            lock,
+        );
         if is_migrated {
             log.rewrite(&inner, config.schema)?;
         }
         if let Some(stored) = stored_watermark {
-            log.watermark = Some(WatermarkFile::open(&files, &stored, log.header(), inner.flushed())?);
+            log.watermark = Some(WatermarkFile::open(
+                &files,
+                &stored,
+                log.header(),
+                inner.flushed(),
+            )?);
         }
 
-        host::current().inspect(|host| host.recovered(LogPosition { log: inner.nonce, record: inner.flushed() }));
+        host::current().inspect(|host| {
+            host.recovered(LogPosition {
+                log: inner.nonce,
+                record: inner.flushed(),
+            })
+        });
         Ok(Self::start(inner, log))
     }
 
@@ -390,7 +421,9 @@ impl Wal {
     /// # Errors
     /// Fails if the intention holds a delta for a value that the log does not have.
     pub(crate) fn resolve_intention(&self, name: &str, is_committed: bool) -> io::Result<u64> {
-        self.0.catalog.resolve_intention(name, is_committed, |entries| self.append(entries))
+        self.0
+            .catalog
+            .resolve_intention(name, is_committed, |entries| self.append(entries))
     }
 
     /// Returns `Err` if the log has failed or is closed. A critical section calls it before using a durable resource.
@@ -405,7 +438,8 @@ impl Wal {
 
     fn error(&self) -> Error {
         let reason = self.0.pending.lock().reason.clone();
-        let reason = reason.unwrap_or_else(|| "the log was closed while a resource was still using it".to_owned());
+        let reason = reason
+            .unwrap_or_else(|| "the log was closed while a resource was still using it".to_owned());
         Error::Resource(format!("the write-ahead log has failed: {reason}"))
     }
 
@@ -448,7 +482,9 @@ impl Wal {
             progress.await;
         }
         if self.0.failed.load(Ordering::Acquire) {
-            return Err(io::Error::other(self.0.pending.lock().reason.clone().unwrap_or_default()));
+            return Err(io::Error::other(
+                self.0.pending.lock().reason.clone().unwrap_or_default(),
+            ));
         }
         Ok(())
     }
@@ -469,18 +505,28 @@ impl Wal {
     /// new types, and the stored values converted to those types.
     fn append_deferred(&self) {
         if self.0.deferred.affects_stored() && self.0.usable.load(Ordering::Acquire) {
-            self.0.deferred.drain(|_| true, |due| (!due.is_empty()).then(|| self.add_record(due, &[], true)));
+            self.0.deferred.drain(
+                |_| true,
+                |due| (!due.is_empty()).then(|| self.add_record(due, &[], true)),
+            );
         }
     }
 
     fn add(&self, entries: &[Entry], notify: bool) -> u64 {
         let is_changed = |deferred: &Entry| entries.iter().any(|entry| entry.name == deferred.name);
-        self.0.deferred.drain(is_changed, |due| self.add_record(due, entries, notify))
+        self.0
+            .deferred
+            .drain(is_changed, |due| self.add_record(due, entries, notify))
     }
 
     fn add_record(&self, deferred: &[Entry], entries: &[Entry], notify: bool) -> u64 {
-        let body =
-            RecordBody::new(self.0.nonce, deferred.iter().chain(entries).map(|entry| (&*entry.name, &*entry.change)));
+        let body = RecordBody::new(
+            self.0.nonce,
+            deferred
+                .iter()
+                .chain(entries)
+                .map(|entry| (&*entry.name, &*entry.change)),
+        );
         let mut pending = self.0.pending.lock();
         let notify = !pending.is_notified && (notify || !pending.bytes.is_empty());
         pending.is_notified |= notify;
@@ -502,7 +548,11 @@ impl Wal {
         if pending.bytes.len() < self.0.max_waiting || !self.0.usable.load(Ordering::Acquire) {
             return Poll::Ready(());
         }
-        if !pending.waiting.iter().any(|waker| waker.will_wake(cx.waker())) {
+        if !pending
+            .waiting
+            .iter()
+            .any(|waker| waker.will_wake(cx.waker()))
+        {
             pending.waiting.push(cx.waker().clone());
         }
         Poll::Pending
@@ -536,7 +586,11 @@ impl Drop for WalOwner {
 impl WalInner {
     fn new(found: LogContents, nonce: u64, max_waiting: usize) -> Self {
         Self {
-            pending: Mutex::new(WriteBuffer { last: found.last, committed: found.last, ..WriteBuffer::default() }),
+            pending: Mutex::new(WriteBuffer {
+                last: found.last,
+                committed: found.last,
+                ..WriteBuffer::default()
+            }),
             writer: Mutex::new(None),
             work: Notify::new(),
             flushed: AtomicU64::new(found.last),
@@ -600,7 +654,9 @@ impl WalInner {
 
 impl std::fmt::Debug for Wal {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Wal").field("flushed", &self.flushed()).finish_non_exhaustive()
+        f.debug_struct("Wal")
+            .field("flushed", &self.flushed())
+            .finish_non_exhaustive()
     }
 }
 

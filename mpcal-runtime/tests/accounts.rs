@@ -5,7 +5,10 @@
 //!
 //! `AUDITS` sets the number of audits, and `SEED` the random seed.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -52,7 +55,10 @@ fn add(account: &mut Account, section: &mut Section, amount: i64) -> StepResult<
 }
 
 fn sum(accounts: &mut [Account], section: &mut Section) -> StepResult<i64> {
-    accounts.iter_mut().map(|account| account.read(section, &())).sum()
+    accounts
+        .iter_mut()
+        .map(|account| account.read(section, &()))
+        .sum()
 }
 
 /// Moves a random amount between two random accounts.
@@ -83,7 +89,9 @@ impl TransitQueue {
             }
         }
         let sum = amounts.iter().sum();
-        amounts.into_iter().try_for_each(|amount| (self.write)(section, amount))?;
+        amounts
+            .into_iter()
+            .try_for_each(|amount| (self.write)(section, amount))?;
         Ok(sum)
     }
 }
@@ -91,7 +99,10 @@ impl TransitQueue {
 /// Creates the queues, and returns a function that binds them for one more archetype.
 fn queue_factory() -> impl Fn() -> Vec<TransitQueue> {
     let channels: Vec<_> = (0..2).map(|_| link::<i64>(4)).collect();
-    let config = MailboxConfig { inbox_capacity: 4, ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        inbox_capacity: 4,
+        ..MailboxConfig::default()
+    };
     let mailboxes = Mailboxes::<i64, i64>::local([0, 1], &config);
     move || {
         let channels = channels.clone().into_iter().map(|(output, input)| {
@@ -102,7 +113,10 @@ fn queue_factory() -> impl Fn() -> Vec<TransitQueue> {
             }
         });
         let boxes = [0, 1].map(|index| {
-            let (mut output, mut input) = (Resource::new(mailboxes.clone()), Resource::new(mailboxes.clone()));
+            let (mut output, mut input) = (
+                Resource::new(mailboxes.clone()),
+                Resource::new(mailboxes.clone()),
+            );
             TransitQueue {
                 write: Box::new(move |section, amount| output.write(section, &index, amount)),
                 read: Box::new(move |section| input.read(section, &index)),
@@ -113,7 +127,11 @@ fn queue_factory() -> impl Fn() -> Vec<TransitQueue> {
 }
 
 /// Returns an archetype that moves money at random among the accounts and the queues.
-fn mover(mut accounts: Vec<Account>, mut queues: Vec<TransitQueue>, mut rng: Rng) -> impl Archetype {
+fn mover(
+    mut accounts: Vec<Account>,
+    mut queues: Vec<TransitQueue>,
+    mut rng: Rng,
+) -> impl Archetype {
     archetype(move |section| {
         let (account, queue) = (rng.usize(..ACCOUNTS), rng.usize(..queues.len()));
         match section.either(3) {
@@ -161,9 +179,12 @@ fn auditor(
 
 /// Waits for the audits to finish, then stops the archetypes that move money.
 async fn finish(mut auditors: Node, mut movers: Node, audits: i64) {
-    let limit =
-        Duration::from_secs(10) + TIME_PER_AUDIT * u32::try_from(audits).expect("the audit count fits in a u32");
-    timeout(limit, auditors.join()).await.expect("the audits finish in time").expect("no audit fails");
+    let limit = Duration::from_secs(10)
+        + TIME_PER_AUDIT * u32::try_from(audits).expect("the audit count fits in a u32");
+    timeout(limit, auditors.join())
+        .await
+        .expect("the audits finish in time")
+        .expect("no audit fails");
     movers.stop_handle().stop();
     movers.join().await.expect("no transfer fails");
 }
@@ -208,15 +229,27 @@ impl Bank {
             reconnect_after: Duration::from_millis(1),
             ..MailboxConfig::default()
         };
-        let links =
-            Links::open(Some(listener), [me], &BTreeMap::from([(1 - me, other)]), &config).expect("the mailboxes open");
-        Self { me, accounts: accounts(), links }
+        let links = Links::open(
+            Some(listener),
+            [me],
+            &BTreeMap::from([(1 - me, other)]),
+            &config,
+        )
+        .expect("the mailboxes open");
+        Self {
+            me,
+            accounts: accounts(),
+            links,
+        }
     }
 
     /// Returns an archetype that moves money between the local accounts and to the other node.
     fn mover(&self, mut rng: Rng) -> impl Archetype {
-        let (mut accounts, mut links, other) =
-            (bind_accounts(&self.accounts), Resource::new(self.links.clone()), 1 - self.me);
+        let (mut accounts, mut links, other) = (
+            bind_accounts(&self.accounts),
+            Resource::new(self.links.clone()),
+            1 - self.me,
+        );
         archetype(move |section| {
             if section.either(2) == 0 {
                 transfer(&mut accounts, &mut rng, section)?;
@@ -231,7 +264,11 @@ impl Bank {
 
     /// Returns an archetype that handles incoming messages. During an audit, it adds the money in transit to `audit`.
     fn receiver(&self, audit: &Audit, mut rng: Rng) -> impl Archetype {
-        let (mut accounts, mut links, me) = (bind_accounts(&self.accounts), Resource::new(self.links.clone()), self.me);
+        let (mut accounts, mut links, me) = (
+            bind_accounts(&self.accounts),
+            Resource::new(self.links.clone()),
+            self.me,
+        );
         let mut audit = audit.resource();
         archetype(move |section| {
             let (kind, amount) = links.read(section, &me)?;
@@ -259,7 +296,11 @@ impl Bank {
 
     /// Returns an archetype that starts a new audit whenever the previous one has finished.
     fn auditor(&self, audit: &Audit, audits: i64) -> impl Archetype {
-        let (mut accounts, mut links, me) = (bind_accounts(&self.accounts), Resource::new(self.links.clone()), self.me);
+        let (mut accounts, mut links, me) = (
+            bind_accounts(&self.accounts),
+            Resource::new(self.links.clone()),
+            self.me,
+        );
         let (mut audit, mut begun) = (audit.resource(), Resource::new(Shared::new(0)));
         archetype(move |section| {
             let (is_open, _) = audit.read(section, &())?;
@@ -291,7 +332,9 @@ async fn flaky_proxy(listener: TcpListener, to: SocketAddr, mut rng: Rng) {
     while let Ok((mut from, _)) = listener.accept().await {
         let lifetime = Duration::from_millis(rng.u64(1..=30));
         connections.spawn(async move {
-            let Ok(mut to) = TcpStream::connect(to).await else { return };
+            let Ok(mut to) = TcpStream::connect(to).await else {
+                return;
+            };
             let _ = timeout(lifetime, copy_bidirectional(&mut from, &mut to)).await;
         });
     }
@@ -306,12 +349,25 @@ async fn an_audit_of_two_nodes_survives_broken_connections() {
     for n in 0..2 {
         let (inside, outside) = (listener().await, listener().await);
         let address = outside.local_addr().expect("the listener is bound");
-        proxies.spawn(flaky_proxy(outside, inside.local_addr().expect("the listener is bound"), stream_rng(seed, n)));
+        proxies.spawn(flaky_proxy(
+            outside,
+            inside.local_addr().expect("the listener is bound"),
+            stream_rng(seed, n),
+        ));
         ends.push((inside, address));
     }
-    let (second, first) = (ends.pop().expect("there are two"), ends.pop().expect("there are two"));
-    let banks = [Bank::open(0, first.0, second.1).await, Bank::open(1, second.0, first.1).await];
-    let (audit, unused_audit) = (Audit(Shared::new((false, 0))), Audit(Shared::new((false, 0))));
+    let (second, first) = (
+        ends.pop().expect("there are two"),
+        ends.pop().expect("there are two"),
+    );
+    let banks = [
+        Bank::open(0, first.0, second.1).await,
+        Bank::open(1, second.0, first.1).await,
+    ];
+    let (audit, unused_audit) = (
+        Audit(Shared::new((false, 0))),
+        Audit(Shared::new((false, 0))),
+    );
     let (mut auditors, mut movers) = (Node::new(), Node::new());
     for (bank, audit) in banks.iter().zip([&audit, &unused_audit]) {
         for n in 0..2 {
@@ -324,5 +380,7 @@ async fn an_audit_of_two_nodes_survives_broken_connections() {
 }
 
 async fn listener() -> TcpListener {
-    TcpListener::bind("127.0.0.1:0").await.expect("a port is free")
+    TcpListener::bind("127.0.0.1:0")
+        .await
+        .expect("a port is free")
 }

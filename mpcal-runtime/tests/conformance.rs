@@ -1,6 +1,9 @@
 //! Tests that every built-in resource passes the conformance suite, and that the suite catches faulty resources.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -12,9 +15,9 @@ use std::time::Duration;
 use mpcal_runtime::conformance::{check, commit, Behaviour, Source, Subject};
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{
-    input, link, output, AddWinsSet, CrdtConfig, Delivery, Durable, DurableLog, FailureDetector, FailureDetectorConfig,
-    Family, Files, Input, MailboxConfig, Mailboxes, Monitor, Nested, PnCounter, Protocol, Replica, Replicated,
-    ReplicatedConfig, Shared, Ticker, Timer,
+    input, link, output, AddWinsSet, CrdtConfig, Delivery, Durable, DurableLog, FailureDetector,
+    FailureDetectorConfig, Family, Files, Input, MailboxConfig, Mailboxes, Monitor, Nested,
+    PnCounter, Protocol, Replica, Replicated, ReplicatedConfig, Shared, Ticker, Timer,
 };
 use mpcal_runtime::value::{Seq, Set, Str};
 use mpcal_runtime::wal::{Wal, WalConfig};
@@ -33,7 +36,14 @@ fn shared_variable() {
         let variable = Shared::new(0);
         (variable.clone(), variable)
     };
-    check(&Subject { name: "Shared", make, index: (), values: [1, 2], behaviour: Behaviour::Variable }).unwrap();
+    check(&Subject {
+        name: "Shared",
+        make,
+        index: (),
+        values: [1, 2],
+        behaviour: Behaviour::Variable,
+    })
+    .unwrap();
 }
 
 #[test]
@@ -44,13 +54,30 @@ fn durable_variable_and_sequence() {
         let variable = Durable::new(&wal, "variable", 0).unwrap();
         (variable.clone(), variable)
     };
-    check(&Subject { name: "Durable", make, index: (), values: [1, 2], behaviour: Behaviour::Variable }).unwrap();
+    check(&Subject {
+        name: "Durable",
+        make,
+        index: (),
+        values: [1, 2],
+        behaviour: Behaviour::Variable,
+    })
+    .unwrap();
     let make = || {
         let log = DurableLog::new(&wal, "log").unwrap();
         (log.clone(), log)
     };
-    let values = [[1].into_iter().collect(), [1, 2].into_iter().collect::<Seq<i64>>()];
-    check(&Subject { name: "DurableLog", make, index: (), values, behaviour: Behaviour::Variable }).unwrap();
+    let values = [
+        [1].into_iter().collect(),
+        [1, 2].into_iter().collect::<Seq<i64>>(),
+    ];
+    check(&Subject {
+        name: "DurableLog",
+        make,
+        index: (),
+        values,
+        behaviour: Behaviour::Variable,
+    })
+    .unwrap();
 }
 
 #[test]
@@ -59,13 +86,26 @@ fn family() {
         let family: Family<i64, Shared<i64>> = (1..=2).map(|i| (i, Shared::new(0))).collect();
         (family.clone(), family)
     };
-    check(&Subject { name: "Family", make, index: 2, values: [1, 2], behaviour: Behaviour::Variable }).unwrap();
+    check(&Subject {
+        name: "Family",
+        make,
+        index: 2,
+        values: [1, 2],
+        behaviour: Behaviour::Variable,
+    })
+    .unwrap();
 }
 
 #[test]
 fn channel() {
-    check(&Subject { name: "channel", make: || link(8), index: (), values: [1, 2], behaviour: Behaviour::Queue })
-        .unwrap();
+    check(&Subject {
+        name: "channel",
+        make: || link(8),
+        index: (),
+        values: [1, 2],
+        behaviour: Behaviour::Queue,
+    })
+    .unwrap();
 }
 
 #[test]
@@ -74,7 +114,14 @@ fn mailboxes() {
         let boxes = Mailboxes::local([1, 2], &MailboxConfig::default());
         (boxes.clone(), boxes)
     };
-    check(&Subject { name: "Mailboxes", make, index: 1, values: [1, 2], behaviour: Behaviour::Queue }).unwrap();
+    check(&Subject {
+        name: "Mailboxes",
+        make,
+        index: 1,
+        values: [1, 2],
+        behaviour: Behaviour::Queue,
+    })
+    .unwrap();
 }
 
 #[test]
@@ -85,10 +132,25 @@ fn durable_mailboxes() {
     let make = || {
         next.set(next.get() + 1);
         let (name, config) = (next.get().to_string(), MailboxConfig::default());
-        let boxes = Mailboxes::durable(None::<Listener>, [1, 2], &BTreeMap::new(), &config, &wal, &name).unwrap();
+        let boxes = Mailboxes::durable(
+            None::<Listener>,
+            [1, 2],
+            &BTreeMap::new(),
+            &config,
+            &wal,
+            &name,
+        )
+        .unwrap();
         (boxes.clone(), boxes)
     };
-    check(&Subject { name: "Mailboxes", make, index: 1, values: [1, 2], behaviour: Behaviour::Queue }).unwrap();
+    check(&Subject {
+        name: "Mailboxes",
+        make,
+        index: 1,
+        values: [1, 2],
+        behaviour: Behaviour::Queue,
+    })
+    .unwrap();
 }
 
 #[test]
@@ -104,24 +166,58 @@ fn files() {
         (files.clone(), files)
     };
     let values = [Str::from("one"), Str::from("two")];
-    check(&Subject { name: "Files", make, index: Str::from("note"), values, behaviour: Behaviour::Variable }).unwrap();
+    check(&Subject {
+        name: "Files",
+        make,
+        index: Str::from("note"),
+        values,
+        behaviour: Behaviour::Variable,
+    })
+    .unwrap();
 }
 
 #[test]
 fn replicated_data_types() {
     let make = || {
-        let replica =
-            Replica::<PnCounter>::open(0, None::<Listener>, &BTreeMap::new(), &CrdtConfig::default()).unwrap();
+        let replica = Replica::<PnCounter>::open(
+            0,
+            None::<Listener>,
+            &BTreeMap::new(),
+            &CrdtConfig::default(),
+        )
+        .unwrap();
         (replica.clone(), replica)
     };
-    check(&Subject { name: "PnCounter", make, index: (), values: [7, -3], behaviour: Behaviour::Variable }).unwrap();
+    check(&Subject {
+        name: "PnCounter",
+        make,
+        index: (),
+        values: [7, -3],
+        behaviour: Behaviour::Variable,
+    })
+    .unwrap();
     let make = || {
-        let replica =
-            Replica::<AddWinsSet<i64>>::open(0, None::<Listener>, &BTreeMap::new(), &CrdtConfig::default()).unwrap();
+        let replica = Replica::<AddWinsSet<i64>>::open(
+            0,
+            None::<Listener>,
+            &BTreeMap::new(),
+            &CrdtConfig::default(),
+        )
+        .unwrap();
         (replica.clone(), replica)
     };
-    let values = [[1].into_iter().collect(), [2, 3].into_iter().collect::<Set<i64>>()];
-    check(&Subject { name: "AddWinsSet", make, index: (), values, behaviour: Behaviour::Variable }).unwrap();
+    let values = [
+        [1].into_iter().collect(),
+        [2, 3].into_iter().collect::<Set<i64>>(),
+    ];
+    check(&Subject {
+        name: "AddWinsSet",
+        make,
+        index: (),
+        values,
+        behaviour: Behaviour::Variable,
+    })
+    .unwrap();
 }
 
 #[test]
@@ -131,10 +227,18 @@ fn replicated_variable() {
         listener.set_nonblocking(true).unwrap();
         let addresses = BTreeMap::from([(0, listener.local_addr().unwrap())]);
         let listener = tokio::net::TcpListener::from_std(listener).unwrap();
-        let variable = Replicated::open(0, listener, &addresses, 0, &ReplicatedConfig::default()).unwrap();
+        let variable =
+            Replicated::open(0, listener, &addresses, 0, &ReplicatedConfig::default()).unwrap();
         (variable.clone(), variable)
     };
-    check(&Subject { name: "Replicated", make, index: (), values: [1, 2], behaviour: Behaviour::Variable }).unwrap();
+    check(&Subject {
+        name: "Replicated",
+        make,
+        index: (),
+        values: [1, 2],
+        behaviour: Behaviour::Variable,
+    })
+    .unwrap();
 }
 
 /// The protocol of a nested system that holds a single variable.
@@ -161,7 +265,8 @@ impl Protocol for AsVariable {
 #[test]
 fn nested_system() {
     let make = || {
-        let ((requests, mut inner_requests), (mut inner_answers, answers)) = (input(16), output(16));
+        let ((requests, mut inner_requests), (mut inner_answers, answers)) =
+            (input(16), output(16));
         let mut content = Shared::new(0);
         let mut inner = Driver::new(archetype(move |section| {
             match inner_requests.read(section, &())? {
@@ -177,7 +282,14 @@ fn nested_system() {
         let nested = Nested::new(AsVariable, requests, answers, 8);
         (nested.clone(), nested)
     };
-    check(&Subject { name: "Nested", make, index: (), values: [1, 2], behaviour: Behaviour::Variable }).unwrap();
+    check(&Subject {
+        name: "Nested",
+        make,
+        index: (),
+        values: [1, 2],
+        behaviour: Behaviour::Variable,
+    })
+    .unwrap();
 }
 
 #[tokio::test]
@@ -206,17 +318,33 @@ async fn timer_and_ticker() {
         true
     };
     let make = async || ((), Timer::started(time));
-    let source = Source { name: "Timer", make, index: (), change: pass, behaviour: Behaviour::Variable };
+    let source = Source {
+        name: "Timer",
+        make,
+        index: (),
+        change: pass,
+        behaviour: Behaviour::Variable,
+    };
     source.check().await.unwrap();
     let make = async || ((), Ticker::every(time, 4));
-    let source = Source { name: "Ticker", make, index: (), change: pass, behaviour: Behaviour::Queue };
+    let source = Source {
+        name: "Ticker",
+        make,
+        index: (),
+        change: pass,
+        behaviour: Behaviour::Queue,
+    };
     source.check().await.unwrap();
 }
 
 #[tokio::test]
 async fn failure_detector() {
     let (interval, timeout) = (Duration::from_millis(5), Duration::from_secs(1));
-    let config = FailureDetectorConfig { interval, timeout, ..FailureDetectorConfig::default() };
+    let config = FailureDetectorConfig {
+        interval,
+        timeout,
+        ..FailureDetectorConfig::default()
+    };
     let source = Source {
         name: "FailureDetector",
         make: async || {
@@ -240,10 +368,14 @@ async fn failure_detector() {
 #[tokio::test]
 async fn mailboxes_of_another_node() {
     let storage = tempfile::tempdir().unwrap();
-    let wals = ["here", "there"].map(|name| Wal::open(storage.path().join(name), &WalConfig::default()).unwrap());
+    let wals = ["here", "there"]
+        .map(|name| Wal::open(storage.path().join(name), &WalConfig::default()).unwrap());
     let next = std::cell::Cell::new(0);
     for delivery in [Delivery::Reliable, Delivery::Relaxed, Delivery::Durable] {
-        let config = MailboxConfig { delivery, ..MailboxConfig::default() };
+        let config = MailboxConfig {
+            delivery,
+            ..MailboxConfig::default()
+        };
         let open = async || {
             let (listener, address) = listener().await;
             let addresses = BTreeMap::from([(1, address)]);
@@ -251,14 +383,26 @@ async fn mailboxes_of_another_node() {
             let open = |listener, local: &[i64], wal| match delivery {
                 Delivery::Durable => {
                     let name = next.get().to_string();
-                    Mailboxes::<i64, i64>::durable(listener, local.to_vec(), &addresses, &config, wal, &name).unwrap()
+                    Mailboxes::<i64, i64>::durable(
+                        listener,
+                        local.to_vec(),
+                        &addresses,
+                        &config,
+                        wal,
+                        &name,
+                    )
+                    .unwrap()
                 }
                 _ => Mailboxes::open(listener, local.to_vec(), &addresses, &config).unwrap(),
             };
-            let (here, there) = (open(Some(listener), &[1], &wals[0]), open(None, &[], &wals[1]));
+            let (here, there) = (
+                open(Some(listener), &[1], &wals[0]),
+                open(None, &[], &wals[1]),
+            );
             ((there, here.clone()), here)
         };
-        let send = async |(there, here): &mut (Mailboxes<i64, i64>, Mailboxes<i64, i64>), n: usize| {
+        let send = async |(there, here): &mut (Mailboxes<i64, i64>, Mailboxes<i64, i64>),
+                          n: usize| {
             let (value, mut lengths) = (n as i64, here.lengths());
             let length = commit(|s| lengths.read(s, &1)).await.unwrap();
             commit(|s| there.write(s, &1, value)).await.unwrap();
@@ -267,7 +411,13 @@ async fn mailboxes_of_another_node() {
             }
             value
         };
-        let source = Source { name: "Mailboxes", make: open, index: 1, change: send, behaviour: Behaviour::Queue };
+        let source = Source {
+            name: "Mailboxes",
+            make: open,
+            index: 1,
+            change: send,
+            behaviour: Behaviour::Queue,
+        };
         source.check().await.unwrap();
         let lengths = async || {
             let (ends, here) = open().await;
@@ -277,7 +427,13 @@ async fn mailboxes_of_another_node() {
             send(ends, n).await;
             1
         };
-        let source = Source { name: "Lengths", make: lengths, index: 1, change, behaviour: Behaviour::Variable };
+        let source = Source {
+            name: "Lengths",
+            make: lengths,
+            index: 1,
+            change,
+            behaviour: Behaviour::Variable,
+        };
         source.check().await.unwrap();
     }
 }
@@ -370,11 +526,22 @@ impl MappingMacro for Faulty {
 /// Returns the obligation that the suite reports as violated by a variable with `fault`.
 fn violated_obligation(fault: Fault) -> Option<&'static str> {
     let make = || {
-        let cell = FaultyCell { core: CellHeader::new(), value: Mutex::new(0), leaked_write: Mutex::new(None), fault };
+        let cell = FaultyCell {
+            core: CellHeader::new(),
+            value: Mutex::new(0),
+            leaked_write: Mutex::new(None),
+            fault,
+        };
         let faulty = Faulty(Arc::new(cell));
         (faulty.clone(), faulty)
     };
-    let subject = Subject { name: "Faulty", make, index: (), values: [1, 2], behaviour: Behaviour::Variable };
+    let subject = Subject {
+        name: "Faulty",
+        make,
+        index: (),
+        values: [1, 2],
+        behaviour: Behaviour::Variable,
+    };
     check(&subject).err().map(|v| v.obligation)
 }
 
@@ -386,7 +553,10 @@ fn faults_are_caught() {
     // Without a new version, stale reads go undetected too, and the suite checks that before wake-ups.
     assert_eq!(violated_obligation(Fault::LosesWakeUp), Some("stale"));
     assert_eq!(violated_obligation(Fault::SeesStale), Some("stale"));
-    assert_eq!(violated_obligation(Fault::TouchesNothing), Some("own-writes"));
+    assert_eq!(
+        violated_obligation(Fault::TouchesNothing),
+        Some("own-writes")
+    );
 }
 
 /// Returns the obligation that the `Source` suite reports as violated by a variable with `fault`.
@@ -394,8 +564,12 @@ async fn violated_source_obligation(fault: Fault) -> Option<&'static str> {
     let source = Source {
         name: "Faulty",
         make: async || {
-            let cell =
-                FaultyCell { core: CellHeader::new(), value: Mutex::new(0), leaked_write: Mutex::new(None), fault };
+            let cell = FaultyCell {
+                core: CellHeader::new(),
+                value: Mutex::new(0),
+                leaked_write: Mutex::new(None),
+                fault,
+            };
             let faulty = Faulty(Arc::new(cell));
             (faulty.clone(), faulty)
         },
@@ -416,9 +590,18 @@ async fn violated_source_obligation(fault: Fault) -> Option<&'static str> {
 #[tokio::test]
 async fn faults_of_sources_are_caught() {
     assert_eq!(violated_source_obligation(Fault::None).await, None);
-    assert_eq!(violated_source_obligation(Fault::LosesWakeUp).await, Some("stale"));
-    assert_eq!(violated_source_obligation(Fault::SeesStale).await, Some("stale"));
-    assert_eq!(violated_source_obligation(Fault::TouchesNothing).await, Some("stale"));
+    assert_eq!(
+        violated_source_obligation(Fault::LosesWakeUp).await,
+        Some("stale")
+    );
+    assert_eq!(
+        violated_source_obligation(Fault::SeesStale).await,
+        Some("stale")
+    );
+    assert_eq!(
+        violated_source_obligation(Fault::TouchesNothing).await,
+        Some("stale")
+    );
     // This queue consumes a message when it is read, even if the section does not commit.
     let source = Source {
         name: "EagerQueue",
@@ -433,7 +616,10 @@ async fn faults_of_sources_are_caught() {
         },
         behaviour: Behaviour::Queue,
     };
-    assert_eq!(source.check().await.err().map(|v| v.obligation), Some("arrival"));
+    assert_eq!(
+        source.check().await.err().map(|v| v.obligation),
+        Some("arrival")
+    );
 }
 
 struct EagerQueue(Input<i64>);
@@ -483,9 +669,18 @@ impl MappingMacro for UnwatchedQueue {
 #[test]
 fn blocking_without_a_cell_is_caught() {
     let make = || {
-        let queue = UnwatchedQueue(Arc::default(), Mailboxes::local([1], &MailboxConfig::default()));
+        let queue = UnwatchedQueue(
+            Arc::default(),
+            Mailboxes::local([1], &MailboxConfig::default()),
+        );
         (queue.clone(), queue)
     };
-    let subject = Subject { name: "UnwatchedQueue", make, index: 1, values: [1, 2], behaviour: Behaviour::Queue };
+    let subject = Subject {
+        name: "UnwatchedQueue",
+        make,
+        index: 1,
+        values: [1, 2],
+        behaviour: Behaviour::Queue,
+    };
     assert_eq!(check(&subject).err().map(|v| v.obligation), Some("wake-up"));
 }

@@ -1,6 +1,9 @@
 //! Tests of CRDTs: the algebraic laws of merging, and convergence despite lost messages and restarts.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -11,8 +14,8 @@ use std::time::Duration;
 use fastrand::Rng;
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{
-    AddWinsSet, Crdt, CrdtConfig, GrowOnlyCounter, LastWriterWinsMap, LastWriterWinsSet, MailboxConfig, PnCounter,
-    Replica,
+    AddWinsSet, Crdt, CrdtConfig, GrowOnlyCounter, LastWriterWinsMap, LastWriterWinsSet,
+    MailboxConfig, PnCounter, Replica,
 };
 use mpcal_runtime::value::{Function, Set};
 use mpcal_runtime::wal::{Storage, Wal, WalConfig};
@@ -42,7 +45,10 @@ impl Vary for PnCounter {
 fn vary_set(content: &Set<i64>, rng: &mut Rng) -> Set<i64> {
     let element = rng.i64(0..4);
     let removes = rng.bool();
-    let kept = content.iter().copied().filter(|e| !removes || *e != element);
+    let kept = content
+        .iter()
+        .copied()
+        .filter(|e| !removes || *e != element);
     kept.chain((!removes).then_some(element)).collect()
 }
 
@@ -61,7 +67,10 @@ impl Vary for LastWriterWinsSet<i64> {
 impl Vary for LastWriterWinsMap<i64, i64> {
     fn vary(content: &Function<i64, i64>, rng: &mut Rng) -> Function<i64, i64> {
         let (key, value, removes) = (rng.i64(0..4), rng.i64(0..3), rng.usize(..3) == 0);
-        let kept = content.iter().map(|(k, v)| (k, *v)).filter(|(k, _)| *k != key);
+        let kept = content
+            .iter()
+            .map(|(k, v)| (k, *v))
+            .filter(|(k, _)| *k != key);
         kept.chain((!removes).then_some((key, value))).collect()
     }
 }
@@ -69,7 +78,11 @@ impl Vary for LastWriterWinsMap<i64, i64> {
 fn merged<C: Crdt>(a: &C, b: &C) -> C {
     let mut both = a.clone();
     let changed = both.merge(b);
-    assert_eq!(changed, both != *a, "merge must return true exactly if the state changed: {a:?} and {b:?}");
+    assert_eq!(
+        changed,
+        both != *a,
+        "merge must return true exactly if the state changed: {a:?} and {b:?}"
+    );
     both
 }
 
@@ -108,7 +121,11 @@ fn laws<C: Vary + Debug>() {
         for delta in deltas.iter().chain(&deltas) {
             from_deltas.merge(delta);
         }
-        assert_eq!(from_deltas.content().unwrap(), all.content().unwrap(), "{deltas:?}");
+        assert_eq!(
+            from_deltas.content().unwrap(),
+            all.content().unwrap(),
+            "{deltas:?}"
+        );
     }
 }
 
@@ -135,7 +152,11 @@ fn an_addition_wins_over_a_concurrent_removal() {
     let removes = with(&both, 1, &set(&[2]));
     let adds = with(&with(&both, 2, &set(&[2])), 2, &set(&[1, 2]));
     assert_eq!(merged(&removes, &adds).content().unwrap(), set(&[1, 2]));
-    assert_eq!(merged(&removes, &both).content().unwrap(), set(&[2]), "a removal wins over an earlier addition");
+    assert_eq!(
+        merged(&removes, &both).content().unwrap(),
+        set(&[2]),
+        "a removal wins over an earlier addition"
+    );
 }
 
 #[test]
@@ -144,7 +165,11 @@ fn a_removal_is_not_lost_in_a_merge() {
     let removed = with(&both, 2, &set(&[2]));
     assert_eq!(merged(&both, &removed).content().unwrap(), set(&[2]));
     assert_eq!(merged(&removed, &both).content().unwrap(), set(&[2]));
-    assert_eq!(with(&removed, 1, &set(&[1, 2])).content().unwrap(), set(&[1, 2]), "the element can be re-added");
+    assert_eq!(
+        with(&removed, 1, &set(&[1, 2])).content().unwrap(),
+        set(&[1, 2]),
+        "the element can be re-added"
+    );
 }
 
 #[test]
@@ -152,7 +177,12 @@ fn an_invalid_update_is_an_error() {
     let three = with(&GrowOnlyCounter::default(), 1, &3);
     assert!(three.delta(1, &2).is_err());
     let most = with(&GrowOnlyCounter::default(), 1, &i64::MAX);
-    assert!(merged(&most, &with(&GrowOnlyCounter::default(), 2, &1)).content().is_err(), "too large for an integer");
+    assert!(
+        merged(&most, &with(&GrowOnlyCounter::default(), 2, &1))
+            .content()
+            .is_err(),
+        "too large for an integer"
+    );
 }
 
 async fn addresses(count: i64) -> (BTreeMap<i64, SocketAddr>, Vec<TcpListener>) {
@@ -166,8 +196,15 @@ async fn addresses(count: i64) -> (BTreeMap<i64, SocketAddr>, Vec<TcpListener>) 
 }
 
 fn config() -> CrdtConfig {
-    let mailbox = MailboxConfig { reconnect_after: Duration::from_millis(1), ..MailboxConfig::default() };
-    CrdtConfig { retry: Duration::from_millis(10), deltas: 8, mailbox }
+    let mailbox = MailboxConfig {
+        reconnect_after: Duration::from_millis(1),
+        ..MailboxConfig::default()
+    };
+    CrdtConfig {
+        retry: Duration::from_millis(10),
+        deltas: 8,
+        mailbox,
+    }
 }
 
 async fn write<C: Crdt>(replica: &Replica<C>, change: impl Fn(C::Content) -> C::Content) {
@@ -186,7 +223,11 @@ async fn becomes<C: Crdt>(replica: &Replica<C>, expected: &C::Content) {
             sleep(Duration::from_millis(1)).await;
         }
     });
-    assert!(seen.await.is_ok(), "expected {expected:?}, found {:?}", replica.load());
+    assert!(
+        seen.await.is_ok(),
+        "expected {expected:?}, found {:?}",
+        replica.load()
+    );
 }
 
 /// Three replicas converge although all of them write, one starts late and one restarts with its state lost.
@@ -197,7 +238,10 @@ async fn replicas_converge_despite_outages() {
         Replica::<PnCounter>::open(index, Some(listener), &addresses, &config()).unwrap()
     };
     let last = listeners.pop().unwrap();
-    let mut nodes: Vec<_> = (0..).zip(listeners.drain(..)).map(|(index, listener)| open(index, listener)).collect();
+    let mut nodes: Vec<_> = (0..)
+        .zip(listeners.drain(..))
+        .map(|(index, listener)| open(index, listener))
+        .collect();
     // The third node has not started yet, which does not block the others.
     for _ in 0..50 {
         write(&nodes[0], |n| n + 2).await;
@@ -234,7 +278,9 @@ async fn a_durable_replica_recovers_its_state() {
     let (second, first) = (listeners.pop().unwrap(), listeners.pop().unwrap());
     let other = Replica::<AddWinsSet<i64>>::open(1, Some(second), &addresses, &config()).unwrap();
     let wal = Wal::open(&path, &WalConfig::default()).unwrap();
-    let durable = Replica::<AddWinsSet<i64>>::durable(0, Some(first), &addresses, &config(), &wal, "set").unwrap();
+    let durable =
+        Replica::<AddWinsSet<i64>>::durable(0, Some(first), &addresses, &config(), &wal, "set")
+            .unwrap();
     write(&durable, |_| set(&[1, 2, 3])).await;
     becomes(&other, &set(&[1, 2, 3])).await;
     write(&other, |_| set(&[3, 4])).await;
@@ -243,7 +289,15 @@ async fn a_durable_replica_recovers_its_state() {
     wal.close().await.unwrap();
     // The replica recovers everything from its log, without a peer.
     let wal = Wal::open(&path, &WalConfig::default()).unwrap();
-    let durable = Replica::<AddWinsSet<i64>>::durable(0, None::<Listener>, &addresses, &config(), &wal, "set").unwrap();
+    let durable = Replica::<AddWinsSet<i64>>::durable(
+        0,
+        None::<Listener>,
+        &addresses,
+        &config(),
+        &wal,
+        "set",
+    )
+    .unwrap();
     assert_eq!(durable.load().unwrap(), set(&[3, 4]));
     write(&durable, |_| set(&[3, 4, 5])).await;
     assert_eq!(durable.load().unwrap(), set(&[3, 4, 5]));

@@ -1,6 +1,9 @@
 //! Tests that a cell written outside the runtime joins durable commits through the public API alone.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::path::Path;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -14,7 +17,9 @@ use mpcal_runtime::conformance::commit;
 use mpcal_runtime::resource::{output, Durable};
 use mpcal_runtime::value::{Seq, Str};
 use mpcal_runtime::wal::{FlushBarrier, Storage, Wal, WalConfig};
-use mpcal_runtime::{Abort, Cell, CellHeader, DurableCell, DurableHandle, MappingMacro, StepResult};
+use mpcal_runtime::{
+    Abort, Cell, CellHeader, DurableCell, DurableHandle, MappingMacro, StepResult,
+};
 use parking_lot::Mutex;
 use tokio::time::timeout;
 
@@ -66,7 +71,8 @@ impl Cell for Ledger {
 
     fn commit(&self, staged: &mut Appends) {
         if !staged.amounts.is_empty() {
-            self.sum.fetch_add(staged.amounts.iter().sum(), Ordering::AcqRel);
+            self.sum
+                .fetch_add(staged.amounts.iter().sum(), Ordering::AcqRel);
             self.barrier.lock().clone_from(&staged.barrier);
             assert!(!staged.amounts.contains(&LATE_POISON), "injected panic");
             self.header.changed();
@@ -103,7 +109,10 @@ struct Account {
 
 impl Account {
     fn open(wal: &Wal) -> Self {
-        Self { ledger: open_ledger(wal).unwrap(), balance: Durable::new(wal, "balance", 0).unwrap() }
+        Self {
+            ledger: open_ledger(wal).unwrap(),
+            balance: Durable::new(wal, "balance", 0).unwrap(),
+        }
     }
 
     async fn deposit(&mut self, amount: i64) -> StepResult<()> {
@@ -117,7 +126,11 @@ impl Account {
 
     /// Returns the deposits, and asserts that both resources agree on them.
     fn deposits(&self) -> Vec<i64> {
-        assert_eq!(self.ledger.cell().sum.load(Ordering::Acquire), self.balance.load(), "a section is incomplete");
+        assert_eq!(
+            self.ledger.cell().sum.load(Ordering::Acquire),
+            self.balance.load(),
+            "a section is incomplete"
+        );
         self.ledger.state().iter().copied().collect()
     }
 }
@@ -139,11 +152,18 @@ async fn counts_after_crashes(log: &Path, file: &Path, length: usize) -> Vec<usi
     let (bytes, mut counts) = (fs::read(file).unwrap(), Vec::new());
     for end in (bytes.len() - length..=bytes.len()).step_by(8) {
         let copy = tempfile::tempdir().unwrap();
-        for entry in fs::read_dir(log.parent().unwrap()).unwrap().map(Result::unwrap) {
+        for entry in fs::read_dir(log.parent().unwrap())
+            .unwrap()
+            .map(Result::unwrap)
+        {
             fs::copy(entry.path(), copy.path().join(entry.file_name())).unwrap();
         }
         fs::write(copy.path().join(file.file_name().unwrap()), &bytes[..end]).unwrap();
-        counts.push(recovered_deposits(&copy.path().join(log.file_name().unwrap())).await.len());
+        counts.push(
+            recovered_deposits(&copy.path().join(log.file_name().unwrap()))
+                .await
+                .len(),
+        );
     }
     counts.dedup();
     counts
@@ -165,7 +185,10 @@ async fn a_crash_keeps_both_changes_of_a_section_or_neither() {
         account.deposit(amount).await.unwrap();
     }
     wal.close().await.unwrap();
-    assert_eq!(counts_after_crashes(&path, &path, file_length(&path) - empty_length).await, [0, 1, 2, 3]);
+    assert_eq!(
+        counts_after_crashes(&path, &path, file_length(&path) - empty_length).await,
+        [0, 1, 2, 3]
+    );
     assert_eq!(recovered_deposits(&path).await, [5, 7, 11]);
 }
 
@@ -174,7 +197,14 @@ async fn sections_stay_atomic_across_a_compaction() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
     let segment = |number: usize| directory.path().join(format!("wal.segment{number}"));
-    let wal = Wal::open(&path, &WalConfig { compact_at: 1024, ..WalConfig::default() }).unwrap();
+    let wal = Wal::open(
+        &path,
+        &WalConfig {
+            compact_at: 1024,
+            ..WalConfig::default()
+        },
+    )
+    .unwrap();
     let (mut account, mut count) = (Account::open(&wal), 0);
     // Segment 1 is removed by the second compaction. The earliest deposits then exist only in the snapshot.
     let mut has_started = false;
@@ -214,10 +244,16 @@ async fn a_section_that_blocks_or_panics_logs_nothing() {
         section.wait_for(false)
     });
     assert!(matches!(blocked.await, Err(Abort::Retry)));
-    assert!(matches!(account.deposit(POISON).await, Err(Abort::Fatal(_))));
+    assert!(matches!(
+        account.deposit(POISON).await,
+        Err(Abort::Fatal(_))
+    ));
     account.deposit(5).await.unwrap();
     wal.close().await.unwrap();
-    assert!(matches!(commit(|section| account.ledger.stage(section).map(drop)).await, Err(Abort::Fatal(_))));
+    assert!(matches!(
+        commit(|section| account.ledger.stage(section).map(drop)).await,
+        Err(Abort::Fatal(_))
+    ));
     assert_eq!(recovered_deposits(&path).await, [5]);
 }
 
@@ -228,13 +264,21 @@ async fn a_commit_after_next_state_makes_the_section_run_again() {
     let wal = open_log(&path);
     let ledger = open_ledger(&wal).unwrap();
     let append = |ledger: DurableHandle<Ledger>, amount| {
-        commit(move |section| ledger.stage(section).map(|staged| staged.amounts.push(amount)))
+        commit(move |section| {
+            ledger
+                .stage(section)
+                .map(|staged| staged.amounts.push(amount))
+        })
     };
     let concurrent = append(ledger.clone(), 1);
-    *ledger.cell().before_commit.lock() = Some(Box::new(|| concurrent.now_or_never().unwrap().unwrap()));
+    *ledger.cell().before_commit.lock() =
+        Some(Box::new(|| concurrent.now_or_never().unwrap().unwrap()));
     append(ledger, 2).await.unwrap();
     wal.close().await.unwrap();
-    assert_eq!(open_ledger(&open_log(&path)).unwrap().state(), (1..=2).collect());
+    assert_eq!(
+        open_ledger(&open_log(&path)).unwrap().state(),
+        (1..=2).collect()
+    );
 }
 
 #[tokio::test]
@@ -243,8 +287,13 @@ async fn a_name_has_one_owner_at_a_time() {
     let wal = open_log(&directory.path().join("wal"));
     let mut account = Account::open(&wal);
     account.deposit(5).await.unwrap();
-    assert!(std::ptr::eq(open_ledger(&wal).unwrap().cell(), account.ledger.cell()));
-    let taken = Durable::new(&wal, "ledger", Seq::<i64>::new()).err().unwrap();
+    assert!(std::ptr::eq(
+        open_ledger(&wal).unwrap().cell(),
+        account.ledger.cell()
+    ));
+    let taken = Durable::new(&wal, "ledger", Seq::<i64>::new())
+        .err()
+        .unwrap();
     assert_eq!(taken.kind(), io::ErrorKind::AlreadyExists);
     drop(account);
     assert_eq!(wal.unclaimed(), ["balance", "ledger"]);
@@ -257,15 +306,29 @@ async fn a_state_of_another_type_is_refused_until_it_is_migrated() {
     let path = directory.path().join("wal");
     let wal = open_log(&path);
     let mut text = Durable::new(&wal, "ledger", Str::from("")).unwrap();
-    commit(|section| text.write(section, &(), Str::from("42"))).await.unwrap();
+    commit(|section| text.write(section, &(), Str::from("42")))
+        .await
+        .unwrap();
     wal.close().await.unwrap();
 
     let wal = open_log(&path);
     let refused = open_ledger(&wal).err().unwrap();
     assert!(refused.to_string().contains("stored type"), "{refused}");
-    let parse = |text: Str| text.as_str().parse::<i64>().map(|n| Seq::from_iter([n])).map_err(|e| e.to_string());
+    let parse = |text: Str| {
+        text.as_str()
+            .parse::<i64>()
+            .map(|n| Seq::from_iter([n]))
+            .map_err(|e| e.to_string())
+    };
     wal.migrate("ledger", 1, parse).unwrap();
-    assert_eq!(open_ledger(&wal).unwrap().cell().sum.load(Ordering::Acquire), 42);
+    assert_eq!(
+        open_ledger(&wal)
+            .unwrap()
+            .cell()
+            .sum
+            .load(Ordering::Acquire),
+        42
+    );
 }
 
 /// A storage whose flushes block until the sender of its channel is dropped.
@@ -287,7 +350,9 @@ async fn output_that_depends_on_the_cell_waits_for_the_flush() {
     let (stall, stalled) = mpsc::channel();
     let wal = Wal::on(StalledStorage(stalled));
     let (ledger, (mut reply, replies)) = (open_ledger(&wal).unwrap(), output::<i64>(1));
-    commit(|section| ledger.stage(section).map(|staged| staged.amounts.push(5))).await.unwrap();
+    commit(|section| ledger.stage(section).map(|staged| staged.amounts.push(5)))
+        .await
+        .unwrap();
     // A later section only reads the cell, and still inherits its dependency on the record.
     let report = commit(|section| {
         ledger.stage(section)?;
@@ -307,8 +372,15 @@ async fn output_waits_for_the_flush_even_if_the_commit_panicked() {
     let (stall, stalled) = mpsc::channel();
     let wal = Wal::on(StalledStorage(stalled));
     let (ledger, (mut reply, replies)) = (open_ledger(&wal).unwrap(), output::<i64>(1));
-    let deposit = commit(|section| ledger.stage(section).map(|staged| staged.amounts.push(LATE_POISON)));
-    assert!(!matches!(std::panic::AssertUnwindSafe(deposit).catch_unwind().await, Ok(Ok(()))));
+    let deposit = commit(|section| {
+        ledger
+            .stage(section)
+            .map(|staged| staged.amounts.push(LATE_POISON))
+    });
+    assert!(!matches!(
+        std::panic::AssertUnwindSafe(deposit).catch_unwind().await,
+        Ok(Ok(()))
+    ));
     let report = commit(|section| {
         ledger.stage(section)?;
         reply.write(section, &(), ledger.cell().sum.load(Ordering::Acquire))

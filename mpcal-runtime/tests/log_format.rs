@@ -36,16 +36,32 @@ fn bodies(mut records: &[u8]) -> Vec<String> {
 async fn the_encoding_of_format_5_is_stable() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
-    let wal = Wal::open(&path, &WalConfig { schema: 7, ..WalConfig::default() }).unwrap();
+    let wal = Wal::open(
+        &path,
+        &WalConfig {
+            schema: 7,
+            ..WalConfig::default()
+        },
+    )
+    .unwrap();
     wal.migrate("slot", 1, |slot: Slot<i64>| Ok(slot)).unwrap();
     let mut slot = Durable::new(&wal, "slot", Slot::Uninit).unwrap();
-    commit(|section| slot.write(section, &(), Slot::Value(-2))).await.unwrap();
-    let (mut all, mut value) = (Durable::new(&wal, "all", All::default()).unwrap(), All::default());
-    commit(|section| all.write(section, &(), value.clone())).await.unwrap();
+    commit(|section| slot.write(section, &(), Slot::Value(-2)))
+        .await
+        .unwrap();
+    let (mut all, mut value) = (
+        Durable::new(&wal, "all", All::default()).unwrap(),
+        All::default(),
+    );
+    commit(|section| all.write(section, &(), value.clone()))
+        .await
+        .unwrap();
     value.f.insert("k".into(), (true, Value::Int(1)));
     value.q.push(Atom::new("m"));
     value.s.insert(4);
-    commit(|section| all.write(section, &(), value.clone())).await.unwrap();
+    commit(|section| all.write(section, &(), value.clone()))
+        .await
+        .unwrap();
     wal.close().await.unwrap();
 
     let bytes = std::fs::read(path).unwrap();

@@ -1,12 +1,17 @@
 //! Tests of opacity: a section always reads a consistent snapshot, even in an attempt that never commits.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Barrier};
 
 use mpcal_runtime::resource::{link, Shared};
-use mpcal_runtime::{conformance, Cell, CellHeader, Driver, MappingMacro, Resource, Section, StepResult};
+use mpcal_runtime::{
+    conformance, Cell, CellHeader, Driver, MappingMacro, Resource, Section, StepResult,
+};
 use tokio::runtime::Handle;
 
 mod by_hand;
@@ -17,8 +22,13 @@ use by_hand::archetype;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repeated_reads_of_a_cell_are_consistent() {
     let (other, queue) = (Shared::new(0), link::<i64>(8));
-    let (mut writes, mut reads) = (Resource::new(queue.0.clone()), Resource::new(queue.1.clone()));
-    conformance::commit(|section| (1..=5).try_for_each(|n| writes.write(section, &(), n))).await.unwrap();
+    let (mut writes, mut reads) = (
+        Resource::new(queue.0.clone()),
+        Resource::new(queue.1.clone()),
+    );
+    conformance::commit(|section| (1..=5).try_for_each(|n| writes.write(section, &(), n)))
+        .await
+        .unwrap();
     let (mut taken, mut changed) = (Resource::new(queue.1), Resource::new(other.clone()));
     let mut change = move |takes: bool| {
         let done = conformance::commit(|section| {
@@ -41,7 +51,11 @@ async fn repeated_reads_of_a_cell_are_consistent() {
             reads.read(section, &()).inspect(|_| attempts.push(before))
         });
         read.await.unwrap();
-        assert_eq!(attempts.len(), 3, "the first attempt must abort at its second read of the queue: {attempts:?}");
+        assert_eq!(
+            attempts.len(),
+            3,
+            "the first attempt must abort at its second read of the queue: {attempts:?}"
+        );
     }
 }
 
@@ -54,7 +68,10 @@ async fn reads_of_many_cells_are_consistent() {
     let mut seen = Vec::new();
     let done = conformance::commit(|section| {
         let (last, others) = reads.split_last_mut().expect("there is at least one cell");
-        let sum = others.iter_mut().map(|cell| cell.read(section, &())).sum::<StepResult<i64>>()?;
+        let sum = others
+            .iter_mut()
+            .map(|cell| cell.read(section, &()))
+            .sum::<StepResult<i64>>()?;
         if sum == 0 {
             let cells = cells.clone();
             std::thread::spawn(move || cells.iter().for_each(|cell| cell.store(1)))
@@ -91,7 +108,10 @@ impl Cell for PausingCell {
 async fn half_of_a_commit_is_not_seen() {
     // Cells commit in the order of their creation.
     let first = Shared::new(0);
-    let slow = Arc::new(PausingCell { core: CellHeader::new(), barrier: Barrier::new(2) });
+    let slow = Arc::new(PausingCell {
+        core: CellHeader::new(),
+        barrier: Barrier::new(2),
+    });
     let last = Shared::new(0);
     let (mut ours, mut others, half) = (first.clone(), last.clone(), slow.clone());
     let writing = tokio::spawn(conformance::commit(move |section| {
@@ -125,7 +145,9 @@ async fn a_failure_on_a_stale_read_is_retried() {
         let seen = read.read(section, &())?;
         if seen == 0 {
             let value = value.clone();
-            std::thread::spawn(move || value.store(1)).join().expect("the thread does not panic");
+            std::thread::spawn(move || value.store(1))
+                .join()
+                .expect("the thread does not panic");
         }
         section.assert(seen == 1, "value = 1", "here")?;
         Ok(true)
@@ -167,7 +189,10 @@ impl MappingMacro for GaugeView {
 /// A section never combines a partly applied outside change with values that it read before that change.
 #[tokio::test]
 async fn a_partial_outside_change_aborts_the_reader() {
-    let gauge = Arc::new(Gauge { core: CellHeader::new(), value: AtomicI64::new(0) });
+    let gauge = Arc::new(Gauge {
+        core: CellHeader::new(),
+        value: AtomicI64::new(0),
+    });
     let mut read = Resource::new(GaugeView(gauge.clone()));
     let mut seen = Vec::new();
     let done = conformance::commit(|section| {

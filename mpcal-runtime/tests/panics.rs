@@ -1,6 +1,9 @@
 //! Tests that a panic in user code, at any point, stops the node with its message and never leaves a partial commit.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::collections::BTreeMap;
 use std::io;
@@ -73,12 +76,19 @@ impl Cell for Faulty {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cell_that_panics_stops_the_node_without_a_partial_commit() {
-    for when in
-        [PanicPhase::PreCommit, PanicPhase::Validate, PanicPhase::Commit, PanicPhase::Committed, PanicPhase::Clear]
-    {
+    for when in [
+        PanicPhase::PreCommit,
+        PanicPhase::Validate,
+        PanicPhase::Commit,
+        PanicPhase::Committed,
+        PanicPhase::Clear,
+    ] {
         // One cell is committed before the faulty one, and one after it.
         let before = Shared::new(0);
-        let faulty = Arc::new(Faulty { core: CellHeader::new(), when });
+        let faulty = Arc::new(Faulty {
+            core: CellHeader::new(),
+            when,
+        });
         let after = Shared::new(0);
         let (mut first, mut second, cell) = (before.clone(), after.clone(), faulty.clone());
         let mut node = Node::new();
@@ -88,18 +98,34 @@ async fn a_cell_that_panics_stops_the_node_without_a_partial_commit() {
             second.write(section, &(), 1)?;
             Ok(true)
         }));
-        let message =
-            timeout(LIMIT, node.join()).await.expect("the node stops").expect_err("the node fails").to_string();
-        assert!(message.starts_with("Once(1) at step: panic: ") && message.contains("faulty at"), "{message}");
-        let is_committed = i64::from(!matches!(when, PanicPhase::PreCommit | PanicPhase::Validate));
-        assert_eq!((before.load(), after.load()), (is_committed, is_committed), "{when:?}");
+        let message = timeout(LIMIT, node.join())
+            .await
+            .expect("the node stops")
+            .expect_err("the node fails")
+            .to_string();
+        assert!(
+            message.starts_with("Once(1) at step: panic: ") && message.contains("faulty at"),
+            "{message}"
+        );
+        let is_committed = i64::from(!matches!(
+            when,
+            PanicPhase::PreCommit | PanicPhase::Validate
+        ));
+        assert_eq!(
+            (before.load(), after.load()),
+            (is_committed, is_committed),
+            "{when:?}"
+        );
         // No commit lock is still held.
         let (mut first, mut second) = (before, after);
         let others = conformance::commit(|section| {
             first.write(section, &(), 2)?;
             second.write(section, &(), 2)
         });
-        timeout(LIMIT, others).await.expect("the locks were released").expect("the section commits");
+        timeout(LIMIT, others)
+            .await
+            .expect("the locks were released")
+            .expect("the section commits");
         drop(faulty.core.outside_change());
     }
 }
@@ -127,9 +153,20 @@ async fn a_storage_panic_fails_the_log() {
         number.write(section, &(), next)?;
         Ok(false)
     }));
-    let message = timeout(LIMIT, node.join()).await.expect("the node stops").expect_err("the node fails").to_string();
-    assert!(message.contains("the write-ahead log has failed: ") && message.contains("there is no disk"), "{message}");
-    timeout(LIMIT, wal.close()).await.expect("closing does not hang").expect_err("the log has failed");
+    let message = timeout(LIMIT, node.join())
+        .await
+        .expect("the node stops")
+        .expect_err("the node fails")
+        .to_string();
+    assert!(
+        message.contains("the write-ahead log has failed: ")
+            && message.contains("there is no disk"),
+        "{message}"
+    );
+    timeout(LIMIT, wal.close())
+        .await
+        .expect("closing does not hang")
+        .expect_err("the log has failed");
 }
 
 /// A number that panics when it is deserialized or dropped, if its value is 13.
@@ -154,15 +191,23 @@ impl Data for Unlucky {
     }
 
     fn from_value(value: &Value) -> Eval<Self> {
-        Ok(Self { number: i64::from_value(value)?, at_end: false })
+        Ok(Self {
+            number: i64::from_value(value)?,
+            at_end: false,
+        })
     }
 }
 
 impl Drop for Unlucky {
     fn drop(&mut self) {
         // Panic only on tokio's worker threads, because the test's own thread drops these numbers too.
-        let is_task = std::thread::current().name().is_some_and(|name| name.starts_with("tokio"));
-        assert!(!(self.at_end && is_task && self.number == 13), "13 cannot be dropped");
+        let is_task = std::thread::current()
+            .name()
+            .is_some_and(|name| name.starts_with("tokio"));
+        assert!(
+            !(self.at_end && is_task && self.number == 13),
+            "13 cannot be dropped"
+        );
     }
 }
 
@@ -181,26 +226,38 @@ async fn a_message_that_panics_only_closes_its_connection() {
         let there = BTreeMap::from([(1, listener.local_addr().unwrap())]);
         // Nothing listens at this address: replies travel over the connection that the request came on.
         let back = BTreeMap::from([(2, SocketAddr::from(([127, 0, 0, 1], 1)))]);
-        let mut server = Mailboxes::<i64, Unlucky>::open(Some(listener), [1], &back, &config).unwrap();
+        let mut server =
+            Mailboxes::<i64, Unlucky>::open(Some(listener), [1], &back, &config).unwrap();
         let no_listener = None::<tokio::net::TcpListener>;
-        let mut client = Mailboxes::<i64, Unlucky>::open(no_listener, [2], &there, &config).unwrap();
+        let mut client =
+            Mailboxes::<i64, Unlucky>::open(no_listener, [2], &there, &config).unwrap();
         let all = async {
             let (mut next, mut last) = (20, 0);
             while last < 120 {
-                let number = Unlucky { number: next, at_end };
-                conformance::commit(|section| client.write(section, &1, number.clone())).await.unwrap();
+                let number = Unlucky {
+                    number: next,
+                    at_end,
+                };
+                conformance::commit(|section| client.write(section, &1, number.clone()))
+                    .await
+                    .unwrap();
                 next += 1;
                 tokio::time::sleep(Duration::from_millis(5)).await;
-                while let Ok(number) = conformance::commit(|section| server.read(section, &1)).await {
+                while let Ok(number) = conformance::commit(|section| server.read(section, &1)).await
+                {
                     last = number.number;
                     if last < 40 {
                         let number = Unlucky { number: 13, at_end };
-                        conformance::commit(|section| server.write(section, &2, number.clone())).await.unwrap();
+                        conformance::commit(|section| server.write(section, &2, number.clone()))
+                            .await
+                            .unwrap();
                     }
                 }
             }
         };
-        timeout(LIMIT, all).await.unwrap_or_else(|_| panic!("messages stopped arriving; panic on drop: {at_end}"));
+        timeout(LIMIT, all)
+            .await
+            .unwrap_or_else(|_| panic!("messages stopped arriving; panic on drop: {at_end}"));
     }
 }
 
@@ -221,11 +278,17 @@ impl Crdt for Largest {
     }
 
     fn delta(&self, _: ReplicaId, target: &i64) -> Eval<Self> {
-        Ok(Self { number: *target, written_here: true })
+        Ok(Self {
+            number: *target,
+            written_here: true,
+        })
     }
 
     fn merge(&mut self, other: &Self) -> bool {
-        assert!(other.number != 13 || other.written_here, "13 cannot be merged");
+        assert!(
+            other.number != 13 || other.written_here,
+            "13 cannot be merged"
+        );
         let is_new = other.number > self.number;
         if is_new {
             *self = other.clone();
@@ -238,8 +301,10 @@ impl Crdt for Largest {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_merge_that_panics_stops_the_node() {
     let listeners = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
-    let addresses: BTreeMap<i64, SocketAddr> =
-        (1..).zip(&listeners).map(|(id, listener)| (id, listener.local_addr().unwrap())).collect();
+    let addresses: BTreeMap<i64, SocketAddr> = (1..)
+        .zip(&listeners)
+        .map(|(id, listener)| (id, listener.local_addr().unwrap()))
+        .collect();
     let mut replicas = (1..).zip(listeners).map(|(id, listener)| {
         listener.set_nonblocking(true).unwrap();
         let listener = tokio::net::TcpListener::from_std(listener).unwrap();
@@ -252,7 +317,13 @@ async fn a_merge_that_panics_stops_the_node() {
         section.wait_for(largest == 13)?;
         Ok(false)
     }));
-    conformance::commit(|section| one.write(section, &(), 13)).await.unwrap();
-    let message = timeout(LIMIT, node.join()).await.expect("the node stops").expect_err("the node fails").to_string();
+    conformance::commit(|section| one.write(section, &(), 13))
+        .await
+        .unwrap();
+    let message = timeout(LIMIT, node.join())
+        .await
+        .expect("the node stops")
+        .expect_err("the node fails")
+        .to_string();
     assert!(message.contains("13 cannot be merged"), "{message}");
 }

@@ -1,13 +1,18 @@
 //! Tests of Paxos-replicated variables on three nodes: serializability, and nodes that crash and restart.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use mpcal_runtime::resource::{Durable, MailboxConfig, Replicated, ReplicatedConfig, ReplicatedSet, Shared};
+use mpcal_runtime::resource::{
+    Durable, MailboxConfig, Replicated, ReplicatedConfig, ReplicatedSet, Shared,
+};
 use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::{conformance, Abort, MappingMacro, Node};
 use tokio::net::TcpListener;
@@ -24,7 +29,10 @@ fn config() -> ReplicatedConfig {
         patience: Duration::from_millis(200),
         retry: Duration::from_millis(5),
         heartbeat: Duration::from_millis(50),
-        mailbox: MailboxConfig { reconnect_after: Duration::from_millis(1), ..MailboxConfig::default() },
+        mailbox: MailboxConfig {
+            reconnect_after: Duration::from_millis(1),
+            ..MailboxConfig::default()
+        },
     }
 }
 
@@ -41,8 +49,10 @@ impl Cluster {
             addresses.insert(index, listener.local_addr().unwrap());
             listeners.push(listener);
         }
-        let nodes =
-            (0..).zip(listeners).map(|(k, l)| Replicated::open(k, l, &addresses, 0, &config()).unwrap()).collect();
+        let nodes = (0..)
+            .zip(listeners)
+            .map(|(k, l)| Replicated::open(k, l, &addresses, 0, &config()).unwrap())
+            .collect();
         Self { addresses, nodes }
     }
 
@@ -81,8 +91,14 @@ struct DurableCluster {
 impl DurableCluster {
     async fn start(directory: &Path) -> Self {
         let listeners = [0; 3].map(|_| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
-        let addresses = (0..).zip(listeners.map(|listener| listener.local_addr().unwrap())).collect();
-        let mut this = Self { directory: directory.to_owned(), addresses, nodes: BTreeMap::new() };
+        let addresses = (0..)
+            .zip(listeners.map(|listener| listener.local_addr().unwrap()))
+            .collect();
+        let mut this = Self {
+            directory: directory.to_owned(),
+            addresses,
+            nodes: BTreeMap::new(),
+        };
         for index in 0..3 {
             this.open(index).await;
         }
@@ -93,9 +109,12 @@ impl DurableCluster {
         let listener = listen(self.addresses[&index]).await;
         let path = self.directory.join(format!("{index}.wal"));
         let wal = Wal::open(path, &WalConfig::default()).unwrap();
-        let set = ReplicatedSet::durable(index, listener, &self.addresses, &config(), &wal, "set").await.unwrap();
+        let set = ReplicatedSet::durable(index, listener, &self.addresses, &config(), &wal, "set")
+            .await
+            .unwrap();
         let variable = set.variable("total", 0);
-        self.nodes.insert(index, DurableMember { set, variable, wal });
+        self.nodes
+            .insert(index, DurableMember { set, variable, wal });
     }
 
     async fn close(&mut self, index: i64) {
@@ -161,7 +180,10 @@ async fn two_writers_of_one_node_both_get_their_turn() {
             Ok(value + 1 >= 100)
         }));
     }
-    timeout(LIMIT, node.join()).await.expect("both writers finish").unwrap();
+    timeout(LIMIT, node.join())
+        .await
+        .expect("both writers finish")
+        .unwrap();
     assert!(cluster.nodes[0].load() >= 100);
 }
 
@@ -176,7 +198,11 @@ async fn a_restarted_node_catches_up() {
             expected += 1;
         }
         cluster.restart(round % 3).await;
-        assert_eq!(add(&cluster.nodes[round % 3]).await, expected, "the restarted node catches up");
+        assert_eq!(
+            add(&cluster.nodes[round % 3]).await,
+            expected,
+            "the restarted node catches up"
+        );
         expected += 1;
     }
 }
@@ -195,7 +221,8 @@ async fn the_cluster_tolerates_a_failed_minority() {
             expected += 1;
         }
         let listener = listen(cluster.addresses[&(dead as i64)]).await;
-        let node = Replicated::open(dead as i64, listener, &cluster.addresses, 0, &config()).unwrap();
+        let node =
+            Replicated::open(dead as i64, listener, &cluster.addresses, 0, &config()).unwrap();
         cluster.nodes.insert(dead, node);
         assert_eq!(add(&cluster.nodes[dead]).await, expected);
         expected += 1;
@@ -209,14 +236,19 @@ async fn the_cluster_tolerates_a_failed_minority() {
 async fn a_section_in_doubt_commits_when_there_is_a_majority() {
     let directory = tempfile::tempdir().unwrap();
     let mut cluster = DurableCluster::start(directory.path()).await;
-    let (wal, variable) = (cluster.nodes[&0].wal.clone(), cluster.nodes[&0].variable.clone());
+    let (wal, variable) = (
+        cluster.nodes[&0].wal.clone(),
+        cluster.nodes[&0].variable.clone(),
+    );
     assert_eq!(add(&variable).await, 0);
     cluster.close(1).await;
     cluster.close(2).await;
-    let [mut total, mut other] = ["total", "other"].map(|name| Durable::new(&wal, name, 0).unwrap());
+    let [mut total, mut other] =
+        ["total", "other"].map(|name| Durable::new(&wal, name, 0).unwrap());
     let mut waiting = Node::new();
     let shared = Shared::new(0);
-    let (mut replicated, mut durable, mut volatile) = (variable.clone(), total.clone(), shared.clone());
+    let (mut replicated, mut durable, mut volatile) =
+        (variable.clone(), total.clone(), shared.clone());
     waiting.spawn(archetype(move |section| {
         let value = replicated.read(section, &())?;
         replicated.write(section, &(), value + 1)?;
@@ -224,19 +256,34 @@ async fn a_section_in_doubt_commits_when_there_is_a_majority() {
         durable.write(section, &(), value + 1)?;
         Ok(true)
     }));
-    assert!(timeout(Duration::from_millis(500), waiting.join()).await.is_err(), "there is no majority");
+    assert!(
+        timeout(Duration::from_millis(500), waiting.join())
+            .await
+            .is_err(),
+        "there is no majority"
+    );
     assert_eq!((variable.load(), total.load()), (1, 0));
     let mut same = total.clone();
     let between = conformance::commit(|section| same.write(section, &(), 9));
-    assert!(timeout(Duration::from_millis(100), between).await.is_err(), "the cell must be reserved");
-    conformance::commit(|section| other.write(section, &(), 9)).await.unwrap();
+    assert!(
+        timeout(Duration::from_millis(100), between).await.is_err(),
+        "the cell must be reserved"
+    );
+    conformance::commit(|section| other.write(section, &(), 9))
+        .await
+        .unwrap();
     // A change from outside is applied after the waiting section.
     shared.store(7);
     cluster.open(1).await;
-    timeout(LIMIT, waiting.join()).await.expect("there is a majority").unwrap();
+    timeout(LIMIT, waiting.join())
+        .await
+        .expect("there is a majority")
+        .unwrap();
     assert_eq!((variable.load(), total.load(), shared.load()), (2, 2, 7));
     // The reservations have been released.
-    conformance::commit(|section| total.write(section, &(), 9)).await.unwrap();
+    conformance::commit(|section| total.write(section, &(), 9))
+        .await
+        .unwrap();
 }
 
 /// A read may be stale, so a failure is reported only after a majority has confirmed the section's reads.
@@ -254,9 +301,16 @@ async fn a_failure_is_reported_after_its_reads_are_confirmed() {
         section.assert(value == 0, "value = 0", "in this file")?;
         Ok(true)
     }));
-    assert!(timeout(Duration::from_millis(500), node.join()).await.is_err(), "there is no majority");
+    assert!(
+        timeout(Duration::from_millis(500), node.join())
+            .await
+            .is_err(),
+        "there is no majority"
+    );
     cluster.open(1).await;
-    let failed = timeout(LIMIT, node.join()).await.expect("there is a majority");
+    let failed = timeout(LIMIT, node.join())
+        .await
+        .expect("there is a majority");
     assert!(failed.unwrap_err().to_string().contains("value = 0"));
 }
 
@@ -271,7 +325,11 @@ async fn a_path_that_was_never_proposed_is_abandoned() {
     cluster.close(2).await;
     // No peer confirms this read, so the node learns that there is no majority.
     let mut reader = variable.clone();
-    let read = timeout(LIMIT, conformance::commit(|section| reader.read(section, &()))).await;
+    let read = timeout(
+        LIMIT,
+        conformance::commit(|section| reader.read(section, &())),
+    )
+    .await;
     assert!(matches!(read, Ok(Err(Abort::Retry))), "{read:?}");
     let (mut node, mut other) = (Node::new(), Shared::new(0));
     let (mut writer, mut otherwise) = (variable.clone(), other.clone());
@@ -283,11 +341,19 @@ async fn a_path_that_was_never_proposed_is_abandoned() {
             otherwise.write(section, &(), before + 1).map(|()| false)
         }
     }));
-    assert!(timeout(Duration::from_secs(1), node.join()).await.is_err(), "there is no majority");
-    let path = conformance::commit(|section| other.read(section, &())).await.unwrap();
+    assert!(
+        timeout(Duration::from_secs(1), node.join()).await.is_err(),
+        "there is no majority"
+    );
+    let path = conformance::commit(|section| other.read(section, &()))
+        .await
+        .unwrap();
     assert_eq!((variable.load(), path), (1, 1));
     cluster.open(1).await;
-    timeout(LIMIT, node.join()).await.expect("there is a majority").unwrap();
+    timeout(LIMIT, node.join())
+        .await
+        .expect("there is a majority")
+        .unwrap();
     assert_eq!(variable.load(), 7);
 }
 
@@ -298,7 +364,10 @@ async fn variables_of_one_set_change_together() {
     let cluster = DurableCluster::start(directory.path()).await;
     let mut movers = Vec::new();
     for node in cluster.nodes.values() {
-        let (mut from, mut to) = (node.set.variable("from", 60), node.set.variable::<i64>("to", 0));
+        let (mut from, mut to) = (
+            node.set.variable("from", 60),
+            node.set.variable::<i64>("to", 0),
+        );
         let mut mover = Node::new();
         mover.spawn(archetype(move |section| {
             let (left, there) = (from.read(section, &())?, to.read(section, &())?);
@@ -310,10 +379,16 @@ async fn variables_of_one_set_change_together() {
         movers.push(mover);
     }
     for mover in &mut movers {
-        timeout(LIMIT, mover.join()).await.expect("the transfers finish").unwrap();
+        timeout(LIMIT, mover.join())
+            .await
+            .expect("the transfers finish")
+            .unwrap();
     }
     let node = &cluster.nodes[&0];
-    let (from, to) = (node.set.variable::<i64>("from", 60).load(), node.set.variable::<i64>("to", 0).load());
+    let (from, to) = (
+        node.set.variable::<i64>("from", 60).load(),
+        node.set.variable::<i64>("to", 0).load(),
+    );
     assert!(to >= 57 && from + to == 60, "{from} and {to}");
 }
 
@@ -331,16 +406,25 @@ async fn writes_that_cannot_commit_atomically_are_rejected() {
         one.write(section, &(), 5)?;
         two.write(section, &(), 5)
     });
-    let Err(Abort::Fatal(error)) = both.await else { panic!("expected a fatal error") };
+    let Err(Abort::Fatal(error)) = both.await else {
+        panic!("expected a fatal error")
+    };
     assert!(error.to_string().contains("ReplicatedSet"), "{error}");
     let both = conformance::commit(|section| {
         one.write(section, &(), 5)?;
         durable.write(section, &(), 5)
     });
-    let Err(Abort::Fatal(error)) = both.await else { panic!("expected a fatal error") };
-    assert!(error.to_string().contains("ReplicatedSet::durable"), "{error}");
+    let Err(Abort::Fatal(error)) = both.await else {
+        panic!("expected a fatal error")
+    };
+    assert!(
+        error.to_string().contains("ReplicatedSet::durable"),
+        "{error}"
+    );
     assert_eq!((one.load(), two.load(), durable.load()), (1, 1, 0));
     // Reading variables of different sets in one section is allowed.
-    let sum = conformance::commit(|section| Ok(one.read(section, &())? + two.read(section, &())?)).await.unwrap();
+    let sum = conformance::commit(|section| Ok(one.read(section, &())? + two.read(section, &())?))
+        .await
+        .unwrap();
     assert_eq!(sum, 2);
 }

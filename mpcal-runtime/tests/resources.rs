@@ -1,6 +1,9 @@
 //! Tests of the guarantees of individual resources that the conformance suite does not cover.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -8,7 +11,8 @@ use std::time::Duration;
 
 use mpcal_runtime::resource::{
     input, output, AnswerError, Batched, Client, Dummy, Durable, DurableLog, Each, FailureDetector,
-    FailureDetectorConfig, Files, Input, MailboxConfig, Mailboxes, Monitor, Nested, Output, Protocol, Shared, Timer,
+    FailureDetectorConfig, Files, Input, MailboxConfig, Mailboxes, Monitor, Nested, Output,
+    Protocol, Shared, Timer,
 };
 use mpcal_runtime::value::{Data, EvalError, Function, Seq, Str, Value};
 use mpcal_runtime::wal::{Storage, Wal, WalConfig};
@@ -25,7 +29,11 @@ use by_hand::archetype;
 const LIMIT: Duration = Duration::from_secs(10);
 
 /// Returns a server that answers `(key, n)` with `(key, 2 * n)`, except that it never answers if `n` is `ignores`.
-fn doubling(mut requests: Input<(i64, i64)>, mut answers: Output<(i64, i64)>, ignores: i64) -> impl Archetype {
+fn doubling(
+    mut requests: Input<(i64, i64)>,
+    mut answers: Output<(i64, i64)>,
+    ignores: i64,
+) -> impl Archetype {
     archetype(move |section| {
         let (key, number) = requests.read(section, &())?;
         if number != ignores {
@@ -54,18 +62,33 @@ async fn a_client_gets_the_answer_to_its_own_request() {
 
     // An unanswered call times out, but its key stays reserved for that request.
     let short = Duration::from_millis(20);
-    assert_eq!(client.call(7, (7, 13), short).await, Err(AnswerError::TimedOut));
-    assert_eq!(client.call(7, (7, 13), short).await, Err(AnswerError::TimedOut));
-    assert_eq!(client.call(7, (7, 1), short).await, Err(AnswerError::KeyInUse));
+    assert_eq!(
+        client.call(7, (7, 13), short).await,
+        Err(AnswerError::TimedOut)
+    );
+    assert_eq!(
+        client.call(7, (7, 13), short).await,
+        Err(AnswerError::TimedOut)
+    );
+    assert_eq!(
+        client.call(7, (7, 1), short).await,
+        Err(AnswerError::KeyInUse)
+    );
 
     // The key of a cancelled call stays reserved too.
     let waiting = client.clone();
     let cancelled = tokio::spawn(async move { waiting.call(8, (8, 13), LIMIT).await });
     tokio::time::sleep(short).await;
-    assert_eq!(client.call(8, (8, 1), LIMIT).await, Err(AnswerError::KeyInUse));
+    assert_eq!(
+        client.call(8, (8, 1), LIMIT).await,
+        Err(AnswerError::KeyInUse)
+    );
     cancelled.abort();
     let _ = cancelled.await;
-    assert_eq!(client.call(8, (8, 1), LIMIT).await, Err(AnswerError::KeyInUse));
+    assert_eq!(
+        client.call(8, (8, 1), LIMIT).await,
+        Err(AnswerError::KeyInUse)
+    );
     assert_eq!(client.call(9, (9, 1), LIMIT).await, Ok((9, 2)));
 }
 
@@ -86,8 +109,14 @@ async fn a_late_answer_never_matches_a_new_request() {
     }));
     let client = Client::new(requests, answers, |answer: &(i64, i64)| answer.0);
     let short = Duration::from_millis(20);
-    assert_eq!(client.call(1, (1, 100), short).await, Err(AnswerError::TimedOut));
-    assert_eq!(client.call(1, (1, 200), LIMIT).await, Err(AnswerError::KeyInUse));
+    assert_eq!(
+        client.call(1, (1, 100), short).await,
+        Err(AnswerError::TimedOut)
+    );
+    assert_eq!(
+        client.call(1, (1, 200), LIMIT).await,
+        Err(AnswerError::KeyInUse)
+    );
     let again = client.clone();
     let again = tokio::spawn(async move { again.call(1, (1, 100), LIMIT).await });
     tokio::time::sleep(short).await;
@@ -111,15 +140,27 @@ async fn the_final_state_of_an_archetype_is_available() {
     }));
     assert_eq!(ended.take(), None);
     node.join().await.unwrap();
-    assert_eq!(ended.take(), Some(true), "the test archetype's state is its `done` flag");
+    assert_eq!(
+        ended.take(),
+        Some(true),
+        "the test archetype's state is its `done` flag"
+    );
     assert_eq!(ended.take(), None, "the state can be taken only once");
 
     node.stop_handle().stop();
     let late = node.spawn(archetype(|_| Ok(true)));
-    let message = node.join().await.expect_err("the archetype never ran").to_string();
-    assert!(message.contains("started after the node was stopped"), "{message}");
+    let message = node
+        .join()
+        .await
+        .expect_err("the archetype never ran")
+        .to_string();
+    assert!(
+        message.contains("started after the node was stopped"),
+        "{message}"
+    );
     assert_eq!(late.take(), None);
-    node.supervise(Restarts::default(), || Ok(archetype(|_| Ok(true)))).unwrap();
+    node.supervise(Restarts::default(), || Ok(archetype(|_| Ok(true))))
+        .unwrap();
     assert!(node.join().await.is_err());
 }
 
@@ -127,14 +168,30 @@ async fn the_final_state_of_an_archetype_is_available() {
 async fn a_panic_in_the_key_function_fails_the_callers() {
     let (requests, mut server_input) = input::<i64>(4);
     let (mut server_output, answers) = output::<i64>(4);
-    let client = Client::new(requests, answers, |answer: &i64| if *answer < 0 { panic!("no key") } else { *answer });
+    let client = Client::new(requests, answers, |answer: &i64| {
+        if *answer < 0 {
+            panic!("no key")
+        } else {
+            *answer
+        }
+    });
     let (first, second) = (client.clone(), client.clone());
     let waiting = tokio::spawn(async move { first.call(1, 1, LIMIT).await });
     tokio::time::sleep(Duration::from_millis(20)).await;
-    conformance::commit(|section| server_input.read(section, &())).await.unwrap();
-    conformance::commit(|section| server_output.write(section, &(), -1)).await.unwrap();
-    assert_eq!(timeout(LIMIT, waiting).await.unwrap().unwrap(), Err(AnswerError::KeyPanicked));
-    assert_eq!(second.call(2, 2, LIMIT).await, Err(AnswerError::KeyPanicked));
+    conformance::commit(|section| server_input.read(section, &()))
+        .await
+        .unwrap();
+    conformance::commit(|section| server_output.write(section, &(), -1))
+        .await
+        .unwrap();
+    assert_eq!(
+        timeout(LIMIT, waiting).await.unwrap().unwrap(),
+        Err(AnswerError::KeyPanicked)
+    );
+    assert_eq!(
+        second.call(2, 2, LIMIT).await,
+        Err(AnswerError::KeyPanicked)
+    );
 }
 
 /// A protocol that passes indices and contents through unchanged. It panics on writing or receiving 13.
@@ -165,7 +222,9 @@ async fn a_request_to_a_nested_system_waits_for_the_flush() {
     let (release, held) = std::sync::mpsc::channel();
     let wal = Wal::on(BlockedStorage(held));
     let mut number = Durable::new(&wal, "number", 0).unwrap();
-    conformance::commit(|section| number.write(section, &(), 7)).await.unwrap();
+    conformance::commit(|section| number.write(section, &(), 7))
+        .await
+        .unwrap();
     let (requests, mut inner_input) = input::<(i64, i64)>(4);
     let (_inner_output, answers) = output::<(i64, i64)>(4);
     let mut nested = Nested::new(Echo, requests, answers, 4);
@@ -176,7 +235,10 @@ async fn a_request_to_a_nested_system_waits_for_the_flush() {
     assert!(matches!(read.await, Err(Abort::Retry)));
     let mut receive = async || conformance::commit(|section| inner_input.read(section, &())).await;
     tokio::time::sleep(Duration::from_millis(100)).await;
-    assert!(matches!(receive().await, Err(Abort::Retry)), "the log is not flushed yet");
+    assert!(
+        matches!(receive().await, Err(Abort::Retry)),
+        "the log is not flushed yet"
+    );
     release.send(()).unwrap();
     let request = async {
         loop {
@@ -186,7 +248,13 @@ async fn a_request_to_a_nested_system_waits_for_the_flush() {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
-    assert_eq!(timeout(LIMIT, request).await.expect("the request is sent").1, 7);
+    assert_eq!(
+        timeout(LIMIT, request)
+            .await
+            .expect("the request is sent")
+            .1,
+        7
+    );
     release.send(()).unwrap();
 }
 
@@ -211,13 +279,21 @@ async fn a_protocol_that_panics_stops_the_node() {
             Ok(false)
         }));
         if let Some(answer) = answer {
-            while conformance::commit(|section| inner_input.read(section, &())).await.is_err() {
+            while conformance::commit(|section| inner_input.read(section, &()))
+                .await
+                .is_err()
+            {
                 tokio::time::sleep(Duration::from_millis(1)).await;
             }
-            conformance::commit(|section| inner_output.write(section, &(), (2, answer))).await.unwrap();
+            conformance::commit(|section| inner_output.write(section, &(), (2, answer)))
+                .await
+                .unwrap();
         }
-        let message =
-            timeout(LIMIT, node.join()).await.expect("the node stops").expect_err("the node fails").to_string();
+        let message = timeout(LIMIT, node.join())
+            .await
+            .expect("the node stops")
+            .expect_err("the node fails")
+            .to_string();
         assert!(message.contains("unlucky"), "{message}");
         assert_eq!(seen.load(), i64::from(answer.is_some()));
     }
@@ -258,18 +334,29 @@ async fn an_encoding_panic_leaves_no_partial_commit() {
         value.write(section, &(), Unlucky(before + 1))?;
         Ok(false)
     }));
-    let message = timeout(LIMIT, node.join()).await.expect("the node stops").expect_err("the node fails").to_string();
+    let message = timeout(LIMIT, node.join())
+        .await
+        .expect("the node stops")
+        .expect_err("the node fails")
+        .to_string();
     assert!(message.contains("13 cannot be encoded"), "{message}");
     assert_eq!(seen.load(), 12);
     // Other sections can still commit.
     let mut other = Durable::new(&log, "other", 0).unwrap();
-    conformance::commit(|section| other.write(section, &(), 1)).await.unwrap();
-    conformance::commit(|section| seen.clone().write(section, &(), 20)).await.unwrap();
+    conformance::commit(|section| other.write(section, &(), 1))
+        .await
+        .unwrap();
+    conformance::commit(|section| seen.clone().write(section, &(), 20))
+        .await
+        .unwrap();
     drop((node, other, seen));
     wal.close().await.unwrap();
     let wal = Wal::open(&path, &WalConfig::default()).unwrap();
     assert_eq!(Durable::new(&wal, "count", 0).unwrap().load(), 20);
-    assert_eq!(Durable::new(&wal, "value", Unlucky(0)).unwrap().load(), Unlucky(12));
+    assert_eq!(
+        Durable::new(&wal, "value", Unlucky(0)).unwrap().load(),
+        Unlucky(12)
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -284,10 +371,16 @@ async fn a_timer_wakes_its_waiter() {
         timer.write(section, &(), true)?;
         Ok(resets == 0)
     }));
-    timeout(Duration::from_secs(60), driver.run()).await.expect("the timer fires").unwrap();
+    timeout(Duration::from_secs(60), driver.run())
+        .await
+        .expect("the timer fires")
+        .unwrap();
     assert_eq!(start.elapsed().as_secs(), 6);
     // For each of the two firings, the archetype slept once and committed once.
-    assert_eq!((driver.counters().sleeps, driver.counters().commits), (2, 2));
+    assert_eq!(
+        (driver.counters().sleeps, driver.counters().commits),
+        (2, 2)
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -299,7 +392,10 @@ async fn a_stopped_timer_does_not_fire() {
             timer.write(section, &(), false)?;
             return Ok(false);
         }
-        assert!(!timer.read(section, &())?, "the timer fired although it was stopped");
+        assert!(
+            !timer.read(section, &())?,
+            "the timer fired although it was stopped"
+        );
         Ok(true)
     }));
     driver.step().await.unwrap();
@@ -332,7 +428,11 @@ async fn a_dead_process_is_suspected_and_a_living_one_is_not() {
     tokio::time::sleep(Duration::from_millis(50)).await;
     assert!(!waiting.is_finished());
     drop(monitor);
-    timeout(LIMIT, waiting).await.expect("the archetype is woken").unwrap().unwrap();
+    timeout(LIMIT, waiting)
+        .await
+        .expect("the archetype is woken")
+        .unwrap()
+        .unwrap();
     assert!(detector.is_suspected(&5));
 
     // After a restart, the process is trusted again.
@@ -367,7 +467,10 @@ async fn the_only_enabled_path_is_found() {
         section.wait_for(x == 17 && y == 13)?;
         Ok(true)
     }));
-    timeout(LIMIT, driver.run()).await.expect("the path is found").unwrap();
+    timeout(LIMIT, driver.run())
+        .await
+        .expect("the path is found")
+        .unwrap();
     assert_eq!(driver.counters().retries, 16 * 20 + 12);
 }
 
@@ -375,7 +478,9 @@ async fn the_only_enabled_path_is_found() {
 async fn the_length_of_a_mailbox_reflects_staged_changes() {
     let mailboxes: Mailboxes<i64, i64> = Mailboxes::local([0], &MailboxConfig::default());
     let (mut messages, mut lengths) = (mailboxes.clone(), mailboxes.lengths());
-    conformance::commit(|section| (1..=3).try_for_each(|n| messages.write(section, &0, n))).await.unwrap();
+    conformance::commit(|section| (1..=3).try_for_each(|n| messages.write(section, &0, n)))
+        .await
+        .unwrap();
     let counted = conformance::commit(|section| {
         messages.write(section, &0, 4)?;
         let before = lengths.read(section, &0)?;
@@ -405,9 +510,13 @@ async fn a_new_message_invalidates_an_empty_read() {
 /// Two sections compete for the last free slot of a queue, and only one of them gets it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bounded_queue_never_holds_more() {
-    let config = MailboxConfig { inbox_capacity: 1, ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        inbox_capacity: 1,
+        ..MailboxConfig::default()
+    };
     let mailboxes: Mailboxes<i64, i64> = Mailboxes::local([0], &config);
-    let (mut first, mut second, mut lengths) = (mailboxes.clone(), mailboxes.clone(), mailboxes.lengths());
+    let (mut first, mut second, mut lengths) =
+        (mailboxes.clone(), mailboxes.clone(), mailboxes.lengths());
     let mut between = Some(move || {
         let written = conformance::commit(|section| second.write(section, &0, 2));
         tokio::task::block_in_place(|| Handle::current().block_on(written))
@@ -417,8 +526,16 @@ async fn a_bounded_queue_never_holds_more() {
         // Another section fills the slot that this section saw as free.
         between.take().map_or(Ok(()), |mut write| write())
     });
-    assert!(matches!(written.await, Err(Abort::Retry)), "there is no space left");
-    assert_eq!(conformance::commit(|section| lengths.read(section, &0)).await.unwrap(), 1);
+    assert!(
+        matches!(written.await, Err(Abort::Retry)),
+        "there is no space left"
+    );
+    assert_eq!(
+        conformance::commit(|section| lengths.read(section, &0))
+            .await
+            .unwrap(),
+        1
+    );
 }
 
 /// Calling `store` inside a section is an error, because it could deadlock on a commit lock that the section holds.
@@ -430,8 +547,16 @@ async fn an_outside_change_inside_a_section_is_an_error() {
         variable.store(1);
         Ok(true)
     }));
-    let failed = timeout(LIMIT, node.join()).await.expect("the section does not deadlock").unwrap_err();
-    assert!(failed.to_string().contains("was called inside a critical section"), "{failed}");
+    let failed = timeout(LIMIT, node.join())
+        .await
+        .expect("the section does not deadlock")
+        .unwrap_err();
+    assert!(
+        failed
+            .to_string()
+            .contains("was called inside a critical section"),
+        "{failed}"
+    );
 }
 
 /// A storage whose flush blocks until the test releases it.
@@ -459,9 +584,17 @@ async fn print_output_waits_for_the_flush() {
         section.print(&1i64);
         Ok(true)
     }));
-    assert!(timeout(Duration::from_millis(200), node.join()).await.is_err(), "the log is not flushed yet");
+    assert!(
+        timeout(Duration::from_millis(200), node.join())
+            .await
+            .is_err(),
+        "the log is not flushed yet"
+    );
     release.send(()).unwrap();
-    timeout(LIMIT, node.join()).await.expect("the log is flushed").unwrap();
+    timeout(LIMIT, node.join())
+        .await
+        .expect("the log is flushed")
+        .unwrap();
 }
 
 /// Opening a name in a log twice returns the same resource or an error. It never resets the value.
@@ -471,17 +604,31 @@ async fn a_durable_name_belongs_to_one_resource() {
     let path = directory.path().join("node.wal");
     let wal = Wal::open(&path, &WalConfig::default()).unwrap();
     let mut total = Durable::new(&wal, "total", 0).unwrap();
-    conformance::commit(|section| total.write(section, &(), 100)).await.unwrap();
+    conformance::commit(|section| total.write(section, &(), 100))
+        .await
+        .unwrap();
     let again = Durable::new(&wal, "total", 0).unwrap();
     assert_eq!(again.load(), 100, "the handles share one variable");
-    assert!(DurableLog::<i64>::new(&wal, "total").is_err(), "the kind of resource differs");
-    assert!(Durable::new(&wal, "total", false).is_err(), "the type differs");
+    assert!(
+        DurableLog::<i64>::new(&wal, "total").is_err(),
+        "the kind of resource differs"
+    );
+    assert!(
+        Durable::new(&wal, "total", false).is_err(),
+        "the type differs"
+    );
     let mut log = DurableLog::new(&wal, "log").unwrap();
-    conformance::commit(|section| log.write(section, &(), [1, 2].into_iter().collect())).await.unwrap();
+    conformance::commit(|section| log.write(section, &(), [1, 2].into_iter().collect()))
+        .await
+        .unwrap();
     let same = Durable::<Seq<i64>>::new(&wal, "log", Seq::new()).unwrap();
     assert_eq!(same.load().len(), 2, "a durable log is a durable sequence");
     drop((total, again, log, same));
-    assert_eq!(Durable::new(&wal, "total", 0).unwrap().load(), 100, "the value outlives its handles");
+    assert_eq!(
+        Durable::new(&wal, "total", 0).unwrap().load(),
+        100,
+        "the value outlives its handles"
+    );
     assert_eq!(DurableLog::<i64>::new(&wal, "log").unwrap().load().len(), 2);
     wal.close().await.unwrap();
     let wal = Wal::open(&path, &WalConfig::default()).unwrap();
@@ -495,7 +642,10 @@ async fn a_restarted_archetype_keeps_its_durable_writes() {
     let wal = Wal::open(directory.path().join("node.wal"), &WalConfig::default()).unwrap();
     let (log, mut has_failed) = (wal.clone(), false);
     let mut node = Node::new();
-    let restarts = Restarts { pause: Duration::from_millis(1), ..Restarts::default() };
+    let restarts = Restarts {
+        pause: Duration::from_millis(1),
+        ..Restarts::default()
+    };
     let make = move || {
         let mut total = Durable::new(&log, "total", 0).map_err(|e| EvalError(e.to_string()))?;
         let fails = !std::mem::replace(&mut has_failed, true);
@@ -509,7 +659,10 @@ async fn a_restarted_archetype_keeps_its_durable_writes() {
         }))
     };
     node.supervise(restarts, make).unwrap();
-    let counters = timeout(LIMIT, node.join()).await.expect("the archetype terminates").unwrap();
+    let counters = timeout(LIMIT, node.join())
+        .await
+        .expect("the archetype terminates")
+        .unwrap();
     assert_eq!(counters.commits, 20, "nothing was done twice");
     assert_eq!(Durable::new(&wal, "total", 0).unwrap().load(), 20);
 }
@@ -521,11 +674,16 @@ async fn a_file_may_have_any_plain_name() {
     let mut files = Files::open(directory.path()).unwrap();
     for name in [".a.new", ".a~", "a.new", "a"] {
         let (name, text) = (Str::from(name), Str::from(format!("in {name}")));
-        conformance::commit(|section| files.write(section, &name, text.clone())).await.unwrap();
+        conformance::commit(|section| files.write(section, &name, text.clone()))
+            .await
+            .unwrap();
         files.flushed().await.unwrap();
     }
     for name in [".a.new", ".a~", "a.new", "a"] {
-        assert_eq!(std::fs::read_to_string(directory.path().join(name)).unwrap(), format!("in {name}"));
+        assert_eq!(
+            std::fs::read_to_string(directory.path().join(name)).unwrap(),
+            format!("in {name}")
+        );
     }
     assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 4);
 }
@@ -536,7 +694,9 @@ async fn a_batch_holds_the_queued_items() {
     let (sender, queue) = input(8);
     let mut batched = Batched::new(queue, 3);
     let mut take = async || {
-        let batch = conformance::commit(|section| batched.read(section, &())).await.ok()?;
+        let batch = conformance::commit(|section| batched.read(section, &()))
+            .await
+            .ok()?;
         Some(batch.iter().copied().collect::<Vec<i64>>())
     };
     assert_eq!(take().await, None);
@@ -560,7 +720,9 @@ async fn an_aborted_batch_stays_in_the_queue() {
         Err::<(), _>(Abort::Retry)
     });
     assert!(matches!(aborted.await, Err(Abort::Retry)));
-    let taken = conformance::commit(|section| batched.read(section, &())).await.unwrap();
+    let taken = conformance::commit(|section| batched.read(section, &()))
+        .await
+        .unwrap();
     assert_eq!(taken.iter().copied().collect::<Vec<i64>>(), [1, 2]);
 }
 
@@ -569,9 +731,16 @@ async fn each_writes_every_entry_at_its_index() {
     let mailboxes = Mailboxes::local([1, 2, 3], &MailboxConfig::default());
     let (mut each, mut inbox) = (Each(mailboxes.clone()), mailboxes);
     let values: Function<i64, i64> = [(1, 10), (3, 30)].into_iter().collect();
-    conformance::commit(|section| each.write(section, &(), values.clone())).await.unwrap();
+    conformance::commit(|section| each.write(section, &(), values.clone()))
+        .await
+        .unwrap();
     for (index, expected) in [(1, Some(10)), (2, None), (3, Some(30))] {
-        assert_eq!(conformance::commit(|section| inbox.read(section, &index)).await.ok(), expected);
+        assert_eq!(
+            conformance::commit(|section| inbox.read(section, &index))
+                .await
+                .ok(),
+            expected
+        );
     }
 }
 
@@ -583,15 +752,26 @@ async fn a_random_timer_draws_a_new_duration_at_each_start() {
     let mut timer = Timer::random(from..to);
     let mut taken = BTreeSet::new();
     for _ in 0..20 {
-        conformance::commit(|section| timer.write(section, &(), true)).await.unwrap();
+        conformance::commit(|section| timer.write(section, &(), true))
+            .await
+            .unwrap();
         tokio::time::sleep(Duration::from_secs(1)).await;
         let started = tokio::time::Instant::now();
-        conformance::commit(|section| timer.write(section, &(), true)).await.unwrap();
-        while conformance::commit(|section| timer.read(section, &())).await.ok() != Some(true) {
+        conformance::commit(|section| timer.write(section, &(), true))
+            .await
+            .unwrap();
+        while conformance::commit(|section| timer.read(section, &()))
+            .await
+            .ok()
+            != Some(true)
+        {
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
         let seconds = started.elapsed();
-        assert!(seconds >= from && seconds <= to + Duration::from_secs(1), "{seconds:?}");
+        assert!(
+            seconds >= from && seconds <= to + Duration::from_secs(1),
+            "{seconds:?}"
+        );
         taken.insert(seconds.as_secs());
     }
     assert!(taken.len() > 5, "{taken:?}");

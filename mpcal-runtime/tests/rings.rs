@@ -6,7 +6,10 @@
 //!
 //! `HOPS` sets the total number of token moves. If a ring stalls, the test reports the state of each archetype.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -109,11 +112,24 @@ fn mailbox(index: i64, from: &Mailboxes<i64, i64>, to: &Mailboxes<i64, i64>) -> 
 async fn over_tcp(name: &'static str, tokens: usize) -> Ring {
     let mut listeners = Vec::new();
     for _ in 0..2 {
-        listeners.push(TcpListener::bind("127.0.0.1:0").await.expect("a port is free"));
+        listeners.push(
+            TcpListener::bind("127.0.0.1:0")
+                .await
+                .expect("a port is free"),
+        );
     }
-    let addresses: Vec<_> = listeners.iter().map(|l| l.local_addr().expect("the listener is bound")).collect();
-    let book: BTreeMap<i64, _> = (0..STATIONS as i64).map(|n| (n, addresses[n as usize % 2])).collect();
-    let config = MailboxConfig { inbox_capacity: 2, outbox_capacity: 2, ..MailboxConfig::default() };
+    let addresses: Vec<_> = listeners
+        .iter()
+        .map(|l| l.local_addr().expect("the listener is bound"))
+        .collect();
+    let book: BTreeMap<i64, _> = (0..STATIONS as i64)
+        .map(|n| (n, addresses[n as usize % 2]))
+        .collect();
+    let config = MailboxConfig {
+        inbox_capacity: 2,
+        outbox_capacity: 2,
+        ..MailboxConfig::default()
+    };
     let nodes: Vec<_> = listeners
         .into_iter()
         .zip(0..)
@@ -123,11 +139,18 @@ async fn over_tcp(name: &'static str, tokens: usize) -> Ring {
         })
         .collect();
     let place = |n: usize| mailbox(n as i64, &nodes[(n + 1) % 2], &nodes[n % 2]);
-    Ring { name, stations: (0..STATIONS).map(place).collect(), tokens }
+    Ring {
+        name,
+        stations: (0..STATIONS).map(place).collect(),
+        tokens,
+    }
 }
 
 async fn rings() -> Vec<Ring> {
-    let config = MailboxConfig { inbox_capacity: 2, ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        inbox_capacity: 2,
+        ..MailboxConfig::default()
+    };
     let local = Mailboxes::<i64, i64>::local(0..STATIONS as i64, &config);
     let full = Mailboxes::<i64, i64>::local(0..STATIONS as i64, &config);
     let ring = |name, place: &dyn Fn(usize) -> Station, tokens| Ring {
@@ -140,8 +163,16 @@ async fn rings() -> Vec<Ring> {
         ring("channels with one space", &|_| channel(3), 3 * STATIONS - 1),
         ring("variables with one token", &|_| variable(), 1),
         ring("variables with one space", &|_| variable(), STATIONS - 1),
-        ring("mailboxes with one token", &|n| mailbox(n as i64, &local, &local), 1),
-        ring("mailboxes with one space", &|n| mailbox(n as i64, &full, &full), 2 * STATIONS - 1),
+        ring(
+            "mailboxes with one token",
+            &|n| mailbox(n as i64, &local, &local),
+            1,
+        ),
+        ring(
+            "mailboxes with one space",
+            &|n| mailbox(n as i64, &full, &full),
+            2 * STATIONS - 1,
+        ),
         over_tcp("mailboxes over TCP with one token", 1).await,
         // A message occupies a slot in the outbox until the receiver has taken it.
         over_tcp("mailboxes over TCP with one space", 2 * STATIONS - 1).await,
@@ -156,11 +187,24 @@ struct ServerStatus {
     hops: Shared<i64>,
 }
 
-const PHASES: [&str; 4] = ["has not run", "waits for a token", "waits for a free slot", "has moved a token"];
+const PHASES: [&str; 4] = [
+    "has not run",
+    "waits for a token",
+    "waits for a free slot",
+    "has moved a token",
+];
 
 /// Returns an archetype that moves tokens to the next station, and increments `all` on every fifth move.
-fn server(mut take: Take, mut put: Put, all: &Shared<i64>, report: Arc<ServerStatus>) -> impl Archetype {
-    let (mut all, mut hops) = (Resource::new(all.clone()), Resource::new(report.hops.clone()));
+fn server(
+    mut take: Take,
+    mut put: Put,
+    all: &Shared<i64>,
+    report: Arc<ServerStatus>,
+) -> impl Archetype {
+    let (mut all, mut hops) = (
+        Resource::new(all.clone()),
+        Resource::new(report.hops.clone()),
+    );
     archetype(move |section| {
         report.phase.store(1, Ordering::Relaxed);
         let token = take(section)?;
@@ -191,7 +235,11 @@ fn watch(servers: &[Arc<ServerStatus>], target: i64) {
         if now > before {
             (before, since) = (now, Instant::now());
         }
-        assert!(since.elapsed() < STALL_TIMEOUT, "a ring has stopped:\n{}", status_report(servers));
+        assert!(
+            since.elapsed() < STALL_TIMEOUT,
+            "a ring has stopped:\n{}",
+            status_report(servers)
+        );
     }
 }
 
@@ -205,27 +253,53 @@ fn status_report(servers: &[Arc<ServerStatus>]) -> String {
 }
 
 /// Runs a ring until its tokens have moved `target` times.
-async fn run_ring(Ring { name, stations, tokens }: Ring, target: i64) {
+async fn run_ring(
+    Ring {
+        name,
+        stations,
+        tokens,
+    }: Ring,
+    target: i64,
+) {
     let (mut node, all, mut servers) = (Node::new(), Shared::new(0), Vec::new());
     for n in 0..STATIONS * SERVERS {
         let (from, to) = (n % STATIONS, (n + 1) % STATIONS);
         let name = format!("{name}: {from} to {to}");
-        let report = Arc::new(ServerStatus { name, phase: AtomicU8::new(0), hops: Shared::new(0) });
-        node.spawn(server((stations[from].take)(), (stations[to].put)(), &all, report.clone()));
+        let report = Arc::new(ServerStatus {
+            name,
+            phase: AtomicU8::new(0),
+            hops: Shared::new(0),
+        });
+        node.spawn(server(
+            (stations[from].take)(),
+            (stations[to].put)(),
+            &all,
+            report.clone(),
+        ));
         servers.push(report);
     }
     let mut puts: Vec<_> = stations.iter().map(|place| (place.put)()).collect();
     let since = Instant::now();
     for token in 0..tokens {
         // If the station is full, wait until an archetype frees a slot.
-        while conformance::commit(|section| puts[token % STATIONS](section, token as i64 + 1)).await.is_err() {
-            assert!(since.elapsed() < STALL_TIMEOUT, "there is no space for {token}:\n{}", status_report(&servers));
+        while conformance::commit(|section| puts[token % STATIONS](section, token as i64 + 1))
+            .await
+            .is_err()
+        {
+            assert!(
+                since.elapsed() < STALL_TIMEOUT,
+                "there is no space for {token}:\n{}",
+                status_report(&servers)
+            );
             tokio::task::yield_now().await;
         }
     }
     watch(&servers, target);
     node.stop_handle().stop();
-    timeout(STALL_TIMEOUT, node.join()).await.expect("the node stops").expect("no archetype fails");
+    timeout(STALL_TIMEOUT, node.join())
+        .await
+        .expect("the node stops")
+        .expect("no archetype fails");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]

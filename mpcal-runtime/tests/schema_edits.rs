@@ -72,15 +72,27 @@ impl Serialize for Positional<'_> {
             (Schema::Int, Value::Int(n)) => return n.serialize(serializer),
             (Schema::Str, Value::Str(text)) => return text.serialize(serializer),
             (Schema::Set(item), Value::Set(set)) => {
-                return serializer.collect_seq(set.iter().map(|v| Self(item, v.clone())).collect::<Vec<_>>());
+                return serializer.collect_seq(
+                    set.iter()
+                        .map(|v| Self(item, v.clone()))
+                        .collect::<Vec<_>>(),
+                );
             }
-            (Schema::Seq(item), _) => return serializer.collect_seq(pairs(value).into_values().map(|v| Self(item, v))),
+            (Schema::Seq(item), _) => {
+                return serializer.collect_seq(pairs(value).into_values().map(|v| Self(item, v)))
+            }
             (Schema::Function(both), _) => {
-                return serializer
-                    .collect_map(pairs(value).into_iter().map(|(k, v)| (Self(&both.0, k), Self(&both.1, v))));
+                return serializer.collect_map(
+                    pairs(value)
+                        .into_iter()
+                        .map(|(k, v)| (Self(&both.0, k), Self(&both.1, v))),
+                );
             }
             (Schema::OneOf(variants), _) => {
-                let index = variants.iter().position(|variant| contains(variant, value)).unwrap();
+                let index = variants
+                    .iter()
+                    .position(|variant| contains(variant, value))
+                    .unwrap();
                 return serializer.serialize_newtype_variant(
                     "",
                     index as u32,
@@ -89,11 +101,16 @@ impl Serialize for Positional<'_> {
                 );
             }
             (Schema::Tuple(items), _) => items.iter().zip(pairs(value).into_values()).collect(),
-            (Schema::Record(fields, _), _) => fields.iter().map(|(n, s)| (s, pairs(value)[&text(n)].clone())).collect(),
+            (Schema::Record(fields, _), _) => fields
+                .iter()
+                .map(|(n, s)| (s, pairs(value)[&text(n)].clone()))
+                .collect(),
             _ => panic!("{value} is not of type {schema}"),
         };
         let mut tuple = serializer.serialize_tuple(parts.len())?;
-        parts.into_iter().try_for_each(|(schema, part)| tuple.serialize_element(&Self(schema, part)))?;
+        parts
+            .into_iter()
+            .try_for_each(|(schema, part)| tuple.serialize_element(&Self(schema, part)))?;
         tuple.end()
     }
 }
@@ -114,7 +131,10 @@ fn text(text: &str) -> Value {
 fn pairs(value: &Value) -> BTreeMap<Value, Value> {
     match value {
         Value::Seq(items) => (1..).map(Value::Int).zip(items.iter().cloned()).collect(),
-        Value::Function(function) => function.iter().map(|(key, value)| (key, value.clone())).collect(),
+        Value::Function(function) => function
+            .iter()
+            .map(|(key, value)| (key, value.clone()))
+            .collect(),
         _ => BTreeMap::new(),
     }
 }
@@ -129,14 +149,20 @@ fn contains(schema: &Schema, value: &Value) -> bool {
         (Schema::Set(item), Value::Set(set)) => set.iter().all(|v| contains(item, v)),
         (Schema::Seq(item), Value::Seq(_)) => parts.values().all(|v| contains(item, v)),
         (Schema::Tuple(items), Value::Seq(_)) => {
-            items.len() == parts.len() && items.iter().zip(parts.values()).all(|(s, v)| contains(s, v))
+            items.len() == parts.len()
+                && items
+                    .iter()
+                    .zip(parts.values())
+                    .all(|(s, v)| contains(s, v))
         }
-        (Schema::Function(both), Value::Seq(_) | Value::Function(_)) => {
-            parts.iter().all(|(k, v)| contains(&both.0, k) && contains(&both.1, v))
-        }
+        (Schema::Function(both), Value::Seq(_) | Value::Function(_)) => parts
+            .iter()
+            .all(|(k, v)| contains(&both.0, k) && contains(&both.1, v)),
         (Schema::Record(fields, _), Value::Function(_)) => {
             fields.len() == parts.len()
-                && fields.iter().all(|(n, s)| parts.get(&text(n)).is_some_and(|v| contains(s, v)))
+                && fields
+                    .iter()
+                    .all(|(n, s)| parts.get(&text(n)).is_some_and(|v| contains(s, v)))
         }
         _ => false,
     }
@@ -150,7 +176,10 @@ fn subset(rng: &mut Rng, names: &[&'static str]) -> Vec<&'static str> {
 }
 
 fn random_fields(rng: &mut Rng, depth: u32) -> Vec<(String, Schema)> {
-    subset(rng, &FIELDS).into_iter().map(|name| (name.to_owned(), random_type(rng, depth))).collect()
+    subset(rng, &FIELDS)
+        .into_iter()
+        .map(|name| (name.to_owned(), random_type(rng, depth)))
+        .collect()
 }
 
 fn random_type(rng: &mut Rng, depth: u32) -> Schema {
@@ -159,7 +188,12 @@ fn random_type(rng: &mut Rng, depth: u32) -> Schema {
             0 => Schema::Bool,
             1 => Schema::Int,
             2 => Schema::Str,
-            _ => Schema::OneOf(subset(rng, &TAGS).into_iter().map(|tag| Schema::Constant(text(tag))).collect()),
+            _ => Schema::OneOf(
+                subset(rng, &TAGS)
+                    .into_iter()
+                    .map(|tag| Schema::Constant(text(tag)))
+                    .collect(),
+            ),
         };
     };
     match rng.u8(..8) {
@@ -172,7 +206,9 @@ fn random_type(rng: &mut Rng, depth: u32) -> Schema {
             let tags = subset(rng, &TAGS);
             let kind = |tag| vec![("kind".to_owned(), Schema::Constant(text(tag)))];
             Schema::OneOf(
-                tags.into_iter().map(|tag| Schema::record([random_fields(rng, depth), kind(tag)].concat())).collect(),
+                tags.into_iter()
+                    .map(|tag| Schema::record([random_fields(rng, depth), kind(tag)].concat()))
+                    .collect(),
             )
         }
         _ => random_type(rng, 0),
@@ -188,13 +224,20 @@ fn random_value(rng: &mut Rng, schema: &Schema) -> Value {
         Schema::Constant(value) => value.clone(),
         Schema::Seq(item) => Value::Seq((0..count).map(|_| random_value(rng, item)).collect()),
         Schema::Set(item) => Value::Set((0..count).map(|_| random_value(rng, item)).collect()),
-        Schema::Tuple(items) => Value::Seq(items.iter().map(|item| random_value(rng, item)).collect()),
-        Schema::Function(both) => {
-            Value::function((0..count).map(|_| (random_value(rng, &both.0), random_value(rng, &both.1))).collect())
+        Schema::Tuple(items) => {
+            Value::Seq(items.iter().map(|item| random_value(rng, item)).collect())
         }
-        Schema::Record(fields, _) => {
-            Value::function(fields.iter().map(|(n, s)| (text(n), random_value(rng, s))).collect())
-        }
+        Schema::Function(both) => Value::function(
+            (0..count)
+                .map(|_| (random_value(rng, &both.0), random_value(rng, &both.1)))
+                .collect(),
+        ),
+        Schema::Record(fields, _) => Value::function(
+            fields
+                .iter()
+                .map(|(n, s)| (text(n), random_value(rng, s)))
+                .collect(),
+        ),
         Schema::OneOf(variants) => {
             let variant = rng.choice(variants).unwrap();
             random_value(rng, variant)
@@ -209,10 +252,15 @@ fn edit(rng: &mut Rng, schema: &mut Schema) -> bool {
         Schema::Seq(item) | Schema::Set(item) => vec![item],
         Schema::Function(both) => vec![&mut both.0, &mut both.1],
         Schema::Tuple(items) => items.iter_mut().collect(),
-        Schema::OneOf(variants) => variants.iter_mut().filter(|v| matches!(v, Schema::Record(..))).collect(),
-        Schema::Record(fields, _) => {
-            fields.iter_mut().filter(|(name, _)| FIELDS.contains(&&**name)).map(|(_, field)| field).collect()
-        }
+        Schema::OneOf(variants) => variants
+            .iter_mut()
+            .filter(|v| matches!(v, Schema::Record(..)))
+            .collect(),
+        Schema::Record(fields, _) => fields
+            .iter_mut()
+            .filter(|(name, _)| FIELDS.contains(&&**name))
+            .map(|(_, field)| field)
+            .collect(),
         _ => Vec::new(),
     };
     if let Some(part) = rng.choice(parts).filter(|_| rng.u8(..3) > 0) {
@@ -226,7 +274,9 @@ fn edit(rng: &mut Rng, schema: &mut Schema) -> bool {
             variants.remove(rng.usize(..variants.len()));
             return false;
         }
-        (Schema::Record(fields, _), 0 | 1) if fields.iter().all(|(name, _)| name != DEFAULTED.0) => {
+        (Schema::Record(fields, _), 0 | 1)
+            if fields.iter().all(|(name, _)| name != DEFAULTED.0) =>
+        {
             fields.insert(0, (DEFAULTED.0.to_owned(), Schema::Int));
             *schema = Schema::record(fields.clone()).with_defaults(&[DEFAULTED]);
         }
@@ -243,7 +293,12 @@ fn edit(rng: &mut Rng, schema: &mut Schema) -> bool {
             rng.shuffle(fields);
             *schema = Schema::record(fields.clone()).with_defaults(&[DEFAULTED]);
         }
-        (_, 4) => *schema = Schema::OneOf(vec![Schema::Constant(Value::Model("Nil".into())), schema.clone()]),
+        (_, 4) => {
+            *schema = Schema::OneOf(vec![
+                Schema::Constant(Value::Model("Nil".into())),
+                schema.clone(),
+            ])
+        }
         (_, 5) => *schema = Schema::Value,
         _ => {
             *schema = random_type(rng, 1);
@@ -258,24 +313,49 @@ fn without_defaults(value: &Value) -> Value {
     match value {
         Value::Set(set) => Value::Set(set.iter().map(without_defaults).collect()),
         Value::Seq(_) | Value::Function(_) => {
-            let stored =
-                pairs(value).into_iter().filter(|(key, value)| (key, value) != (&text(DEFAULTED.0), &DEFAULTED.1));
-            Value::function(stored.map(|(key, value)| (without_defaults(&key), without_defaults(&value))).collect())
+            let stored = pairs(value)
+                .into_iter()
+                .filter(|(key, value)| (key, value) != (&text(DEFAULTED.0), &DEFAULTED.1));
+            Value::function(
+                stored
+                    .map(|(key, value)| (without_defaults(&key), without_defaults(&value)))
+                    .collect(),
+            )
         }
         _ => value.clone(),
     }
 }
 
 fn files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
-    let paths = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
-    paths.map(|path| (path.clone(), std::fs::read(path).unwrap())).collect()
+    let paths = std::fs::read_dir(directory)
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    paths
+        .map(|path| (path.clone(), std::fs::read(path).unwrap()))
+        .collect()
 }
 
 /// Opens the log with the type `schema` and makes `step_count` random changes. Returns the values before and after.
-async fn run(directory: &Path, schema: &Schema, rng: &mut Rng, step_count: usize) -> std::io::Result<[Value; 2]> {
+async fn run(
+    directory: &Path,
+    schema: &Schema,
+    rng: &mut Rng,
+    step_count: usize,
+) -> std::io::Result<[Value; 2]> {
     SCHEMA.lock().unwrap().clone_from(schema);
-    let compact_at = if step_count > 0 && rng.bool() { 64 } else { 1 << 20 };
-    let wal = Wal::open(directory.join("wal"), &WalConfig { compact_at, ..WalConfig::default() }).unwrap();
+    let compact_at = if step_count > 0 && rng.bool() {
+        64
+    } else {
+        1 << 20
+    };
+    let wal = Wal::open(
+        directory.join("wal"),
+        &WalConfig {
+            compact_at,
+            ..WalConfig::default()
+        },
+    )
+    .unwrap();
     let result = async {
         let mut variable = Durable::new(&wal, "store", Store::default())?;
         let before = variable.load().to_value();
@@ -289,7 +369,9 @@ async fn run(directory: &Path, schema: &Schema, rng: &mut Rng, step_count: usize
                 _ if store.seen.contains(&value) => store.seen.remove(&value),
                 _ => store.seen.insert(value),
             }
-            commit(|section| variable.write(section, &(), store.clone())).await.unwrap();
+            commit(|section| variable.write(section, &(), store.clone()))
+                .await
+                .unwrap();
         }
         Ok([before, variable.load().to_value()])
     };
@@ -300,7 +382,8 @@ async fn run(directory: &Path, schema: &Schema, rng: &mut Rng, step_count: usize
 
 #[tokio::test]
 async fn a_stored_value_is_converted_by_name_or_rejected() {
-    let setting = |name, default| std::env::var(name).map_or(default, |text| text.parse::<u64>().unwrap());
+    let setting =
+        |name, default| std::env::var(name).map_or(default, |text| text.parse::<u64>().unwrap());
     let (first_seed, case_count) = (setting("SEED", 0), setting("SCHEMA_EDITS", 200));
     let (mut accepted_count, mut refused_count) = (0, 0);
     for seed in first_seed..first_seed + case_count {
@@ -314,21 +397,44 @@ async fn a_stored_value_is_converted_by_name_or_rejected() {
         let case = format!("seed {seed}: from {old} to {new}");
         let [_, stored] = run(directory.path(), &old, rng, 8).await.unwrap();
         // Reopening the log also removes the leftovers of an interrupted compaction.
-        assert_eq!(run(directory.path(), &old, rng, 0).await.unwrap()[0], stored, "{case}: same type");
+        assert_eq!(
+            run(directory.path(), &old, rng, 0).await.unwrap()[0],
+            stored,
+            "{case}: same type"
+        );
         let bytes = files(directory.path());
         match run(directory.path(), &new, rng, 0).await {
             Ok([read, _]) => {
                 accepted_count += 1;
                 assert_eq!(without_defaults(&read), stored, "{case}");
                 assert!(contains(&Store::schema().unwrap(), &read), "{case}: {read}");
-                assert_eq!(run(directory.path(), &new, rng, 0).await.unwrap()[0], read, "{case}: second opening");
+                assert_eq!(
+                    run(directory.path(), &new, rng, 0).await.unwrap()[0],
+                    read,
+                    "{case}: second opening"
+                );
             }
             Err(error) => {
                 refused_count += 1;
-                assert!(!is_compatible && !contains(&Store::schema().unwrap(), &stored), "{case}: {error}");
-                assert!([&old, &new].iter().all(|ty| error.to_string().contains(&ty.to_string())), "{case}: {error}");
-                assert!(files(directory.path()) == bytes, "{case}: the refusal has changed the log");
-                assert_eq!(run(directory.path(), &old, rng, 0).await.unwrap()[0], stored, "{case}: rollback");
+                assert!(
+                    !is_compatible && !contains(&Store::schema().unwrap(), &stored),
+                    "{case}: {error}"
+                );
+                assert!(
+                    [&old, &new]
+                        .iter()
+                        .all(|ty| error.to_string().contains(&ty.to_string())),
+                    "{case}: {error}"
+                );
+                assert!(
+                    files(directory.path()) == bytes,
+                    "{case}: the refusal has changed the log"
+                );
+                assert_eq!(
+                    run(directory.path(), &old, rng, 0).await.unwrap()[0],
+                    stored,
+                    "{case}: rollback"
+                );
             }
         }
     }

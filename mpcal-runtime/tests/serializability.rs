@@ -4,7 +4,10 @@
 //! variable is known. The test builds the serialization graph, with an edge from each section to those that must follow
 //! it, and checks that it has no cycle. `SECTIONS` sets the number of sections, and `SEED` the random seed.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::collections::HashMap;
 
@@ -28,13 +31,22 @@ struct SectionHistory {
 }
 
 /// Runs `count` sections in sequence, each of which reads and writes a random selection of variables.
-async fn run(thread: u64, count: u64, seed: u64, mut variables: Vec<Shared<i64>>) -> Vec<SectionHistory> {
+async fn run(
+    thread: u64,
+    count: u64,
+    seed: u64,
+    mut variables: Vec<Shared<i64>>,
+) -> Vec<SectionHistory> {
     let mut rng = stream_rng(seed, thread);
     let mut all = Vec::new();
     for n in 0..count {
         let number = (thread * count + n + 1) as i64;
         let first = rng.usize(..VARIABLES);
-        let (touched, written) = if rng.bool() { (VARIABLES, 40) } else { (rng.usize(1..=4), 3) };
+        let (touched, written) = if rng.bool() {
+            (VARIABLES, 40)
+        } else {
+            (rng.usize(1..=4), 3)
+        };
         let writes: Vec<bool> = (0..touched).map(|_| rng.usize(..written) == 0).collect();
         let committed = conformance::commit(|section: &mut Section| {
             let (mut seen, mut written) = (Vec::new(), Vec::new());
@@ -46,7 +58,11 @@ async fn run(thread: u64, count: u64, seed: u64, mut variables: Vec<Shared<i64>>
                     written.push(variable);
                 }
             }
-            Ok(SectionHistory { number, seen, written })
+            Ok(SectionHistory {
+                number,
+                seen,
+                written,
+            })
         });
         all.push(committed.await.expect("nothing blocks or fails"));
     }
@@ -58,16 +74,26 @@ fn edges(all: &[SectionHistory]) -> HashMap<i64, Vec<i64>> {
     // Every writer reads the variable first, which identifies the version that it overwrites.
     let mut next: HashMap<(usize, i64), i64> = HashMap::new();
     for section in all {
-        for (variable, before) in section.seen.iter().filter(|(v, _)| section.written.contains(v)) {
+        for (variable, before) in section
+            .seen
+            .iter()
+            .filter(|(v, _)| section.written.contains(v))
+        {
             let other = next.insert((*variable, *before), section.number);
-            assert_eq!(other, None, "two sections have overwritten what {before} wrote to variable {variable}");
+            assert_eq!(
+                other, None,
+                "two sections have overwritten what {before} wrote to variable {variable}"
+            );
         }
     }
     let mut edges: HashMap<i64, Vec<i64>> = HashMap::new();
     for section in all {
         for (variable, writer) in &section.seen {
             edges.entry(*writer).or_default().push(section.number);
-            if let Some(next) = next.get(&(*variable, *writer)).filter(|next| **next != section.number) {
+            if let Some(next) = next
+                .get(&(*variable, *writer))
+                .filter(|next| **next != section.number)
+            {
                 edges.entry(section.number).or_default().push(*next);
             }
         }
@@ -79,8 +105,15 @@ fn edges(all: &[SectionHistory]) -> HashMap<i64, Vec<i64>> {
 fn sorted_count(all: &[SectionHistory], edges: &HashMap<i64, Vec<i64>>) -> usize {
     let mut before: HashMap<i64, usize> = all.iter().map(|section| (section.number, 0)).collect();
     before.insert(0, 0);
-    edges.values().flatten().for_each(|to| *before.entry(*to).or_default() += 1);
-    let mut ready: Vec<i64> = before.iter().filter(|(_, count)| **count == 0).map(|(number, _)| *number).collect();
+    edges
+        .values()
+        .flatten()
+        .for_each(|to| *before.entry(*to).or_default() += 1);
+    let mut ready: Vec<i64> = before
+        .iter()
+        .filter(|(_, count)| **count == 0)
+        .map(|(number, _)| *number)
+        .collect();
     let mut done = 0;
     while let Some(number) = ready.pop() {
         done += 1;
@@ -101,13 +134,18 @@ async fn committed_sections_are_serializable() {
     let (sections, seed) = (setting("SECTIONS", 40_000), setting("SEED", 1));
     println!("SECTIONS={sections} SEED={seed}");
     let variables: Vec<Shared<i64>> = (0..VARIABLES).map(|_| Shared::new(0)).collect();
-    let threads = (0..THREADS).map(|n| tokio::spawn(run(n, sections / THREADS, seed, variables.clone())));
+    let threads =
+        (0..THREADS).map(|n| tokio::spawn(run(n, sections / THREADS, seed, variables.clone())));
     let mut all = Vec::new();
     for thread in threads.collect::<Vec<_>>() {
         all.extend(thread.await.expect("no thread panics"));
     }
     let edges = edges(&all);
-    assert_eq!(sorted_count(&all, &edges), all.len(), "there is a cycle; SEED={seed}");
+    assert_eq!(
+        sorted_count(&all, &edges),
+        all.len(),
+        "there is a cycle; SEED={seed}"
+    );
 }
 
 /// A read-only section takes no commit locks, but its reads must still be validated.
@@ -123,9 +161,14 @@ async fn a_read_only_section_retries_after_a_stale_read() {
         }
         if attempts == 1 {
             let changed = variables[0].clone();
-            std::thread::spawn(move || changed.store(1)).join().expect("the thread does not panic");
+            std::thread::spawn(move || changed.store(1))
+                .join()
+                .expect("the thread does not panic");
         }
         Ok(sum)
     });
-    assert_eq!((committed.await.expect("nothing blocks or fails"), attempts), (1, 2));
+    assert_eq!(
+        (committed.await.expect("nothing blocks or fails"), attempts),
+        (1, 2)
+    );
 }

@@ -3,7 +3,10 @@
 //! Each message wakes exactly one waiter, so there is no thundering herd. If that waiter does not take the message,
 //! another one is woken, so no wake-up is lost.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 mod by_hand;
 
@@ -36,12 +39,23 @@ struct SharedChannel {
 impl SharedChannel {
     fn new(capacity: usize) -> Self {
         let ((requests, messages), (results, taken)) = (input(capacity), output(1 << 20));
-        Self { requests, messages, results, taken, sum: Shared::new(0), attempts: Arc::default() }
+        Self {
+            requests,
+            messages,
+            results,
+            taken,
+            sum: Shared::new(0),
+            attempts: Arc::default(),
+        }
     }
 
     /// Spawns a consumer that takes messages while `open` is `true`.
     fn consumer(&self, open: &Shared<bool>) -> JoinHandle<()> {
-        let (mut messages, mut results, mut sum) = (self.messages.clone(), self.results.clone(), self.sum.clone());
+        let (mut messages, mut results, mut sum) = (
+            self.messages.clone(),
+            self.results.clone(),
+            self.sum.clone(),
+        );
         let (mut open, attempts) = (open.clone(), self.attempts.clone());
         let mut driver = Driver::new(archetype(move |section| {
             attempts.fetch_add(1, Ordering::SeqCst);
@@ -104,8 +118,14 @@ async fn a_cancelled_waiter_passes_its_message_on() {
 
 #[tokio::test]
 async fn a_waiter_blocked_elsewhere_passes_its_message_on() {
-    let (world, open, closed) = (SharedChannel::new(1024), Shared::new(true), Shared::new(false));
-    let _consumers: Vec<_> = [&closed, &closed, &open].map(|open| world.consumer(open)).into();
+    let (world, open, closed) = (
+        SharedChannel::new(1024),
+        Shared::new(true),
+        Shared::new(false),
+    );
+    let _consumers: Vec<_> = [&closed, &closed, &open]
+        .map(|open| world.consumer(open))
+        .into();
     settle().await;
     world.requests.send(1).await;
     world.expect(1).await;
@@ -122,13 +142,18 @@ async fn a_change_between_two_paths_wakes_the_archetype() {
         let is_first = section.either(2) == 0;
         if !is_first {
             let open = opener.clone();
-            std::thread::spawn(move || open.store(true)).join().expect("the thread does not panic");
+            std::thread::spawn(move || open.store(true))
+                .join()
+                .expect("the thread does not panic");
         }
         let is_open = seen.read(section, &())?;
         section.wait_for(is_first && is_open)?;
         Ok(true)
     }));
-    timeout(LIMIT, driver.run()).await.expect("the archetype is woken").expect("the archetype terminates");
+    timeout(LIMIT, driver.run())
+        .await
+        .expect("the archetype is woken")
+        .expect("the archetype terminates");
 }
 
 /// A cell whose pre-commit phase never completes.
@@ -148,7 +173,11 @@ impl Cell for Never {
 
 #[tokio::test]
 async fn a_waiter_stuck_in_pre_commit_passes_its_message_on() {
-    let (world, open, never) = (SharedChannel::new(1024), Shared::new(true), Arc::new(Never(CellHeader::new())));
+    let (world, open, never) = (
+        SharedChannel::new(1024),
+        Shared::new(true),
+        Arc::new(Never(CellHeader::new())),
+    );
     let mut messages = world.messages.clone();
     let mut waits = Driver::new(archetype(move |section| {
         messages.read(section, &())?;
@@ -179,7 +208,9 @@ async fn a_free_slot_wakes_one_sender() {
     }
     settle().await;
     for _ in 0..SENDERS {
-        timeout(LIMIT, receiver.receive()).await.expect("a sender is woken");
+        timeout(LIMIT, receiver.receive())
+            .await
+            .expect("a sender is woken");
         settle().await;
     }
     // The first sender succeeds at once. Each of the others blocks once and then succeeds.
@@ -230,11 +261,20 @@ async fn storm(seed: u64) {
 /// Runs as many random schedules as `SCHEDULES` says, with seeds that start at `SEED`.
 #[test]
 fn no_wake_up_is_lost() {
-    let setting = |name, default: u64| std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(default);
+    let setting = |name, default: u64| {
+        std::env::var(name)
+            .ok()
+            .and_then(|n| n.parse().ok())
+            .unwrap_or(default)
+    };
     let first = setting("SEED", 1);
     let seeds = first..first + setting("SCHEDULES", 400);
     let one = Builder::new_current_thread().enable_all().build().unwrap();
-    let several = Builder::new_multi_thread().worker_threads(3).enable_all().build().unwrap();
+    let several = Builder::new_multi_thread()
+        .worker_threads(3)
+        .enable_all()
+        .build()
+        .unwrap();
     for seed in seeds {
         println!("SEED={seed}");
         one.block_on(storm(seed));

@@ -76,7 +76,12 @@ pub trait Object {
     /// Returns the state after executing `input` in `state`, or `None` if the operation cannot produce `output`.
     ///
     /// An `output` of `None` means that the client never received a response, so any output is acceptable.
-    fn apply(&self, state: &Self::State, input: &Self::Input, output: Option<&Self::Output>) -> Option<Self::State>;
+    fn apply(
+        &self,
+        state: &Self::State,
+        input: &Self::Input,
+        output: Option<&Self::Output>,
+    ) -> Option<Self::State>;
 }
 
 /// One client operation in a history, with its invocation and return times.
@@ -108,7 +113,11 @@ pub enum Verdict {
 /// Searches for a linearization of `history` against the specification `object`.
 ///
 /// Returns [`Verdict::Unknown`] if the search takes longer than `limit`.
-pub fn linearize<M: Object>(object: &M, history: &[Operation<M::Input, M::Output>], limit: Duration) -> Verdict {
+pub fn linearize<M: Object>(
+    object: &M,
+    history: &[Operation<M::Input, M::Output>],
+    limit: Duration,
+) -> Verdict {
     let mut search = LinearizationSearch::new(object, history);
     let end = Instant::now().checked_add(limit);
     let mut ticks = 0_u32;
@@ -134,7 +143,10 @@ pub fn partition<I, O, K: Ord>(
 ) -> BTreeMap<K, Vec<Operation<I, O>>> {
     let mut parts: BTreeMap<K, Vec<_>> = BTreeMap::new();
     for operation in history {
-        parts.entry(part(&operation.input)).or_default().push(operation);
+        parts
+            .entry(part(&operation.input))
+            .or_default()
+            .push(operation);
     }
     parts
 }
@@ -189,7 +201,10 @@ impl<'h, M: Object> LinearizationSearch<'h, M> {
             times.extend(operation.returned.as_ref().map(|(_, at)| (*at, true, n)));
         }
         times.sort_unstable();
-        let (mut events, mut event_indices) = (vec![HistoryEvent::Return], vec![(SENTINEL, SENTINEL); history.len()]);
+        let (mut events, mut event_indices) = (
+            vec![HistoryEvent::Return],
+            vec![(SENTINEL, SENTINEL); history.len()],
+        );
         for (_, returns, n) in times {
             if returns {
                 event_indices[n].1 = events.len();
@@ -211,7 +226,10 @@ impl<'h, M: Object> LinearizationSearch<'h, M> {
             done: vec![0; history.len().div_ceil(64)],
             stack: Vec::new(),
             seen: HashMap::default(),
-            remaining_count: history.iter().filter(|operation| operation.returned.is_some()).count(),
+            remaining_count: history
+                .iter()
+                .filter(|operation| operation.returned.is_some())
+                .count(),
             cursor: SENTINEL,
             longest: Vec::new(),
         };
@@ -246,9 +264,13 @@ impl<'h, M: Object> LinearizationSearch<'h, M> {
     /// Returns `false` and changes nothing if the sequential specification does not allow the operation's output here.
     /// Does the same if the search has already reached the resulting state with the same set of operations.
     fn try_linearize(&mut self, operation: usize) -> bool {
-        let Operation { input, returned, .. } = &self.history[operation];
+        let Operation {
+            input, returned, ..
+        } = &self.history[operation];
         let output = returned.as_ref().map(|(output, _)| output);
-        let Some(state) = self.object.apply(&self.state, input, output) else { return false };
+        let Some(state) = self.object.apply(&self.state, input, output) else {
+            return false;
+        };
         self.done[operation / 64] |= 1 << (operation % 64);
         let seen = self.seen.entry_ref(&self.done[..]).or_default();
         if seen.contains(&state) {
@@ -256,7 +278,8 @@ impl<'h, M: Object> LinearizationSearch<'h, M> {
             return false;
         }
         seen.push(state.clone());
-        self.stack.push((operation, std::mem::replace(&mut self.state, state)));
+        self.stack
+            .push((operation, std::mem::replace(&mut self.state, state)));
         self.remaining_count -= usize::from(returned.is_some());
         let (call, return_) = self.event_indices[operation];
         self.unlink(call);
@@ -273,7 +296,9 @@ impl<'h, M: Object> LinearizationSearch<'h, M> {
         if self.stack.len() > self.longest.len() {
             self.longest = self.order();
         }
-        let Some((operation, state)) = self.stack.pop() else { return false };
+        let Some((operation, state)) = self.stack.pop() else {
+            return false;
+        };
         self.state = state;
         self.done[operation / 64] &= !(1 << (operation % 64));
         self.remaining_count += usize::from(self.history[operation].returned.is_some());
@@ -316,20 +341,44 @@ impl<I: Debug, O: Debug> Display for Explained<'_, I, O> {
         let Self(history, verdict) = self;
         let order = match verdict {
             Verdict::Linearizable(order) => {
-                return write!(f, "linearizable: {} of {} operations take effect", order.len(), history.len());
+                return write!(
+                    f,
+                    "linearizable: {} of {} operations take effect",
+                    order.len(),
+                    history.len()
+                );
             }
             Verdict::Unknown => return write!(f, "unknown: the search reached its time limit"),
             Verdict::NotLinearizable(order) => order,
         };
-        writeln!(f, "not linearizable: the {} operations have no valid order", history.len())?;
-        writeln!(f, "the longest valid prefix has length {} and ends with:", order.len())?;
+        writeln!(
+            f,
+            "not linearizable: the {} operations have no valid order",
+            history.len()
+        )?;
+        writeln!(
+            f,
+            "the longest valid prefix has length {} and ends with:",
+            order.len()
+        )?;
         for at in &order[order.len().saturating_sub(MAX_SHOWN_OPERATIONS)..] {
             writeln!(f, "  {}", OperationLine(&history[*at]))?;
         }
         writeln!(f, "one of these operations had to come next:")?;
-        let rest: Vec<_> = (0..history.len()).filter(|n| !order.contains(n)).map(|n| &history[n]).collect();
-        let first_return = rest.iter().filter_map(|o| Some(o.returned.as_ref()?.1)).min().unwrap_or(Duration::MAX);
-        for operation in rest.iter().filter(|o| o.called <= first_return).take(MAX_SHOWN_OPERATIONS) {
+        let rest: Vec<_> = (0..history.len())
+            .filter(|n| !order.contains(n))
+            .map(|n| &history[n])
+            .collect();
+        let first_return = rest
+            .iter()
+            .filter_map(|o| Some(o.returned.as_ref()?.1))
+            .min()
+            .unwrap_or(Duration::MAX);
+        for operation in rest
+            .iter()
+            .filter(|o| o.called <= first_return)
+            .take(MAX_SHOWN_OPERATIONS)
+        {
             writeln!(f, "  {}", OperationLine(operation))?;
         }
         Ok(())
@@ -341,7 +390,12 @@ struct OperationLine<'h, I, O>(&'h Operation<I, O>);
 
 impl<I: Debug, O: Debug> Display for OperationLine<'_, I, O> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Operation { client, input, called, returned } = self.0;
+        let Operation {
+            client,
+            input,
+            called,
+            returned,
+        } = self.0;
         write!(f, "client {client}: {input:?}, called at {called:?}, ")?;
         match returned {
             Some((output, at)) => write!(f, "returned {output:?} at {at:?}"),

@@ -306,7 +306,11 @@ impl Simulation {
     /// If the future fails because of an injected disk error, the node restarts after one second. The simulator
     /// recognizes that case by finding the disk error's message in the text of the returned error. Any other error
     /// fails the run.
-    pub fn node<F, E>(&mut self, name: impl Into<String>, start: impl FnMut() -> F + Send + 'static) -> &mut Self
+    pub fn node<F, E>(
+        &mut self,
+        name: impl Into<String>,
+        start: impl FnMut() -> F + Send + 'static,
+    ) -> &mut Self
     where
         F: Future<Output = Result<(), E>> + Send + 'static,
         E: Display,
@@ -341,12 +345,20 @@ impl Simulation {
     /// });
     /// assert_eq!(run.upgrades.len(), 2);
     /// ```
-    pub fn upgrade<F, E>(&mut self, name: impl Into<String>, start: impl FnMut() -> F + Send + 'static) -> &mut Self
+    pub fn upgrade<F, E>(
+        &mut self,
+        name: impl Into<String>,
+        start: impl FnMut() -> F + Send + 'static,
+    ) -> &mut Self
     where
         F: Future<Output = Result<(), E>> + Send + 'static,
         E: Display,
     {
-        self.next_programs.push(NextProgram { node: name.into(), at: None, start: node_factory(start) });
+        self.next_programs.push(NextProgram {
+            node: name.into(),
+            at: None,
+            start: node_factory(start),
+        });
         self
     }
 
@@ -362,7 +374,11 @@ impl Simulation {
         F: Future<Output = Result<(), E>> + Send + 'static,
         E: Display,
     {
-        self.next_programs.push(NextProgram { node: name.into(), at: Some(at), start: node_factory(start) });
+        self.next_programs.push(NextProgram {
+            node: name.into(),
+            at: Some(at),
+            start: node_factory(start),
+        });
         self
     }
 
@@ -392,7 +408,10 @@ impl Simulation {
         nodes: impl IntoIterator<Item = impl Into<String>>,
         duration: Duration,
     ) -> &mut Self {
-        self.fault(at, Fault::Partition(nodes.into_iter().map(Into::into).collect(), duration))
+        self.fault(
+            at,
+            Fault::Partition(nodes.into_iter().map(Into::into).collect(), duration),
+        )
     }
 
     /// Adds an invariant, which is checked after each step of an archetype and whenever a node's task resumes.
@@ -435,7 +454,9 @@ impl Simulation {
     pub fn invariants_of(&mut self, model: &(impl Invariants + ?Sized)) -> &mut Self {
         self.checks.observers.push(model.observer());
         if let Some(recorder) = &self.checks.recorder {
-            recorder.lock().add_model(model.sections(), model.branch_finder());
+            recorder
+                .lock()
+                .add_model(model.sections(), model.branch_finder());
         }
         self
     }
@@ -475,19 +496,55 @@ impl Simulation {
         let run = self.run_erased(Box::new(|world| {
             let (workload, output) = (workload(world), &output);
             Box::pin(async move {
-                workload.await.map(|value| output.set(Some(value))).map_err(|error| format!("{error:#}"))
+                workload
+                    .await
+                    .map(|value| output.set(Some(value)))
+                    .map_err(|error| format!("{error:#}"))
             })
         }));
-        let Run { seed, plan, upgrades, core, permanent_faults, fault_indices, outcome, trace, simulated, elapsed } =
-            run;
-        let outcome = outcome.map(|()| output.take().expect("a run succeeds only if its workload has returned"));
-        Run { seed, plan, upgrades, core, permanent_faults, fault_indices, outcome, trace, simulated, elapsed }
+        let Run {
+            seed,
+            plan,
+            upgrades,
+            core,
+            permanent_faults,
+            fault_indices,
+            outcome,
+            trace,
+            simulated,
+            elapsed,
+        } = run;
+        let outcome = outcome.map(|()| {
+            output
+                .take()
+                .expect("a run succeeds only if its workload has returned")
+        });
+        Run {
+            seed,
+            plan,
+            upgrades,
+            core,
+            permanent_faults,
+            fault_indices,
+            outcome,
+            trace,
+            simulated,
+            elapsed,
+        }
     }
 
     fn run_erased(&mut self, workload: Workload<'_>) -> Run<()> {
-        let (start, simulation) = (Instant::now(), std::mem::replace(self, Self::new(self.seed)));
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
-        let mut run = runtime.expect("the tokio runtime can be built").block_on(simulation.execute(workload));
+        let (start, simulation) = (
+            Instant::now(),
+            std::mem::replace(self, Self::new(self.seed)),
+        );
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_time()
+            .start_paused(true)
+            .build();
+        let mut run = runtime
+            .expect("the tokio runtime can be built")
+            .block_on(simulation.execute(workload));
         run.elapsed = start.elapsed();
         run
     }
@@ -510,41 +567,69 @@ impl Simulation {
         } = self;
         let mut seeds = Rng::with_seed(seed);
         let names: Vec<String> = nodes.iter().map(|(name, _)| name.clone()).collect();
-        if let Some(name) =
-            fixed_faults.0.iter().flat_map(|(_, fault)| fault.nodes()).find(|name| !names.contains(name))
+        if let Some(name) = fixed_faults
+            .0
+            .iter()
+            .flat_map(|(_, fault)| fault.nodes())
+            .find(|name| !names.contains(name))
         {
             panic!("a fault is planned for `{name}`, but the nodes are {names:?}");
         }
-        if let Some(NextProgram { node, .. }) = next_programs.iter().find(|next| !names.contains(&next.node)) {
+        if let Some(NextProgram { node, .. }) = next_programs
+            .iter()
+            .find(|next| !names.contains(&next.node))
+        {
             panic!("an upgrade is planned for `{node}`, but the nodes are {names:?}");
         }
         let random = Plan::random(&mut seeds.fork(), &faults, &names);
         let rollout = Rollout::new(seed, &next_programs, faults.during);
         // Use the end of the full plan, so that shrinking does not reduce the time that the workload has.
         let end = random.end().max(fixed_faults.end()).max(rollout.end());
-        let LivenessPlan { core, faults: permanent, end } = match &liveness {
+        let LivenessPlan {
+            core,
+            faults: permanent,
+            end,
+        } = match &liveness {
             Some(liveness) => liveness.plan(seed, &names, end),
-            None => LivenessPlan { core: names, faults: Vec::new(), end },
+            None => LivenessPlan {
+                core: names,
+                faults: Vec::new(),
+                end,
+            },
         };
-        let temporary = random.0.iter().map(|(at, _)| *at).chain(rollout.seeded.iter().map(|up| up.at));
-        let times: Vec<_> = temporary.chain(permanent.iter().map(|(at, _)| *at)).collect();
+        let temporary = random
+            .0
+            .iter()
+            .map(|(at, _)| *at)
+            .chain(rollout.seeded.iter().map(|up| up.at));
+        let times: Vec<_> = temporary
+            .chain(permanent.iter().map(|(at, _)| *at))
+            .collect();
         let mut fault_indices: Vec<_> = (0..times.len()).collect();
         fault_indices.retain(|index| only.as_ref().is_none_or(|only| only.contains(index)));
-        let selected = fault_indices.iter().filter_map(|index| random.0.get(*index));
+        let selected = fault_indices
+            .iter()
+            .filter_map(|index| random.0.get(*index));
         let mut plan = Plan(selected.chain(&fixed_faults.0).cloned().collect());
         plan.0.sort_by_key(|(at, _)| *at);
-        let selected = fault_indices.iter().filter_map(|index| rollout.seeded.get(index.checked_sub(random.0.len())?));
+        let selected = fault_indices
+            .iter()
+            .filter_map(|index| rollout.seeded.get(index.checked_sub(random.0.len())?));
         let mut upgrades: Vec<_> = selected.chain(&rollout.fixed).cloned().collect();
         upgrades.sort_by_key(|upgrade| upgrade.at);
         let first_permanent = times.len() - permanent.len();
-        let selected = fault_indices.iter().filter_map(|index| permanent.get(index.checked_sub(first_permanent)?));
+        let selected = fault_indices
+            .iter()
+            .filter_map(|index| permanent.get(index.checked_sub(first_permanent)?));
         let permanent: Vec<_> = selected.cloned().collect();
         let drift = i64::from(faults.drift.min(Faults::MAX_DRIFT));
         let mut drifts = seeds.fork();
         let nodes = nodes
             .into_iter()
             .map(|(name, first)| {
-                let later = next_programs.extract_if(.., |next| next.node == name).map(|next| next.start);
+                let later = next_programs
+                    .extract_if(.., |next| next.node == name)
+                    .map(|next| next.start);
                 let programs = std::iter::once(first).chain(later).collect();
                 SimulatedNode::new(name, programs, drifts.i64(-drift..=drift))
             })
@@ -553,7 +638,11 @@ impl Simulation {
         *world.network().names.lock() = host_names;
         world.permanent_faults().core = core;
         world.nodes().for_each(|node| world.start_node(node));
-        let life = SimulatedHost::new(world.clone(), world.workload_id(), std::sync::Arc::default());
+        let life = SimulatedHost::new(
+            world.clone(),
+            world.workload_id(),
+            std::sync::Arc::default(),
+        );
         let mut workload = pin!(within(life, workload(world.clone())));
         let workload = poll_fn(|cx| match catch_panic(|| workload.as_mut().poll(cx)) {
             Ok(polled) => polled,
@@ -578,14 +667,29 @@ impl Simulation {
         plan.0.retain(|(at, _)| *at <= simulated);
         upgrades.retain(|upgrade| upgrade.at <= simulated);
         fault_indices.retain(|index| times[*index] <= simulated);
-        let PermanentFaults { core, injected: permanent_faults } = world.permanent_faults().clone();
+        let PermanentFaults {
+            core,
+            injected: permanent_faults,
+        } = world.permanent_faults().clone();
         let (trace, elapsed) = (world.end(), Duration::ZERO);
-        Run { seed, plan, upgrades, core, permanent_faults, fault_indices, outcome, trace, simulated, elapsed }
+        Run {
+            seed,
+            plan,
+            upgrades,
+            core,
+            permanent_faults,
+            fault_indices,
+            outcome,
+            trace,
+            simulated,
+            elapsed,
+        }
     }
 }
 
 /// A workload whose types are erased.
-type Workload<'w> = Box<dyn FnOnce(World) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'w>> + 'w>;
+type Workload<'w> =
+    Box<dyn FnOnce(World) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'w>> + 'w>;
 
 /// Erases the types of a node's program.
 fn node_factory<F, E>(mut start: impl FnMut() -> F + Send + 'static) -> NodeFactory
@@ -610,6 +714,12 @@ fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
 /// The message always starts with the same three words. Shrinking compares failure messages by their first three words,
 /// so it treats all panics of nodes as the same failure.
 fn panic_message(panic: &(dyn Any + Send)) -> String {
-    let text = panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str));
-    format!("panicked with message: {}", text.unwrap_or("(not a string)"))
+    let text = panic
+        .downcast_ref::<&str>()
+        .copied()
+        .or_else(|| panic.downcast_ref::<String>().map(String::as_str));
+    format!(
+        "panicked with message: {}",
+        text.unwrap_or("(not a string)")
+    )
 }

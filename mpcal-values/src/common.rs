@@ -46,7 +46,10 @@ fn sequence<T: Data>(mut seq: Seq<T>, x: &T) -> bool {
     seq.push(x.clone());
     seq.append(&seq.part(0, 1));
     seq.pop_front();
-    data(&seq) && seq.at_mut(1).is_ok_and(|y| y == x) && seq.at(1).is_ok() && seq.retained_in(&seq).1 == seq.len()
+    data(&seq)
+        && seq.at_mut(1).is_ok_and(|y| y == x)
+        && seq.at(1).is_ok()
+        && seq.retained_in(&seq).1 == seq.len()
 }
 
 fn function<K: Data, V: Data>(mut function: Function<K, V>, k: &K, v: &V) -> bool {

@@ -402,8 +402,9 @@ pub use self::names::variant;
 pub use crate::value::opaque::{Bytes, MessagePack, Opaque, OpaqueSet, Raw};
 pub use crate::value::schema::probe::{answer_probe, field_of, probe_schema};
 pub use crate::{
-    __field as field, __kinds as kinds, __names as names, __optional as optional, __optional_order as optional_order,
-    __record as record, __shapes as shapes, __some_field as some_field, __tags as tags,
+    __field as field, __kinds as kinds, __names as names, __optional as optional,
+    __optional_order as optional_order, __record as record, __shapes as shapes,
+    __some_field as some_field, __tags as tags,
 };
 use crate::{Data, Eval, EvalError, Schema, Set, Value};
 
@@ -442,7 +443,9 @@ pub fn schema_of_some<S, T: Data>(_: fn(&S) -> Option<&T>) -> Option<Schema> {
 /// as `Nil`. `name` is the name of the generated `Option`-like enum.
 #[must_use]
 pub fn holds_no_value(name: &str) -> EvalError {
-    EvalError(format!("expected {name}::Some, found a placeholder such as Nil"))
+    EvalError(format!(
+        "expected {name}::Some, found a placeholder such as Nil"
+    ))
 }
 
 /// Returns the type error "expected …, found …". `expected` names the required variant or type, and `value` is the
@@ -468,14 +471,18 @@ pub fn has_fields(value: &Value, fields: &[&str]) -> Eval<()> {
     let same = match value {
         Value::Function(f) => {
             f.len() == fields.len()
-                && f.iter().zip(fields).all(|((k, _), name)| matches!(k, Value::Str(s) if s.as_str() == *name))
+                && f.iter()
+                    .zip(fields)
+                    .all(|((k, _), name)| matches!(k, Value::Str(s) if s.as_str() == *name))
         }
         _ => false,
     };
     if same {
         Ok(())
     } else {
-        Err(EvalError(format!("expected a record with the fields {fields:?}, found {value}")))
+        Err(EvalError(format!(
+            "expected a record with the fields {fields:?}, found {value}"
+        )))
     }
 }
 

@@ -99,7 +99,11 @@ impl Parameter {
     #[must_use]
     pub fn of<I: Data, V: Data>(name: u32) -> Self {
         let schema = |declared: Option<Schema>| declared.filter(is_usable).unwrap_or(Schema::Value);
-        Self { name, index: schema(I::schema()), value: schema(V::schema()) }
+        Self {
+            name,
+            index: schema(I::schema()),
+            value: schema(V::schema()),
+        }
     }
 
     /// Returns `true` if it is safe to decode logged reads and writes of this parameter. This requires that its index
@@ -115,7 +119,8 @@ impl Parameter {
 const MAX_SCHEMA: usize = 1 << 16;
 
 fn is_usable(schema: &Schema) -> bool {
-    schema.is_safe_to_decode() && postcard::experimental::serialized_size(schema).is_ok_and(|size| size <= MAX_SCHEMA)
+    schema.is_safe_to_decode()
+        && postcard::experimental::serialized_size(schema).is_ok_and(|size| size <= MAX_SCHEMA)
 }
 
 /// A step log's record of one attempt to execute a critical section: the process, the label and the time. The attempt's
@@ -168,19 +173,33 @@ impl Access {
     ///
     /// # Errors
     /// Fails if the bytes are malformed, refer to an unknown parameter or contain more than 2^20 accesses.
-    pub fn read_all(bytes: &[u8], parameters: &[(Arc<str>, Parameter)]) -> postcard::Result<Vec<Self>> {
+    pub fn read_all(
+        bytes: &[u8],
+        parameters: &[(Arc<str>, Parameter)],
+    ) -> postcard::Result<Vec<Self>> {
         let (mut rest, mut accesses) = (bytes, Vec::new());
         while !rest.is_empty() {
             let mut from = postcard::Deserializer::from_bytes(rest);
             let number = u64::deserialize(&mut from)?;
-            let parameter = usize::try_from(number >> 2).ok().and_then(|n| parameters.get(n));
+            let parameter = usize::try_from(number >> 2)
+                .ok()
+                .and_then(|n| parameters.get(n));
             let (name, parameter) = parameter.ok_or(postcard::Error::DeserializeBadEncoding)?;
             let index = parameter.index.deserialize(&mut from)?;
-            let value = if number & 1 == 1 { Some(parameter.value.deserialize(&mut from)?) } else { None };
+            let value = if number & 1 == 1 {
+                Some(parameter.value.deserialize(&mut from)?)
+            } else {
+                None
+            };
             if accesses.len() == MAX_ACCESSES {
                 return Err(postcard::Error::DeserializeBadEncoding);
             }
-            accesses.push(Self { parameter: name.clone(), is_write: number & 2 == 2, index, value });
+            accesses.push(Self {
+                parameter: name.clone(),
+                is_write: number & 2 == 2,
+                index,
+                value,
+            });
             rest = from.finalize()?;
         }
         Ok(accesses)
@@ -189,7 +208,12 @@ impl Access {
 
 impl fmt::Display for Access {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { parameter, is_write, index, value } = self;
+        let Self {
+            parameter,
+            is_write,
+            index,
+            value,
+        } = self;
         let word = if *is_write { "a write of" } else { "a read of" };
         write!(f, "{word} {parameter}")?;
         match index {

@@ -32,7 +32,12 @@ pub(crate) enum Item {
 /// Appends the changes that turn `old` into `new` to `out`. `old` is `None` if the variable had no value.
 pub(crate) fn diff(variable: usize, old: Option<&Value>, new: &Value, out: &mut Vec<Change>) {
     match old {
-        Some(old) => Differ { variable, path: Vec::new(), out }.values(old, new),
+        Some(old) => Differ {
+            variable,
+            path: Vec::new(),
+            out,
+        }
+        .values(old, new),
         None => out.push(Change::Replace(variable, Vec::new(), Json(new.clone()))),
     }
 }
@@ -49,12 +54,22 @@ impl Differ<'_> {
             _ if old == new => {}
             (Value::Seq(old), Value::Seq(new)) => self.sequences(old, new),
             (Value::Set(old), Value::Set(new)) => {
-                self.sorted(old.iter().map(|key| (key, None)), new.iter().map(|key| (key, None)));
+                self.sorted(
+                    old.iter().map(|key| (key, None)),
+                    new.iter().map(|key| (key, None)),
+                );
             }
             (Value::Function(old), Value::Function(new)) => {
-                self.sorted(old.iter().map(|(key, at)| (key, Some(at))), new.iter().map(|(key, at)| (key, Some(at))));
+                self.sorted(
+                    old.iter().map(|(key, at)| (key, Some(at))),
+                    new.iter().map(|(key, at)| (key, Some(at))),
+                );
             }
-            _ => self.out.push(Change::Replace(self.variable, self.path.clone(), Json(new.clone()))),
+            _ => self.out.push(Change::Replace(
+                self.variable,
+                self.path.clone(),
+                Json(new.clone()),
+            )),
         }
     }
 
@@ -74,15 +89,27 @@ impl Differ<'_> {
                 return items.extend(inserted);
             }
         }
-        self.out.push(Change::Splice(self.variable, self.path.clone(), at, removed, inserted));
+        self.out.push(Change::Splice(
+            self.variable,
+            self.path.clone(),
+            at,
+            removed,
+            inserted,
+        ));
     }
 
     fn sequences(&mut self, old: &Seq<Value>, new: &Seq<Value>) {
-        let items = |from, to| new.part(from, to).iter().map(|item| Item::Element(Json(item.clone()))).collect();
+        let items = |from, to| {
+            new.part(from, to)
+                .iter()
+                .map(|item| Item::Element(Json(item.clone())))
+                .collect()
+        };
         let prefix = old.common_prefix(new);
         // A function from `1..n` can look shifted by chance, so a shift must keep and move several items.
         let is_moved = prefix == 0 && (old.len() != new.len() || differs_in(old, new, 3));
-        let is_shift = |count: &usize| old.part(*count, old.len()).common_prefix(new) == old.len() - count;
+        let is_shift =
+            |count: &usize| old.part(*count, old.len()).common_prefix(new) == old.len() - count;
         let mut shifts = (1..=MAX_SHIFT).take_while(|count| is_moved && count + 3 <= old.len());
         if let Some(count) = shifts.find(is_shift) {
             self.splice(0, count, Vec::new());
@@ -94,7 +121,11 @@ impl Differ<'_> {
             return pairs.for_each(|(position, (old, new))| self.inside(position, old, new));
         }
         let suffix = common_suffix(&old_rest, &new_rest);
-        self.splice(prefix, old_rest.len() - suffix, items(prefix, new.len() - suffix));
+        self.splice(
+            prefix,
+            old_rest.len() - suffix,
+            items(prefix, new.len() - suffix),
+        );
     }
 
     /// Merges the elements of two sets, or the entries of two functions, which are in ascending order.
@@ -106,14 +137,19 @@ impl Differ<'_> {
         let (mut old, mut position) = (old.peekable(), 0);
         for (key, value) in new {
             let order = |other: &(K, _)| Value::cmp(other.0.borrow(), key.borrow());
-            while old.next_if(|other| order(other) == Ordering::Less).is_some() {
+            while old
+                .next_if(|other| order(other) == Ordering::Less)
+                .is_some()
+            {
                 self.splice(position, 1, Vec::new());
             }
             let own = || Json(key.borrow().clone());
             match (old.next_if(|other| order(other) == Ordering::Equal), value) {
                 (Some((_, Some(before))), Some(value)) => self.inside(position, before, value),
                 (Some(_), _) => {}
-                (None, Some(value)) => self.splice(position, 0, vec![Item::Entry(own(), Json(value.clone()))]),
+                (None, Some(value)) => {
+                    self.splice(position, 0, vec![Item::Entry(own(), Json(value.clone()))])
+                }
                 (None, None) => self.splice(position, 0, vec![Item::Element(own())]),
             }
             position += 1;
@@ -124,11 +160,18 @@ impl Differ<'_> {
 
 /// Returns `true` if the sequences have different items at `count` or more of their common positions.
 pub(crate) fn differs_in(one: &Seq<Value>, other: &Seq<Value>, count: usize) -> bool {
-    one.iter().zip(other.iter()).filter(|(one, other)| one != other).take(count).count() == count
+    one.iter()
+        .zip(other.iter())
+        .filter(|(one, other)| one != other)
+        .take(count)
+        .count()
+        == count
 }
 
 /// Returns the number of items with which both sequences end.
 pub(crate) fn common_suffix(one: &Seq<Value>, other: &Seq<Value>) -> usize {
-    let is_equal = |back: &usize| one.at((one.len() - back) as i64).ok() == other.at((other.len() - back) as i64).ok();
+    let is_equal = |back: &usize| {
+        one.at((one.len() - back) as i64).ok() == other.at((other.len() - back) as i64).ok()
+    };
     (0..one.len().min(other.len())).take_while(is_equal).count()
 }

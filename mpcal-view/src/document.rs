@@ -102,7 +102,11 @@ impl Branch {
     /// the expression that has selected the arm, if there is one.
     #[must_use]
     pub fn new(span: SpanId, text: String, condition: Option<SpanId>) -> Self {
-        Self { span, text, condition }
+        Self {
+            span,
+            text,
+            condition,
+        }
     }
 }
 
@@ -128,7 +132,14 @@ impl Access {
     /// Creates an access through a mapping macro or a resource, with an unknown effect.
     #[must_use]
     pub fn new(is_write: bool, parameter: &str, indices: Vec<Value>, value: Value) -> Self {
-        Self { is_write, parameter: parameter.to_owned(), indices, value, is_mapped: true, effect: None }
+        Self {
+            is_write,
+            parameter: parameter.to_owned(),
+            indices,
+            value,
+            is_mapped: true,
+            effect: None,
+        }
     }
 
     /// Converts an access of a step log. Returns `None` if its value was not recorded.
@@ -138,7 +149,12 @@ impl Access {
             Value::Seq(none) if none.is_empty() => Vec::new(),
             index => vec![index.clone()],
         };
-        Some(Self::new(access.is_write, &access.parameter, indices, access.value.clone()?))
+        Some(Self::new(
+            access.is_write,
+            &access.parameter,
+            indices,
+            access.value.clone()?,
+        ))
     }
 }
 
@@ -178,7 +194,13 @@ impl Fault {
     /// Creates a fault that affects no process yet, and never ends.
     #[must_use]
     pub fn new(kind: FaultKind, text: impl Into<String>, start: usize) -> Self {
-        Self { kind, text: text.into(), lanes: Vec::new(), start, end: None }
+        Self {
+            kind,
+            text: text.into(),
+            lanes: Vec::new(),
+            start,
+            end: None,
+        }
     }
 }
 
@@ -239,9 +261,21 @@ impl Outcome {
     #[must_use]
     pub fn new(kind: OutcomeKind, text: &str) -> Self {
         let (summary, rest) = text.split_once('\n').unwrap_or((text, ""));
-        let details = Some(rest.trim_end()).filter(|rest| !rest.is_empty()).map(str::to_owned).into_iter().collect();
+        let details = Some(rest.trim_end())
+            .filter(|rest| !rest.is_empty())
+            .map(str::to_owned)
+            .into_iter()
+            .collect();
         let summary = summary.to_owned();
-        Self { kind, summary, details, step: None, span: None, cycle: None, explanation: Vec::new() }
+        Self {
+            kind,
+            summary,
+            details,
+            step: None,
+            span: None,
+            cycle: None,
+            explanation: Vec::new(),
+        }
     }
 }
 
@@ -257,8 +291,21 @@ pub struct Reason {
 impl Reason {
     /// Creates a reason. `holds` is the value of the formula, and `bindings` has its bound names or operands.
     #[must_use]
-    pub fn new(text: String, span: SpanId, holds: bool, bindings: impl IntoIterator<Item = (String, Value)>) -> Self {
-        Self { text, span, holds, bindings: bindings.into_iter().map(|(name, value)| (name, Json(value))).collect() }
+    pub fn new(
+        text: String,
+        span: SpanId,
+        holds: bool,
+        bindings: impl IntoIterator<Item = (String, Value)>,
+    ) -> Self {
+        Self {
+            text,
+            span,
+            holds,
+            bindings: bindings
+                .into_iter()
+                .map(|(name, value)| (name, Json(value)))
+                .collect(),
+        }
     }
 }
 

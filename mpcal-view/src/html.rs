@@ -20,7 +20,10 @@ impl Asset {
     fn new(text: &str) -> Self {
         // A browser normalizes line endings before it computes the hash, and a checkout may have changed them.
         let text = text.replace("\r\n", "\n");
-        Self { hash: base64::engine::general_purpose::STANDARD.encode(Sha256::digest(text.as_bytes())), text }
+        Self {
+            hash: base64::engine::general_purpose::STANDARD.encode(Sha256::digest(text.as_bytes())),
+            text,
+        }
     }
 }
 
@@ -42,9 +45,17 @@ impl Document {
     /// Returns the self-contained page that shows this document.
     #[must_use]
     pub fn html(&self) -> String {
-        let title = self.title.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
+        let title = self
+            .title
+            .replace('&', "&amp;")
+            .replace('<', "&lt;")
+            .replace('>', "&gt;");
         // These characters occur only inside JSON strings, where an escape sequence means the same.
-        let json = self.json().replace('<', "\\u003c").replace('>', "\\u003e").replace('&', "\\u0026");
+        let json = self
+            .json()
+            .replace('<', "\\u003c")
+            .replace('>', "\\u003e")
+            .replace('&', "\\u0026");
         format!(
             "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n\
              <meta http-equiv=\"Content-Security-Policy\" content=\"{}\">\n\

@@ -32,8 +32,8 @@ mod run;
 mod value;
 
 pub use self::document::{
-    Access, Branch, Choice, Document, Fault, FaultKind, LabelId, LaneId, Live, Origin, Outcome, OutcomeKind, Reason,
-    SourceId, SpanId, Step, StepKind, VariableId,
+    Access, Branch, Choice, Document, Fault, FaultKind, LabelId, LaneId, Live, Origin, Outcome,
+    OutcomeKind, Reason, SourceId, SpanId, Step, StepKind, VariableId,
 };
 pub use self::run::Run;
 pub use self::value::{abbreviate, Json};

@@ -17,7 +17,16 @@ use crate::document::{LaneId, Message};
 use crate::value::{entry, place, Json};
 
 /// The names of the record fields that hold the id of a message's receiver.
-const ADDRESS_FIELDS: [&str; 8] = ["to", "dest", "mdest", "dst", "destination", "receiver", "recipient", "target"];
+const ADDRESS_FIELDS: [&str; 8] = [
+    "to",
+    "dest",
+    "mdest",
+    "dst",
+    "destination",
+    "receiver",
+    "recipient",
+    "target",
+];
 
 /// The variable or parameter that carries a candidate.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -73,14 +82,26 @@ impl Ledger {
     }
 
     fn channel(&mut self, name: &str, is_entry: bool) -> usize {
-        self.channels.iter().position(|known| known.name == name && known.is_entry == is_entry).unwrap_or_else(|| {
-            self.channels.push(Channel { name: name.to_owned(), is_entry });
-            self.channels.len() - 1
-        })
+        self.channels
+            .iter()
+            .position(|known| known.name == name && known.is_entry == is_entry)
+            .unwrap_or_else(|| {
+                self.channels.push(Channel {
+                    name: name.to_owned(),
+                    is_entry,
+                });
+                self.channels.len() - 1
+            })
     }
 
     /// Adds a candidate that is not in transit, and returns its index.
-    fn add(&mut self, channel: usize, path: Vec<Value>, value: Value, sent: Option<(LaneId, usize)>) -> usize {
+    fn add(
+        &mut self,
+        channel: usize,
+        path: Vec<Value>,
+        value: Value,
+        sent: Option<(LaneId, usize)>,
+    ) -> usize {
         self.candidates.push(Candidate {
             value,
             channel,
@@ -94,8 +115,19 @@ impl Ledger {
     }
 
     /// Adds a candidate that is in transit, and returns its index.
-    fn send(&mut self, channel: usize, path: Vec<Value>, value: Value, sent: (LaneId, usize)) -> usize {
-        let queue = self.in_transit.entry(value.clone()).or_default().entry((channel, path.clone())).or_default();
+    fn send(
+        &mut self,
+        channel: usize,
+        path: Vec<Value>,
+        value: Value,
+        sent: (LaneId, usize),
+    ) -> usize {
+        let queue = self
+            .in_transit
+            .entry(value.clone())
+            .or_default()
+            .entry((channel, path.clone()))
+            .or_default();
         queue.push_back(self.candidates.len());
         self.add(channel, path, value, Some(sent))
     }
@@ -114,14 +146,20 @@ impl Ledger {
     /// Returns the process that a candidate is addressed to, by a field of its value or by a key of its path.
     fn addressee(&self, candidate: &Candidate) -> Option<LaneId> {
         let field = |name: &'static str| entry(&candidate.value, &Value::Str(Str::literal(name)));
-        let named = ADDRESS_FIELDS.into_iter().filter_map(field).find_map(|id| self.processes.get(id).copied());
-        let own = candidate.sent.and_then(|(sender, _)| self.ids[sender.0].as_ref());
+        let named = ADDRESS_FIELDS
+            .into_iter()
+            .filter_map(field)
+            .find_map(|id| self.processes.get(id).copied());
+        let own = candidate
+            .sent
+            .and_then(|(sender, _)| self.ids[sender.0].as_ref());
         // A key may be a tuple of a process and a port, or of a sender and a receiver.
         let keys = candidate.path.iter().flat_map(|key| match key {
             Value::Seq(parts) if !self.processes.contains_key(key) => parts.iter().collect(),
             key => vec![key],
         });
-        let mut keys = keys.filter(|key| Some(*key) != own && !self.shared.contains(&candidate.channel));
+        let mut keys =
+            keys.filter(|key| Some(*key) != own && !self.shared.contains(&candidate.channel));
         named.or_else(|| keys.find_map(|key| self.processes.get(key).copied()))
     }
 
@@ -132,20 +170,37 @@ impl Ledger {
         // The process that receives from each queue, or `None` if several do.
         let mut readers: HashMap<(usize, &[Value]), Option<LaneId>> = HashMap::new();
         for candidate in &self.candidates {
-            let Some((sender, _)) = candidate.sent else { continue };
-            let is_addressed = || candidate.is_posted && self.addressee(candidate).is_some_and(|to| to != sender);
+            let Some((sender, _)) = candidate.sent else {
+                continue;
+            };
+            let is_addressed =
+                || candidate.is_posted && self.addressee(candidate).is_some_and(|to| to != sender);
             if !mailboxes.contains(&candidate.channel)
-                && (candidate.received.iter().any(|(receiver, _)| *receiver != sender) || is_addressed())
+                && (candidate
+                    .received
+                    .iter()
+                    .any(|(receiver, _)| *receiver != sender)
+                    || is_addressed())
             {
                 mailboxes.insert(candidate.channel);
             }
-            for (receiver, _) in candidate.received.iter().filter(|_| !candidate.path.is_empty()) {
-                let reader = readers.entry((candidate.channel, &candidate.path[..])).or_insert(Some(*receiver));
+            for (receiver, _) in candidate
+                .received
+                .iter()
+                .filter(|_| !candidate.path.is_empty())
+            {
+                let reader = readers
+                    .entry((candidate.channel, &candidate.path[..]))
+                    .or_insert(Some(*receiver));
                 *reader = reader.filter(|known| known == receiver);
             }
         }
         let mut messages = Vec::new();
-        for candidate in self.candidates.iter().filter(|candidate| mailboxes.contains(&candidate.channel)) {
+        for candidate in self
+            .candidates
+            .iter()
+            .filter(|candidate| mailboxes.contains(&candidate.channel))
+        {
             let (from, sent) = candidate.sent.unzip();
             let message = |to, received, lost| Message {
                 label: caption::of(&candidate.value),
@@ -157,10 +212,22 @@ impl Ledger {
                 received,
                 lost,
             };
-            messages.extend(candidate.received.iter().map(|(to, step)| message(Some(*to), Some(*step), None)));
+            messages.extend(
+                candidate
+                    .received
+                    .iter()
+                    .map(|(to, step)| message(Some(*to), Some(*step), None)),
+            );
             if candidate.received.is_empty() {
-                let reader = readers.get(&(candidate.channel, &candidate.path[..])).copied().flatten();
-                messages.push(message(reader.or_else(|| self.addressee(candidate)), None, candidate.lost));
+                let reader = readers
+                    .get(&(candidate.channel, &candidate.path[..]))
+                    .copied()
+                    .flatten();
+                messages.push(message(
+                    reader.or_else(|| self.addressee(candidate)),
+                    None,
+                    candidate.lost,
+                ));
             }
         }
         messages.sort_by_key(|message| message.sent);

@@ -7,8 +7,8 @@ use mpcal_values::Value;
 
 use crate::delta::diff;
 use crate::document::{
-    Access, Branch, Choice, Document, Fault, Label, LabelId, Lane, LaneId, Live, Origin, Outcome, OutcomeKind,
-    SourceId, SourceRecord, SpanId, Step, StepKind, StepRecord, Variable, VariableId,
+    Access, Branch, Choice, Document, Fault, Label, LabelId, Lane, LaneId, Live, Origin, Outcome,
+    OutcomeKind, SourceId, SourceRecord, SpanId, Step, StepKind, StepRecord, Variable, VariableId,
 };
 use crate::messages::Ledger;
 use crate::value::{place, Json};
@@ -80,19 +80,30 @@ impl Run {
     pub fn source(&mut self, name: &str, text: impl FnOnce() -> String) -> SourceId {
         self.hide_directory(name);
         let sources = &mut self.document.sources;
-        SourceId(sources.iter().position(|source| source.name == name).unwrap_or_else(|| {
-            sources.push(SourceRecord { name: name.to_owned(), text: text() });
-            sources.len() - 1
-        }))
+        SourceId(
+            sources
+                .iter()
+                .position(|source| source.name == name)
+                .unwrap_or_else(|| {
+                    sources.push(SourceRecord {
+                        name: name.to_owned(),
+                        text: text(),
+                    });
+                    sources.len() - 1
+                }),
+        )
     }
 
     /// Returns the id of a source range. Each position is a line and a column, counted from 1, and `end` is exclusive.
     pub fn span(&mut self, source: SourceId, start: (usize, usize), end: (usize, usize)) -> SpanId {
         let (end, spans) = (end.max(start), &mut self.document.spans);
-        *self.span_ids.entry([source.0, start.0, start.1, end.0, end.1]).or_insert_with_key(|span| {
-            spans.push(*span);
-            SpanId(spans.len() - 1)
-        })
+        *self
+            .span_ids
+            .entry([source.0, start.0, start.1, end.0, end.1])
+            .or_insert_with_key(|span| {
+                spans.push(*span);
+                SpanId(spans.len() - 1)
+            })
     }
 
     /// Sets the order of the groups of lanes. Without it, lanes appear in the order in which they are added.
@@ -111,10 +122,16 @@ impl Run {
     /// Returns the id of a label or action. `span` is its critical section or definition.
     pub fn label(&mut self, name: &str, span: Option<SpanId>) -> LabelId {
         let labels = &mut self.document.labels;
-        *self.label_ids.entry((name.to_owned(), span)).or_insert_with(|| {
-            labels.push(Label { name: name.to_owned(), span });
-            LabelId(labels.len() - 1)
-        })
+        *self
+            .label_ids
+            .entry((name.to_owned(), span))
+            .or_insert_with(|| {
+                labels.push(Label {
+                    name: name.to_owned(),
+                    span,
+                });
+                LabelId(labels.len() - 1)
+            })
     }
 
     /// Returns the id of a variable of the process `lane`, or of a global variable.
@@ -126,7 +143,11 @@ impl Run {
         let id = VariableId(self.values.len());
         ids.insert(name.to_owned(), id);
         self.values.push(None);
-        self.document.variables.push(Variable { name: name.to_owned(), lane, initial: None });
+        self.document.variables.push(Variable {
+            name: name.to_owned(),
+            lane,
+            initial: None,
+        });
         id
     }
 
@@ -148,10 +169,13 @@ impl Run {
         } else if matches!(self.document.origin, Origin::Trace | Origin::Simulation) {
             self.ledger.follow_accesses(index, &step);
         } else {
-            self.ledger.follow_states(index, &step, &self.document.variables, &self.values);
+            self.ledger
+                .follow_states(index, &step, &self.document.variables, &self.values);
         }
         self.document.steps.push(self.record(&step));
-        step.values.into_iter().for_each(|(variable, value)| self.values[variable.0] = Some(value));
+        step.values
+            .into_iter()
+            .for_each(|(variable, value)| self.values[variable.0] = Some(value));
         index
     }
 
@@ -164,11 +188,20 @@ impl Run {
     fn record(&self, step: &Step) -> StepRecord {
         let mut changes = Vec::new();
         for (variable, value) in &step.values {
-            diff(variable.0, self.values[variable.0].as_ref(), value, &mut changes);
+            diff(
+                variable.0,
+                self.values[variable.0].as_ref(),
+                value,
+                &mut changes,
+            );
         }
         let access = |access: &Access| {
             let kind = if access.is_write { "write" } else { "read" };
-            (kind, place(&access.parameter, &access.indices), Json(access.value.clone()))
+            (
+                kind,
+                place(&access.parameter, &access.indices),
+                Json(access.value.clone()),
+            )
         };
         StepRecord {
             kind: step.kind,
@@ -179,7 +212,12 @@ impl Run {
             span: step.span,
             branches: step.branches.clone(),
             // The changes already show a write to a plain variable.
-            accesses: step.accesses.iter().filter(|own| own.is_mapped || own.effect.is_none()).map(access).collect(),
+            accesses: step
+                .accesses
+                .iter()
+                .filter(|own| own.is_mapped || own.effect.is_none())
+                .map(access)
+                .collect(),
             changes,
         }
     }
@@ -210,35 +248,88 @@ impl Run {
         if !self.groups.is_empty() {
             sort_lanes(&mut self.document, &self.groups);
         }
-        self.private_paths.iter().for_each(|path| remove_directory(&mut self.document, path));
+        self.private_paths
+            .iter()
+            .for_each(|path| remove_directory(&mut self.document, path));
         self.document
     }
 }
 
 /// Replaces `path` with its file name wherever the document describes the run. The model's text and values are kept.
 fn remove_directory(document: &mut Document, path: &str) {
-    let Document { title, facts, outcome, sources, steps, .. } = document;
-    let name = Path::new(path).file_name().unwrap_or_default().to_string_lossy();
-    let texts = [title, &mut outcome.summary].into_iter().chain(&mut outcome.details);
-    let texts = texts.chain(facts.iter_mut().map(|(_, text)| text)).chain(sources.iter_mut().map(|own| &mut own.name));
-    for text in texts.chain(steps.iter_mut().filter_map(|step| step.text.as_mut())).filter(|text| text.contains(path)) {
+    let Document {
+        title,
+        facts,
+        outcome,
+        sources,
+        steps,
+        ..
+    } = document;
+    let name = Path::new(path)
+        .file_name()
+        .unwrap_or_default()
+        .to_string_lossy();
+    let texts = [title, &mut outcome.summary]
+        .into_iter()
+        .chain(&mut outcome.details);
+    let texts = texts
+        .chain(facts.iter_mut().map(|(_, text)| text))
+        .chain(sources.iter_mut().map(|own| &mut own.name));
+    for text in texts
+        .chain(steps.iter_mut().filter_map(|step| step.text.as_mut()))
+        .filter(|text| text.contains(path))
+    {
         *text = text.replace(path, &name);
     }
 }
 
 /// Sorts the lanes by their positions in `groups`, and updates each reference to a lane.
 fn sort_lanes(document: &mut Document, groups: &[String]) {
-    let mut lanes: Vec<_> = std::mem::take(&mut document.lanes).into_iter().enumerate().collect();
+    let mut lanes: Vec<_> = std::mem::take(&mut document.lanes)
+        .into_iter()
+        .enumerate()
+        .collect();
     lanes.sort_by_cached_key(|(_, lane)| {
-        (groups.iter().position(|group| Some(group) == lane.group.as_ref()), lane.id.clone(), lane.name.clone())
+        (
+            groups
+                .iter()
+                .position(|group| Some(group) == lane.group.as_ref()),
+            lane.id.clone(),
+            lane.name.clone(),
+        )
     });
     let mut moved = vec![LaneId(0); lanes.len()];
-    lanes.iter().enumerate().for_each(|(new, (old, _))| moved[*old] = LaneId(new));
+    lanes
+        .iter()
+        .enumerate()
+        .for_each(|(new, (old, _))| moved[*old] = LaneId(new));
     document.lanes = lanes.into_iter().map(|(_, lane)| lane).collect();
-    let choices = document.live.iter_mut().flat_map(|live| &mut live.choices).map(|choice| &mut choice.0);
-    let steps = document.steps.iter_mut().chain(choices).map(|step| &mut step.lane);
-    let variables = document.variables.iter_mut().map(|variable| &mut variable.lane);
-    let messages = document.messages.iter_mut().flat_map(|message| [&mut message.from, &mut message.to]);
-    let faults = document.faults.iter_mut().flat_map(|fault| &mut fault.lanes);
-    steps.chain(variables).chain(messages).flatten().chain(faults).for_each(|lane| *lane = moved[lane.0]);
+    let choices = document
+        .live
+        .iter_mut()
+        .flat_map(|live| &mut live.choices)
+        .map(|choice| &mut choice.0);
+    let steps = document
+        .steps
+        .iter_mut()
+        .chain(choices)
+        .map(|step| &mut step.lane);
+    let variables = document
+        .variables
+        .iter_mut()
+        .map(|variable| &mut variable.lane);
+    let messages = document
+        .messages
+        .iter_mut()
+        .flat_map(|message| [&mut message.from, &mut message.to]);
+    let faults = document
+        .faults
+        .iter_mut()
+        .flat_map(|fault| &mut fault.lanes);
+    steps
+        .chain(variables)
+        .chain(messages)
+        .flatten()
+        .chain(faults)
+        .for_each(|lane| *lane = moved[lane.0]);
 }

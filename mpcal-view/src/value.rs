@@ -30,16 +30,27 @@ impl Serialize for Borrowed<'_> {
             Value::Str(text) => serializer.serialize_str(text.as_str()),
             Value::Model(name) => tagged(serializer, "model", &name.as_str()),
             Value::Seq(items) => serializer.collect_seq(items.iter().map(Borrowed)),
-            Value::Set(set) => tagged(serializer, "set", &set.iter().map(Borrowed).collect::<Vec<_>>()),
+            Value::Set(set) => tagged(
+                serializer,
+                "set",
+                &set.iter().map(Borrowed).collect::<Vec<_>>(),
+            ),
             Value::Function(function) => {
-                let entries: Vec<_> = function.iter().map(|(key, value)| (Json(key), Borrowed(value))).collect();
+                let entries: Vec<_> = function
+                    .iter()
+                    .map(|(key, value)| (Json(key), Borrowed(value)))
+                    .collect();
                 tagged(serializer, "map", &entries)
             }
         }
     }
 }
 
-fn tagged<S: Serializer>(serializer: S, tag: &str, content: &impl Serialize) -> Result<S::Ok, S::Error> {
+fn tagged<S: Serializer>(
+    serializer: S,
+    tag: &str,
+    content: &impl Serialize,
+) -> Result<S::Ok, S::Error> {
     let mut map = serializer.serialize_map(Some(1))?;
     map.serialize_entry(tag, content)?;
     map.end()
@@ -69,21 +80,28 @@ pub(crate) fn entries(value: &Value) -> Vec<(Value, &Value)> {
     match value {
         Value::Seq(items) => (1..).map(Value::Int).zip(items.iter()).collect(),
         Value::Function(function) => function.iter().collect(),
-        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) | Value::Set(_) => Vec::new(),
+        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) | Value::Set(_) => {
+            Vec::new()
+        }
     }
 }
 
 /// Returns `value[key]`, or `None` if there is no such entry.
 pub(crate) fn entry<'v>(value: &'v Value, key: &Value) -> Option<&'v Value> {
     match (value, key) {
-        (Value::Seq(items), Value::Int(index)) if (1..=items.len() as i64).contains(index) => items.at(*index).ok(),
+        (Value::Seq(items), Value::Int(index)) if (1..=items.len() as i64).contains(index) => {
+            items.at(*index).ok()
+        }
         (Value::Function(function), _) => function.get(key),
         _ => None,
     }
 }
 
 pub(crate) fn is_scalar(value: &Value) -> bool {
-    matches!(value, Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_))
+    matches!(
+        value,
+        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_)
+    )
 }
 
 pub(crate) fn is_record(value: &Value) -> bool {
@@ -92,10 +110,14 @@ pub(crate) fn is_record(value: &Value) -> bool {
 
 /// Formats a name with the keys that select a part of it, such as `network[2].queue`.
 pub(crate) fn place(name: &str, keys: &[Value]) -> String {
-    let is_field = |text: &str| !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let is_field = |text: &str| {
+        !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+    };
     let key = |key: &Value| match key {
         Value::Str(field) if is_field(field.as_str()) => format!(".{}", field.as_str()),
         key => format!("[{}]", abbreviate(key, 40)),
     };
-    std::iter::once(name.to_owned()).chain(keys.iter().map(key)).collect()
+    std::iter::once(name.to_owned())
+        .chain(keys.iter().map(key))
+        .collect()
 }

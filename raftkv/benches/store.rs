@@ -23,31 +23,66 @@ const COMMANDS: i64 = 100_000;
 /// Returns a log entry with a put to `key`. The clients take turns, so `index` determines the client and its request
 /// number.
 fn entry(index: i64, key: i64) -> Entry {
-    let (key, value) = (store::blob(format!("key-{key:08}").as_bytes()), store::blob(&[b'x'; 100]));
+    let (key, value) = (
+        store::blob(format!("key-{key:08}").as_bytes()),
+        store::blob(&[b'x'; 100]),
+    );
     let command = store::single(store::put(key, value, 0));
-    let (client, number, seen) = (1 + index % CLIENTS, 1 + index / CLIENTS, (index - CLIENTS).max(0));
-    Entry { request: Request { client, number, seen, command }, term: 1, origin: 1, end: 0, change: Seq::new() }
+    let (client, number, seen) = (
+        1 + index % CLIENTS,
+        1 + index / CLIENTS,
+        (index - CLIENTS).max(0),
+    );
+    Entry {
+        request: Request {
+            client,
+            number,
+            seen,
+            command,
+        },
+        term: 1,
+        origin: 1,
+        end: 0,
+        change: Seq::new(),
+    }
 }
 
 fn main() {
-    let constants =
-        Constants { history: 10_000, sessions: 10_000, ..Constants::checked(store::between, store::total_size) };
+    let constants = Constants {
+        history: 10_000,
+        sessions: 10_000,
+        ..Constants::checked(store::between, store::total_size)
+    };
     println!("| commands at a time | microseconds for one |\n| --- | --- |");
     for batch in [1, 8, 32] {
-        let mut machine = constants.new_machine().expect("`NewMachine` is a constant expression");
+        let mut machine = constants
+            .new_machine()
+            .expect("`NewMachine` is a constant expression");
         let (mut random, mut spent, mut index) = (fastrand::Rng::with_seed(1), Duration::ZERO, 0);
         while index < 2 * COMMANDS {
-            let entries: Seq<Entry> = (index..index + batch).map(|at| entry(at, random.i64(0..KEYS))).collect();
+            let entries: Seq<Entry> = (index..index + batch)
+                .map(|at| entry(at, random.i64(0..KEYS)))
+                .collect();
             let (before, started) = (machine.clone(), Instant::now());
-            machine = constants.carry_out_all(machine, index + 1, &entries).expect("every put applies");
+            machine = constants
+                .carry_out_all(machine, index + 1, &entries)
+                .expect("every put applies");
             drop(before);
             // Every put creates one revision, and the empty store has revision 1.
-            assert_eq!(constants.revision(&machine.store).expect("the revision does not overflow"), 1 + index + batch);
+            assert_eq!(
+                constants
+                    .revision(&machine.store)
+                    .expect("the revision does not overflow"),
+                1 + index + batch
+            );
             if index >= COMMANDS {
                 spent += started.elapsed();
             }
             index += batch;
         }
-        println!("| {batch} | {:.1} |", spent.as_secs_f64() * 1e6 / COMMANDS as f64);
+        println!(
+            "| {batch} | {:.1} |",
+            spent.as_secs_f64() * 1e6 / COMMANDS as f64
+        );
     }
 }

@@ -116,7 +116,12 @@ pub(crate) enum Command {
         #[arg(long)]
         prefix: bool,
         /// The first revision to report, which must not have been compacted; by default, the next revision
-        #[arg(long, value_name = "REVISION", default_value_t = 0, hide_default_value = true)]
+        #[arg(
+            long,
+            value_name = "REVISION",
+            default_value_t = 0,
+            hide_default_value = true
+        )]
         #[arg(value_parser = value_parser!(i64).range(0..))]
         since: i64,
         #[command(flatten)]
@@ -179,12 +184,22 @@ pub(crate) enum Command {
 #[derive(Args)]
 pub(crate) struct Demo {
     /// Number of clients
-    #[arg(long, value_name = "N", default_value_t = 4, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 4,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(1..=1000))]
     pub clients: i64,
 
     /// Number of writes per client in each phase of the demo
-    #[arg(long, value_name = "N", default_value_t = 100, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 100,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(1..=1_000_000))]
     pub writes: i64,
 

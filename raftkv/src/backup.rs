@@ -21,17 +21,49 @@ const MAX_REVISION: i64 = i64::MAX / 2;
 
 /// Returns the records of a backup of `store`, in the order of the file.
 pub fn records(store: &Store) -> impl Iterator<Item = Record> + Send + '_ {
-    let leases = store.leases.iter().map(|(id, lease)| Record::Lease(LeaseRecord { id, ttl: lease.ttl }));
+    let leases = store
+        .leases
+        .iter()
+        .map(|(id, lease)| Record::Lease(LeaseRecord { id, ttl: lease.ttl }));
     // An alarm concerns the servers of the old cluster.
-    let meta = store.meta.iter().filter(|(name, _)| !name.starts_with("alarm/")).map(|(name, entry)| {
-        Record::Meta(MetaRecord { name: (*name).to_owned(), version: entry.version, value: (*entry.value).clone() })
-    });
+    let meta = store
+        .meta
+        .iter()
+        .filter(|(name, _)| !name.starts_with("alarm/"))
+        .map(|(name, entry)| {
+            Record::Meta(MetaRecord {
+                name: (*name).to_owned(),
+                version: entry.version,
+                value: (*entry.value).clone(),
+            })
+        });
     let keys = store.keys.iter().map(|(key, content)| {
-        let Content { value, version, created, modified, lease, .. } = content.clone();
-        Record::Key(KeyRecord { key: (*key).clone(), value: (*value).clone(), version, created, modified, lease })
+        let Content {
+            value,
+            version,
+            created,
+            modified,
+            lease,
+            ..
+        } = content.clone();
+        Record::Key(KeyRecord {
+            key: (*key).clone(),
+            value: (*value).clone(),
+            version,
+            created,
+            modified,
+            lease,
+        })
     });
-    let last = store.history.at(store.history.len() as i64).unwrap_or(&store.boundary);
-    let changed = last.steps.iter().flat_map(Function::keys).map(|key| Record::Changed((*key).clone()));
+    let last = store
+        .history
+        .at(store.history.len() as i64)
+        .unwrap_or(&store.boundary);
+    let changed = last
+        .steps
+        .iter()
+        .flat_map(Function::keys)
+        .map(|key| Record::Changed((*key).clone()));
     leases.chain(meta).chain(keys).chain(changed)
 }
 
@@ -49,40 +81,91 @@ pub fn header(store: &Store, cluster_id: u64) -> Header {
 /// Fails if the file cannot be read, is malformed or is inconsistent, or if the revision would be too high.
 pub fn restore(reader: &mut Reader, bump: u64) -> Result<Store> {
     let revision = reader.header().revision;
-    let compacted = revision.checked_add_unsigned(bump).filter(|revision| *revision <= MAX_REVISION);
-    let compacted = compacted.with_context(|| format!("revision {revision} plus {bump} exceeds {MAX_REVISION}"))?;
+    let compacted = revision
+        .checked_add_unsigned(bump)
+        .filter(|revision| *revision <= MAX_REVISION);
+    let compacted = compacted
+        .with_context(|| format!("revision {revision} plus {bump} exceeds {MAX_REVISION}"))?;
     // The leader sets the history limit and the quota from its own settings.
-    let mut store = Store { compacted, history_limit: store::UNCHECKED, ..defaults::client_constants(1).new_store()? };
+    let mut store = Store {
+        compacted,
+        history_limit: store::UNCHECKED,
+        ..defaults::client_constants(1).new_store()?
+    };
     let (mut steps, mut changed) = (Vec::new(), BTreeSet::new());
     while let Some(record) = reader.next_record()? {
         match record {
             Record::Lease(LeaseRecord { id, ttl }) => {
-                ensure!(id != 0 && store.leases.get(&id).is_none(), "lease {id:x} is invalid or occurs twice");
-                store.leases.insert(id, Lease { ttl, renewals: 0, grant: 0, keys: Set::new() });
+                ensure!(
+                    id != 0 && store.leases.get(&id).is_none(),
+                    "lease {id:x} is invalid or occurs twice"
+                );
+                store.leases.insert(
+                    id,
+                    Lease {
+                        ttl,
+                        renewals: 0,
+                        grant: 0,
+                        keys: Set::new(),
+                    },
+                );
             }
-            Record::Meta(MetaRecord { name, version, value }) => {
-                ensure!((1..=MAX_REVISION).contains(&version), "the entry {name:?} has the invalid version {version}");
+            Record::Meta(MetaRecord {
+                name,
+                version,
+                value,
+            }) => {
+                ensure!(
+                    (1..=MAX_REVISION).contains(&version),
+                    "the entry {name:?} has the invalid version {version}"
+                );
                 store.serial = store.serial.max(version);
-                store.meta.insert(Str::from(name), Meta { version, value: Blob::new(value) });
+                store.meta.insert(
+                    Str::from(name),
+                    Meta {
+                        version,
+                        value: Blob::new(value),
+                    },
+                );
             }
             Record::Key(record) => insert_key(&mut store, record, revision)?,
             Record::Changed(key) if bump == 0 && changed.insert(key.clone()) => {
                 let key = Blob::new(key);
                 let after = store.keys.get(&key).cloned().unwrap_or_else(store::absent);
-                steps.push(Function::from_iter([(key, Change { before: store::absent(), after })]));
+                steps.push(Function::from_iter([(
+                    key,
+                    Change {
+                        before: store::absent(),
+                        after,
+                    },
+                )]));
             }
             Record::Changed(_) => {}
         }
     }
-    store.boundary = Delta { steps: Seq::from_iter(steps), size: 0 };
+    store.boundary = Delta {
+        steps: Seq::from_iter(steps),
+        size: 0,
+    };
     Ok(store)
 }
 
 fn insert_key(store: &mut Store, record: KeyRecord, revision: i64) -> Result<()> {
-    let KeyRecord { key, value, version, created, modified, lease } = record;
+    let KeyRecord {
+        key,
+        value,
+        version,
+        created,
+        modified,
+        lease,
+    } = record;
     let (size, key) = (store::content_size(&key, &value), Blob::new(key));
     let name = || key.escape_ascii().to_string();
-    ensure!(store.keys.get(&key).is_none(), "the key \"{}\" occurs twice", name());
+    ensure!(
+        store.keys.get(&key).is_none(),
+        "the key \"{}\" occurs twice",
+        name()
+    );
     ensure!(
         (1..=MAX_REVISION).contains(&version) && 1 <= created && created <= modified && modified <= revision,
         "the key \"{}\" has version {version} and revisions {created} and {modified}, in a backup of revision {revision}",
@@ -91,9 +174,22 @@ fn insert_key(store: &mut Store, record: KeyRecord, revision: i64) -> Result<()>
     match store.leases.get_mut(&lease) {
         Some(lease) => lease.keys.insert(key.clone()),
         None if lease == 0 => {}
-        None => bail!("the key \"{}\" has the lease {lease:x}, which the backup lacks", name()),
+        None => bail!(
+            "the key \"{}\" has the lease {lease:x}, which the backup lacks",
+            name()
+        ),
     }
     store.live += size;
-    store.keys.insert(key, Content { value: Blob::new(value), version, created, modified, lease, size });
+    store.keys.insert(
+        key,
+        Content {
+            value: Blob::new(value),
+            version,
+            created,
+            modified,
+            lease,
+            size,
+        },
+    );
     Ok(())
 }

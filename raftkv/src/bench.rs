@@ -44,7 +44,8 @@ pub(crate) async fn run(arguments: &Arguments) -> Result<()> {
 
     let mut watches = Vec::new();
     for number in 0..arguments.watchers {
-        let servers = servers[number as usize % servers.len()].for_client(number as usize / servers.len());
+        let servers =
+            servers[number as usize % servers.len()].for_client(number as usize / servers.len());
         watches.push(servers.watch(key(number % arguments.keys)).await?);
     }
 
@@ -54,7 +55,9 @@ pub(crate) async fn run(arguments: &Arguments) -> Result<()> {
         let counters = counters.clone();
         watchers.spawn(async move {
             while let Ok(Some(response)) = watch.message().await {
-                counters.events.fetch_add(response.events.len() as u64, Ordering::Relaxed);
+                counters
+                    .events
+                    .fetch_add(response.events.len() as u64, Ordering::Relaxed);
             }
         });
     }
@@ -77,18 +80,29 @@ pub(crate) async fn run(arguments: &Arguments) -> Result<()> {
         () = print_progress(&counters, arguments.connection.json) => {}
     }
     let latencies = counters.latencies.lock();
-    let report = Report::new(arguments.clients, &counters, counters.started.elapsed(), &latencies);
+    let report = Report::new(
+        arguments.clients,
+        &counters,
+        counters.started.elapsed(),
+        &latencies,
+    );
     if arguments.connection.json {
         println!("{}", serde_json::to_string(&report)?);
     } else {
         report.print();
     }
     if let Some(file) = &arguments.plot {
-        let title = format!("{} clients, {:.0} commands a second", arguments.clients, report.commands_per_second);
+        let title = format!(
+            "{} clients, {:.0} commands a second",
+            arguments.clients, report.commands_per_second
+        );
         std::fs::write(file, plot::svg(&title, &latencies))
             .with_context(|| format!("cannot write {}", file.display()))?;
     }
-    ensure!(report.commands > 0, "the benchmark completed no command; check the cluster with `raftkv status`");
+    ensure!(
+        report.commands > 0,
+        "the benchmark completed no command; check the cluster with `raftkv status`"
+    );
     Ok(())
 }
 
@@ -163,23 +177,35 @@ impl BenchCounters {
             events: AtomicU64::default(),
             last_completion: AtomicU64::default(),
             longest_pause: AtomicU64::default(),
-            latencies: Mutex::new(Histogram::new_with_max(MAX_LATENCY_NANOS, 3).expect("the bounds are valid")),
+            latencies: Mutex::new(
+                Histogram::new_with_max(MAX_LATENCY_NANOS, 3).expect("the bounds are valid"),
+            ),
         }
     }
 
     fn record_completion(&self, latency: Duration) {
-        self.latencies.lock().saturating_record(latency.as_nanos() as u64);
+        self.latencies
+            .lock()
+            .saturating_record(latency.as_nanos() as u64);
         self.commands.fetch_add(1, Ordering::Relaxed);
         let now = self.started.elapsed().as_nanos() as u64;
         let before = self.last_completion.fetch_max(now, Ordering::Relaxed);
-        self.longest_pause.fetch_max(now.saturating_sub(before), Ordering::Relaxed);
+        self.longest_pause
+            .fetch_max(now.saturating_sub(before), Ordering::Relaxed);
     }
 
     /// Returns the number of completed commands, the number of failures, and the longest time without a completion.
     fn totals(&self) -> (u64, u64, Duration) {
         let read = |count: &AtomicU64| count.load(Ordering::Relaxed);
-        let since_last = self.started.elapsed().saturating_sub(Duration::from_nanos(read(&self.last_completion)));
-        (read(&self.commands), read(&self.failures), since_last.max(Duration::from_nanos(read(&self.longest_pause))))
+        let since_last = self
+            .started
+            .elapsed()
+            .saturating_sub(Duration::from_nanos(read(&self.last_completion)));
+        (
+            read(&self.commands),
+            read(&self.failures),
+            since_last.max(Duration::from_nanos(read(&self.longest_pause))),
+        )
     }
 }
 
@@ -195,7 +221,9 @@ struct BenchClient {
 impl BenchClient {
     async fn run_until(mut self, deadline: Instant) {
         let mut started = Instant::now();
-        while started < deadline && self.counters.commands.load(Ordering::Relaxed) < self.counters.command_limit {
+        while started < deadline
+            && self.counters.commands.load(Ordering::Relaxed) < self.counters.command_limit
+        {
             let result = self.run_next_action().await;
             let ended = Instant::now();
             if result.is_ok() {

@@ -27,7 +27,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::host::{self, Address};
-use mpcal_runtime::resource::{input, output, Family, Input, InputSender, Output, OutputReceiver, Secret, Timer};
+use mpcal_runtime::resource::{
+    input, output, Family, Input, InputSender, Output, OutputReceiver, Secret, Timer,
+};
 use mpcal_runtime::value::{Seq, Str};
 use mpcal_runtime::Node;
 use parking_lot::Mutex;
@@ -39,9 +41,12 @@ use self::directory::Directory;
 use crate::compat::{to_current, to_released};
 use crate::model::{Action, Command, Content, Outcome};
 use crate::raft::{
-    self, Answered, Asked, ClientParameters, Constants, Queued, Reply, ReplyRecord, Report, Request, Sometimes,
+    self, Answered, Asked, ClientParameters, Constants, Queued, Reply, ReplyRecord, Report,
+    Request, Sometimes,
 };
-use crate::wire::{self, ClientRequest, Reader, ServerResponse, Status, Writer, MAX_ACTIONS, MAX_FRAME};
+use crate::wire::{
+    self, ClientRequest, Reader, ServerResponse, Status, Writer, MAX_ACTIONS, MAX_FRAME,
+};
 use crate::{defaults, network, store, text};
 
 pub use self::watch::{Event, Watcher};
@@ -68,7 +73,8 @@ impl Asked for Input<raft::Command> {}
 impl Answered for Output<Report> {}
 
 /// The range of the randomized timeout after which a session resends its request, possibly to another server.
-const RETRY_TIMEOUT: std::ops::Range<Duration> = Duration::from_millis(300)..Duration::from_millis(500);
+const RETRY_TIMEOUT: std::ops::Range<Duration> =
+    Duration::from_millis(300)..Duration::from_millis(500);
 /// The time that a server may stay silent after a request before the client reconnects.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout for connecting to a server and completing the handshake.
@@ -84,7 +90,8 @@ pub const MAX_SIZE: usize = 1536 << 10;
 const _: () = assert!(2 * MAX_SIZE < MAX_FRAME);
 
 /// The message for a put that the store refuses.
-const NO_SPACE: &str = "the store has reached its quota: delete keys or compact the history, and disarm any alarm";
+const NO_SPACE: &str =
+    "the store has reached its quota: delete keys or compact the history, and disarm any alarm";
 
 /// An error returned by [`Client`] or [`Watcher`].
 #[derive(Debug, thiserror::Error)]
@@ -97,7 +104,9 @@ pub enum Error {
     TimedOut,
     /// The command may or may not have been applied. While the client was retrying it, the servers evicted the client's
     /// session, which is the record that they use to recognize retries.
-    #[error("the servers evicted this client's session; the command may or may not have been applied")]
+    #[error(
+        "the servers evicted this client's session; the command may or may not have been applied"
+    )]
     Forgotten,
     /// A watch cannot continue, because the server has discarded (compacted) changes that the watch needs. The field is
     /// the last revision whose changes were discarded.
@@ -190,8 +199,21 @@ impl Client {
     ///
     /// # Errors
     /// Returns [`Error::Unreachable`] if no endpoint completes the handshake.
-    pub async fn connect(endpoints: &[SocketAddr], secret: Option<Secret>, timeout: Duration) -> Result<Self, Error> {
-        Self::discover(&endpoints.iter().copied().map(Address::from).collect::<Vec<_>>(), secret, timeout).await
+    pub async fn connect(
+        endpoints: &[SocketAddr],
+        secret: Option<Secret>,
+        timeout: Duration,
+    ) -> Result<Self, Error> {
+        Self::discover(
+            &endpoints
+                .iter()
+                .copied()
+                .map(Address::from)
+                .collect::<Vec<_>>(),
+            secret,
+            timeout,
+        )
+        .await
     }
 
     /// Connects like [`connect`](Self::connect), to endpoints that may be names.
@@ -200,12 +222,25 @@ impl Client {
     ///
     /// # Errors
     /// Returns [`Error::Unreachable`] if no endpoint completes the handshake.
-    pub async fn discover(endpoints: &[Address], secret: Option<Secret>, timeout: Duration) -> Result<Self, Error> {
+    pub async fn discover(
+        endpoints: &[Address],
+        secret: Option<Secret>,
+        timeout: Duration,
+    ) -> Result<Self, Error> {
         let mut errors = Vec::new();
         for endpoint in endpoints {
-            match host::timeout(HANDSHAKE_TIMEOUT.min(timeout), wire::connect_to(endpoint, secret.as_ref())).await {
+            match host::timeout(
+                HANDSHAKE_TIMEOUT.min(timeout),
+                wire::connect_to(endpoint, secret.as_ref()),
+            )
+            .await
+            {
                 Ok(Ok((welcome, ..))) => {
-                    let servers = welcome.servers.into_iter().map(|(id, socket)| (id, socket.into())).collect();
+                    let servers = welcome
+                        .servers
+                        .into_iter()
+                        .map(|(id, socket)| (id, socket.into()))
+                        .collect();
                     return Ok(Self::start(servers, endpoints.to_vec(), secret, timeout));
                 }
                 Ok(Err(error)) => errors.push(format!("{endpoint}: {error}")),
@@ -219,9 +254,16 @@ impl Client {
     ///
     /// `timeout` applies to each command.
     #[must_use]
-    pub fn new(addresses: BTreeMap<i64, SocketAddr>, secret: Option<Secret>, timeout: Duration) -> Self {
+    pub fn new(
+        addresses: BTreeMap<i64, SocketAddr>,
+        secret: Option<Secret>,
+        timeout: Duration,
+    ) -> Self {
         Self::start(
-            addresses.into_iter().map(|(id, socket)| (id, socket.into())).collect(),
+            addresses
+                .into_iter()
+                .map(|(id, socket)| (id, socket.into()))
+                .collect(),
             Vec::new(),
             secret,
             timeout,
@@ -234,13 +276,24 @@ impl Client {
         secret: Option<Secret>,
         timeout: Duration,
     ) -> Self {
-        let (addresses, directory) =
-            (network::unresolved(&servers), Arc::new(Directory::new(servers, endpoints, secret)));
-        let (mut links, routes, mut requests) = (JoinSet::new(), Arc::new(SessionRoutes::default()), BTreeMap::new());
+        let (addresses, directory) = (
+            network::unresolved(&servers),
+            Arc::new(Directory::new(servers, endpoints, secret)),
+        );
+        let (mut links, routes, mut requests) = (
+            JoinSet::new(),
+            Arc::new(SessionRoutes::default()),
+            BTreeMap::new(),
+        );
         for server in addresses.keys() {
             let (request, outgoing) = output(MAX_REQUESTS);
             requests.insert(*server, request);
-            links.spawn(host::task(run_connection(*server, directory.clone(), outgoing, routes.clone())));
+            links.spawn(host::task(run_connection(
+                *server,
+                directory.clone(),
+                outgoing,
+                routes.clone(),
+            )));
         }
         if directory.discovers() {
             let directory = directory.clone();
@@ -248,7 +301,16 @@ impl Client {
         }
         let constants = Arc::new(defaults::client_constants(addresses.len()));
         let idle = Mutex::default();
-        Self { constants, addresses, requests, routes, idle, timeout, directory, _links: links }
+        Self {
+            constants,
+            addresses,
+            requests,
+            routes,
+            idle,
+            timeout,
+            directory,
+            _links: links,
+        }
     }
 
     /// Returns the client address that each server had when this client was created, by server id.
@@ -263,7 +325,14 @@ impl Client {
     /// Returns [`Error::TimedOut`] if no reply arrives in time. See [`run`](Self::run) for the other errors.
     pub async fn get(&self, key: &str) -> Result<Option<Entry>, Error> {
         let key = text::encode(key);
-        self.run_action(&key, Action::Get { from: key.clone(), to: key.clone() }).await
+        self.run_action(
+            &key,
+            Action::Get {
+                from: key.clone(),
+                to: key.clone(),
+            },
+        )
+        .await
     }
 
     /// Writes `value` to `key` and returns the key's new version.
@@ -273,7 +342,11 @@ impl Client {
     /// [`Error::Internal`] if the store has reached its quota. See [`run`](Self::run) for the other errors.
     pub async fn put(&self, key: &str, value: &str) -> Result<i64, Error> {
         let key = text::encode(key);
-        let put = Action::Put { key: key.clone(), value: text::encode(value), lease: 0 };
+        let put = Action::Put {
+            key: key.clone(),
+            value: text::encode(value),
+            lease: 0,
+        };
         let before = self.run_action(&key, put).await?;
         Ok(before.map_or(0, |before| before.version) + 1)
     }
@@ -285,15 +358,29 @@ impl Client {
     /// [`run`](Self::run) for the other errors.
     pub async fn delete(&self, key: &str) -> Result<Option<Entry>, Error> {
         let key = text::encode(key);
-        self.run_action(&key, Action::Delete { from: key.clone(), to: key.clone() }).await
+        self.run_action(
+            &key,
+            Action::Delete {
+                from: key.clone(),
+                to: key.clone(),
+            },
+        )
+        .await
     }
 
     /// Runs a command with a single action, and returns the entry that `key` had before the action.
     async fn run_action(&self, key: &Str, action: Action) -> Result<Option<Entry>, Error> {
         let reads = matches!(action, Action::Get { .. });
         let (conditions, otherwise) = (Seq::new(), Seq::new());
-        let command = Command { reads, conditions, then: Seq::from([action]), otherwise };
-        let Outcome { possible, results, .. } = self.run(command).await?;
+        let command = Command {
+            reads,
+            conditions,
+            then: Seq::from([action]),
+            otherwise,
+        };
+        let Outcome {
+            possible, results, ..
+        } = self.run(command).await?;
         if !possible {
             return Err(Error::Internal(NO_SPACE.to_owned()));
         }
@@ -314,7 +401,9 @@ impl Client {
         if size(&command) > MAX_SIZE || !wire::is_within_action_limit(&command) {
             return Err(Error::TooLarge);
         }
-        Ok(to_released::outcome(&self.run_current(to_current::command(&command)).await?))
+        Ok(to_released::outcome(
+            &self.run_current(to_current::command(&command)).await?,
+        ))
     }
 
     /// Runs a command of the current model like [`run`](Self::run).
@@ -331,7 +420,9 @@ impl Client {
             self.idle.lock().push(session);
             Ok(report)
         };
-        let report: Report = host::timeout(self.timeout, called).await.map_err(|_| Error::TimedOut)??;
+        let report: Report = host::timeout(self.timeout, called)
+            .await
+            .map_err(|_| Error::TimedOut)??;
         if report.known && report.outcome.failure != raft::Failure::Evicted {
             Ok(report.outcome)
         } else {
@@ -345,7 +436,10 @@ impl Client {
         let (commands, wish) = input(1);
         let (report, reports) = output(1);
         let (reply_sender, replies) = input(MAX_REPLIES);
-        let requests = self.requests.iter().map(|(server, queue)| (*server, queue.clone()));
+        let requests = self
+            .requests
+            .iter()
+            .map(|(server, queue)| (*server, queue.clone()));
         let parameters = ClientParameters {
             wish,
             requests: requests.collect::<Family<_, _>>(),
@@ -356,16 +450,27 @@ impl Client {
         let mut node = Node::new();
         node.spawn(raft::Client::new(id, &self.constants, parameters).map_err(|e| internal(&e))?);
         self.routes.0.lock().insert(id, reply_sender);
-        Ok(ClientSession { id, commands, reports, routes: self.routes.clone(), _node: node })
+        Ok(ClientSession {
+            id,
+            commands,
+            reports,
+            routes: self.routes.clone(),
+            _node: node,
+        })
     }
 
     /// Queries all servers concurrently, and returns the status or the error of each, by server id.
     pub async fn status(&self) -> BTreeMap<i64, io::Result<Status>> {
-        let queries = self
-            .addresses
-            .keys()
-            .map(|server| async { (*server, query_status(&self.directory, *server, &[ClientRequest::Status]).await) });
-        futures_util::future::join_all(queries).await.into_iter().collect()
+        let queries = self.addresses.keys().map(|server| async {
+            (
+                *server,
+                query_status(&self.directory, *server, &[ClientRequest::Status]).await,
+            )
+        });
+        futures_util::future::join_all(queries)
+            .await
+            .into_iter()
+            .collect()
     }
 
     /// Sends `request` to one server, then queries and returns that server's status.
@@ -378,7 +483,10 @@ impl Client {
 }
 
 fn entry(content: &Content) -> Entry {
-    Entry { value: text::decode_lossy(&content.value), version: content.version }
+    Entry {
+        value: text::decode_lossy(&content.value),
+        version: content.version,
+    }
 }
 
 /// Returns the total length of the keys and values in `command`, in bytes.
@@ -390,13 +498,28 @@ fn size(command: &Command) -> usize {
         Action::Get { from, to } | Action::Delete { from, to } => length(from) + length(to),
         _ => 0,
     };
-    let conditions = command.conditions.iter().map(|c| length(&c.key) + length(&c.value));
-    conditions.chain(command.then.iter().chain(command.otherwise.iter()).map(action)).sum()
+    let conditions = command
+        .conditions
+        .iter()
+        .map(|c| length(&c.key) + length(&c.value));
+    conditions
+        .chain(
+            command
+                .then
+                .iter()
+                .chain(command.otherwise.iter())
+                .map(action),
+        )
+        .sum()
 }
 
 /// Opens a new connection to `server`, sends `requests`, and waits for the server to report its status.
 /// Other responses are ignored, so `requests` must include a status query.
-async fn query_status(directory: &Directory, server: i64, requests: &[ClientRequest]) -> io::Result<Status> {
+async fn query_status(
+    directory: &Directory,
+    server: i64,
+    requests: &[ClientRequest],
+) -> io::Result<Status> {
     let exchange = async {
         let (mut reader, mut writer) = directory.connect(server).await?;
         for request in requests {
@@ -449,7 +572,11 @@ type WaitingSince = Mutex<Option<Instant>>;
 ///
 /// Fails if the server stays silent for `RECONNECT_TIMEOUT` after a request, so that the client reconnects. The timeout
 /// is needed because the server's machine can die without closing the connection.
-async fn read_replies(mut reader: Reader, routes: &SessionRoutes, waiting_since: &WaitingSince) -> io::Result<()> {
+async fn read_replies(
+    mut reader: Reader,
+    routes: &SessionRoutes,
+    waiting_since: &WaitingSince,
+) -> io::Result<()> {
     let mut buffered = 0;
     loop {
         match host::timeout(RECONNECT_TIMEOUT / 4, reader.next()).await {
@@ -464,7 +591,11 @@ async fn read_replies(mut reader: Reader, routes: &SessionRoutes, waiting_since:
                 buffered = reader.buffered();
                 *waiting_since.lock() = Some(host::now());
             }
-            Err(elapsed) if waiting_since.lock().is_some_and(|since| host::now() - since >= RECONNECT_TIMEOUT) => {
+            Err(elapsed)
+                if waiting_since
+                    .lock()
+                    .is_some_and(|since| host::now() - since >= RECONNECT_TIMEOUT) =>
+            {
                 return Err(elapsed.into())
             }
             Err(_) => {}

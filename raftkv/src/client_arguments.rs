@@ -9,7 +9,12 @@ use clap::Args;
 #[derive(Args)]
 pub(crate) struct Connection {
     /// The client addresses of one or more servers; the other servers are discovered from these
-    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', env = "RAFTKV_ENDPOINTS")]
+    #[arg(
+        long,
+        value_name = "HOST:PORT",
+        value_delimiter = ',',
+        env = "RAFTKV_ENDPOINTS"
+    )]
     #[arg(default_value = "127.0.0.1:7701,127.0.0.1:7703,127.0.0.1:7705")]
     pub endpoints: Vec<String>,
     /// The file that contains the cluster's shared secret

@@ -86,7 +86,11 @@ impl Server {
     /// Fails if the settings are invalid, if the server's addresses or write-ahead log cannot be opened, or if the
     /// server is to join a cluster that has not added it.
     pub async fn start(settings: &Settings) -> Result<Self> {
-        Self::start_with(settings, defaults::server_constants(&settings.consensus, settings.storage.history)).await
+        Self::start_with(
+            settings,
+            defaults::server_constants(&settings.consensus, settings.storage.history),
+        )
+        .await
     }
 
     /// Returns the `Node` that executes this server's Raft code. The caller can use it to wait until the server stops
@@ -112,31 +116,52 @@ impl Server {
         check_owner(settings, &own, last.members.get(&id))?;
 
         // The member's record is newer than `--initial-cluster`, but not than a cluster file.
-        let details = last.members.get(&id).map_or_else(|| Details::initial(&own, settings), Details::of);
+        let details = last
+            .members
+            .get(&id)
+            .map_or_else(|| Details::initial(&own, settings), Details::of);
         if let Some(peers) = details.peers().filter(|_| own.id.is_none()) {
             own.peers = peers;
         }
         if settings.forces_new_cluster {
             data.check_repeated_force(&port, &last, &own.peers).await?;
-            last = data.force_new_cluster(&origin.0.identity, &last.retired, &details, &constants).await?;
+            last = data
+                .force_new_cluster(&origin.0.identity, &last.retired, &details, &constants)
+                .await?;
             origin = data.origin(id, settings, &constants)?;
         }
 
         port.update(&last);
         let is_alone = last.voters.iter().eq([&id]);
-        let timer = ElectionTimer::new(settings.heartbeat_interval, settings.election_timeout, is_alone);
+        let timer = ElectionTimer::new(
+            settings.heartbeat_interval,
+            settings.election_timeout,
+            is_alone,
+        );
 
         let (leader, machine) = (Shared::new(NOBODY), Shared::new(constants.new_machine()?));
         let (configuration, settled) = (Shared::new(none.clone()), Shared::new(none));
         let (inbox, send) = peers::link(&port, id, &own, &all.storage, &settled)?;
 
-        let applied = AppliedFile::open(&settings.data, origin.0.identity.disk)
-            .with_context(|| format!("cannot open {}", AppliedFile::path(&settings.data).display()))?;
-        let gate = RecoveryGate::new(settings, &data.raft_log.load(), applied.stored, is_alone, &leader)?;
+        let applied =
+            AppliedFile::open(&settings.data, origin.0.identity.disk).with_context(|| {
+                format!(
+                    "cannot open {}",
+                    AppliedFile::path(&settings.data).display()
+                )
+            })?;
+        let gate = RecoveryGate::new(
+            settings,
+            &data.raft_log.load(),
+            applied.stored,
+            is_alone,
+            &leader,
+        )?;
         let (mark, publisher) = progress::open(applied, &machine, &settled);
 
         let (requests, queue) = input(MAX_REQUESTS);
-        let ((local, local_replies), (remote, remote_replies)) = (output(MAX_REPLY_BATCHES), output(MAX_REPLY_BATCHES));
+        let ((local, local_replies), (remote, remote_replies)) =
+            (output(MAX_REPLY_BATCHES), output(MAX_REPLY_BATCHES));
         let ((transfer, transfers), (change, wishes)) = (input(1), input(1));
         let ((order, orders), (beat, beats)) = (input(MAX_ORDERS), input(1));
         let (removed, is_removed) = signal::channel(false);
@@ -180,15 +205,27 @@ impl Server {
         tasks.spawn(handle.clone().follow_leadership());
         tasks.spawn(leaderless::warn(handle.clone(), settings.clone()));
         let client_urls = all.api.advertised_urls.clone();
-        tasks.spawn(handle.clone().publish(Details { client_urls, ..Details::initial(&own, settings) }));
+        tasks.spawn(handle.clone().publish(Details {
+            client_urls,
+            ..Details::initial(&own, settings)
+        }));
 
         let mut _gateway = None;
         if let Some(address) = &settings.listen_clients {
             let servers = ClientAddresses::new(id, &port.clients, address);
             let access = GatewayAccess::new(all, handle.clone());
-            let context =
-                GatewayContext { access, requests, handle: handle.clone(), secret: settings.secret.clone(), servers };
-            _gateway = Some(Gateway::open(listen(address, settings).await?, context, remote_replies));
+            let context = GatewayContext {
+                access,
+                requests,
+                handle: handle.clone(),
+                secret: settings.secret.clone(),
+                servers,
+            };
+            _gateway = Some(Gateway::open(
+                listen(address, settings).await?,
+                context,
+                remote_replies,
+            ));
         }
         let _etcd = EtcdGateway::start(all, handle.clone()).await?;
 
@@ -200,20 +237,37 @@ impl Server {
         let parameters = ServerParameters {
             inbox,
             send,
-            requests: Requests { queue, leader: leader.clone(), founders: port.founders.clone() },
-            answer: Answers { local, remote: _gateway.is_some().then_some(remote) },
+            requests: Requests {
+                queue,
+                leader: leader.clone(),
+                founders: port.founders.clone(),
+            },
+            answer: Answers {
+                local,
+                remote: _gateway.is_some().then_some(remote),
+            },
             election: timer.clone(),
             quorum: timer,
             promise: Promise::new(constants.lease_reads),
             promised: Promised::new(id),
             heartbeat,
-            change: Orders { id, orders, wishes, port, configuration: configuration.clone() },
+            change: Orders {
+                id,
+                orders,
+                wishes,
+                port,
+                configuration: configuration.clone(),
+            },
             transfer: transfers,
             crash: input(1).1,
             loss: input(1).1,
             origin,
             mark,
-            fate: Fate { id, data: settings.data.clone(), is_removed: removed },
+            fate: Fate {
+                id,
+                data: settings.data.clone(),
+                is_removed: removed,
+            },
             identity: data.identity,
             term: data.term,
             vote: data.vote,
@@ -227,17 +281,34 @@ impl Server {
         };
         node.stop_with(&data.wal);
         node.spawn(raft::Server::new(id, &constants, parameters)?);
-        Ok(Self { node, handle, _tasks: tasks, _channels: channels, _gateway, _etcd })
+        Ok(Self {
+            node,
+            handle,
+            _tasks: tasks,
+            _channels: channels,
+            _gateway,
+            _etcd,
+        })
     }
 }
 
 async fn listen(address: &Address, settings: &ConsensusSettings) -> Result<Listener> {
-    address.listen().await.map_err(|error| anyhow!("{error}, see {}", settings.source))
+    address
+        .listen()
+        .await
+        .map_err(|error| anyhow!("{error}, see {}", settings.source))
 }
 
 fn check_timeouts(settings: &ConsensusSettings) -> Result<()> {
-    let (heartbeat, election, source) = (settings.heartbeat_interval, settings.election_timeout, &settings.source);
-    ensure!(heartbeat >= Duration::from_millis(1), "the heartbeat interval must be at least 1 ms, see {source}");
+    let (heartbeat, election, source) = (
+        settings.heartbeat_interval,
+        settings.election_timeout,
+        &settings.source,
+    );
+    ensure!(
+        heartbeat >= Duration::from_millis(1),
+        "the heartbeat interval must be at least 1 ms, see {source}"
+    );
     ensure!(
         election <= MAX_ELECTION_TIMEOUT && election / 4 >= heartbeat,
         "the election timeout ({election:?}) must be at least 4 times the heartbeat interval ({heartbeat:?}) and at \
@@ -248,8 +319,17 @@ fn check_timeouts(settings: &ConsensusSettings) -> Result<()> {
 
 /// Checks that the data directory, whose member has the record `stored`, is that of the server `own`. A member may change
 /// its name or its address, but not both at once.
-fn check_owner(settings: &ConsensusSettings, own: &InitialMember, stored: Option<&raft::Member>) -> Result<()> {
-    let Some(stored) = stored.map(Details::of).filter(|stored| !stored.name.is_empty()) else { return Ok(()) };
+fn check_owner(
+    settings: &ConsensusSettings,
+    own: &InitialMember,
+    stored: Option<&raft::Member>,
+) -> Result<()> {
+    let Some(stored) = stored
+        .map(Details::of)
+        .filter(|stored| !stored.name.is_empty())
+    else {
+        return Ok(());
+    };
     ensure!(
         own.id.is_some() || stored.name == own.name || stored.peers().as_ref() == Some(&own.peers),
         "{} holds the data of the member `{}` at {}, not of `{}` at {}: check the data directory in {}",
@@ -264,7 +344,11 @@ fn check_owner(settings: &ConsensusSettings, own: &InitialMember, stored: Option
 }
 
 /// Returns the server's id and its own addresses.
-async fn identify(settings: &ConsensusSettings, data: &DataDirectory, port: &PeerPort) -> Result<(i64, InitialMember)> {
+async fn identify(
+    settings: &ConsensusSettings,
+    data: &DataDirectory,
+    port: &PeerPort,
+) -> Result<(i64, InitialMember)> {
     if let Some(id) = data.member(settings)? {
         // Once a server has data, the initial cluster need not list it.
         let unlisted = || InitialMember::new(settings.name.clone(), settings.listen_peers.clone());
@@ -275,8 +359,11 @@ async fn identify(settings: &ConsensusSettings, data: &DataDirectory, port: &Pee
     }
 
     let own = settings.own()?.clone();
-    let id =
-        if settings.joins && own.id.is_none() { join::find_id(port, settings).await? } else { settings.id_of(&own) };
+    let id = if settings.joins && own.id.is_none() {
+        join::find_id(port, settings).await?
+    } else {
+        settings.id_of(&own)
+    };
     Ok((id, own))
 }
 
@@ -314,7 +401,9 @@ impl Cluster {
     /// # Errors
     /// Fails if the cluster has no server `id`.
     pub fn settings(&self, network: &Network, id: i64) -> Result<Settings> {
-        let ports = network.get(&id).with_context(|| format!("there is no server {id}, see {}", self.source))?;
+        let ports = network
+            .get(&id)
+            .with_context(|| format!("there is no server {id}, see {}", self.source))?;
         let name = |id| format!("server-{id}");
         let members = network.iter().map(|(id, ports)| InitialMember {
             is_secure: false,
@@ -336,8 +425,14 @@ impl Cluster {
         });
         settings.storage.history = Some(self.constants.history);
         if let Some(port) = &ports.etcd {
-            settings.api.listeners.push(ClientListener::new(port.listen.clone()));
-            settings.api.advertised_urls.push(format!("http://{}", port.advertised));
+            settings
+                .api
+                .listeners
+                .push(ClientListener::new(port.listen.clone()));
+            settings
+                .api
+                .advertised_urls
+                .push(format!("http://{}", port.advertised));
         }
         Ok(settings)
     }
@@ -346,8 +441,11 @@ impl Cluster {
 /// Creates the step log `server-{id}-{n}.steps` in `directory`. `n` is the first unused number, so a restarted server
 /// does not overwrite its earlier logs.
 fn step_log(directory: &Path, id: i64) -> Result<StepLog> {
-    let mut paths = (1..).map(|incarnation| directory.join(format!("server-{id}-{incarnation}.steps")));
-    let path = paths.find(|path| !path.exists()).context("no unused file name for the step log")?;
+    let mut paths =
+        (1..).map(|incarnation| directory.join(format!("server-{id}-{incarnation}.steps")));
+    let path = paths
+        .find(|path| !path.exists())
+        .context("no unused file name for the step log")?;
     StepLog::create(&path).with_context(|| format!("cannot create {}", path.display()))
 }
 

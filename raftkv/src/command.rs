@@ -17,8 +17,16 @@ use crate::NO_SUCH_KEY;
 
 /// Connects to the cluster that the command-line options describe.
 pub(crate) async fn client(connection: &Connection) -> Result<Client> {
-    let endpoints: Vec<_> = connection.endpoints.iter().map(|text| text.parse()).collect::<Result<_, _>>()?;
-    let secret = connection.secret_file.as_deref().map(config::secret).transpose()?;
+    let endpoints: Vec<_> = connection
+        .endpoints
+        .iter()
+        .map(|text| text.parse())
+        .collect::<Result<_, _>>()?;
+    let secret = connection
+        .secret_file
+        .as_deref()
+        .map(config::secret)
+        .transpose()?;
     Ok(Client::discover(&endpoints, secret, connection.timeout).await?)
 }
 
@@ -46,9 +54,18 @@ pub(crate) async fn delete(connection: &Connection, key: &str) -> Result<ExitCod
 }
 
 /// Prints the changes to a key or key prefix as they happen. Returns only on an error.
-pub(crate) async fn watch(connection: &Connection, key: &str, prefix: bool, since: i64) -> Result<()> {
+pub(crate) async fn watch(
+    connection: &Connection,
+    key: &str,
+    prefix: bool,
+    since: i64,
+) -> Result<()> {
     let client = client(connection).await?;
-    let mut watcher = if prefix { client.watch_prefix(key, since) } else { client.watch(key, since) };
+    let mut watcher = if prefix {
+        client.watch_prefix(key, since)
+    } else {
+        client.watch(key, since)
+    };
     loop {
         for event in watcher.next().await? {
             if connection.json {
@@ -66,7 +83,10 @@ pub(crate) async fn watch(connection: &Connection, key: &str, prefix: bool, sinc
 fn print_entry(connection: &Connection, key: &str, entry: Option<&Entry>) -> ExitCode {
     match entry {
         Some(entry) if connection.json => {
-            say!("{}", json!({ "key": key, "value": entry.value, "version": entry.version }));
+            say!(
+                "{}",
+                json!({ "key": key, "value": entry.value, "version": entry.version })
+            );
         }
         Some(entry) => say!("{}", entry.value),
         None => {
@@ -92,7 +112,14 @@ pub(crate) async fn status(connection: &Connection) -> Result<()> {
     for (id, status) in all {
         let address = address(&client, id);
         match status {
-            Ok(Status { server, leader, term, last, snapshot, .. }) => {
+            Ok(Status {
+                server,
+                leader,
+                term,
+                last,
+                snapshot,
+                ..
+            }) => {
                 let role = match leader {
                     // A server without a cluster file presents itself as server 1, whatever its member id.
                     Some(leader) if leader == server => "leads".to_owned(),
@@ -110,7 +137,10 @@ pub(crate) async fn status(connection: &Connection) -> Result<()> {
 
 /// Formats the client address of `server` for display.
 fn address(client: &Client, server: i64) -> String {
-    client.addresses().get(&server).map_or_else(|| "an unknown address".to_owned(), ToString::to_string)
+    client
+        .addresses()
+        .get(&server)
+        .map_or_else(|| "an unknown address".to_owned(), ToString::to_string)
 }
 
 /// Polls the servers until one reports that it is the leader, and returns that server's status. If several servers
@@ -119,7 +149,12 @@ async fn wait_for_leader(client: &Client) -> Result<Status> {
     loop {
         let all = client.status().await;
         let leads = |status: &Status| status.leader == Some(status.server);
-        if let Some(leader) = all.into_values().flatten().filter(leads).max_by_key(|status| status.term) {
+        if let Some(leader) = all
+            .into_values()
+            .flatten()
+            .filter(leads)
+            .max_by_key(|status| status.term)
+        {
             return Ok(leader);
         }
         sleep(Duration::from_millis(50)).await;
@@ -127,21 +162,37 @@ async fn wait_for_leader(client: &Client) -> Result<Status> {
 }
 
 /// Adds or removes a member if requested, then prints the voting members.
-pub(crate) async fn members(connection: &Connection, add: Option<i64>, remove: Option<i64>) -> Result<()> {
+pub(crate) async fn members(
+    connection: &Connection,
+    add: Option<i64>,
+    remove: Option<i64>,
+) -> Result<()> {
     let client = client(connection).await?;
     let done = async {
         if let Some(server) = add.or(remove) {
-            ensure!(client.addresses().contains_key(&server), "the configuration has no server {server}");
+            ensure!(
+                client.addresses().contains_key(&server),
+                "the configuration has no server {server}"
+            );
             change_membership(&client, server, add.is_some()).await?;
         }
         wait_for_leader(&client).await
     };
-    let leader = timeout(connection.timeout, done).await.map_err(|_| Error::TimedOut)??;
+    let leader = timeout(connection.timeout, done)
+        .await
+        .map_err(|_| Error::TimedOut)??;
     if connection.json {
-        say!("{}", json!({ "members": leader.members, "leader": leader.server }));
+        say!(
+            "{}",
+            json!({ "members": leader.members, "leader": leader.server })
+        );
     } else {
         for id in leader.members {
-            let leads = if id == leader.server { ", which leads" } else { "" };
+            let leads = if id == leader.server {
+                ", which leads"
+            } else {
+                ""
+            };
             say!("server {id} on {}{leads}", address(&client, id));
         }
     }
@@ -159,7 +210,8 @@ async fn change_membership(client: &Client, server: i64, joins: bool) -> Result<
             // The change is in the leader's log. It is committed once a later entry of the same leader is committed.
             commit_barrier(client).await?;
             let now = wait_for_leader(client).await?;
-            if (now.server, now.term, &now.members) == (status.server, status.term, &status.members) {
+            if (now.server, now.term, &now.members) == (status.server, status.term, &status.members)
+            {
                 return Ok(());
             }
             continue;
@@ -168,7 +220,13 @@ async fn change_membership(client: &Client, server: i64, joins: bool) -> Result<
             bail!("cannot remove server {server} because it is the leader; run `raftkv transfer` first");
         }
         client
-            .send_request(status.server, ClientRequest::Change(Wish { server, decides: joins }))
+            .send_request(
+                status.server,
+                ClientRequest::Change(Wish {
+                    server,
+                    decides: joins,
+                }),
+            )
             .await
             .with_context(|| format!("the leader, server {}, does not respond", status.server))?;
         sleep(Duration::from_millis(200)).await;
@@ -193,7 +251,9 @@ pub(crate) async fn transfer(connection: &Connection) -> Result<()> {
             client
                 .send_request(before.server, ClientRequest::Transfer)
                 .await
-                .with_context(|| format!("the leader, server {}, does not respond", before.server))?;
+                .with_context(|| {
+                    format!("the leader, server {}, does not respond", before.server)
+                })?;
             sleep(Duration::from_millis(50)).await;
             let now = wait_for_leader(&client).await?;
             if now.server != before.server {
@@ -201,7 +261,9 @@ pub(crate) async fn transfer(connection: &Connection) -> Result<()> {
             }
         }
     };
-    let leader = timeout(connection.timeout, done).await.map_err(|_| Error::TimedOut)??;
+    let leader = timeout(connection.timeout, done)
+        .await
+        .map_err(|_| Error::TimedOut)??;
     if connection.json {
         say!("{}", json!({ "leader": leader }));
     } else {

@@ -104,9 +104,12 @@ pub fn load(path: &Path) -> Result<Cluster> {
     let (mut cluster, network) = load_unresolved(path)?;
     for (id, ports) in network {
         let resolve = |port: &Port| {
-            address(&port.advertised.to_string()).with_context(|| format!("{}: server {id}", path.display()))
+            address(&port.advertised.to_string())
+                .with_context(|| format!("{}: server {id}", path.display()))
         };
-        cluster.servers.insert(id, (resolve(&ports.peers)?, resolve(&ports.clients)?));
+        cluster
+            .servers
+            .insert(id, (resolve(&ports.peers)?, resolve(&ports.clients)?));
         if let Some(port) = &ports.etcd {
             cluster.etcd.insert(id, resolve(port)?);
         }
@@ -140,25 +143,41 @@ pub fn load_unresolved(path: &Path) -> Result<(Cluster, Network)> {
 pub fn load_settings(path: &Path, id: i64, options: &mut Options) -> Result<Settings> {
     let document = read(path)?;
     options.check_fits_file()?;
-    options.fall_back_on(Options::from_table(&document.options, path).with_context(|| path.display().to_string())?);
+    options.fall_back_on(
+        Options::from_table(&document.options, path).with_context(|| path.display().to_string())?,
+    );
     let history = document.history;
     let (cluster, network) = convert(document, path, options.tls_profile()?)?;
     let count = network.len();
-    let ports =
-        network.get(&id).with_context(|| format!("{}: there is no server {id}, only 1 to {count}", cluster.source))?;
+    let ports = network.get(&id).with_context(|| {
+        format!(
+            "{}: there is no server {id}, only 1 to {count}",
+            cluster.source
+        )
+    })?;
     let mut settings = cluster.settings(&network, id)?;
-    let url = |address: &Address| Url { address: address.clone(), is_secure: options.text("cert-file").is_some() };
-    let (listen, advertise): (Vec<_>, Vec<_>) =
-        ports.etcd.iter().map(|port| (url(&port.listen), url(&port.advertised))).unzip();
-    options.apply(&mut settings, &listen, &advertise).with_context(|| path.display().to_string())?;
+    let url = |address: &Address| Url {
+        address: address.clone(),
+        is_secure: options.text("cert-file").is_some(),
+    };
+    let (listen, advertise): (Vec<_>, Vec<_>) = ports
+        .etcd
+        .iter()
+        .map(|port| (url(&port.listen), url(&port.advertised)))
+        .unzip();
+    options
+        .apply(&mut settings, &listen, &advertise)
+        .with_context(|| path.display().to_string())?;
     // If nothing compacts the history, it needs a limit, or it would fill the store.
-    let is_compacted = settings.storage.auto_compaction.is_some() || network.values().any(|ports| ports.etcd.is_some());
+    let is_compacted = settings.storage.auto_compaction.is_some()
+        || network.values().any(|ports| ports.etcd.is_some());
     settings.storage.history = history.or((!is_compacted).then_some(HISTORY));
     Ok(settings)
 }
 
 fn read(path: &Path) -> Result<Document> {
-    let text = fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+    let text =
+        fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
     let document: Document = toml::from_str(&text).with_context(|| path.display().to_string())?;
     for (key, count) in [("keep", document.keep), ("history", document.history)] {
         let count = count.unwrap_or_default();
@@ -173,12 +192,29 @@ fn read(path: &Path) -> Result<Document> {
 
 fn convert(document: Document, path: &Path, profile: EtcdProfile) -> Result<(Cluster, Network)> {
     let directory = path.parent().unwrap_or(Path::new(""));
-    let secret = document.secret_file.map(|file| secret(&directory.join(file))).transpose()?;
-    let tls = document.tls.map(|TlsFiles { authority, certificate, key, name }| {
-        let [authority, certificate, key] = [authority, certificate, key].map(|file| directory.join(file));
-        Tls::with_profile([&authority, &certificate, &key], Some(&name), Arc::new(profile))
-    });
-    let tls = tls.transpose().with_context(|| format!("{}: [tls]", path.display()))?;
+    let secret = document
+        .secret_file
+        .map(|file| secret(&directory.join(file)))
+        .transpose()?;
+    let tls = document.tls.map(
+        |TlsFiles {
+             authority,
+             certificate,
+             key,
+             name,
+         }| {
+            let [authority, certificate, key] =
+                [authority, certificate, key].map(|file| directory.join(file));
+            Tls::with_profile(
+                [&authority, &certificate, &key],
+                Some(&name),
+                Arc::new(profile),
+            )
+        },
+    );
+    let tls = tls
+        .transpose()
+        .with_context(|| format!("{}: [tls]", path.display()))?;
     let (mut servers, mut etcd, mut network) = (BTreeMap::new(), BTreeMap::new(), Network::new());
     for (id, server) in (1..).zip(document.server) {
         ensure!(
@@ -192,17 +228,35 @@ fn convert(document: Document, path: &Path, profile: EtcdProfile) -> Result<(Clu
         let ports = ServerPorts {
             peers: Port::new(server.peers, server.listen_peers),
             clients: Port::new(server.clients, server.listen_clients),
-            etcd: server.etcd.map(|address| Port::new(address, server.listen_etcd)),
+            etcd: server
+                .etcd
+                .map(|address| Port::new(address, server.listen_etcd)),
         };
         network.insert(id, ports);
     }
-    ensure!(!servers.is_empty(), "{}: a cluster needs at least one [[server]] section", path.display());
+    ensure!(
+        !servers.is_empty(),
+        "{}: a cluster needs at least one [[server]] section",
+        path.display()
+    );
     addresses::check(&network).with_context(|| path.display().to_string())?;
     let mut constants = constants(servers.len(), document.keep.unwrap_or(KEEP));
     constants.history = document.history.unwrap_or(HISTORY);
     constants.lease_reads = document.leases;
     let (data, source) = (directory.join(document.data), path.display().to_string());
-    Ok((Cluster { constants, data, servers, etcd, secret, tls, step_log: None, source }, network))
+    Ok((
+        Cluster {
+            constants,
+            data,
+            servers,
+            etcd,
+            secret,
+            tls,
+            step_log: None,
+            source,
+        },
+        network,
+    ))
 }
 
 /// Reads a shared secret from a file, ignoring leading and trailing whitespace.
@@ -212,7 +266,12 @@ fn convert(document: Document, path: &Path, profile: EtcdProfile) -> Result<(Clu
 pub fn secret(path: &Path) -> Result<Secret> {
     let bytes = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
     let bytes = bytes.trim_ascii();
-    ensure!(bytes.len() >= 16, "{}: a secret must have at least 16 bytes, found {}", path.display(), bytes.len());
+    ensure!(
+        bytes.len() >= 16,
+        "{}: a secret must have at least 16 bytes, found {}",
+        path.display(),
+        bytes.len()
+    );
     Ok(Secret::new(bytes))
 }
 
@@ -221,8 +280,12 @@ pub fn secret(path: &Path) -> Result<Secret> {
 /// # Errors
 /// Fails if `text` is malformed or does not resolve.
 pub fn address(text: &str) -> Result<SocketAddr> {
-    let mut found = text.to_socket_addrs().with_context(|| format!("cannot resolve `{text}` as HOST:PORT"))?;
-    found.next().with_context(|| format!("`{text}` resolves to no address"))
+    let mut found = text
+        .to_socket_addrs()
+        .with_context(|| format!("cannot resolve `{text}` as HOST:PORT"))?;
+    found
+        .next()
+        .with_context(|| format!("`{text}` resolves to no address"))
 }
 
 /// Returns the configuration of a cluster on 127.0.0.1. Each server takes two consecutive ports, starting at
@@ -232,6 +295,19 @@ pub fn local(servers: i64, keep: i64, data: PathBuf, base_port: u16) -> Cluster 
     let mut addresses = (base_port..).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
     let pairs = (1..=servers).filter_map(|id| Some((id, (addresses.next()?, addresses.next()?))));
     let servers: BTreeMap<_, _> = pairs.collect();
-    let (constants, etcd, source) = (constants(servers.len(), keep), BTreeMap::new(), "--base-port".to_owned());
-    Cluster { constants, data, servers, etcd, secret: None, tls: None, step_log: None, source }
+    let (constants, etcd, source) = (
+        constants(servers.len(), keep),
+        BTreeMap::new(),
+        "--base-port".to_owned(),
+    );
+    Cluster {
+        constants,
+        data,
+        servers,
+        etcd,
+        secret: None,
+        tls: None,
+        step_log: None,
+        source,
+    }
 }

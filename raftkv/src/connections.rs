@@ -29,7 +29,10 @@ pub(crate) struct ConnectionLimit {
 impl ConnectionLimit {
     pub(crate) fn new(maximum: usize) -> Self {
         let maximum = maximum.min(Semaphore::MAX_PERMITS);
-        Self { maximum, permits: Arc::new(Semaphore::new(maximum)) }
+        Self {
+            maximum,
+            permits: Arc::new(Semaphore::new(maximum)),
+        }
     }
 
     /// Returns the number of open connections.
@@ -49,7 +52,8 @@ pub(crate) async fn serve<E, F>(
     E: Display + 'static,
     F: Future<Output = Result<(), E>> + Send + 'static,
 {
-    let (mut connections, refusals, mut warned_at) = (JoinSet::new(), Arc::new(Semaphore::new(MAX_REFUSALS)), None);
+    let (mut connections, refusals, mut warned_at) =
+        (JoinSet::new(), Arc::new(Semaphore::new(MAX_REFUSALS)), None);
     loop {
         let (stream, from) = match listener.accept().await {
             Ok(accepted) => accepted,
@@ -70,8 +74,10 @@ pub(crate) async fn serve<E, F>(
             }));
             continue;
         }
-        let refusal =
-            format!("the server has reached its limit of {} connections, see --max-connections", limit.maximum);
+        let refusal = format!(
+            "the server has reached its limit of {} connections, see --max-connections",
+            limit.maximum
+        );
         if warned_at.is_none_or(|at| host::now() - at >= WARNING_INTERVAL) {
             warned_at = Some(host::now());
             tracing::warn!(%from, "refusing clients: {refusal}");

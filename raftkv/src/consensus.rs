@@ -28,5 +28,8 @@ use mpcal_runtime::{Error, StepResult};
 
 /// Returns the error for an access that the parameter's mapping macro forbids.
 fn forbidden<T>(access: &str) -> StepResult<T> {
-    Err(Error::Resource(format!("the model must not {access}; this is a bug in raftkv")).into())
+    Err(Error::Resource(format!(
+        "the model must not {access}; this is a bug in raftkv"
+    ))
+    .into())
 }

@@ -48,7 +48,11 @@ pub fn constants(servers: usize, keep: i64) -> model::Constants {
 /// Returns the current model's constants for a client that knows `servers` servers.
 pub(crate) fn client_constants(servers: usize) -> Constants {
     let num_servers = i64::try_from(servers).unwrap_or(i64::MAX);
-    Constants { num_servers, num_clients: 0, ..Constants::checked(store::between, store::total_size) }
+    Constants {
+        num_servers,
+        num_clients: 0,
+        ..Constants::checked(store::between, store::total_size)
+    }
 }
 
 /// Returns the current model's constants for a server, whose own sessions know no other server. `history` is the
@@ -71,5 +75,8 @@ pub(crate) fn server_constants(settings: &ConsensusSettings, history: Option<i64
 
 /// Returns the identity that servers compare when they connect: the model, and the constants on which they must agree.
 pub(crate) fn identity(constants: &Constants) -> Identity {
-    Identity::new(MODEL_HASH, &(constants.lease_reads, constants.history, constants.sessions))
+    Identity::new(
+        MODEL_HASH,
+        &(constants.lease_reads, constants.history, constants.sessions),
+    )
 }

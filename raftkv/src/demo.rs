@@ -44,7 +44,10 @@ impl RunningServer {
                 eprintln!("server {id}: {failed}");
             }
         });
-        Ok(Self { handle, _task: task })
+        Ok(Self {
+            handle,
+            _task: task,
+        })
     }
 }
 
@@ -60,7 +63,9 @@ struct Writers {
 pub(crate) async fn run(arguments: arguments::Demo) -> Result<()> {
     let (data, _temporary) = match arguments.data {
         Some(data) => (data, None),
-        None => tempfile::tempdir().map(|directory| (directory.path().to_owned(), Some(directory)))?,
+        None => {
+            tempfile::tempdir().map(|directory| (directory.path().to_owned(), Some(directory)))?
+        }
     };
     let mut cluster = config::local(SERVERS, KEEP, data, arguments.base_port);
     cluster.step_log = arguments.step_log;
@@ -69,7 +74,11 @@ pub(crate) async fn run(arguments: arguments::Demo) -> Result<()> {
         servers.insert(*id, RunningServer::start(&cluster, *id).await?);
     }
     let client = Arc::new(Client::new(cluster.clients(), None, TIMEOUT));
-    let writers = Writers { client, count: arguments.clients, writes: arguments.writes };
+    let writers = Writers {
+        client,
+        count: arguments.clients,
+        writes: arguments.writes,
+    };
     demonstrate(&cluster, servers, &writers).await
 }
 
@@ -82,12 +91,19 @@ async fn demonstrate(cluster: &Cluster, mut servers: LiveServers, writers: &Writ
     println!("server {killed} was killed");
     let since = Instant::now();
     let next = wait_for_leader(&servers).await?;
-    println!("server {next} leads after {} ms", since.elapsed().as_millis());
+    println!(
+        "server {next} leads after {} ms",
+        since.elapsed().as_millis()
+    );
     writers.write_and_read(2).await?;
 
     servers.insert(killed, RunningServer::start(cluster, killed).await?);
-    let other =
-        cluster.servers.keys().copied().find(|id| ![killed, next].contains(id)).context("there are three servers")?;
+    let other = cluster
+        .servers
+        .keys()
+        .copied()
+        .find(|id| ![killed, next].contains(id))
+        .context("there are three servers")?;
     drop(servers.remove(&other));
     println!("server {killed} is back, server {other} was killed");
     writers.write_and_read(3).await?;
@@ -95,8 +111,20 @@ async fn demonstrate(cluster: &Cluster, mut servers: LiveServers, writers: &Writ
     servers.insert(other, RunningServer::start(cluster, other).await?);
     let successor = transfer_leadership(&servers).await?;
     println!("server {other} is back, the leader has handed over to server {successor}");
-    let removed = cluster.servers.keys().copied().find(|id| *id != successor).context("there are three servers")?;
-    servers[&successor].handle.change.send(Wish { server: removed, decides: false }).await;
+    let removed = cluster
+        .servers
+        .keys()
+        .copied()
+        .find(|id| *id != successor)
+        .context("there are three servers")?;
+    servers[&successor]
+        .handle
+        .change
+        .send(Wish {
+            server: removed,
+            decides: false,
+        })
+        .await;
     drop(servers.remove(&removed));
     println!("server {removed} has left");
     writers.write_and_read(4).await?;
@@ -108,14 +136,18 @@ async fn demonstrate(cluster: &Cluster, mut servers: LiveServers, writers: &Writ
 async fn wait_for_leader(servers: &LiveServers) -> Result<i64> {
     let found = async {
         loop {
-            let if_leader = |(id, server): (&i64, &RunningServer)| (server.handle.leader() == Some(*id)).then_some(*id);
+            let if_leader = |(id, server): (&i64, &RunningServer)| {
+                (server.handle.leader() == Some(*id)).then_some(*id)
+            };
             if let Some(leader) = servers.iter().find_map(if_leader) {
                 return leader;
             }
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(TIMEOUT, found).await.context("timed out waiting for a leader to be elected")
+    tokio::time::timeout(TIMEOUT, found)
+        .await
+        .context("timed out waiting for a leader to be elected")
 }
 
 /// Requests a leadership transfer until another server is the leader, and returns that server's id.
@@ -142,7 +174,11 @@ impl Writers {
         let started = Instant::now();
         let mut clients = JoinSet::new();
         for id in 1..=self.count {
-            clients.spawn(write(id, self.client.clone(), (round - 1) * self.writes + 1..=round * self.writes));
+            clients.spawn(write(
+                id,
+                self.client.clone(),
+                (round - 1) * self.writes + 1..=round * self.writes,
+            ));
         }
         while let Some(written) = clients.join_next().await {
             written??;
@@ -151,7 +187,10 @@ impl Writers {
             check(id, &self.client, round * self.writes).await?;
         }
         let (count, seconds) = (self.writes * self.count, started.elapsed().as_secs_f64());
-        println!("{count} writes in {seconds:.2} s, {:.0} a second; each was read", count as f64 / seconds);
+        println!(
+            "{count} writes in {seconds:.2} s, {:.0} a second; each was read",
+            count as f64 / seconds
+        );
         Ok(())
     }
 }
@@ -163,15 +202,25 @@ impl Writers {
 async fn write(id: i64, client: Arc<Client>, numbers: RangeInclusive<i64>) -> Result<()> {
     for number in numbers {
         let version = client.put(&key(id), &format!("value {number}")).await?;
-        ensure!(version == number, "write {number} of client {id} returned version {version}, expected {number}");
+        ensure!(
+            version == number,
+            "write {number} of client {id} returned version {version}, expected {number}"
+        );
     }
     Ok(())
 }
 
 async fn check(id: i64, client: &Client, written: i64) -> Result<()> {
-    let read = client.get(&key(id)).await?.with_context(|| format!("the key of client {id} is missing"))?;
+    let read = client
+        .get(&key(id))
+        .await?
+        .with_context(|| format!("the key of client {id} is missing"))?;
     let is_last = read.value == format!("value {written}") && read.version == written;
-    ensure!(is_last, "client {id} last wrote `value {written}`, but a read returned `{}`", read.value);
+    ensure!(
+        is_last,
+        "client {id} last wrote `value {written}`, but a read returned `{}`",
+        read.value
+    );
     Ok(())
 }
 

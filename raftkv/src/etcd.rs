@@ -100,15 +100,45 @@ impl EtcdGateway {
     /// Starts the lease expiry task and, if `listener` is `Some`, accepts etcd clients on it.
     ///
     /// The server behind `handle` runs the commands, so `client` is not used.
-    pub fn open(listener: Option<Listener>, cluster: &Cluster, client: Client, handle: Handle) -> Self {
+    pub fn open(
+        listener: Option<Listener>,
+        cluster: &Cluster,
+        client: Client,
+        handle: Handle,
+    ) -> Self {
         drop(client);
-        let peers = cluster.servers.get(&handle.id).map_or(UNRESOLVED, |(peers, _)| *peers).into();
-        let consensus = ConsensusSettings::single(format!("server-{}", handle.id), cluster.directory(handle.id), peers);
-        let mut settings =
-            Settings::new(ConsensusSettings { secret: cluster.secret.clone(), tls: cluster.tls.clone(), ..consensus });
-        let address = listener.as_ref().and_then(|listener| listener.local_addr().ok()).unwrap_or(UNRESOLVED);
-        settings.api.listeners.extend(listener.is_some().then(|| ClientListener::new(address.into())));
-        Self::spawn(listener.into_iter().zip(settings.api.listeners.clone()).collect(), &settings, handle)
+        let peers = cluster
+            .servers
+            .get(&handle.id)
+            .map_or(UNRESOLVED, |(peers, _)| *peers)
+            .into();
+        let consensus = ConsensusSettings::single(
+            format!("server-{}", handle.id),
+            cluster.directory(handle.id),
+            peers,
+        );
+        let mut settings = Settings::new(ConsensusSettings {
+            secret: cluster.secret.clone(),
+            tls: cluster.tls.clone(),
+            ..consensus
+        });
+        let address = listener
+            .as_ref()
+            .and_then(|listener| listener.local_addr().ok())
+            .unwrap_or(UNRESOLVED);
+        settings.api.listeners.extend(
+            listener
+                .is_some()
+                .then(|| ClientListener::new(address.into())),
+        );
+        Self::spawn(
+            listener
+                .into_iter()
+                .zip(settings.api.listeners.clone())
+                .collect(),
+            &settings,
+            handle,
+        )
     }
 
     /// Starts the background tasks, and accepts etcd clients on the listeners in `settings`.
@@ -119,20 +149,30 @@ impl EtcdGateway {
         let mut listeners = Vec::new();
         for listener in &settings.api.listeners {
             let bound = listener.address.listen().await;
-            let bound = bound.map_err(|error| anyhow!("{error}, see {}", settings.consensus.source))?;
+            let bound =
+                bound.map_err(|error| anyhow!("{error}, see {}", settings.consensus.source))?;
             listeners.push((bound, listener.clone()));
         }
         Ok(Self::spawn(listeners, settings, handle))
     }
 
-    fn spawn(listeners: Vec<(Listener, ClientListener)>, settings: &Settings, handle: Handle) -> Self {
+    fn spawn(
+        listeners: Vec<(Listener, ClientListener)>,
+        settings: &Settings,
+        handle: Handle,
+    ) -> Self {
         let mut tasks = JoinSet::new();
         let (state, follow) = LocalStore::new(handle.machine.clone());
         tasks.spawn(host::task(follow));
         let leases = Relay::of(&handle, &state, &mut tasks);
         let (departures, departed) = tokio::sync::mpsc::unbounded_channel();
         let service = EtcdService {
-            command_permits: Arc::new(Semaphore::new(settings.api.max_pending_requests.min(Semaphore::MAX_PERMITS))),
+            command_permits: Arc::new(Semaphore::new(
+                settings
+                    .api
+                    .max_pending_requests
+                    .min(Semaphore::MAX_PERMITS),
+            )),
             settings: Arc::new(settings.clone()),
             auth: Arc::default(),
             handle,

@@ -25,7 +25,9 @@ use crate::handle::Handle;
 use crate::network::ClientAddresses;
 use crate::raft::{Failure, Machine, ReplyRecord, Request, Store};
 use crate::state;
-use crate::wire::{self, ClientRequest, Reader, ServerResponse, Watch, Welcome, Writer, WATCH_POLL_TIMEOUT};
+use crate::wire::{
+    self, ClientRequest, Reader, ServerResponse, Watch, Welcome, Writer, WATCH_POLL_TIMEOUT,
+};
 
 /// The maximum number of client sessions that may share one connection to this server.
 const MAX_SESSIONS: usize = 1 << 16;
@@ -66,21 +68,29 @@ struct ConnectionRoutes(Mutex<HashMap<i64, (u64, mpsc::Sender<ServerResponse>)>>
 
 impl Gateway {
     /// Starts accepting clients on `listener`, and routes the server's `replies` to them.
-    pub(crate) fn open(listener: Listener, service: GatewayContext, replies: OutputReceiver<Seq<ReplyRecord>>) -> Self {
+    pub(crate) fn open(
+        listener: Listener,
+        service: GatewayContext,
+        replies: OutputReceiver<Seq<ReplyRecord>>,
+    ) -> Self {
         let (mut tasks, routes) = (JoinSet::new(), Arc::new(ConnectionRoutes::default()));
         tasks.spawn(host::task(route_replies(replies, routes.clone())));
         let (service, numbers) = (Arc::new(service), AtomicU64::new(0));
         let limit = ConnectionLimit::new(service.access.max_connections());
-        tasks.spawn(host::task(connections::serve(listener, limit, move |stream, address, refusal| {
-            let connection = ClientConnection {
-                number: numbers.fetch_add(1, Ordering::Relaxed),
-                address,
-                service: service.clone(),
-                routes: routes.clone(),
-                sessions: HashSet::new(),
-            };
-            connection.serve(stream, refusal)
-        })));
+        tasks.spawn(host::task(connections::serve(
+            listener,
+            limit,
+            move |stream, address, refusal| {
+                let connection = ClientConnection {
+                    number: numbers.fetch_add(1, Ordering::Relaxed),
+                    address,
+                    service: service.clone(),
+                    routes: routes.clone(),
+                    sessions: HashSet::new(),
+                };
+                connection.serve(stream, refusal)
+            },
+        )));
         Self { _tasks: tasks }
     }
 }
@@ -117,7 +127,10 @@ impl Drop for ClientConnection {
     fn drop(&mut self) {
         let mut routes = self.routes.0.lock();
         for session in &self.sessions {
-            if routes.get(session).is_some_and(|(number, _)| *number == self.number) {
+            if routes
+                .get(session)
+                .is_some_and(|(number, _)| *number == self.number)
+            {
                 routes.remove(session);
             }
         }
@@ -130,13 +143,23 @@ impl ClientConnection {
 
         // Only the handshake can explain a refusal. It reveals no data, and each request is checked again.
         let _ = host::timeout(RECOVERY_TIMEOUT, service.handle.ready()).await;
-        if let Some(why) = refusal.or_else(|| service.access.check().err().map(|error| error.to_string())) {
-            return host::timeout(HANDSHAKE_TIMEOUT, wire::refuse(stream, service.secret.is_some(), &why)).await?;
+        if let Some(why) =
+            refusal.or_else(|| service.access.check().err().map(|error| error.to_string()))
+        {
+            return host::timeout(
+                HANDSHAKE_TIMEOUT,
+                wire::refuse(stream, service.secret.is_some(), &why),
+            )
+            .await?;
         }
-        let welcome = Welcome { server: service.servers.own, servers: service.servers.sockets().await };
+        let welcome = Welcome {
+            server: service.servers.own,
+            servers: service.servers.sockets().await,
+        };
         let handshake = wire::accept(stream, service.secret.as_ref(), &welcome);
         let accepted = host::timeout(HANDSHAKE_TIMEOUT, handshake).await?;
-        let (reader, writer) = accepted.inspect_err(|error| service.access.log_refusal(error, self.address))?;
+        let (reader, writer) =
+            accepted.inspect_err(|error| service.access.log_refusal(error, self.address))?;
         let (responses, outgoing) = mpsc::channel(MAX_RESPONSES);
         tokio::select! {
             biased;
@@ -145,7 +168,11 @@ impl ClientConnection {
         }
     }
 
-    async fn read_requests(&mut self, mut reader: Reader, responses: mpsc::Sender<ServerResponse>) -> io::Result<()> {
+    async fn read_requests(
+        &mut self,
+        mut reader: Reader,
+        responses: mpsc::Sender<ServerResponse>,
+    ) -> io::Result<()> {
         let handle = self.service.handle.clone();
         loop {
             let request = reader.next().await?;
@@ -157,48 +184,75 @@ impl ClientConnection {
             self.service.access.check()?;
 
             match request {
-                ClientRequest::Request(request) if !wire::is_within_action_limit(&request.command) => {
-                    let why = format!("a command has more than {} actions or conditions", wire::MAX_ACTIONS);
+                ClientRequest::Request(request)
+                    if !wire::is_within_action_limit(&request.command) =>
+                {
+                    let why = format!(
+                        "a command has more than {} actions or conditions",
+                        wire::MAX_ACTIONS
+                    );
                     return Err(io::Error::new(io::ErrorKind::InvalidData, why));
                 }
                 ClientRequest::Request(request) if request.client <= 0 => {
-                    return Err(io::Error::new(io::ErrorKind::InvalidData, "a session's id must be positive"));
+                    return Err(io::Error::new(
+                        io::ErrorKind::InvalidData,
+                        "a session's id must be positive",
+                    ));
                 }
                 ClientRequest::Request(request) => {
                     if !self.sessions.contains(&request.client) {
                         self.register_session(request.client, &responses)?;
                     }
                     let mut request = to_current::request(&request);
-                    self.service.access.limit_ranges(&mut request.command, self.address);
+                    self.service
+                        .access
+                        .limit_ranges(&mut request.command, self.address);
                     self.service.requests.send(request).await;
                 }
                 ClientRequest::Watch(watch) => {
                     let news = wait_for_changes(&handle.machine, watch).await;
                     // Without a leader this server may be partitioned. Disconnect, so that the client fails over to
                     // another server.
-                    if matches!(&news, ServerResponse::News(news, _) if news.is_empty()) && handle.leader().is_none() {
+                    if matches!(&news, ServerResponse::News(news, _) if news.is_empty())
+                        && handle.leader().is_none()
+                    {
                         return Err(io::ErrorKind::NotConnected.into());
                     }
-                    responses.send(news).await.map_err(|_| io::ErrorKind::BrokenPipe)?;
+                    responses
+                        .send(news)
+                        .await
+                        .map_err(|_| io::ErrorKind::BrokenPipe)?;
                 }
                 ClientRequest::Status => {
                     let status = ServerResponse::Status(handle.status());
-                    responses.send(status).await.map_err(|_| io::ErrorKind::BrokenPipe)?;
+                    responses
+                        .send(status)
+                        .await
+                        .map_err(|_| io::ErrorKind::BrokenPipe)?;
                 }
                 // A dropped operator request is harmless: the operator repeats it until it takes effect.
                 ClientRequest::Transfer => drop(handle.transfer.try_send(true)),
-                ClientRequest::Change(wish) if self.service.servers.names.get(&wish.server).is_some() => {
+                ClientRequest::Change(wish)
+                    if self.service.servers.names.get(&wish.server).is_some() =>
+                {
                     drop(handle.change.try_send(wish));
                 }
                 ClientRequest::Change(wish) => {
-                    let why = format!("cannot change the membership of unknown server {}", wish.server);
+                    let why = format!(
+                        "cannot change the membership of unknown server {}",
+                        wish.server
+                    );
                     return Err(io::Error::new(io::ErrorKind::InvalidData, why));
                 }
             }
         }
     }
 
-    fn register_session(&mut self, session: i64, responses: &mpsc::Sender<ServerResponse>) -> io::Result<()> {
+    fn register_session(
+        &mut self,
+        session: i64,
+        responses: &mpsc::Sender<ServerResponse>,
+    ) -> io::Result<()> {
         if self.sessions.len() >= MAX_SESSIONS {
             return Err(io::Error::new(
                 io::ErrorKind::QuotaExceeded,
@@ -206,7 +260,10 @@ impl ClientConnection {
             ));
         }
         self.sessions.insert(session);
-        self.routes.0.lock().insert(session, (self.number, responses.clone()));
+        self.routes
+            .0
+            .lock()
+            .insert(session, (self.number, responses.clone()));
         Ok(())
     }
 }
@@ -242,12 +299,16 @@ fn scan_history(store: &Store, watch: &mut Watch) -> Option<ServerResponse> {
     }
     watch.next = watch.next.max(2);
     // A poll that is under way can still read the revisions that were compacted last.
-    if watch.next <= store.compacted && store.compacted - watch.next >= store.discarded.len() as i64 {
+    if watch.next <= store.compacted && store.compacted - watch.next >= store.discarded.len() as i64
+    {
         return Some(ServerResponse::Compacted(store.compacted));
     }
-    let (mut events, mut length, range) = (Vec::new(), 0, to_current::range(&watch.from, &watch.to));
+    let (mut events, mut length, range) =
+        (Vec::new(), 0, to_current::range(&watch.from, &watch.to));
     while length < WATCH_BATCH_BYTES {
-        let Some(delta) = state::delta(store, watch.next) else { break };
+        let Some(delta) = state::delta(store, watch.next) else {
+            break;
+        };
         for (key, change) in to_released::changes(delta, &range).iter() {
             length += key.len() + change.before.value.len() + change.after.value.len();
             events.push((watch.next, key, change.clone()));

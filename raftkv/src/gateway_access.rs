@@ -30,7 +30,12 @@ pub(crate) struct GatewayAccess {
 
 impl GatewayAccess {
     pub(crate) fn new(settings: &Settings, handle: Handle) -> Self {
-        Self { settings: Arc::new(settings.clone()), handle, auth: AuthState::default(), refusals: Throttle::default() }
+        Self {
+            settings: Arc::new(settings.clone()),
+            handle,
+            auth: AuthState::default(),
+            refusals: Throttle::default(),
+        }
     }
 
     /// Returns the maximum number of connections.
@@ -41,7 +46,9 @@ impl GatewayAccess {
     /// Logs the failure of a handshake, if the server has refused the client.
     pub(crate) fn log_refusal(&self, error: &io::Error, from: IpAddr) {
         if error.kind() == io::ErrorKind::PermissionDenied {
-            self.refusals.warn(format!("failed login from {from} on raftkv's own protocol: {error}"));
+            self.refusals.warn(format!(
+                "failed login from {from} on raftkv's own protocol: {error}"
+            ));
         }
     }
 
@@ -55,15 +62,25 @@ impl GatewayAccess {
             return;
         }
 
-        self.refusals.warn(format!("refusing a command from {from}: its ranges exceed --max-txn-range-keys ({limit})"));
-        let unsatisfiable = Guard { name: "".into(), version: -1 };
-        *command = Command { reads: command.reads, guards: Seq::from([unsatisfiable]), ..store::empty_read() };
+        self.refusals.warn(format!(
+            "refusing a command from {from}: its ranges exceed --max-txn-range-keys ({limit})"
+        ));
+        let unsatisfiable = Guard {
+            name: "".into(),
+            version: -1,
+        };
+        *command = Command {
+            reads: command.reads,
+            guards: Seq::from([unsatisfiable]),
+            ..store::empty_read()
+        };
     }
 
     /// Fails if a client that has completed the handshake must not be served.
     pub(crate) fn check(&self) -> io::Result<()> {
         let has_users = || self.auth.is_enabled(&self.handle.machine.load().store);
-        match self.settings.consensus.secret.is_none() && self.settings.guards_clients(has_users()) {
+        match self.settings.consensus.secret.is_none() && self.settings.guards_clients(has_users())
+        {
             true => Err(io::Error::new(io::ErrorKind::PermissionDenied, REFUSAL)),
             false => Ok(()),
         }

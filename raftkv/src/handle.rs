@@ -99,7 +99,12 @@ impl Handle {
     /// Returns the identity of the cluster, or 0 if the server has not learned it yet.
     #[must_use]
     pub fn cluster_id(&self) -> u64 {
-        self.parts.published.configuration.borrow().cluster.cast_unsigned()
+        self.parts
+            .published
+            .configuration
+            .borrow()
+            .cluster
+            .cast_unsigned()
     }
 
     /// Returns the commit index that the server knew when it last applied entries.
@@ -124,7 +129,11 @@ impl Handle {
     #[must_use]
     pub fn is_learner(&self) -> bool {
         let configuration = self.parts.published.configuration.borrow();
-        configuration.members.get(&self.id).is_some_and(|own| !own.promotes) && !configuration.voters.contains(&self.id)
+        configuration
+            .members
+            .get(&self.id)
+            .is_some_and(|own| !own.promotes)
+            && !configuration.voters.contains(&self.id)
     }
 
     /// Runs `command` at most once, and returns its outcome after this server has applied it. A follower forwards the
@@ -154,7 +163,13 @@ impl Handle {
     pub async fn recovered(&self) {
         let mut progress = self.parts.published.progress.subscribe();
         // The handle keeps the sender, so waiting cannot fail.
-        let _ = progress.wait_for(|progress| progress.recovered.is_some_and(|index| progress.applied >= index)).await;
+        let _ = progress
+            .wait_for(|progress| {
+                progress
+                    .recovered
+                    .is_some_and(|index| progress.applied >= index)
+            })
+            .await;
     }
 
     /// Waits until the state machine reflects everything that this server may have acknowledged before it started. The
@@ -185,20 +200,49 @@ impl Handle {
     /// After the first call, the server converts its whole state machine after every change, which is slow.
     #[must_use]
     pub fn machine(&self) -> &Shared<model::Machine> {
-        self.parts.published.released.get_or_init(|| Shared::new(to_released::machine(&self.machine.load())))
+        self.parts
+            .published
+            .released
+            .get_or_init(|| Shared::new(to_released::machine(&self.machine.load())))
     }
 
     /// Returns [`entries`](Self::entries) with the types of [`model`].
     #[must_use]
     pub fn log(&self) -> (model::Snapshot, Seq<model::Entry>) {
-        let (Snapshot { index, machine, from, term, configuration, .. }, log) = self.entries();
+        let (
+            Snapshot {
+                index,
+                machine,
+                from,
+                term,
+                configuration,
+                ..
+            },
+            log,
+        ) = self.entries();
         let mut members = configuration.voters.clone();
         let entries = log.iter().map(|entry| {
-            entry.change.iter().for_each(|changed| members = changed.voters.clone());
-            model::Entry { term: entry.term, members: members.clone(), request: to_released::request(&entry.request) }
+            entry
+                .change
+                .iter()
+                .for_each(|changed| members = changed.voters.clone());
+            model::Entry {
+                term: entry.term,
+                members: members.clone(),
+                request: to_released::request(&entry.request),
+            }
         });
         let machine = to_released::machine(&machine);
-        (model::Snapshot { index, machine, from, term, members: configuration.voters }, entries.collect())
+        (
+            model::Snapshot {
+                index,
+                machine,
+                from,
+                term,
+                members: configuration.voters,
+            },
+            entries.collect(),
+        )
     }
 
     /// Returns the server's status. The fields are not read atomically.
@@ -206,15 +250,24 @@ impl Handle {
     /// Its members are the voters, and the servers that were added as voters and have not been started yet.
     #[must_use]
     pub fn status(&self) -> Status {
-        let (contents, configuration) = (self.parts.raft_log.load(), self.parts.configuration.load());
-        let awaited = configuration.members.iter().filter(|(_, member)| member.promotes && member.disk == 0);
+        let (contents, configuration) =
+            (self.parts.raft_log.load(), self.parts.configuration.load());
+        let awaited = configuration
+            .members
+            .iter()
+            .filter(|(_, member)| member.promotes && member.disk == 0);
         Status {
             server: self.id,
             leader: self.leader(),
             term: self.term(),
             last: contents.last(),
             snapshot: contents.snapshot.index,
-            members: configuration.voters.iter().copied().chain(awaited.map(|(id, _)| id)).collect(),
+            members: configuration
+                .voters
+                .iter()
+                .copied()
+                .chain(awaited.map(|(id, _)| id))
+                .collect(),
         }
     }
 
@@ -225,8 +278,14 @@ impl Handle {
         loop {
             // Every step that changes the term also writes the leader.
             version = self.leader.changed(version).await;
-            let now = Leadership { leader: self.leader(), term: self.term() };
-            let has_changed = self.parts.leadership.send_if_modified(|known| std::mem::replace(known, now) != now);
+            let now = Leadership {
+                leader: self.leader(),
+                term: self.term(),
+            };
+            let has_changed = self
+                .parts
+                .leadership
+                .send_if_modified(|known| std::mem::replace(known, now) != now);
             if let Some(leader) = now.leader {
                 self.parts.sessions.resend();
                 if has_changed {

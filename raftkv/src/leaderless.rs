@@ -15,11 +15,21 @@ const INTERVAL: Duration = Duration::from_secs(60);
 /// Warns whenever the server has known no leader for longer than an election takes. Never returns.
 pub(crate) async fn warn(server: Handle, settings: ConsensusSettings) {
     let mut leadership = server.leadership();
-    while leadership.wait_for(|now| now.leader.is_none()).await.is_ok() {
+    while leadership
+        .wait_for(|now| now.leader.is_none())
+        .await
+        .is_ok()
+    {
         let (since, mut delay) = (host::now(), TIMEOUTS * settings.election_timeout);
-        while host::timeout(delay, leadership.wait_for(|now| now.leader.is_some())).await.is_err() {
+        while host::timeout(delay, leadership.wait_for(|now| now.leader.is_some()))
+            .await
+            .is_err()
+        {
             let seconds = (host::now() - since).as_secs();
-            tracing::warn!("no leader for {seconds} s: {}", advice(server.status().last == 0, &settings));
+            tracing::warn!(
+                "no leader for {seconds} s: {}",
+                advice(server.status().last == 0, &settings)
+            );
             delay = INTERVAL;
         }
     }
@@ -27,8 +37,12 @@ pub(crate) async fn warn(server: Handle, settings: ConsensusSettings) {
 
 /// Returns the likely remedy. `is_new` is `true` if the server has never received an entry.
 fn advice(is_new: bool, settings: &ConsensusSettings) -> String {
-    let majority = "check that a majority of the voters runs, and that they and this server reach each other";
-    let has_flags = settings.initial_cluster.iter().all(|member| member.id.is_none());
+    let majority =
+        "check that a majority of the voters runs, and that they and this server reach each other";
+    let has_flags = settings
+        .initial_cluster
+        .iter()
+        .all(|member| member.id.is_none());
     match (is_new, has_flags) {
         (false, _) => majority.to_owned(),
         (true, false) => format!("{majority}. A new server also waits for `raftkv members --add`"),

@@ -37,32 +37,47 @@ enum StatusRoute {
 /// Installs the global subscriber. The options must have been validated by their conversion to settings.
 pub(crate) fn init(options: &Options) -> Result<()> {
     let is_json = options.text("log-format") == Some("json");
-    let outputs = options.text("log-outputs").or(options.text("log-output")).unwrap_or("default");
+    let outputs = options
+        .text("log-outputs")
+        .or(options.text("log-output"))
+        .unwrap_or("default");
     let outputs: Vec<_> = outputs.split(',').map(str::trim).collect();
     let rotation = Rotation::from_options(options)?;
 
     let mut layers = Vec::new();
     for output in &outputs {
-        let writer =
-            open(output, rotation.as_ref()).with_context(|| format!("cannot open `{output}` in --log-outputs"))?;
+        let writer = open(output, rotation.as_ref())
+            .with_context(|| format!("cannot open `{output}` in --log-outputs"))?;
         // The layer would report a failed write with `eprintln!`, which panics if standard error is closed.
-        let layer = tracing_subscriber::fmt::layer().with_writer(Mutex::new(writer)).log_internal_errors(false);
-        layers.push(if is_json { layer.event_format(JsonFormat).boxed() } else { layer.boxed() });
+        let layer = tracing_subscriber::fmt::layer()
+            .with_writer(Mutex::new(writer))
+            .log_internal_errors(false);
+        layers.push(if is_json {
+            layer.event_format(JsonFormat).boxed()
+        } else {
+            layer.boxed()
+        });
     }
 
     let filter = filter(options);
-    let targets = filter.as_ref().map_or_else(|_| Targets::new().with_default(Level::INFO), Clone::clone);
-    let subscriber = tracing_subscriber::registry().with(layers).with(targets.with_target(STATUS, Level::INFO));
+    let targets = filter
+        .as_ref()
+        .map_or_else(|_| Targets::new().with_default(Level::INFO), Clone::clone);
+    let subscriber = tracing_subscriber::registry()
+        .with(layers)
+        .with(targets.with_target(STATUS, Level::INFO));
     tracing::subscriber::set_global_default(subscriber)?;
     if let Err(error) = filter {
         tracing::warn!("{error:#}; write a level, or `target=level` pairs with commas");
     }
 
-    STATUS_ROUTE.get_or_init(|| match outputs.iter().any(|output| STDERR.contains(output)) {
-        true if outputs.len() == 1 && !is_json => StatusRoute::Stderr,
-        true => StatusRoute::Log,
-        false => StatusRoute::Both,
-    });
+    STATUS_ROUTE.get_or_init(
+        || match outputs.iter().any(|output| STDERR.contains(output)) {
+            true if outputs.len() == 1 && !is_json => StatusRoute::Stderr,
+            true => StatusRoute::Log,
+            false => StatusRoute::Both,
+        },
+    );
     Ok(())
 }
 
@@ -74,9 +89,19 @@ fn filter(options: &Options) -> Result<Targets> {
         None => env::var("RUST_LOG").unwrap_or_default(),
     };
 
-    let directives: Vec<_> = setting.split(',').map(str::trim).filter(|directive| !directive.is_empty()).collect();
-    let directives = if directives.is_empty() { "info".to_owned() } else { directives.join(",") };
-    directives.parse().with_context(|| format!("ignoring RUST_LOG={setting:?}"))
+    let directives: Vec<_> = setting
+        .split(',')
+        .map(str::trim)
+        .filter(|directive| !directive.is_empty())
+        .collect();
+    let directives = if directives.is_empty() {
+        "info".to_owned()
+    } else {
+        directives.join(",")
+    };
+    directives
+        .parse()
+        .with_context(|| format!("ignoring RUST_LOG={setting:?}"))
 }
 
 fn open(output: &str, rotation: Option<&Rotation>) -> io::Result<Box<dyn Write + Send>> {
@@ -101,7 +126,10 @@ pub(crate) fn status(message: &str) {
 
 /// Reports the error with which the program ends.
 pub(crate) fn fatal(error: &anyhow::Error) {
-    report(&format!("Error: {error:#}"), || tracing::error!(target: STATUS, "{error:#}"));
+    report(
+        &format!("Error: {error:#}"),
+        || tracing::error!(target: STATUS, "{error:#}"),
+    );
 }
 
 fn report(line: &str, log: impl FnOnce()) {

@@ -50,8 +50,16 @@ const TIMED_OUT: u8 = 4;
 
 fn main() -> ExitCode {
     let words = server_arguments::command_line();
-    if server_arguments::is_called_etcd() && words.iter().any(|word| word == "--version" || word == "-version") {
-        say!("etcd Version: {}\nraftkv Version: {}", raftkv::etcd::VERSION, env!("CARGO_PKG_VERSION"));
+    if server_arguments::is_called_etcd()
+        && words
+            .iter()
+            .any(|word| word == "--version" || word == "-version")
+    {
+        say!(
+            "etcd Version: {}\nraftkv Version: {}",
+            raftkv::etcd::VERSION,
+            env!("CARGO_PKG_VERSION")
+        );
         return ExitCode::SUCCESS;
     }
     let arguments = Arguments::parse_from(words);
@@ -59,7 +67,10 @@ fn main() -> ExitCode {
     if !matches!(arguments.command, Some(Command::Server(_))) {
         mpcal_runtime::logging::init();
     }
-    match runtime().map_err(Into::into).and_then(|runtime| runtime.block_on(run(arguments))) {
+    match runtime()
+        .map_err(Into::into)
+        .and_then(|runtime| runtime.block_on(run(arguments)))
+    {
         Ok(code) => code,
         Err(error) => {
             logging::fatal(&error);
@@ -75,7 +86,10 @@ fn runtime() -> io::Result<Runtime> {
         // The current-thread scheduler runs tasks in wake-up order, so a connection writes many replies in one batch.
         // The multi-thread scheduler would run the connection's task after every reply.
         1 => Builder::new_current_thread().enable_all().build(),
-        threads => Builder::new_multi_thread().worker_threads(threads).enable_all().build(),
+        threads => Builder::new_multi_thread()
+            .worker_threads(threads)
+            .enable_all()
+            .build(),
     }
 }
 
@@ -89,20 +103,46 @@ async fn run(arguments: Arguments) -> Result<ExitCode> {
         Command::Snapshot(command) => snapshot::run(command).await?,
         Command::Bench(bench) => bench::run(&bench).await?,
         Command::Get { key, connection } => return command::get(&connection, &key).await,
-        Command::Put { key, value, connection } => command::put(&connection, &key, &value).await?,
+        Command::Put {
+            key,
+            value,
+            connection,
+        } => command::put(&connection, &key, &value).await?,
         Command::Delete { key, connection } => return command::delete(&connection, &key).await,
-        Command::Watch { key, prefix, since, connection } => command::watch(&connection, &key, prefix, since).await?,
-        Command::Txn { conditions, then, otherwise, connection } => {
+        Command::Watch {
+            key,
+            prefix,
+            since,
+            connection,
+        } => command::watch(&connection, &key, prefix, since).await?,
+        Command::Txn {
+            conditions,
+            then,
+            otherwise,
+            connection,
+        } => {
             return transaction::run(&connection, conditions, then, otherwise).await;
         }
         Command::Status { connection } => command::status(&connection).await?,
-        Command::Members { add, remove, connection } => command::members(&connection, add, remove).await?,
+        Command::Members {
+            add,
+            remove,
+            connection,
+        } => command::members(&connection, add, remove).await?,
         Command::Transfer { connection } => command::transfer(&connection).await?,
         Command::RootPassword { secret_file } => {
-            say!("{}", raftkv::etcd::bootstrap_password(&raftkv::config::secret(&secret_file)?));
+            say!(
+                "{}",
+                raftkv::etcd::bootstrap_password(&raftkv::config::secret(&secret_file)?)
+            );
         }
         Command::Completions { shell } => {
-            clap_complete::generate(shell, &mut Arguments::command(), "raftkv", &mut std::io::stdout());
+            clap_complete::generate(
+                shell,
+                &mut Arguments::command(),
+                "raftkv",
+                &mut std::io::stdout(),
+            );
         }
     }
     Ok(ExitCode::SUCCESS)

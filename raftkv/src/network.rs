@@ -13,7 +13,8 @@ use tokio::time::Instant;
 use crate::topology::{is_position, Cluster};
 
 /// The socket address that stands for a name that has not been resolved. No connection to it succeeds.
-pub(crate) const UNRESOLVED: SocketAddr = SocketAddr::V4(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0));
+pub(crate) const UNRESOLVED: SocketAddr =
+    SocketAddr::V4(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0));
 
 /// The time for which a server tells clients the same socket addresses without resolving the names again.
 const CACHE_TIME: Duration = Duration::from_secs(1);
@@ -47,7 +48,10 @@ pub struct Port {
 
 impl Port {
     pub(crate) fn new(advertised: Address, listen: Option<Address>) -> Self {
-        Self { listen: listen.unwrap_or_else(|| advertised.clone()), advertised }
+        Self {
+            listen: listen.unwrap_or_else(|| advertised.clone()),
+            advertised,
+        }
     }
 }
 
@@ -61,7 +65,10 @@ impl Cluster {
             clients: port(clients),
             etcd: self.etcd.get(id).map(port),
         };
-        self.servers.iter().map(|(id, sockets)| (*id, ports(id, sockets))).collect()
+        self.servers
+            .iter()
+            .map(|(id, sockets)| (*id, ports(id, sockets)))
+            .collect()
     }
 }
 
@@ -84,10 +91,18 @@ impl ClientAddresses {
     pub(crate) fn new(id: i64, names: &Peers<i64>, listen: &Address) -> Self {
         let (own, names) = match names.get(&id) {
             Some(_) if is_position(id) => (id, names.clone()),
-            advertised => (1, Peers::from_iter([(1, advertised.unwrap_or_else(|| listen.clone()))])),
+            advertised => (
+                1,
+                Peers::from_iter([(1, advertised.unwrap_or_else(|| listen.clone()))]),
+            ),
         };
         let is_ipv4 = listen.socket_addr().is_some_and(|socket| socket.is_ipv4());
-        Self { own, names, is_ipv4, cache: Mutex::default() }
+        Self {
+            own,
+            names,
+            is_ipv4,
+            cache: Mutex::default(),
+        }
     }
 
     /// Returns the current socket address of each server. A name that does not resolve keeps its last address.
@@ -101,10 +116,15 @@ impl ClientAddresses {
             for id in 1..=names.keys().last().copied().unwrap_or_default() {
                 sockets.entry(id).or_insert(UNRESOLVED);
             }
-            let queries: Vec<_> = names.values().map(|name| host::timeout(RESOLVE_LIMIT, name.resolve())).collect();
+            let queries: Vec<_> = names
+                .values()
+                .map(|name| host::timeout(RESOLVE_LIMIT, name.resolve()))
+                .collect();
             for (id, found) in names.keys().zip(join_all(queries).await) {
                 let found = found.ok().and_then(Result::ok).unwrap_or_default();
-                let reachable = found.iter().find(|address| address.is_ipv4() || !self.is_ipv4);
+                let reachable = found
+                    .iter()
+                    .find(|address| address.is_ipv4() || !self.is_ipv4);
                 sockets.extend(reachable.or(found.first()).map(|socket| (*id, *socket)));
             }
             *resolved_at = Some(host::now());
@@ -115,5 +135,8 @@ impl ClientAddresses {
 
 /// Returns `addresses` as socket addresses, with [`UNRESOLVED`] in place of each name.
 pub(crate) fn unresolved(addresses: &BTreeMap<i64, Address>) -> BTreeMap<i64, SocketAddr> {
-    addresses.iter().map(|(id, address)| (*id, address.socket_addr().unwrap_or(UNRESOLVED))).collect()
+    addresses
+        .iter()
+        .map(|(id, address)| (*id, address.socket_addr().unwrap_or(UNRESOLVED)))
+        .collect()
 }

@@ -54,11 +54,15 @@ impl MappingMacro for Promise {
     type Write = i64;
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<bool> {
-        self.0.as_mut().map_or(Ok(true), |timer| timer.read(section, &()))
+        self.0
+            .as_mut()
+            .map_or(Ok(true), |timer| timer.read(section, &()))
     }
 
     fn write(&mut self, section: &mut Section, (): &(), _leader: i64) -> StepResult<()> {
-        self.0.as_mut().map_or(Ok(()), |timer| timer.write(section, &(), true))
+        self.0
+            .as_mut()
+            .map_or(Ok(()), |timer| timer.write(section, &(), true))
     }
 }
 
@@ -82,7 +86,11 @@ impl Promised {
     /// Creates the read-lease state of the server with the id `server`. Initially no follower has promised to refrain
     /// from voting.
     pub(crate) fn new(server: i64) -> Self {
-        Self { server, round_starts: VecDeque::new(), until: BTreeMap::new() }
+        Self {
+            server,
+            round_starts: VecDeque::new(),
+            until: BTreeMap::new(),
+        }
     }
 }
 
@@ -95,18 +103,32 @@ impl MappingMacro for Promised {
 
     fn read(&mut self, _: &mut Section, (): &()) -> StepResult<Set<i64>> {
         let now = host::now();
-        Ok(self.until.iter().filter(|(_, until)| now < **until).map(|(server, _)| *server).collect())
+        Ok(self
+            .until
+            .iter()
+            .filter(|(_, until)| now < **until)
+            .map(|(server, _)| *server)
+            .collect())
     }
 
     fn write(&mut self, _: &mut Section, (): &(), update: PromisedWrite) -> StepResult<()> {
         let now = host::now();
         // The leader names itself when it begins a round, and a follower when that follower acknowledges one.
         if update.heard == self.server {
-            while self.round_starts.front().is_some_and(|(_, at)| now - *at > LEASE_DURATION) {
+            while self
+                .round_starts
+                .front()
+                .is_some_and(|(_, at)| now - *at > LEASE_DURATION)
+            {
                 self.round_starts.pop_front();
             }
             self.round_starts.push_back((update.round, now));
-        } else if let Some((_, at)) = self.round_starts.iter().rev().find(|(round, _)| *round <= update.round) {
+        } else if let Some((_, at)) = self
+            .round_starts
+            .iter()
+            .rev()
+            .find(|(round, _)| *round <= update.round)
+        {
             self.until.insert(update.heard, *at + LEASE_DURATION);
         }
         Ok(())

@@ -25,24 +25,36 @@ pub(crate) async fn run(arguments: &server_arguments::Server) -> Result<()> {
         None => options.settings()?,
     };
     logging::init(&options)?;
-    options.notices().iter().for_each(|notice| tracing::warn!("{notice}"));
+    options
+        .notices()
+        .iter()
+        .for_each(|notice| tracing::warn!("{notice}"));
     for (variable, _) in env::vars_os().filter(|_| arguments.config.is_some()) {
         if variable.as_encoded_bytes().starts_with(b"ETCD_") {
-            tracing::warn!("{} has no effect with a cluster file: use a flag or [options]", variable.display());
+            tracing::warn!(
+                "{} has no effect with a cluster file: use a flag or [options]",
+                variable.display()
+            );
         }
     }
     settings.consensus.step_log.clone_from(&arguments.step_log);
     fit_descriptor_limit(&mut settings);
     recorder::install(&mut settings, arguments.metrics_address())?;
     let mut server = Server::start(&settings).await?;
-    let name = arguments.id.map_or(settings.consensus.name.clone(), |id| id.to_string());
+    let name = arguments
+        .id
+        .map_or(settings.consensus.name.clone(), |id| id.to_string());
 
     let shutdown = shutdown::requested(server.handle.clone(), settings.consensus.election_timeout)
         .context("cannot listen for termination signals")?;
     logging::status(&format!("server {name} is ready: {}", addresses(&settings)));
     notify_systemd();
 
-    server.node().run_until(shutdown).await.map_err(without_step)?;
+    server
+        .node()
+        .run_until(shutdown)
+        .await
+        .map_err(without_step)?;
     logging::status(&format!("server {name} has shut down; all data is on disk"));
     Ok(())
 }
@@ -59,11 +71,32 @@ fn without_step(error: Error) -> anyhow::Error {
 
 /// Describes the addresses on which the server listens.
 fn addresses(settings: &Settings) -> String {
-    let mut parts = vec![format!("for servers on {}", settings.consensus.listen_peers)];
-    parts.extend(settings.consensus.listen_clients.iter().map(|address| format!("for clients on {address}")));
+    let mut parts = vec![format!(
+        "for servers on {}",
+        settings.consensus.listen_peers
+    )];
+    parts.extend(
+        settings
+            .consensus
+            .listen_clients
+            .iter()
+            .map(|address| format!("for clients on {address}")),
+    );
     parts.extend(settings.api.listeners.iter().map(|listener| {
-        let purpose = if listener.monitoring_only { "monitoring" } else { "etcd clients" };
-        format!("for {purpose} on {}://{}", if listener.tls.is_some() { "https" } else { "http" }, listener.address)
+        let purpose = if listener.monitoring_only {
+            "monitoring"
+        } else {
+            "etcd clients"
+        };
+        format!(
+            "for {purpose} on {}://{}",
+            if listener.tls.is_some() {
+                "https"
+            } else {
+                "http"
+            },
+            listener.address
+        )
     }));
     parts.join(", ")
 }
@@ -75,10 +108,16 @@ fn fit_descriptor_limit(settings: &mut Settings) {
         Ok(descriptors) => descriptors,
         Err(error) => return tracing::warn!(%error, "cannot raise the limit on open files"),
     };
-    let protocols =
-        u64::from(settings.consensus.listen_clients.is_some()) + u64::from(!settings.api.listeners.is_empty());
-    let available = descriptors.saturating_sub(RESERVED_DESCRIPTORS).max(descriptors / 4) / protocols.max(1);
-    if let Some(available) = usize::try_from(available).ok().filter(|count| *count < settings.api.max_connections) {
+    let protocols = u64::from(settings.consensus.listen_clients.is_some())
+        + u64::from(!settings.api.listeners.is_empty());
+    let available = descriptors
+        .saturating_sub(RESERVED_DESCRIPTORS)
+        .max(descriptors / 4)
+        / protocols.max(1);
+    if let Some(available) = usize::try_from(available)
+        .ok()
+        .filter(|count| *count < settings.api.max_connections)
+    {
         settings.api.max_connections = available;
         tracing::info!(
             "accepting at most {available} connections of a protocol, because `ulimit -Hn` is {descriptors}"
@@ -88,7 +127,9 @@ fn fit_descriptor_limit(settings: &mut Settings) {
 
 /// Tells systemd that the server is ready. etcd's units have `Type=notify`.
 fn notify_systemd() {
-    let Some(socket) = env::var_os("NOTIFY_SOCKET") else { return };
+    let Some(socket) = env::var_os("NOTIFY_SOCKET") else {
+        return;
+    };
     #[cfg(target_os = "linux")]
     {
         use std::os::linux::net::SocketAddrExt;
@@ -98,7 +139,10 @@ fn notify_systemd() {
             Some(name) => SocketAddr::from_abstract_name(name),
             None => SocketAddr::from_pathname(&socket),
         };
-        if address.and_then(|address| UnixDatagram::unbound()?.send_to_addr(b"READY=1", &address)).is_ok() {
+        if address
+            .and_then(|address| UnixDatagram::unbound()?.send_to_addr(b"READY=1", &address))
+            .is_ok()
+        {
             return;
         }
     }

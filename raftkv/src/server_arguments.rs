@@ -40,16 +40,25 @@ impl Server {
                 options.set_variable(&variable.to_string_lossy(), &value.to_string_lossy())?;
             }
         }
-        if let Some(level) = self.metrics.as_ref().filter(|_| self.metrics_address().is_none()) {
+        if let Some(level) = self
+            .metrics
+            .as_ref()
+            .filter(|_| self.metrics_address().is_none())
+        {
             options.set_flag(METRICS, level)?;
         }
-        self.flags.0.iter().try_for_each(|(name, value)| options.set_flag(name, value))?;
+        self.flags
+            .0
+            .iter()
+            .try_for_each(|(name, value)| options.set_flag(name, value))?;
         Ok(options)
     }
 
     /// Returns the value of `--metrics`, unless it is one of etcd's levels.
     pub(crate) fn metrics_address(&self) -> Option<&str> {
-        self.metrics.as_deref().filter(|value| !["basic", "extensive"].contains(value))
+        self.metrics
+            .as_deref()
+            .filter(|value| !["basic", "extensive"].contains(value))
     }
 }
 
@@ -57,16 +66,27 @@ impl Server {
 struct Flags(Vec<(&'static str, String)>);
 
 fn specs() -> impl Iterator<Item = &'static OptionSpec> {
-    OptionSpec::all().iter().filter(|option| option.name != METRICS)
+    OptionSpec::all()
+        .iter()
+        .filter(|option| option.name != METRICS)
 }
 
 impl Args for Flags {
     fn augment_args(command: clap::Command) -> clap::Command {
         command.args(specs().map(|option| {
-            let flag = Arg::new(option.name).long(option.name).value_name(option.value).action(ArgAction::Append);
-            let flag = flag.help(option.help).hide(!option.has_effect()).help_heading("Server options");
+            let flag = Arg::new(option.name)
+                .long(option.name)
+                .value_name(option.value)
+                .action(ArgAction::Append);
+            let flag = flag
+                .help(option.help)
+                .hide(!option.has_effect())
+                .help_heading("Server options");
             match option.value {
-                "BOOL" => flag.num_args(0..=1).require_equals(true).default_missing_value("true"),
+                "BOOL" => flag
+                    .num_args(0..=1)
+                    .require_equals(true)
+                    .default_missing_value("true"),
                 _ => flag.allow_negative_numbers(true),
             }
         }))
@@ -80,7 +100,9 @@ impl Args for Flags {
 impl FromArgMatches for Flags {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let last = |name| Some((name, matches.get_many::<String>(name)?.next_back()?.clone()));
-        Ok(Self(specs().filter_map(|option| last(option.name)).collect()))
+        Ok(Self(
+            specs().filter_map(|option| last(option.name)).collect(),
+        ))
     }
 
     fn update_from_arg_matches(&mut self, _: &ArgMatches) -> Result<(), clap::Error> {
@@ -90,7 +112,11 @@ impl FromArgMatches for Flags {
 
 /// Returns `true` if the program was started under the name `etcd`.
 pub(crate) fn is_called_etcd() -> bool {
-    env::args_os().next().is_some_and(|program| Path::new(&program).file_stem().is_some_and(|name| name == "etcd"))
+    env::args_os().next().is_some_and(|program| {
+        Path::new(&program)
+            .file_stem()
+            .is_some_and(|name| name == "etcd")
+    })
 }
 
 /// Returns the command line, with etcd's forms rewritten: the program name `etcd` means `raftkv server`, and a flag of
@@ -104,9 +130,13 @@ pub(crate) fn command_line() -> Vec<OsString> {
         .iter_mut()
         .skip(1)
         .skip_while(|word| *word == "--allow-wire-5")
-        .scan(None, |is_server, word| is_server.get_or_insert(*word == "server").then_some(word))
+        .scan(None, |is_server, word| {
+            is_server.get_or_insert(*word == "server").then_some(word)
+        })
     {
-        let Some(flag) = word.to_str().and_then(|word| word.strip_prefix('-')) else { continue };
+        let Some(flag) = word.to_str().and_then(|word| word.strip_prefix('-')) else {
+            continue;
+        };
         let flag = flag.strip_prefix('-').unwrap_or(flag);
         let (name, value) = flag.split_at(flag.find('=').unwrap_or(flag.len()));
         if let Some(option) = OptionSpec::find(name) {

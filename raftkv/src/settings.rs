@@ -29,6 +29,10 @@ impl Settings {
     /// Returns settings with the default storage and API.
     #[must_use]
     pub fn new(consensus: ConsensusSettings) -> Self {
-        Self { consensus, storage: StorageSettings::default(), api: ApiSettings::default() }
+        Self {
+            consensus,
+            storage: StorageSettings::default(),
+            api: ApiSettings::default(),
+        }
     }
 }

@@ -36,11 +36,17 @@ impl Drop for NotifyOnDrop {
 
 impl<T> Sender<T> {
     pub(crate) fn new(value: T) -> Self {
-        Self { value: watch::Sender::new(value), waiters: NotifyOnDrop::default() }
+        Self {
+            value: watch::Sender::new(value),
+            waiters: NotifyOnDrop::default(),
+        }
     }
 
     pub(crate) fn subscribe(&self) -> Receiver<T> {
-        Receiver { value: self.value.subscribe(), waiters: self.waiters.0.clone() }
+        Receiver {
+            value: self.value.subscribe(),
+            waiters: self.waiters.0.clone(),
+        }
     }
 
     pub(crate) fn borrow(&self) -> Ref<'_, T> {

@@ -73,7 +73,9 @@ fn status(file: &Path, format: Format) -> Result<()> {
             for (name, value) in fields {
                 say!(
                     "{name}: {}",
-                    value.as_str().map_or_else(|| value.to_string(), |text| text.escape_debug().to_string())
+                    value
+                        .as_str()
+                        .map_or_else(|| value.to_string(), |text| text.escape_debug().to_string())
                 );
             }
         }

@@ -40,7 +40,14 @@ impl LocalStore {
                 changed.send_replace(());
             }
         };
-        (Self { machine, changes, past: Arc::default() }, follow)
+        (
+            Self {
+                machine,
+                changes,
+                past: Arc::default(),
+            },
+            follow,
+        )
     }
 
     pub(crate) fn now(&self) -> Store {
@@ -54,7 +61,12 @@ impl LocalStore {
 
     /// Returns the keys in `range` as they were at `revision`, which must be between the compacted and the current
     /// revision of `store`.
-    pub(crate) fn view<'s>(&self, store: &'s Store, range: &'s KeyRange, revision: i64) -> View<'s> {
+    pub(crate) fn view<'s>(
+        &self,
+        store: &'s Store,
+        range: &'s KeyRange,
+        revision: i64,
+    ) -> View<'s> {
         self.past.view(store, range, revision)
     }
 
@@ -84,7 +96,8 @@ impl LocalStore {
     /// Waits until this server's replica of the key-value store has applied all changes up to `revision`. Returns a
     /// copy of the replica.
     pub(crate) async fn wait_for_revision(&self, revision: i64) -> Store {
-        self.until(|store| (self::revision(store) >= revision).then(|| store.clone())).await
+        self.until(|store| (self::revision(store) >= revision).then(|| store.clone()))
+            .await
     }
 }
 
@@ -112,12 +125,19 @@ pub(crate) fn delta(store: &Store, revision: i64) -> Option<&Delta> {
     if index > 0 {
         return store.history.at(index).ok();
     }
-    let boundary = Some(&store.boundary).filter(|boundary| index == 0 && !boundary.steps.is_empty());
+    let boundary =
+        Some(&store.boundary).filter(|boundary| index == 0 && !boundary.steps.is_empty());
     let position = index + store.discarded.len() as i64;
-    (position > 0).then(|| store.discarded.at(position).ok()).flatten().or(boundary)
+    (position > 0)
+        .then(|| store.discarded.at(position).ok())
+        .flatten()
+        .or(boundary)
 }
 
 /// Iterates over the changes to the keys in `range`, in the order of the actions that made them.
-pub(crate) fn changes<'d>(delta: &'d Delta, range: &'d KeyRange) -> impl Iterator<Item = (Blob, &'d Change)> {
+pub(crate) fn changes<'d>(
+    delta: &'d Delta,
+    range: &'d KeyRange,
+) -> impl Iterator<Item = (Blob, &'d Change)> {
     delta.steps.iter().flat_map(|step| range.select(step))
 }

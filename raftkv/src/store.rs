@@ -31,7 +31,14 @@ pub fn blob(bytes: &[u8]) -> Blob {
 /// Returns the content of a key that does not exist.
 #[must_use]
 pub fn absent() -> Content {
-    Content { value: no_blob().clone(), version: 0, created: 0, modified: 0, lease: 0, size: 0 }
+    Content {
+        value: no_blob().clone(),
+        version: 0,
+        created: 0,
+        modified: 0,
+        lease: 0,
+        size: 0,
+    }
 }
 
 /// Returns the bytes that one version of a key counts towards the quota.
@@ -54,16 +61,25 @@ impl KeyRange {
     /// Returns the range of one key.
     #[must_use]
     pub fn single(key: Blob) -> Self {
-        Self { from: key.clone(), to: key }
+        Self {
+            from: key.clone(),
+            to: key,
+        }
     }
 
     /// Returns the half-open range `from..to`, which has no upper bound if `to` is `None`.
     #[must_use]
     pub fn new(from: Blob, to: Option<Blob>) -> Self {
         match to {
-            Some(to) if to <= from => Self { from: blob(&[1]), to: blob(&[0]) },
+            Some(to) if to <= from => Self {
+                from: blob(&[1]),
+                to: blob(&[0]),
+            },
             Some(to) => Self { from, to },
-            None => Self { from, to: no_blob().clone() },
+            None => Self {
+                from,
+                to: no_blob().clone(),
+            },
         }
     }
 
@@ -101,10 +117,15 @@ impl KeyRange {
     }
 
     /// Iterates in key order over the entries of `function` whose keys are in the range.
-    pub fn select<'f, V: Data>(&'f self, function: &'f Function<Blob, V>) -> impl Iterator<Item = (Blob, &'f V)> {
+    pub fn select<'f, V: Data>(
+        &'f self,
+        function: &'f Function<Blob, V>,
+    ) -> impl Iterator<Item = (Blob, &'f V)> {
         let one = self.is_single().then(|| function.get(&self.from)).flatten();
         let several = (!self.is_single()).then(|| function.range(&self.from, self.end()));
-        one.map(|value| (self.from.clone(), value)).into_iter().chain(several.into_iter().flatten())
+        one.map(|value| (self.from.clone(), value))
+            .into_iter()
+            .chain(several.into_iter().flatten())
     }
 
     /// Returns the number of keys of `function` that are in the range.
@@ -121,9 +142,16 @@ impl KeyRange {
 ///
 /// # Errors
 /// Never fails.
-pub fn between(keys: &Function<Blob, Content>, from: &Blob, to: &Blob) -> Eval<Function<Blob, Content>> {
+pub fn between(
+    keys: &Function<Blob, Content>,
+    from: &Blob,
+    to: &Blob,
+) -> Eval<Function<Blob, Content>> {
     let end = Some(to).filter(|to| *to != no_blob());
-    Ok(keys.range(from, end).map(|(key, content)| (key, content.clone())).collect())
+    Ok(keys
+        .range(from, end)
+        .map(|(key, content)| (key, content.clone()))
+        .collect())
 }
 
 /// Evaluates the model's constant `TotalSize`.
@@ -138,7 +166,15 @@ pub fn total_size(keys: &Function<Blob, Content>) -> Eval<i64> {
 #[must_use]
 pub fn put(key: Blob, value: Blob, lease: i64) -> Action {
     let size = content_size(&key, &value);
-    Action::Put { key, value, lease, size, keeps_value: false, keeps_lease: false, reports: false }
+    Action::Put {
+        key,
+        value,
+        lease,
+        size,
+        keeps_value: false,
+        keeps_lease: false,
+        reports: false,
+    }
 }
 
 /// Returns a read-only command without actions, whose outcome has the store's current revision.
@@ -156,7 +192,14 @@ pub fn single(action: Action) -> Command {
 /// Returns a command that runs the actions in `then` if all `conditions` hold, and those in `otherwise` if not.
 #[must_use]
 pub fn command(conditions: Seq<Condition>, then: Seq<Action>, otherwise: Seq<Action>) -> Command {
-    nested_command(Transaction { conditions, then, otherwise }, Seq::new())
+    nested_command(
+        Transaction {
+            conditions,
+            then,
+            otherwise,
+        },
+        Seq::new(),
+    )
 }
 
 /// Returns a command that runs `outer`. Its `Nest` actions refer to the transactions in `nested`, counting from 1, and
@@ -164,15 +207,34 @@ pub fn command(conditions: Seq<Condition>, then: Seq<Action>, otherwise: Seq<Act
 pub(crate) fn nested_command(outer: Transaction, nested: Seq<Transaction>) -> Command {
     let (mut reads, mut size) = (true, 0);
     for transaction in nested.iter().chain([&outer]) {
-        size +=
-            transaction.conditions.iter().map(|c| c.from.len() + c.to.len() + c.value.len() + OVERHEAD).sum::<usize>();
+        size += transaction
+            .conditions
+            .iter()
+            .map(|c| c.from.len() + c.to.len() + c.value.len() + OVERHEAD)
+            .sum::<usize>();
         for action in transaction.then.iter().chain(transaction.otherwise.iter()) {
-            reads &= matches!(action, Action::Get { .. } | Action::Require { .. } | Action::Nest { .. });
+            reads &= matches!(
+                action,
+                Action::Get { .. } | Action::Require { .. } | Action::Nest { .. }
+            );
             size += payload_size(action) + OVERHEAD;
         }
     }
-    let Transaction { conditions, then, otherwise } = outer;
-    Command { reads, conditions, then, otherwise, nested, guards: Seq::new(), size: size as i64, released: false }
+    let Transaction {
+        conditions,
+        then,
+        otherwise,
+    } = outer;
+    Command {
+        reads,
+        conditions,
+        then,
+        otherwise,
+        nested,
+        guards: Seq::new(),
+        size: size as i64,
+        released: false,
+    }
 }
 
 fn payload_size(action: &Action) -> usize {

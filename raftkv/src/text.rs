@@ -20,7 +20,11 @@ pub const END: Str = Str::literal("\u{100}");
 pub fn from_bytes(bytes: &[u8]) -> Str {
     match std::str::from_utf8(bytes) {
         Ok(text) if text.is_ascii() => text.into(),
-        _ => bytes.iter().map(|byte| char::from(*byte)).collect::<String>().into(),
+        _ => bytes
+            .iter()
+            .map(|byte| char::from(*byte))
+            .collect::<String>()
+            .into(),
     }
 }
 
@@ -32,7 +36,9 @@ pub fn to_bytes(text: &str) -> Bytes {
     if text.is_ascii() {
         return Bytes::copy_from_slice(text.as_bytes());
     }
-    text.chars().map(|character| u8::try_from(character).unwrap_or(b'?')).collect()
+    text.chars()
+        .map(|character| u8::try_from(character).unwrap_or(b'?'))
+        .collect()
 }
 
 /// Converts `text` to the form in which keys and values are stored: one Latin-1 character for each of its UTF-8 bytes.
@@ -68,13 +74,19 @@ mod tests {
 
     #[test]
     fn encoding_round_trips_and_preserves_order() {
-        let all: Vec<Vec<u8>> = (0..=255).flat_map(|a| [vec![a], vec![a, 0], vec![a, 127], vec![a, 128]]).collect();
+        let all: Vec<Vec<u8>> = (0..=255)
+            .flat_map(|a| [vec![a], vec![a, 0], vec![a, 127], vec![a, 128]])
+            .collect();
         for bytes in &all {
             let text = from_bytes(bytes);
             assert_eq!(to_bytes(&text), bytes);
             assert!(text < END);
             for other in &all {
-                assert_eq!(text.cmp(&from_bytes(other)), bytes.cmp(other), "{bytes:?} and {other:?}");
+                assert_eq!(
+                    text.cmp(&from_bytes(other)),
+                    bytes.cmp(other),
+                    "{bytes:?} and {other:?}"
+                );
             }
         }
         assert_eq!(from_bytes(b"plain").as_str(), "plain");
@@ -83,7 +95,11 @@ mod tests {
 
     #[test]
     fn after_prefix_bounds_the_prefix_range() {
-        for (prefix, inside, end) in [("a", "a\u{ff}z", "b"), ("é", "éé", "ê"), ("", "\u{ff}", "ÿÿ")] {
+        for (prefix, inside, end) in [
+            ("a", "a\u{ff}z", "b"),
+            ("é", "éé", "ê"),
+            ("", "\u{ff}", "ÿÿ"),
+        ] {
             let (from, to) = (encode(prefix), after_prefix(&encode(prefix)));
             assert!(from <= encode(inside) && encode(inside) < to, "{prefix}");
             assert!(prefix.is_empty() || to <= encode(end), "{prefix}");

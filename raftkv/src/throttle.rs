@@ -41,7 +41,11 @@ impl<const MAX: usize> Throttle<MAX> {
     fn admit(&self, now: Instant, mut message: String) -> Option<String> {
         let mut window = self.0.lock();
         if window.start.is_none_or(|start| now - start >= PERIOD) {
-            *window = Window { start: Some(now), omitted_count: window.omitted_count, ..Window::default() };
+            *window = Window {
+                start: Some(now),
+                omitted_count: window.omitted_count,
+                ..Window::default()
+            };
         }
 
         let count = window.counts.get(&message).map_or(1, |earlier| earlier + 1);
@@ -72,8 +76,21 @@ mod tests {
         let throttle = Throttle::<8>::default();
         let start = Instant::now();
 
-        assert_eq!((0..100).filter_map(|_| throttle.admit(start, "same".into())).count(), 5);
-        assert_eq!((0..100).filter_map(|number| throttle.admit(start, number.to_string())).count(), 3);
-        assert_eq!(throttle.admit(start + PERIOD, "same".into()).unwrap(), "same (97 similar messages were omitted)");
+        assert_eq!(
+            (0..100)
+                .filter_map(|_| throttle.admit(start, "same".into()))
+                .count(),
+            5
+        );
+        assert_eq!(
+            (0..100)
+                .filter_map(|number| throttle.admit(start, number.to_string()))
+                .count(),
+            3
+        );
+        assert_eq!(
+            throttle.admit(start + PERIOD, "same".into()).unwrap(),
+            "same (97 similar messages were omitted)"
+        );
     }
 }

@@ -35,7 +35,10 @@ impl Cluster {
     /// Returns the client address of each server, by server id.
     #[must_use]
     pub fn clients(&self) -> BTreeMap<i64, SocketAddr> {
-        self.servers.iter().map(|(id, (_, clients))| (*id, *clients)).collect()
+        self.servers
+            .iter()
+            .map(|(id, (_, clients))| (*id, *clients))
+            .collect()
     }
 
     /// Returns the data directory of server `id`.

@@ -26,7 +26,9 @@ impl FromStr for Condition {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (part, rest) = text.split_once('(').ok_or("expected a condition such as `version(KEY) = 3`")?;
+        let (part, rest) = text
+            .split_once('(')
+            .ok_or("expected a condition such as `version(KEY) = 3`")?;
         let (key, rest) = rest.split_once(')').ok_or("expected `)` after the key")?;
         let rest = rest.trim();
         let relation = match rest.chars().next() {
@@ -43,14 +45,27 @@ impl FromStr for Condition {
             "created" => ConditionPart::Created,
             "modified" => ConditionPart::Modified,
             other => {
-                return Err(format!("unknown field `{other}`: expected `value`, `version`, `created` or `modified`"))
+                return Err(format!(
+                    "unknown field `{other}`: expected `value`, `version`, `created` or `modified`"
+                ))
             }
         };
         let (value, number) = match part {
             ConditionPart::Value => (expected, 0),
-            _ => ("", expected.parse().map_err(|_| format!("`{expected}` is not a number"))?),
+            _ => (
+                "",
+                expected
+                    .parse()
+                    .map_err(|_| format!("`{expected}` is not a number"))?,
+            ),
         };
-        Ok(Self(model::Condition { key: text::encode(key.trim()), part, relation, value: text::encode(value), number }))
+        Ok(Self(model::Condition {
+            key: text::encode(key.trim()),
+            part,
+            relation,
+            value: text::encode(value),
+            number,
+        }))
     }
 }
 
@@ -58,7 +73,10 @@ impl FromStr for ActionArgument {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (verb, rest) = text.trim().split_once(' ').ok_or("expected `put KEY VALUE`, `get KEY` or `delete KEY`")?;
+        let (verb, rest) = text
+            .trim()
+            .split_once(' ')
+            .ok_or("expected `put KEY VALUE`, `get KEY` or `delete KEY`")?;
         let rest = rest.trim();
         let one = || match rest.contains(' ') {
             true => Err(format!("`{verb}` takes one key")),
@@ -66,12 +84,28 @@ impl FromStr for ActionArgument {
         };
         Ok(Self(match verb {
             "put" => {
-                let (key, value) = rest.split_once(' ').ok_or("`put` takes a key and a value")?;
-                model::Action::Put { key: text::encode(key), value: text::encode(value.trim_start()), lease: 0 }
+                let (key, value) = rest
+                    .split_once(' ')
+                    .ok_or("`put` takes a key and a value")?;
+                model::Action::Put {
+                    key: text::encode(key),
+                    value: text::encode(value.trim_start()),
+                    lease: 0,
+                }
             }
-            "get" => model::Action::Get { from: one()?, to: one()? },
-            "delete" => model::Action::Delete { from: one()?, to: one()? },
-            _ => return Err(format!("unknown action `{verb}`: expected `put`, `get` or `delete`")),
+            "get" => model::Action::Get {
+                from: one()?,
+                to: one()?,
+            },
+            "delete" => model::Action::Delete {
+                from: one()?,
+                to: one()?,
+            },
+            _ => {
+                return Err(format!(
+                    "unknown action `{verb}`: expected `put`, `get` or `delete`"
+                ))
+            }
         }))
     }
 }
@@ -88,13 +122,29 @@ pub(crate) async fn run(
         !then.is_empty() || !otherwise.is_empty(),
         "there is nothing to do: add `--then ACTION` or `--else ACTION`"
     );
-    let actions = |list: Vec<ActionArgument>| list.into_iter().map(|action| action.0).collect::<Seq<_>>();
+    let actions =
+        |list: Vec<ActionArgument>| list.into_iter().map(|action| action.0).collect::<Seq<_>>();
     let (then, otherwise) = (actions(then), actions(otherwise));
-    let reads = then.iter().chain(otherwise.iter()).all(|action| matches!(action, model::Action::Get { .. }));
-    let conditions = conditions.into_iter().map(|condition| condition.0).collect();
-    let command = model::Command { reads, conditions, then, otherwise };
+    let reads = then
+        .iter()
+        .chain(otherwise.iter())
+        .all(|action| matches!(action, model::Action::Get { .. }));
+    let conditions = conditions
+        .into_iter()
+        .map(|condition| condition.0)
+        .collect();
+    let command = model::Command {
+        reads,
+        conditions,
+        then,
+        otherwise,
+    };
     let outcome = client(connection).await?.run(command.clone()).await?;
-    let found: Vec<_> = outcome.results.iter().map(|found| found.iter().next()).collect();
+    let found: Vec<_> = outcome
+        .results
+        .iter()
+        .map(|found| found.iter().next())
+        .collect();
     if connection.json {
         let found = found.iter().map(|found| {
             found.as_ref().map(|(key, content)| {
@@ -102,24 +152,49 @@ pub(crate) async fn run(
             })
         });
         let found: Vec<_> = found.collect();
-        say!("{}", json!({ "met": outcome.met, "revision": outcome.revision, "before": found }));
+        say!(
+            "{}",
+            json!({ "met": outcome.met, "revision": outcome.revision, "before": found })
+        );
     } else {
-        say!("the conditions are {}, revision {}", if outcome.met { "met" } else { "not met" }, outcome.revision);
-        let done = if outcome.met { &command.then } else { &command.otherwise };
+        say!(
+            "the conditions are {}, revision {}",
+            if outcome.met { "met" } else { "not met" },
+            outcome.revision
+        );
+        let done = if outcome.met {
+            &command.then
+        } else {
+            &command.otherwise
+        };
         for (action, found) in done.iter().zip(found) {
             match (action, found) {
                 (model::Action::Get { .. }, Some((key, content))) => {
-                    say!("{} is {}", text::decode_lossy(&key), text::decode_lossy(&content.value))
+                    say!(
+                        "{} is {}",
+                        text::decode_lossy(&key),
+                        text::decode_lossy(&content.value)
+                    )
                 }
-                (model::Action::Get { from, .. }, None) => say!("{} does not exist", text::decode_lossy(from)),
+                (model::Action::Get { from, .. }, None) => {
+                    say!("{} does not exist", text::decode_lossy(from))
+                }
                 (_, Some((key, content))) => {
-                    say!("{} was {}", text::decode_lossy(&key), text::decode_lossy(&content.value))
+                    say!(
+                        "{} was {}",
+                        text::decode_lossy(&key),
+                        text::decode_lossy(&content.value)
+                    )
                 }
                 (_, None) => {}
             }
         }
     }
-    Ok(if outcome.met { ExitCode::SUCCESS } else { ExitCode::from(NO_SUCH_KEY) })
+    Ok(if outcome.met {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::from(NO_SUCH_KEY)
+    })
 }
 
 #[cfg(test)]
@@ -128,14 +203,36 @@ mod tests {
 
     #[test]
     fn parses_conditions_and_actions() {
-        let Condition(condition) = "value( a ) # b = c ".parse().expect("the condition is valid");
-        assert_eq!((condition.key.as_str(), condition.value.as_str()), ("a", "b = c"));
-        assert_eq!((condition.part, condition.relation), (ConditionPart::Value, ConditionRelation::Unequal));
-        for wrong in ["", "a = 1", "value(a", "value(a) ~ 1", "size(a) = 1", "version(a) = one"] {
+        let Condition(condition) = "value( a ) # b = c "
+            .parse()
+            .expect("the condition is valid");
+        assert_eq!(
+            (condition.key.as_str(), condition.value.as_str()),
+            ("a", "b = c")
+        );
+        assert_eq!(
+            (condition.part, condition.relation),
+            (ConditionPart::Value, ConditionRelation::Unequal)
+        );
+        for wrong in [
+            "",
+            "a = 1",
+            "value(a",
+            "value(a) ~ 1",
+            "size(a) = 1",
+            "version(a) = one",
+        ] {
             assert!(wrong.parse::<Condition>().is_err(), "{wrong}");
         }
         let ActionArgument(action) = "put a  b c".parse().expect("the action is valid");
-        assert_eq!(action, model::Action::Put { key: "a".into(), value: "b c".into(), lease: 0 });
+        assert_eq!(
+            action,
+            model::Action::Put {
+                key: "a".into(),
+                value: "b c".into(),
+                lease: 0
+            }
+        );
         for wrong in ["", "put", "put a", "get", "get a b", "drop a"] {
             assert!(wrong.parse::<ActionArgument>().is_err(), "{wrong}");
         }

@@ -152,7 +152,12 @@ pub struct Status {
 /// [`MAX_ACTIONS`] items.
 #[must_use]
 pub fn is_within_action_limit(command: &Command) -> bool {
-    command.then.len().max(command.otherwise.len()).max(command.conditions.len()) <= MAX_ACTIONS
+    command
+        .then
+        .len()
+        .max(command.otherwise.len())
+        .max(command.conditions.len())
+        <= MAX_ACTIONS
 }
 
 /// Returns a session id that is made from the number `random`, and for which [`checks_every_outcome`] holds.
@@ -195,7 +200,8 @@ impl Writer {
     /// # Errors
     /// Fails if the connection is closed or the encoded value exceeds the maximum frame size.
     pub async fn add<T: Serialize>(&mut self, value: &T) -> io::Result<()> {
-        let frame = postcard::to_stdvec(value).map_err(|e| io::Error::new(ErrorKind::InvalidInput, e))?;
+        let frame =
+            postcard::to_stdvec(value).map_err(|e| io::Error::new(ErrorKind::InvalidInput, e))?;
         self.0.feed(Bytes::from(frame)).await
     }
 
@@ -219,13 +225,25 @@ impl Writer {
 
 /// Splits `stream` into framed halves, each with its own maximum frame size in bytes.
 fn split(stream: Stream, max_read: usize, max_written: usize) -> (Reader, Writer) {
-    let codec = |max| LengthDelimitedCodec::builder().max_frame_length(max).new_codec();
+    let codec = |max| {
+        LengthDelimitedCodec::builder()
+            .max_frame_length(max)
+            .new_codec()
+    };
     let (reader, writer) = stream.into_split();
-    (Reader(FramedRead::new(reader, codec(max_read))), Writer(FramedWrite::new(writer, codec(max_written))))
+    (
+        Reader(FramedRead::new(reader, codec(max_read))),
+        Writer(FramedWrite::new(writer, codec(max_written))),
+    )
 }
 
 /// Makes both halves of a connection authenticate all further frames.
-fn authenticate_frames(reader: &mut Reader, writer: &mut Writer, receiving: FrameKey, sending: FrameKey) {
+fn authenticate_frames(
+    reader: &mut Reader,
+    writer: &mut Writer,
+    receiving: FrameKey,
+    sending: FrameKey,
+) {
     let buffered = reader.0.read_buffer_mut().split();
     let plain = std::mem::replace(reader.0.get_mut(), Box::new(tokio::io::empty()));
     *reader.0.get_mut() = Box::new(receiving.reader(plain, &buffered));
@@ -237,15 +255,25 @@ fn authenticate_frames(reader: &mut Reader, writer: &mut Writer, receiving: Fram
 ///
 /// # Errors
 /// Fails if the client does not know the secret or uses another protocol version, or if the connection fails.
-pub async fn accept(stream: Stream, secret: Option<&Secret>, welcome: &Welcome) -> io::Result<(Reader, Writer)> {
+pub async fn accept(
+    stream: Stream,
+    secret: Option<&Secret>,
+    welcome: &Welcome,
+) -> io::Result<(Reader, Writer)> {
     let (mut reader, mut writer) = split(stream, MAX_FRAME, MAX_RESPONSE_FRAME);
     let mut nonce: Nonce = host::random_bytes()?;
     if secret.is_some() {
         nonce[..NONCE_MARKER.len()].copy_from_slice(NONCE_MARKER);
     }
-    writer.send(&Greeting { version: VERSION, nonce }).await?;
+    writer
+        .send(&Greeting {
+            version: VERSION,
+            nonce,
+        })
+        .await?;
     let Introduction { version, proof } = reader.next().await?;
-    let proves = |secret: &Secret, parts: &[&[u8]]| proof.is_some_and(|proof| secret.verify(parts, &proof));
+    let proves =
+        |secret: &Secret, parts: &[&[u8]]| proof.is_some_and(|proof| secret.verify(parts, &proof));
     let other_secret = "the server has another secret, see --secret-file";
     let verdict: Result<&Welcome, &str> = match secret {
         Some(secret) if version == VERSION_WITH_MACS => {
@@ -271,7 +299,9 @@ pub async fn accept(stream: Stream, secret: Option<&Secret>, welcome: &Welcome) 
         None => Ok(welcome),
     };
     writer.send(&verdict).await?;
-    verdict.map(|_| (reader, writer)).map_err(|why| io::Error::new(ErrorKind::PermissionDenied, why))
+    verdict
+        .map(|_| (reader, writer))
+        .map_err(|why| io::Error::new(ErrorKind::PermissionDenied, why))
 }
 
 /// Performs the server's side of a handshake that rejects the client for the reason `why`.
@@ -281,7 +311,12 @@ pub(crate) async fn refuse(stream: Stream, has_secret: bool, why: &str) -> io::R
     if has_secret {
         nonce[..NONCE_MARKER.len()].copy_from_slice(NONCE_MARKER);
     }
-    writer.send(&Greeting { version: VERSION, nonce }).await?;
+    writer
+        .send(&Greeting {
+            version: VERSION,
+            nonce,
+        })
+        .await?;
     // Closing a socket that has unread bytes would reset the connection, and lose the reason.
     if reader.next::<Introduction>().await?.version == VERSION_WITH_MACS {
         reader.next::<Nonce>().await?;
@@ -293,16 +328,25 @@ pub(crate) async fn refuse(stream: Stream, has_secret: bool, why: &str) -> io::R
 ///
 /// # Errors
 /// Fails if the server is unreachable, uses another protocol version or rejects the client.
-pub async fn connect(to: SocketAddr, secret: Option<&Secret>) -> io::Result<(Welcome, Reader, Writer)> {
+pub async fn connect(
+    to: SocketAddr,
+    secret: Option<&Secret>,
+) -> io::Result<(Welcome, Reader, Writer)> {
     connect_to(&to.into(), secret).await
 }
 
 /// Connects like [`connect`], to an address that may be a name.
-pub(crate) async fn connect_to(to: &Address, secret: Option<&Secret>) -> io::Result<(Welcome, Reader, Writer)> {
+pub(crate) async fn connect_to(
+    to: &Address,
+    secret: Option<&Secret>,
+) -> io::Result<(Welcome, Reader, Writer)> {
     let (mut reader, mut writer) = split(to.connect().await?, MAX_RESPONSE_FRAME, MAX_FRAME);
     let greeting: Greeting = reader.next().await?;
     if greeting.version != VERSION {
-        let why = format!("the server uses protocol version {}, but this client uses {VERSION}", greeting.version);
+        let why = format!(
+            "the server uses protocol version {}, but this client uses {VERSION}",
+            greeting.version
+        );
         return Err(io::Error::new(ErrorKind::Unsupported, why));
     }
     let denied = |why: String| io::Error::new(ErrorKind::PermissionDenied, why);
@@ -310,7 +354,12 @@ pub(crate) async fn connect_to(to: &Address, secret: Option<&Secret>) -> io::Res
         Some(secret) if greeting.nonce.starts_with(NONCE_MARKER) => {
             let nonce: Nonce = host::random_bytes()?;
             let proof = Some(secret.sign(&[PURPOSE_WITH_MACS.as_bytes(), &greeting.nonce, &nonce]));
-            writer.add(&Introduction { version: VERSION_WITH_MACS, proof }).await?;
+            writer
+                .add(&Introduction {
+                    version: VERSION_WITH_MACS,
+                    proof,
+                })
+                .await?;
             writer.send(&nonce).await?;
             reader.next::<Result<(), String>>().await?.map_err(denied)?;
             let [client, server] = secret.frame_keys(PURPOSE_WITH_MACS, &[&greeting.nonce, &nonce]);
@@ -328,7 +377,15 @@ pub(crate) async fn connect_to(to: &Address, secret: Option<&Secret>) -> io::Res
         None => {}
     }
     let proof = secret.map(|secret| secret.sign(&[PURPOSE, &greeting.nonce]));
-    writer.send(&Introduction { version: VERSION, proof }).await?;
-    let welcome = reader.next::<Result<Welcome, String>>().await?.map_err(denied)?;
+    writer
+        .send(&Introduction {
+            version: VERSION,
+            proof,
+        })
+        .await?;
+    let welcome = reader
+        .next::<Result<Welcome, String>>()
+        .await?
+        .map_err(denied)?;
     Ok((welcome, reader, writer))
 }

@@ -15,13 +15,19 @@ use serde_json::{json, Value};
 use crate::cluster::{raftkv, text, Cluster, TIMEOUT};
 
 fn file_of(release: &str, path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/compat").join(release).join(path)
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../tests/compat")
+        .join(release)
+        .join(path)
 }
 
 /// Returns a stopped cluster with the recorded data and configuration, on free ports.
 fn recorded_cluster(release: &str) -> Cluster {
     let cluster = Cluster::stopped();
-    frozen::copy_directory(&file_of(release, "files/raftkv/data"), &cluster.path("data"));
+    frozen::copy_directory(
+        &file_of(release, "files/raftkv/data"),
+        &cluster.path("data"),
+    );
     fs::copy(file_of(release, "raftkv/secret"), cluster.path("secret")).unwrap();
     let config = fs::read_to_string(file_of(release, "raftkv/cluster.toml")).unwrap();
 
@@ -40,10 +46,25 @@ fn recorded_cluster(release: &str) -> Cluster {
 /// Returns the first `count` changes of all keys as lines of JSON.
 fn history(cluster: &Cluster, count: usize) -> String {
     let mut command = Command::new(raftkv());
-    command.args(["watch", "--prefix", "", "--since", "1", "--json", "--timeout", "30", "--endpoints"]);
-    command.arg(format!("127.0.0.1:{}", cluster.ports[1])).arg("--secret-file").arg(cluster.path("secret"));
+    command.args([
+        "watch",
+        "--prefix",
+        "",
+        "--since",
+        "1",
+        "--json",
+        "--timeout",
+        "30",
+        "--endpoints",
+    ]);
+    command
+        .arg(format!("127.0.0.1:{}", cluster.ports[1]))
+        .arg("--secret-file")
+        .arg(cluster.path("secret"));
     let mut watcher = command.stdout(Stdio::piped()).spawn().unwrap();
-    let lines = BufReader::new(watcher.stdout.take().unwrap()).lines().take(count);
+    let lines = BufReader::new(watcher.stdout.take().unwrap())
+        .lines()
+        .take(count);
     let history = lines.map(|line| line.unwrap() + "\n").collect();
     watcher.kill().unwrap();
     watcher.wait().unwrap();
@@ -58,7 +79,11 @@ fn assert_recorded_keys(cluster: &Cluster) {
             json!({ "key": key, "value": format!("value {}", 32 + n), "version": 5 })
         );
     }
-    assert_eq!(cluster.client(&["get", "key0"]).status.code(), Some(3), "key0 was deleted");
+    assert_eq!(
+        cluster.client(&["get", "key0"]).status.code(),
+        Some(3),
+        "key0 was deleted"
+    );
     assert_eq!(cluster.json(&["get", "lock"])["value"], "taken");
     assert_eq!(cluster.json(&["get", "last"])["value"], "without server 3");
     assert_eq!(cluster.json(&["members"])["members"], json!([1, 2, 3]));
@@ -74,7 +99,11 @@ fn a_released_data_directory_opens_without_loss() {
         let events = frozen::documents(&history(&cluster, recorded.lines().count()));
         assert_eq!(events.len(), 42);
         for (event, expected) in events.iter().zip(frozen::documents(&recorded)) {
-            expected.as_object().unwrap().iter().for_each(|(field, value)| assert_eq!(&event[field], value, "{field}"));
+            expected
+                .as_object()
+                .unwrap()
+                .iter()
+                .for_each(|(field, value)| assert_eq!(&event[field], value, "{field}"));
         }
 
         assert_eq!(cluster.json(&["put", "new", "written today"])["version"], 1);
@@ -92,7 +121,9 @@ fn post(cluster: &Cluster, route: &str, token: &str, request: &Value) -> Value {
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let body = request.to_string();
     let headers = format!("Authorization: {token}\r\nContent-Length: {}", body.len());
-    stream.write_all(format!("POST /v3/{route} HTTP/1.0\r\n{headers}\r\n\r\n{body}").as_bytes()).unwrap();
+    stream
+        .write_all(format!("POST /v3/{route} HTTP/1.0\r\n{headers}\r\n\r\n{body}").as_bytes())
+        .unwrap();
 
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();
@@ -104,15 +135,23 @@ fn assert_recorded_users(cluster: &Cluster) {
     let [root, app] = ["root", "app"].map(|name| {
         let login = json!({ "name": name, "password": format!("password of {name}") });
         let response = post(cluster, "auth/authenticate", "", &login);
-        response["token"].as_str().unwrap_or_else(|| panic!("{response}")).to_owned()
+        response["token"]
+            .as_str()
+            .unwrap_or_else(|| panic!("{response}"))
+            .to_owned()
     });
 
-    let can_read = |token: &str, key: &str| post(cluster, "kv/range", token, &json!({ "key": key }))["count"] == "1";
+    let can_read = |token: &str, key: &str| {
+        post(cluster, "kv/range", token, &json!({ "key": key }))["count"] == "1"
+    };
     let [lock, last] = ["bG9jaw==", "bGFzdA=="];
     assert!(can_read(&app, lock) && can_read(&root, last));
     assert!(!can_read(&app, last) && !can_read("", lock));
 
-    assert_eq!(post(cluster, "lease/timetolive", &root, &json!({ "ID": 7 }))["grantedTTL"], "3600");
+    assert_eq!(
+        post(cluster, "lease/timetolive", &root, &json!({ "ID": 7 }))["grantedTTL"],
+        "3600"
+    );
 }
 
 #[test]
@@ -127,16 +166,30 @@ fn released_users_keep_their_passwords_and_permissions() {
 fn a_released_backup_is_restored_without_loss() {
     let snapshot = |arguments: &[&str]| {
         let backup = file_of("13e1d832", "files/raftkv/backup.db");
-        let output = Command::new(raftkv()).arg("snapshot").args(arguments).arg(backup).output().unwrap();
+        let output = Command::new(raftkv())
+            .arg("snapshot")
+            .args(arguments)
+            .arg(backup)
+            .output()
+            .unwrap();
         assert!(output.status.success(), "{}", text(&output));
         String::from_utf8(output.stdout).unwrap()
     };
-    frozen::assert_has_fields(&snapshot(&["status", "-w", "json"]), &file_of("13e1d832", "files/raftkv/snapshot.json"));
+    frozen::assert_has_fields(
+        &snapshot(&["status", "-w", "json"]),
+        &file_of("13e1d832", "files/raftkv/snapshot.json"),
+    );
 
     let mut cluster = recorded_cluster("13e1d832");
     fs::remove_dir_all(cluster.path("data")).unwrap();
     for id in ["1", "2", "3"] {
-        snapshot(&["restore", "--config", cluster.path("cluster.toml").to_str().unwrap(), "--id", id]);
+        snapshot(&[
+            "restore",
+            "--config",
+            cluster.path("cluster.toml").to_str().unwrap(),
+            "--id",
+            id,
+        ]);
     }
 
     cluster.run_all();
@@ -147,7 +200,10 @@ fn a_released_backup_is_restored_without_loss() {
 #[test]
 fn every_command_and_flag_is_accepted() {
     for release in frozen::RELEASES {
-        frozen::assert_accepts_flags(env!("CARGO_BIN_EXE_raftkv"), &file_of(release, "raftkv/flags.txt"));
+        frozen::assert_accepts_flags(
+            env!("CARGO_BIN_EXE_raftkv"),
+            &file_of(release, "raftkv/flags.txt"),
+        );
     }
 }
 
@@ -163,10 +219,16 @@ fn every_json_field_is_written() {
         check(&cluster, &["put", "key0", "again"]);
         check(&cluster, &["get", "key0"]);
         check(&cluster, &["delete", "key0"]);
-        check(&cluster, &["txn", "--then", "put other taken", "--then", "get key1"]);
+        check(
+            &cluster,
+            &["txn", "--then", "put other taken", "--then", "get key1"],
+        );
         check(&cluster, &["members"]);
         check(&cluster, &["transfer"]);
-        check(&cluster, &["bench", "--commands", "10", "--keys", "2", "--clients", "1"]);
+        check(
+            &cluster,
+            &["bench", "--commands", "10", "--keys", "2", "--clients", "1"],
+        );
         // The status of an unreachable server has different fields.
         let follower = (cluster.leader() + 1) % 3;
         cluster.kill(follower);

@@ -61,20 +61,48 @@ fn command_count(seed: u64) -> u64 {
 /// Returns the default fault mix. Faults are frequent, because an election takes about 0.1 s and each run should have
 /// many.
 fn faults(seed: u64) -> Faults {
-    let random = Faults { power_losses: 10.0, kills: 10.0, pauses: 20.0, partitions: 10.0, ..Faults::default() };
-    Faults { during: Duration::from_secs(command_count(seed)), splits: 6.0, slow_disks: 10.0, ambushes: 15.0, ..random }
+    let random = Faults {
+        power_losses: 10.0,
+        kills: 10.0,
+        pauses: 20.0,
+        partitions: 10.0,
+        ..Faults::default()
+    };
+    Faults {
+        during: Duration::from_secs(command_count(seed)),
+        splits: 6.0,
+        slow_disks: 10.0,
+        ambushes: 15.0,
+        ..random
+    }
 }
 
 /// Returns a cluster whose settings depend on the seed. Some bugs need an even number of servers, or entries that are
 /// replicated one at a time.
 fn cluster(seed: u64, sizes: &[usize], lease_reads: bool) -> Arc<Cluster> {
     let mut rng = fastrand::Rng::with_seed(seed);
-    let (count, window, pre_vote) = (sizes[rng.usize(..sizes.len())], [1, 2, 64][rng.usize(..3)], rng.bool());
+    let (count, window, pre_vote) = (
+        sizes[rng.usize(..sizes.len())],
+        [1, 2, 64][rng.usize(..3)],
+        rng.bool(),
+    );
     // Small limits force snapshots, snapshot transfers and session evictions.
-    let small = Constants { batch: 16, sessions: 16, history: 8, ..config::constants(count, 8) };
-    let constants = Constants { lease_reads, window, pre_vote, ..small };
+    let small = Constants {
+        batch: 16,
+        sessions: 16,
+        history: 8,
+        ..config::constants(count, 8)
+    };
+    let constants = Constants {
+        lease_reads,
+        window,
+        pre_vote,
+        ..small
+    };
     let address = |id: i64, port| SocketAddr::from(([10, 0, 0, id as u8], port));
-    let servers = (1..=constants.num_servers).map(|id| (id, (address(id, 7_000), address(id, 8_000)))).collect();
+    let servers = (1..=constants.num_servers)
+        .map(|id| (id, (address(id, 7_000), address(id, 8_000))))
+        .collect();
     Arc::new(Cluster {
         constants,
         data: "data".into(),
@@ -115,7 +143,11 @@ async fn client(
         } else {
             world.wait(Duration::from_secs(1)).await;
         }
-        let command = KeyCommand::new(world.random_below(3), world.random_below(KEYS), format!("{id}/{number}"));
+        let command = KeyCommand::new(
+            world.random_below(3),
+            world.random_below(KEYS),
+            format!("{id}/{number}"),
+        );
         let called = world.elapsed();
         let returned = match command.call(&client).await {
             Ok(output) => Some((output, world.elapsed())),
@@ -123,9 +155,17 @@ async fn client(
             Err(error) => panic!("the command did not complete: {error}"),
         };
         if let Some((Some(entry), _)) = &returned {
-            observer.lock().acknowledged.insert(blob(entry.value.as_bytes()));
+            observer
+                .lock()
+                .acknowledged
+                .insert(blob(entry.value.as_bytes()));
         }
-        let operation = Operation { client: id, input: command, called, returned };
+        let operation = Operation {
+            client: id,
+            input: command,
+            called,
+            returned,
+        };
         history.lock().push(operation);
     }
 }
@@ -133,7 +173,10 @@ async fn client(
 /// Writes continuously while faults last, so that every fault follows a put that has just been acknowledged.
 async fn writer(world: World, cluster: Arc<Cluster>, observer: Arc<Mutex<Observer>>) -> Result<()> {
     let client = Client::new(cluster.clients(), None, CLIENT_TIMEOUT);
-    for value in (0..).map(|number: u64| number.to_string()).take_while(|_| world.elapsed() < WRITE_DURATION) {
+    for value in (0..)
+        .map(|number: u64| number.to_string())
+        .take_while(|_| world.elapsed() < WRITE_DURATION)
+    {
         client.put("key", &value).await?;
         observer.lock().acknowledged = [blob(value.as_bytes())].into();
     }
@@ -143,9 +186,23 @@ async fn writer(world: World, cluster: Arc<Cluster>, observer: Arc<Mutex<Observe
 }
 
 /// Runs all clients, and checks that their history is linearizable.
-async fn clients(world: World, seed: u64, cluster: Arc<Cluster>, observer: Arc<Mutex<Observer>>) -> Result<()> {
+async fn clients(
+    world: World,
+    seed: u64,
+    cluster: Arc<Cluster>,
+    observer: Arc<Mutex<Observer>>,
+) -> Result<()> {
     let operations = Mutex::new(Vec::new());
-    let all = (0..CLIENTS).map(|id| client(world.clone(), id, command_count(seed), &cluster, &observer, &operations));
+    let all = (0..CLIENTS).map(|id| {
+        client(
+            world.clone(),
+            id,
+            command_count(seed),
+            &cluster,
+            &observer,
+            &operations,
+        )
+    });
     futures_util::future::join_all(all).await;
     let operations = operations.lock().clone();
     history::check(operations).map_err(anyhow::Error::msg)
@@ -162,7 +219,11 @@ fn lease_reads_are_linearizable_under_clock_drift() {
     check(
         seed_count(4),
         true,
-        |seed| Faults { clock_jumps: 0.0, drift: 45_000, ..faults(seed) },
+        |seed| Faults {
+            clock_jumps: 0.0,
+            drift: 45_000,
+            ..faults(seed)
+        },
         |count| count,
         clients,
     );
@@ -178,20 +239,30 @@ fn a_bare_quorum_loses_no_acknowledged_write() {
         ambushes: 3.0,
         ..Faults::none()
     };
-    check(1, false, faults, |count| count / 2 + 1, |world, _, cluster, observer| writer(world, cluster, observer));
+    check(
+        1,
+        false,
+        faults,
+        |count| count / 2 + 1,
+        |world, _, cluster, observer| writer(world, cluster, observer),
+    );
 }
 
 /// Evaluates the model's own invariants, which is much slower than checking those in `invariants/mod.rs`.
 #[test]
 fn the_invariants_of_the_model_hold_after_each_step() {
-    let compilation =
-        mpcal_build::Config::new().configuration("tests/simulated.cfg").compilation("raftkv.tla".as_ref());
-    let model = Interpreted::new(&compilation.expect("it can be read")).expect("the configuration fits");
+    let compilation = mpcal_build::Config::new()
+        .configuration("tests/simulated.cfg")
+        .compilation("raftkv.tla".as_ref());
+    let model =
+        Interpreted::new(&compilation.expect("it can be read")).expect("the configuration fits");
     let checked = simulation::check(seed_count(2), |mut simulation| {
         let seed = simulation.seed();
         let cluster = cluster(seed, &[3], false);
         let observer = deploy(&mut simulation, &cluster, 3, &faults(seed));
-        simulation.invariants_of(&model).run(|world| clients(world, seed, cluster, observer))
+        simulation
+            .invariants_of(&model)
+            .run(|world| clients(world, seed, cluster, observer))
     });
     println!("{checked}");
 }
@@ -200,7 +271,9 @@ fn the_invariants_of_the_model_hold_after_each_step() {
 /// have a quorum.
 async fn write_once_healed(world: &World, cluster: &Cluster) -> Result<()> {
     world.healed().await;
-    Client::new(cluster.clients(), None, CLIENT_TIMEOUT).put("key", "last").await?;
+    Client::new(cluster.clients(), None, CLIENT_TIMEOUT)
+        .put("key", "last")
+        .await?;
     Ok(())
 }
 
@@ -212,28 +285,42 @@ fn check_liveness<F: Future<Output = Result<()>>>(
 ) {
     simulation::check(seeds, |mut simulation| {
         let mut cluster = cluster(simulation.seed(), &[5], false);
-        Arc::get_mut(&mut cluster).expect("the cluster is new").constants.pre_vote = true;
+        Arc::get_mut(&mut cluster)
+            .expect("the cluster is new")
+            .constants
+            .pre_vote = true;
         let observer = deploy(&mut simulation, &cluster, 5, &Faults::none());
         if let Some(liveness) = &liveness {
             simulation.liveness(liveness.clone());
         }
-        simulation.recovery_timeout(Duration::from_secs(10)).run(|world| workload(world, cluster, observer))
+        simulation
+            .recovery_timeout(Duration::from_secs(10))
+            .run(|world| workload(world, cluster, observer))
     });
 }
 
 #[test]
 fn a_connected_majority_makes_progress_whatever_happens_to_the_rest() {
-    check_liveness(seed_count(50), Some(Liveness::majority()), |world, cluster, _| async move {
-        write_once_healed(&world, &cluster).await
-    });
+    check_liveness(
+        seed_count(50),
+        Some(Liveness::majority()),
+        |world, cluster, _| async move { write_once_healed(&world, &cluster).await },
+    );
 }
 
 /// The leader reaches one follower, whose vote the other two running servers need.
 #[test]
 fn a_leader_without_a_quorum_does_not_block_an_election() {
     check_liveness(1, None, |world, cluster, observer| async move {
-        Client::new(cluster.clients(), None, CLIENT_TIMEOUT).put("key", "first").await?;
-        let leader = observer.lock().servers.values().find_map(|server| server.leader()).expect("a put needs a leader");
+        Client::new(cluster.clients(), None, CLIENT_TIMEOUT)
+            .put("key", "first")
+            .await?;
+        let leader = observer
+            .lock()
+            .servers
+            .values()
+            .find_map(|server| server.leader())
+            .expect("a put needs a leader");
         let name = |offset: i64| format!("server {}", (leader - 1 + offset) % 5 + 1);
         world.inject(PermanentFault::Kill(name(1)));
         world.inject(PermanentFault::Partition(name(0), name(2)));
@@ -246,19 +333,24 @@ fn a_leader_without_a_quorum_does_not_block_an_election() {
 #[test]
 fn a_follower_with_a_broken_link_does_not_depose_the_leader() {
     for lost_links in [1, 4] {
-        let workload = move |world: World, cluster: Arc<Cluster>, observer: Arc<Mutex<Observer>>| async move {
-            Client::new(cluster.clients(), None, CLIENT_TIMEOUT).put("key", "first").await?;
-            host::sleep(Duration::from_millis(200)).await;
-            let servers = observer.lock().servers.clone();
-            let leader = &servers[&servers[&1].leader().expect("a put needs a leader")];
-            let (term, name) = (leader.term(), |offset: i64| format!("server {}", (leader.id - 1 + offset) % 5 + 1));
-            for other in 0..lost_links {
-                world.inject(PermanentFault::InboundPartition(name(4), name(other)));
-            }
-            host::sleep(Duration::from_secs(2)).await;
-            assert_eq!((leader.leader(), leader.term()), (Some(leader.id), term));
-            Ok(())
-        };
+        let workload =
+            move |world: World, cluster: Arc<Cluster>, observer: Arc<Mutex<Observer>>| async move {
+                Client::new(cluster.clients(), None, CLIENT_TIMEOUT)
+                    .put("key", "first")
+                    .await?;
+                host::sleep(Duration::from_millis(200)).await;
+                let servers = observer.lock().servers.clone();
+                let leader = &servers[&servers[&1].leader().expect("a put needs a leader")];
+                let (term, name) = (leader.term(), |offset: i64| {
+                    format!("server {}", (leader.id - 1 + offset) % 5 + 1)
+                });
+                for other in 0..lost_links {
+                    world.inject(PermanentFault::InboundPartition(name(4), name(other)));
+                }
+                host::sleep(Duration::from_secs(2)).await;
+                assert_eq!((leader.leader(), leader.term()), (Some(leader.id), term));
+                Ok(())
+            };
         check_liveness(1, None, workload);
     }
 }
@@ -269,14 +361,28 @@ fn a_follower_with_a_broken_link_does_not_depose_the_leader() {
 fn a_server_rejoins_at_a_new_address_and_clients_follow() {
     let seconds = Duration::from_secs;
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let servers = (1..=3).map(|id| format!("[[server]]\npeers = 'kv{id}:7000'\nclients = 'kv{id}:8000'\n"));
+    let servers =
+        (1..=3).map(|id| format!("[[server]]\npeers = 'kv{id}:7000'\nclients = 'kv{id}:8000'\n"));
     let path = directory.path().join("cluster.toml");
-    std::fs::write(&path, format!("data = 'data'\n{}", servers.collect::<String>())).expect("a file can be written");
+    std::fs::write(
+        &path,
+        format!("data = 'data'\n{}", servers.collect::<String>()),
+    )
+    .expect("a file can be written");
     let (cluster, network) = config::load_unresolved(&path).expect("the file is valid");
-    let loaded = Arc::new((Cluster { data: "data".into(), ..cluster }, network));
+    let loaded = Arc::new((
+        Cluster {
+            data: "data".into(),
+            ..cluster
+        },
+        network,
+    ));
 
     let mut simulation = Simulation::new(1);
-    simulation.faults(Faults::none()).bind_name("kv1", [[10, 0, 0, 1]]).bind_name("kv2", [[10, 0, 0, 2]]);
+    simulation
+        .faults(Faults::none())
+        .bind_name("kv1", [[10, 0, 0, 1]])
+        .bind_name("kv2", [[10, 0, 0, 2]]);
     let moved_log = Arc::new(Mutex::new(Vec::new()));
     for (name, id, start) in [("1", 1, 0), ("2", 2, 0), ("old 3", 3, 3), ("new 3", 3, 10)] {
         let (loaded, moved_log) = (loaded.clone(), moved_log.clone());
@@ -287,40 +393,57 @@ fn a_server_rejoins_at_a_new_address_and_clients_follow() {
                 host::sleep(seconds(start)).await;
                 if name == "new 3" {
                     disk.create_directory(&loaded.0.directory(id))?;
-                    disk.open(&log, Access::Create)?.write_all(&moved_log.lock())?;
+                    disk.open(&log, Access::Create)?
+                        .write_all(&moved_log.lock())?;
                 }
                 let lifetime = host::sleep(seconds(if name == "old 3" { 6 } else { 3600 }));
-                loaded.0.server_in(&loaded.1, id).await?.node().run_until(lifetime).await?;
-                disk.open(&log, Access::Read)?.read_to_end(&mut moved_log.lock())?;
+                loaded
+                    .0
+                    .server_in(&loaded.1, id)
+                    .await?
+                    .node()
+                    .run_until(lifetime)
+                    .await?;
+                disk.open(&log, Access::Read)?
+                    .read_to_end(&mut moved_log.lock())?;
                 anyhow::Ok(())
             }
         });
     }
-    let run = simulation.partition(seconds(8), ["2", "old 3"], seconds(3600)).run(|world| async move {
-        let until = |time| host::sleep(seconds(time).saturating_sub(world.elapsed()));
-        until(1).await;
-        let client = Client::discover(&["kv1:8000".parse()?], None, seconds(10)).await?;
-        client.put("key", "before").await?;
-        world.bind_name("kv3", [[10, 0, 0, 3]]);
-        until(9).await;
-        world.bind_name("kv3", [[10, 0, 0, 4]]);
-        until(10).await;
-        client.put("key", "after").await?;
-        while client.send_request(3, ClientRequest::Status).await.is_err() {
-            host::sleep(Duration::from_millis(100)).await;
-        }
-        anyhow::Ok(world.elapsed() - seconds(10))
-    });
+    let run = simulation
+        .partition(seconds(8), ["2", "old 3"], seconds(3600))
+        .run(|world| async move {
+            let until = |time| host::sleep(seconds(time).saturating_sub(world.elapsed()));
+            until(1).await;
+            let client = Client::discover(&["kv1:8000".parse()?], None, seconds(10)).await?;
+            client.put("key", "before").await?;
+            world.bind_name("kv3", [[10, 0, 0, 3]]);
+            until(9).await;
+            world.bind_name("kv3", [[10, 0, 0, 4]]);
+            until(10).await;
+            client.put("key", "after").await?;
+            while client.send_request(3, ClientRequest::Status).await.is_err() {
+                host::sleep(Duration::from_millis(100)).await;
+            }
+            anyhow::Ok(world.elapsed() - seconds(10))
+        });
     let elapsed = run.outcome.expect("the cluster recovers");
     assert!(elapsed < seconds(5), "{elapsed:?}");
 }
 
 /// Adds the first `count` servers of a cluster and the faults to a simulation, and returns the servers' observer.
-fn deploy(simulation: &mut Simulation, cluster: &Arc<Cluster>, count: usize, faults: &Faults) -> Arc<Mutex<Observer>> {
+fn deploy(
+    simulation: &mut Simulation,
+    cluster: &Arc<Cluster>,
+    count: usize,
+    faults: &Faults,
+) -> Arc<Mutex<Observer>> {
     let observer = Arc::new(Mutex::new(Observer::default()));
     for id in cluster.servers.keys().copied().take(count) {
         let (cluster, observer) = (cluster.clone(), observer.clone());
-        simulation.node(format!("server {id}"), move || server(cluster.clone(), id, observer.clone()));
+        simulation.node(format!("server {id}"), move || {
+            server(cluster.clone(), id, observer.clone())
+        });
     }
     simulation.faults(faults.varied(simulation.seed()));
     observer
@@ -340,7 +463,12 @@ fn check<F: Future<Output = Result<()>>>(
     let checked = simulation::check(seeds, |mut simulation| {
         let seed = simulation.seed();
         let cluster = cluster(seed, &SIZES, lease_reads);
-        let observer = deploy(&mut simulation, &cluster, running(cluster.servers.len()), &faults(seed));
+        let observer = deploy(
+            &mut simulation,
+            &cluster,
+            running(cluster.servers.len()),
+            &faults(seed),
+        );
         let elections = observer.clone();
         simulation.invariant("ElectionSafety", move || elections.lock().election_safety());
         let (votes, count) = (observer.clone(), cluster.servers.len());

@@ -42,7 +42,11 @@ const BYTES: usize = 256;
 const COUNTED: u64 = 3_000;
 
 fn runtime(threads: usize) -> Runtime {
-    Builder::new_multi_thread().worker_threads(threads).enable_all().build().expect("a runtime starts")
+    Builder::new_multi_thread()
+        .worker_threads(threads)
+        .enable_all()
+        .build()
+        .expect("a runtime starts")
 }
 
 /// Returns the nanoseconds per variable of a section that reads `count` variables and validates its snapshot after
@@ -57,7 +61,9 @@ fn cells(count: usize) -> f64 {
         Ok(false)
     });
     let mut driver = Driver::new(reader);
-    let runtime = Builder::new_current_thread().build().expect("a runtime starts");
+    let runtime = Builder::new_current_thread()
+        .build()
+        .expect("a runtime starts");
     let sections = runtime.block_on(sections(&mut driver));
     TIME.as_secs_f64() * 1e9 / (sections * count as u64) as f64
 }
@@ -65,7 +71,10 @@ fn cells(count: usize) -> f64 {
 async fn sections<A: Archetype>(driver: &mut Driver<A>) -> u64 {
     let (start, mut count) = (Instant::now(), 0);
     while start.elapsed() < TIME {
-        assert_eq!(driver.step().await.expect("no step fails"), Progress::Committed);
+        assert_eq!(
+            driver.step().await.expect("no step fails"),
+            Progress::Committed
+        );
         count += 1;
     }
     count
@@ -75,11 +84,13 @@ async fn sections<A: Archetype>(driver: &mut Driver<A>) -> u64 {
 fn disk() -> f64 {
     let mut file = tempfile::tempfile().expect("a file can be made");
     let (size, count) = (BYTES as u64 + 50, 2_000);
-    file.write_all(&vec![0; (size * count) as usize]).expect("the file can be written");
+    file.write_all(&vec![0; (size * count) as usize])
+        .expect("the file can be written");
     file.sync_all().expect("the file can be flushed");
     let start = Instant::now();
     for n in 0..count {
-        file.write_all_at(&vec![1; size as usize], n * size).expect("the file can be written");
+        file.write_all_at(&vec![1; size as usize], n * size)
+            .expect("the file can be written");
         File::sync_data(&file).expect("the file can be flushed");
     }
     micros(start.elapsed(), count)
@@ -87,21 +98,35 @@ fn disk() -> f64 {
 
 /// Returns the microseconds per TCP round trip over the loopback interface.
 async fn loopback() -> f64 {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
-    let mut client = TcpStream::connect(listener.local_addr().expect("the listener has an address"))
+    let listener = TcpListener::bind("127.0.0.1:0")
+        .await
+        .expect("a port is free");
+    let mut client =
+        TcpStream::connect(listener.local_addr().expect("the listener has an address"))
+            .await
+            .expect("the connection is established");
+    let (mut server, _) = listener
+        .accept()
         .await
         .expect("the connection is established");
-    let (mut server, _) = listener.accept().await.expect("the connection is established");
-    client.set_nodelay(true).and_then(|()| server.set_nodelay(true)).expect("TCP_NODELAY can be set");
+    client
+        .set_nodelay(true)
+        .and_then(|()| server.set_nodelay(true))
+        .expect("TCP_NODELAY can be set");
     tokio::spawn(async move {
         let mut bytes = [0; BYTES];
-        while server.read_exact(&mut bytes).await.is_ok() && server.write_all(&bytes).await.is_ok() {}
+        while server.read_exact(&mut bytes).await.is_ok() && server.write_all(&bytes).await.is_ok()
+        {
+        }
     });
     let (start, count) = (Instant::now(), 20_000);
     let mut bytes = [0; BYTES];
     for _ in 0..count {
         client.write_all(&bytes).await.expect("the send succeeds");
-        client.read_exact(&mut bytes).await.expect("the peer replies");
+        client
+            .read_exact(&mut bytes)
+            .await
+            .expect("the peer replies");
     }
     micros(start.elapsed(), count)
 }
@@ -125,12 +150,20 @@ impl Puts {
     fn start(outstanding: u64) -> Self {
         let (runtimes, mut nodes) = ((runtime(2), runtime(1)), (Node::new(), Node::new()));
         let directory = tempfile::tempdir().expect("a directory can be made");
-        let config = WalConfig { compact_at: 4 << 30, ..WalConfig::default() };
+        let config = WalConfig {
+            compact_at: 4 << 30,
+            ..WalConfig::default()
+        };
         let wal = Wal::open(directory.path().join("wal"), &config).expect("the log opens");
         let mut log = DurableLog::<Str>::new(&wal, "log").expect("the name is unused in the log");
-        let listen = |runtime: &Runtime| runtime.block_on(TcpListener::bind("127.0.0.1:0")).expect("a port is free");
+        let listen = |runtime: &Runtime| {
+            runtime
+                .block_on(TcpListener::bind("127.0.0.1:0"))
+                .expect("a port is free")
+        };
         let listeners = (listen(&runtimes.0), listen(&runtimes.1));
-        let at = |listener: &TcpListener| listener.local_addr().expect("the listener has an address");
+        let at =
+            |listener: &TcpListener| listener.local_addr().expect("the listener has an address");
         let addresses = BTreeMap::from([(SERVER, at(&listeners.0)), (CLIENT, at(&listeners.1))]);
         let open = |listener, id| {
             Mailboxes::<i64, Str>::open(Some(listener), [id], &addresses, &MailboxConfig::default())
@@ -166,7 +199,12 @@ impl Puts {
                 Ok(false)
             }));
         }
-        Self { _nodes: nodes, _runtimes: runtimes, _directory: directory, answered }
+        Self {
+            _nodes: nodes,
+            _runtimes: runtimes,
+            _directory: directory,
+            answered,
+        }
     }
 
     fn answered(&self) -> u64 {
@@ -182,11 +220,20 @@ impl Puts {
 
 /// Returns the total number of context switches of this process's threads.
 fn switches() -> u64 {
-    let threads = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
-    let texts = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("status")).ok());
+    let threads = std::fs::read_dir("/proc/self/task")
+        .into_iter()
+        .flatten()
+        .flatten();
+    let texts =
+        threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("status")).ok());
     let count = |text: String| {
-        let lines = text.lines().filter(|line| line.contains("ctxt_switches")).map(str::to_owned);
-        lines.filter_map(|line| line.rsplit('\t').next()?.parse::<u64>().ok()).sum::<u64>()
+        let lines = text
+            .lines()
+            .filter(|line| line.contains("ctxt_switches"))
+            .map(str::to_owned);
+        lines
+            .filter_map(|line| line.rsplit('\t').next()?.parse::<u64>().ok())
+            .sum::<u64>()
     };
     texts.map(count).sum()
 }
@@ -198,7 +245,10 @@ fn puts(outstanding: u64) -> (f64, f64) {
     let (start, before, switched) = (Instant::now(), puts.answered(), switches());
     std::thread::sleep(TIME);
     let count = (puts.answered() - before) as f64;
-    (count / start.elapsed().as_secs_f64(), (switches() - switched) as f64 / count)
+    (
+        count / start.elapsed().as_secs_f64(),
+        (switches() - switched) as f64 / count,
+    )
 }
 
 /// Runs sequential puts in a child process under `strace`.
@@ -208,23 +258,41 @@ fn counted() -> Option<(f64, String)> {
     let me = std::env::current_exe().expect("the path of this executable is known");
     let summary = tempfile::NamedTempFile::new().expect("a file can be made");
     let mut traced = Command::new("strace");
-    traced.args(["-f", "-c", "-S", "calls", "-U", "calls,name", "-o"]).arg(summary.path());
-    let ended = traced.arg(me).arg("counted").stdout(Stdio::null()).status().ok()?;
+    traced
+        .args(["-f", "-c", "-S", "calls", "-U", "calls,name", "-o"])
+        .arg(summary.path());
+    let ended = traced
+        .arg(me)
+        .arg("counted")
+        .stdout(Stdio::null())
+        .status()
+        .ok()?;
     assert!(ended.success(), "{ended}");
     let text = std::fs::read_to_string(summary.path()).expect("strace has written its summary");
     let calls = text.lines().filter_map(|line| {
         let mut words = line.split_whitespace();
-        Some((words.next()?.parse::<u64>().ok()? as f64 / COUNTED as f64, words.next()?))
+        Some((
+            words.next()?.parse::<u64>().ok()? as f64 / COUNTED as f64,
+            words.next()?,
+        ))
     });
-    let mut calls: Vec<_> = calls.filter(|(count, name)| *name != "total" && *count >= 0.05).collect();
+    let mut calls: Vec<_> = calls
+        .filter(|(count, name)| *name != "total" && *count >= 0.05)
+        .collect();
     calls.sort_by(|a, b| b.0.total_cmp(&a.0));
-    let names: Vec<_> = calls.iter().map(|(count, name)| format!("{count:.1} {name}")).collect();
+    let names: Vec<_> = calls
+        .iter()
+        .map(|(count, name)| format!("{count:.1} {name}"))
+        .collect();
     Some((calls.iter().map(|(count, _)| count).sum(), names.join(", ")))
 }
 
 fn main() {
     // Ignore the `--bench` flag that `cargo bench` passes.
-    let arguments: Vec<String> = std::env::args().skip(1).filter(|a| !a.starts_with('-')).collect();
+    let arguments: Vec<String> = std::env::args()
+        .skip(1)
+        .filter(|a| !a.starts_with('-'))
+        .collect();
     if arguments == ["counted"] {
         Puts::start(1).until(COUNTED);
         return;
@@ -235,7 +303,11 @@ fn main() {
         all_cells();
     }
     if chosen("puts") {
-        all_puts(if outstanding.is_empty() { &[1, 16, 256] } else { &outstanding });
+        all_puts(if outstanding.is_empty() {
+            &[1, 16, 256]
+        } else {
+            &outstanding
+        });
     }
     if chosen("calls") {
         calls();
@@ -244,21 +316,31 @@ fn main() {
 
 fn all_cells() {
     for count in [10, 100, 1_000] {
-        println!("a section that reads {count:5} variables: {:6.0} ns for each", cells(count));
+        println!(
+            "a section that reads {count:5} variables: {:6.0} ns for each",
+            cells(count)
+        );
     }
 }
 
 fn all_puts(in_flight: &[u64]) {
     for _ in 0..3 {
         let (disk, loopback) = (disk(), runtime(2).block_on(loopback()));
-        println!("append and flush {disk:.0} µs, round trip {loopback:.0} µs, together {:.0} µs", disk + loopback);
+        println!(
+            "append and flush {disk:.0} µs, round trip {loopback:.0} µs, together {:.0} µs",
+            disk + loopback
+        );
         for &outstanding in in_flight {
             let (rate, switches) = puts(outstanding);
             print!(
                 "durable puts, {outstanding:3} under way: {rate:7.0} a second, {switches:4.1} context switches each"
             );
             if outstanding == 1 {
-                print!(", {:.0} µs: {:.2} times", 1e6 / rate, 1e6 / rate / (disk + loopback));
+                print!(
+                    ", {:.0} µs: {:.2} times",
+                    1e6 / rate,
+                    1e6 / rate / (disk + loopback)
+                );
             }
             println!();
         }
@@ -267,7 +349,9 @@ fn all_puts(in_flight: &[u64]) {
 
 fn calls() {
     match counted() {
-        Some((calls, names)) => println!("a put, client included: {calls:.1} system calls ({names})"),
+        Some((calls, names)) => {
+            println!("a put, client included: {calls:.1} system calls ({names})")
+        }
         None => println!("strace is not installed: system calls are not counted"),
     }
 }

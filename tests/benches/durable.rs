@@ -36,9 +36,14 @@ fn disk() -> f64 {
 /// request.
 fn answers(writers: usize) -> f64 {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime starts");
+    let runtime = Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build()
+        .expect("a runtime starts");
     runtime.block_on(async {
-        let wal = Wal::open(directory.path().join("wal"), &WalConfig::default()).expect("the log opens");
+        let wal =
+            Wal::open(directory.path().join("wal"), &WalConfig::default()).expect("the log opens");
         let mut clients = JoinSet::new();
         let start = Instant::now();
         for n in 0..writers {
@@ -64,11 +69,17 @@ fn answers(writers: usize) -> f64 {
 /// Returns the microseconds per section that appends to a durable sequence of `length` items, excluding the flush.
 fn append(length: i64) -> f64 {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime starts");
+    let runtime = Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .expect("a runtime starts");
     runtime.block_on(async {
-        let wal = Wal::open(directory.path().join("wal"), &WalConfig::default()).expect("the log opens");
+        let wal =
+            Wal::open(directory.path().join("wal"), &WalConfig::default()).expect("the log opens");
         let mut log = DurableLog::new(&wal, "log").expect("the name is unused in the log");
-        commit(|s| log.write(s, &(), (0..length).collect())).await.expect("the section commits");
+        commit(|s| log.write(s, &(), (0..length).collect()))
+            .await
+            .expect("the section commits");
         let (start, mut count) = (Instant::now(), 0);
         while start.elapsed() < TIME / 4 {
             for _ in 0..100 {
@@ -87,8 +98,14 @@ fn append(length: i64) -> f64 {
 
 fn main() {
     let lengths = [1_000, 1_000_000];
-    println!("append to a durable sequence, µs: {:.1?} to {lengths:?} items", lengths.map(append));
-    println!("{:>12} {:>12} {:>12} {:>8}", "flushes/s", "1 writer", "64 writers", "ratio");
+    println!(
+        "append to a durable sequence, µs: {:.1?} to {lengths:?} items",
+        lengths.map(append)
+    );
+    println!(
+        "{:>12} {:>12} {:>12} {:>8}",
+        "flushes/s", "1 writer", "64 writers", "ratio"
+    );
     for _ in 0..3 {
         let (disk, one, many) = (disk(), answers(1), answers(64));
         println!("{disk:12.0} {one:12.0} {many:12.0} {:8.1}", many / one);

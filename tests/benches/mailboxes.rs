@@ -105,7 +105,9 @@ const MESSAGES: u64 = 200_000;
 const FRAME: &[u8] = &[5, 0, 0xc1, 0x9a, 0x0c, 0, 3, 0xc0, 0x9a, 0x0c];
 
 async fn listener() -> (TcpListener, SocketAddr) {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
+    let listener = TcpListener::bind("127.0.0.1:0")
+        .await
+        .expect("a port is free");
     let address = listener.local_addr().expect("the listener has an address");
     (listener, address)
 }
@@ -119,8 +121,18 @@ async fn bare(pairs: usize, rounds: u64) -> Duration {
     let mut ends = Vec::new();
     for _ in 0..pairs {
         let (listener, address) = listener().await;
-        let ping = framed(TcpStream::connect(address).await.expect("the connection is established"));
-        let pong = framed(listener.accept().await.expect("the connection is established").0);
+        let ping = framed(
+            TcpStream::connect(address)
+                .await
+                .expect("the connection is established"),
+        );
+        let pong = framed(
+            listener
+                .accept()
+                .await
+                .expect("the connection is established")
+                .0,
+        );
         ends.push((ping, pong));
     }
     let frame = bytes::Bytes::from_static(FRAME);
@@ -136,7 +148,10 @@ async fn bare(pairs: usize, rounds: u64) -> Duration {
         pings.spawn(async move {
             for _ in 0..rounds {
                 ping.send(frame.clone()).await.expect("the send succeeds");
-                ping.next().await.expect("the peer replies").expect("the peer replies");
+                ping.next()
+                    .await
+                    .expect("the peer replies")
+                    .expect("the peer replies");
             }
         });
     }
@@ -151,29 +166,45 @@ async fn mailboxes(pairs: usize, rounds: u64) -> Duration {
     for _ in 0..pairs {
         let ((first, at), (second, to)) = (listener().await, listener().await);
         let addresses = BTreeMap::from([(0, at), (1, to)]);
-        let open =
-            |listener, id: i64| Mailboxes::open(Some(listener), [id], &addresses, &config).expect("the mailboxes open");
+        let open = |listener, id: i64| {
+            Mailboxes::open(Some(listener), [id], &addresses, &config).expect("the mailboxes open")
+        };
         ends.push((open(first, 0), open(second, 1)));
     }
     for (_, end) in &ends {
         pong.spawn(
-            model::Pong::new(1, &constants, model::PongParameters { net: end.clone() }).expect("the archetype starts"),
+            model::Pong::new(1, &constants, model::PongParameters { net: end.clone() })
+                .expect("the archetype starts"),
         );
     }
     // Warm up: the first round trip of each pair establishes its connection.
     let mut first = Node::new();
     for (end, _) in &ends {
         first.spawn(
-            model::Ping::new(0, &constants, model::PingParameters { rounds: 1, net: end.clone() })
-                .expect("the archetype starts"),
+            model::Ping::new(
+                0,
+                &constants,
+                model::PingParameters {
+                    rounds: 1,
+                    net: end.clone(),
+                },
+            )
+            .expect("the archetype starts"),
         );
     }
     first.join().await.expect("the run finishes");
     let start = Instant::now();
     for (end, _) in &ends {
         ping.spawn(
-            model::Ping::new(0, &constants, model::PingParameters { rounds: rounds as i64, net: end.clone() })
-                .expect("the archetype starts"),
+            model::Ping::new(
+                0,
+                &constants,
+                model::PingParameters {
+                    rounds: rounds as i64,
+                    net: end.clone(),
+                },
+            )
+            .expect("the archetype starts"),
         );
     }
     ping.join().await.expect("the run finishes");
@@ -184,12 +215,17 @@ async fn mailboxes(pairs: usize, rounds: u64) -> Duration {
 ///
 /// Each end has its own tokio runtime, as if it were a separate process. The bare baseline is set up the same way.
 fn throughput(messages: u64) -> f64 {
-    let (constants, config, count) = (Arc::new(texts::Constants {}), MailboxConfig::default(), messages as i64);
+    let (constants, config, count) = (
+        Arc::new(texts::Constants {}),
+        MailboxConfig::default(),
+        messages as i64,
+    );
     let (near, far) = (runtime(1), runtime(1));
     let ((first, at), (second, to)) = (near.block_on(listener()), far.block_on(listener()));
     let addresses = BTreeMap::from([(0, at), (1, to)]);
-    let open =
-        |listener, id: i64| Mailboxes::open(Some(listener), [id], &addresses, &config).expect("the mailboxes open");
+    let open = |listener, id: i64| {
+        Mailboxes::open(Some(listener), [id], &addresses, &config).expect("the mailboxes open")
+    };
     let message: Seq<Str> = (0..TEXTS).map(|_| Str::from("x".repeat(TEXTS))).collect();
     let (mut source, mut sink) = (Node::new(), Node::new());
     let start = Instant::now();
@@ -210,7 +246,11 @@ fn throughput(messages: u64) -> f64 {
     let _in = near.enter();
     // Keep the mailboxes open after the source terminates, so that they send the rest of the outbox.
     let net = open(first, 0);
-    let parameters = texts::SourceParameters { net: net.clone(), message, count };
+    let parameters = texts::SourceParameters {
+        net: net.clone(),
+        message,
+        count,
+    };
     source.spawn(texts::Source::new(0, &constants, parameters).expect("the archetype starts"));
     far.block_on(received).expect("the run finishes");
     drop(net);
@@ -222,13 +262,23 @@ fn throughput(messages: u64) -> f64 {
 fn bare_throughput(messages: u64) -> f64 {
     let (near, far) = (runtime(1), runtime(1));
     let (listener, address) = far.block_on(listener());
-    let mut source = framed(near.block_on(TcpStream::connect(address)).expect("the connection is established"));
-    let mut sink = framed(far.block_on(listener.accept()).expect("the connection is established").0);
+    let mut source = framed(
+        near.block_on(TcpStream::connect(address))
+            .expect("the connection is established"),
+    );
+    let mut sink = framed(
+        far.block_on(listener.accept())
+            .expect("the connection is established")
+            .0,
+    );
     let frame = bytes::Bytes::from(vec![b'x'; TEXTS * TEXTS]);
     let start = Instant::now();
     let reader = far.spawn(async move {
         for _ in 0..messages {
-            sink.next().await.expect("a frame arrives").expect("a frame arrives");
+            sink.next()
+                .await
+                .expect("a frame arrives")
+                .expect("a frame arrives");
         }
     });
     near.spawn(async move {
@@ -252,7 +302,10 @@ fn alone(runtime: &Runtime, side: &str, pairs: usize) {
         "bare" => runtime.block_on(bare(pairs, rounds)),
         _ => panic!("ALONE must be `mailboxes`, `bare` or `texts`, not `{side}`"),
     };
-    println!("{side}, {pairs} pairs: {:.2} µs", micros(time, pairs, rounds));
+    println!(
+        "{side}, {pairs} pairs: {:.2} µs",
+        micros(time, pairs, rounds)
+    );
 }
 
 fn micros(time: Duration, pairs: usize, rounds: u64) -> f64 {
@@ -260,7 +313,11 @@ fn micros(time: Duration, pairs: usize, rounds: u64) -> f64 {
 }
 
 fn runtime(threads: usize) -> Runtime {
-    Builder::new_multi_thread().worker_threads(threads).enable_all().build().expect("a runtime starts")
+    Builder::new_multi_thread()
+        .worker_threads(threads)
+        .enable_all()
+        .build()
+        .expect("a runtime starts")
 }
 
 fn main() {
@@ -270,10 +327,15 @@ fn main() {
         if side == "texts" {
             return println!("texts: {:.0} MB/s", throughput(MESSAGES));
         }
-        pairs.iter().for_each(|(pairs, _)| alone(&runtime, &side, *pairs));
+        pairs
+            .iter()
+            .for_each(|(pairs, _)| alone(&runtime, &side, *pairs));
         return;
     }
-    println!("{:>6} {:>18} {:>18} {:>8}", "pairs", "mailboxes, µs", "bare, µs", "ratio");
+    println!(
+        "{:>6} {:>18} {:>18} {:>8}",
+        "pairs", "mailboxes, µs", "bare, µs", "ratio"
+    );
     for _ in 0..3 {
         for (pairs, rounds) in pairs {
             let ours = micros(runtime.block_on(mailboxes(pairs, rounds)), pairs, rounds);
@@ -281,7 +343,10 @@ fn main() {
             println!("{pairs:6} {ours:18.2} {bare:18.2} {:8.2}", bare / ours);
         }
     }
-    println!("{:>6} {:>18} {:>18} {:>8}", "texts", "mailboxes, MB/s", "bare, MB/s", "ratio");
+    println!(
+        "{:>6} {:>18} {:>18} {:>8}",
+        "texts", "mailboxes, MB/s", "bare, MB/s", "ratio"
+    );
     for _ in 0..3 {
         let ours = throughput(MESSAGES);
         let bare = bare_throughput(MESSAGES);

@@ -26,8 +26,13 @@ type Variable = Replicated<i64, i64>;
 async fn start(directory: Option<&std::path::Path>) -> Vec<Variable> {
     let (mut addresses, mut listeners, mut nodes) = (BTreeMap::new(), Vec::new(), Vec::new());
     for k in 0..3 {
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
-        addresses.insert(k, listener.local_addr().expect("the listener has an address"));
+        let listener = TcpListener::bind("127.0.0.1:0")
+            .await
+            .expect("a port is free");
+        addresses.insert(
+            k,
+            listener.local_addr().expect("the listener has an address"),
+        );
         listeners.push(listener);
     }
     let config = ReplicatedConfig::default();
@@ -40,7 +45,8 @@ async fn start(directory: Option<&std::path::Path>) -> Vec<Variable> {
                     .await
                     .expect("the replicated set opens")
             }
-            None => ReplicatedSet::open(k, listener, &addresses, &config).expect("the replicated set opens"),
+            None => ReplicatedSet::open(k, listener, &addresses, &config)
+                .expect("the replicated set opens"),
         };
         nodes.push(set.variable("total", 0));
     }
@@ -59,7 +65,9 @@ async fn add(node: &Variable) {
         });
         match added.await {
             Ok(()) => return,
-            Err(Abort::Retry | Abort::Conflict) => tokio::time::sleep(Duration::from_micros(200)).await,
+            Err(Abort::Retry | Abort::Conflict) => {
+                tokio::time::sleep(Duration::from_micros(200)).await
+            }
             Err(Abort::Fatal(error)) => panic!("{error}"),
         }
     }
@@ -76,7 +84,11 @@ fn report(what: &str, mut times: Vec<Duration>) {
     times.sort_unstable();
     let at = |part: usize| times[(times.len() - 1) * part / 100];
     let rate = times.len() as f64 / TIME.as_secs_f64();
-    println!("{what:<32} {rate:>7.0} a second, median {:>8.1?}, 99 % below {:>8.1?}", at(50), at(99));
+    println!(
+        "{what:<32} {rate:>7.0} a second, median {:>8.1?}, 99 % below {:>8.1?}",
+        at(50),
+        at(99)
+    );
 }
 
 /// Runs `section` repeatedly for `TIME` and returns the latency of each run.
@@ -92,9 +104,18 @@ async fn repeat(mut section: impl AsyncFnMut(usize)) -> Vec<Duration> {
 
 async fn measure(kind: &str, directory: Option<&std::path::Path>) {
     let mut nodes = start(directory).await;
-    report(&format!("{kind}: one writes"), repeat(async |_| add(&nodes[1]).await).await);
-    report(&format!("{kind}: each writes in turn"), repeat(async |n| add(&nodes[n % 3]).await).await);
-    report(&format!("{kind}: one reads"), repeat(async |_| read(&nodes[1]).await).await);
+    report(
+        &format!("{kind}: one writes"),
+        repeat(async |_| add(&nodes[1]).await).await,
+    );
+    report(
+        &format!("{kind}: each writes in turn"),
+        repeat(async |n| add(&nodes[n % 3]).await).await,
+    );
+    report(
+        &format!("{kind}: one reads"),
+        repeat(async |_| read(&nodes[1]).await).await,
+    );
     let mut writers = JoinSet::new();
     for node in nodes.clone() {
         writers.spawn(async move {
@@ -107,7 +128,10 @@ async fn measure(kind: &str, directory: Option<&std::path::Path>) {
             times
         });
     }
-    report(&format!("{kind}: all write at once"), writers.join_all().await.concat());
+    report(
+        &format!("{kind}: all write at once"),
+        writers.join_all().await.concat(),
+    );
     // Several consecutive writes make node 0 the leader.
     for _ in 0..5 {
         add(&nodes[0]).await;
@@ -115,15 +139,28 @@ async fn measure(kind: &str, directory: Option<&std::path::Path>) {
     drop(nodes.remove(0));
     let begun = Instant::now();
     add(&nodes[0]).await;
-    println!("{kind}: failover takes {:.1?} after the leader crashes", begun.elapsed());
-    report(&format!("{kind}: one writes, one is down"), repeat(async |_| add(&nodes[0]).await).await);
-    report(&format!("{kind}: one reads, one is down"), repeat(async |_| read(&nodes[0]).await).await);
+    println!(
+        "{kind}: failover takes {:.1?} after the leader crashes",
+        begun.elapsed()
+    );
+    report(
+        &format!("{kind}: one writes, one is down"),
+        repeat(async |_| add(&nodes[0]).await).await,
+    );
+    report(
+        &format!("{kind}: one reads, one is down"),
+        repeat(async |_| read(&nodes[0]).await).await,
+    );
 }
 
 fn main() {
     let directory = tempfile::tempdir().expect("a directory can be made");
     for (kind, directory) in [("volatile", None), ("durable", Some(directory.path()))] {
-        let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime starts");
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(2)
+            .enable_all()
+            .build()
+            .expect("a runtime starts");
         runtime.block_on(measure(kind, directory));
     }
 }

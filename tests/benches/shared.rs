@@ -79,7 +79,11 @@ fn transfer(from: &Shared<i64>, into: &Shared<i64>) -> impl Archetype {
     let built = model::Transfer::new(
         1,
         &constants,
-        model::TransferParameters { from: from.clone(), into: into.clone(), rounds: ROUNDS },
+        model::TransferParameters {
+            from: from.clone(),
+            into: into.clone(),
+            rounds: ROUNDS,
+        },
     );
     built.expect("the archetype starts")
 }
@@ -87,15 +91,24 @@ fn transfer(from: &Shared<i64>, into: &Shared<i64>) -> impl Archetype {
 fn survey() -> impl Archetype {
     let constants = Arc::new(model::Constants {});
     let cells = Shared::new((0..32).map(|i| (i, i)).collect());
-    model::Survey::new(3, &constants, model::SurveyParameters { cells, rounds: ROUNDS / 50 })
-        .expect("the archetype starts")
+    model::Survey::new(
+        3,
+        &constants,
+        model::SurveyParameters {
+            cells,
+            rounds: ROUNDS / 50,
+        },
+    )
+    .expect("the archetype starts")
 }
 
 /// Runs each archetype to completion on its own thread, and returns the total sections per second.
 fn run<A: Archetype>(archetypes: Vec<A>, lock: Option<&Mutex<()>>) -> f64 {
     let barrier = Barrier::new(archetypes.len() + 1);
     let runtimes = archetypes.into_iter().map(|archetype| {
-        let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime starts");
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .build()
+            .expect("a runtime starts");
         (archetype, runtime)
     });
     thread::scope(|scope| {
@@ -121,7 +134,10 @@ fn run<A: Archetype>(archetypes: Vec<A>, lock: Option<&Mutex<()>>) -> f64 {
             .collect();
         barrier.wait();
         let start = Instant::now();
-        let commits: u64 = threads.into_iter().map(|t| t.join().expect("the run finishes").commits).sum();
+        let commits: u64 = threads
+            .into_iter()
+            .map(|t| t.join().expect("the run finishes").commits)
+            .sum();
         commits as f64 / start.elapsed().as_secs_f64()
     })
 }
@@ -133,9 +149,15 @@ async fn consume(consumers: i64, messages: i64) -> (f64, f64) {
     let (stop, stopped) = tokio::sync::watch::channel(());
     let mut tasks = tokio::task::JoinSet::new();
     for n in 0..consumers {
-        let parameters = consumers::ConsumerParameters { requests: incoming.clone(), results: results.clone() };
+        let parameters = consumers::ConsumerParameters {
+            requests: incoming.clone(),
+            results: results.clone(),
+        };
         let consumer = consumers::Consumer::new(n, &Arc::new(consumers::Constants {}), parameters);
-        let (mut driver, mut stopped) = (Driver::new(consumer.expect("the archetype starts")), stopped.clone());
+        let (mut driver, mut stopped) = (
+            Driver::new(consumer.expect("the archetype starts")),
+            stopped.clone(),
+        );
         tasks.spawn(async move {
             tokio::select! {
                 ended = driver.run() => panic!("the consumer stopped unexpectedly: {ended:?}"),
@@ -150,23 +172,42 @@ async fn consume(consumers: i64, messages: i64) -> (f64, f64) {
     }
     let time = start.elapsed().as_secs_f64();
     stop.send(()).expect("the consumers are running");
-    let attempts: u64 = tasks.join_all().await.iter().map(|c| c.commits + c.retries + c.conflicts).sum();
+    let attempts: u64 = tasks
+        .join_all()
+        .await
+        .iter()
+        .map(|c| c.commits + c.retries + c.conflicts)
+        .sum();
     (attempts as f64 / messages as f64, messages as f64 / time)
 }
 
 fn main() {
-    println!("{:>34} {:>10} {:>10}", "consumers of one channel", "attempts", "messages/s");
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).build().expect("a runtime starts");
+    println!(
+        "{:>34} {:>10} {:>10}",
+        "consumers of one channel", "attempts", "messages/s"
+    );
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .build()
+        .expect("a runtime starts");
     for consumers in [1, 64, 64, 64] {
         let (attempts, rate) = runtime.block_on(consume(consumers, 20_000));
         println!("{consumers:34} {attempts:10.1} {rate:10.0}");
     }
     println!("million sections a second");
-    println!("{:>34} {:>10} {:>10} {:>10}", "", "1 thread", "2 threads", "one lock");
+    println!(
+        "{:>34} {:>10} {:>10} {:>10}",
+        "", "1 thread", "2 threads", "one lock"
+    );
     let shared = || (Shared::new(0), Shared::new(0));
     for _ in 0..3 {
         let print = |what: &str, one: f64, two: f64, locked: f64| {
-            println!("{what:>34} {:10.2} {:10.2} {:10.2}", one / 1e6, two / 1e6, locked / 1e6);
+            println!(
+                "{what:>34} {:10.2} {:10.2} {:10.2}",
+                one / 1e6,
+                two / 1e6,
+                locked / 1e6
+            );
         };
         let lock = Mutex::new(());
         let apart = || {
@@ -181,8 +222,18 @@ fn main() {
             let (a, b) = shared();
             vec![transfer(&a, &b)]
         };
-        print("two variables, each its own", run(one(), None), run(apart(), None), run(apart(), Some(&lock)));
-        print("two variables, the same", run(one(), None), run(together(), None), run(together(), Some(&lock)));
+        print(
+            "two variables, each its own",
+            run(one(), None),
+            run(apart(), None),
+            run(apart(), Some(&lock)),
+        );
+        print(
+            "two variables, the same",
+            run(one(), None),
+            run(together(), None),
+            run(together(), Some(&lock)),
+        );
         let surveys = |n: usize| (0..n).map(|_| survey()).collect();
         print(
             "long sections, each its own",

@@ -63,17 +63,29 @@ fn constants() -> Arc<model::Constants> {
 }
 
 fn runtime() -> Runtime {
-    Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime starts")
+    Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build()
+        .expect("a runtime starts")
 }
 
 fn local_loop(c: &mut Criterion) {
-    let runtime = Builder::new_current_thread().build().expect("a runtime starts");
+    let runtime = Builder::new_current_thread()
+        .build()
+        .expect("a runtime starts");
     let mut group = c.benchmark_group("sections");
     group.throughput(Throughput::Elements(2));
     group.bench_function("local loop of two labels", |b| {
         b.iter_custom(|rounds| {
-            let archetype = model::Loop::new(2, &constants(), model::LoopParameters { rounds: rounds as i64 })
-                .expect("the archetype starts");
+            let archetype = model::Loop::new(
+                2,
+                &constants(),
+                model::LoopParameters {
+                    rounds: rounds as i64,
+                },
+            )
+            .expect("the archetype starts");
             let mut driver = Driver::new(archetype);
             let start = Instant::now();
             runtime.block_on(driver.run()).expect("the run finishes");
@@ -90,11 +102,21 @@ where
     Q: MappingMacro<Index = i64, Read = i64, Write = i64> + model::Link,
 {
     let (mut first, mut second) = (Node::new(), Node::new());
-    second.spawn(model::Pong::new(1, &constants(), model::PongParameters { net: pong }).expect("the archetype starts"));
+    second.spawn(
+        model::Pong::new(1, &constants(), model::PongParameters { net: pong })
+            .expect("the archetype starts"),
+    );
     let start = Instant::now();
     first.spawn(
-        model::Ping::new(0, &constants(), model::PingParameters { rounds: rounds as i64, net: ping })
-            .expect("the archetype starts"),
+        model::Ping::new(
+            0,
+            &constants(),
+            model::PingParameters {
+                rounds: rounds as i64,
+                net: ping,
+            },
+        )
+        .expect("the archetype starts"),
     );
     first.join().await.expect("the run finishes");
     let elapsed = start.elapsed();
@@ -110,14 +132,21 @@ fn round_trips(c: &mut Criterion) {
     group.bench_function("in memory, as the model has it", |b| {
         b.iter_custom(|rounds| {
             runtime.block_on(async {
-                let variables = model::Variables::new(&constants()).expect("the variables have initial values");
+                let variables =
+                    model::Variables::new(&constants()).expect("the variables have initial values");
                 let view = || model::LinkOverNet::new(&variables.net, &constants());
                 ping_pong(view(), view(), rounds).await
             })
         });
     });
-    let one_thread = Builder::new_current_thread().enable_all().build().expect("a runtime starts");
-    for (name, runtime) in [("over channels", &runtime), ("over channels, on one thread", &one_thread)] {
+    let one_thread = Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .expect("a runtime starts");
+    for (name, runtime) in [
+        ("over channels", &runtime),
+        ("over channels, on one thread", &one_thread),
+    ] {
         group.bench_function(name, |b| {
             b.iter_custom(|rounds| {
                 runtime.block_on(async {
@@ -134,7 +163,11 @@ fn compile(c: &mut Criterion) {
     let text = include_str!("../fixtures/compile/replicated.tla");
     let mut group = c.benchmark_group("compiler");
     group.bench_function("a model of 300 lines, from text to Rust", |b| {
-        b.iter(|| mpcal_build::Config::new().compile_text("replicated.tla", text, None).expect("the model compiles"));
+        b.iter(|| {
+            mpcal_build::Config::new()
+                .compile_text("replicated.tla", text, None)
+                .expect("the model compiles")
+        });
     });
     group.finish();
 }

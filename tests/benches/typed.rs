@@ -60,25 +60,46 @@ macro_rules! form {
 
             pub(super) fn run() -> Run {
                 let mut constants = Constants::checked();
-                let number = |n: i64| Data::from_value(&Value::Int(n)).expect("the type holds integers");
+                let number =
+                    |n: i64| Data::from_value(&Value::Int(n)).expect("the type holds integers");
                 constants.num_servers = number(3);
                 constants.max_requests = number(REQUESTS);
                 let constants = Arc::new(constants);
-                let id = |n: i64| <$index as Data>::from_value(&Value::Int(n)).expect("the type holds integers");
+                let id = |n: i64| {
+                    <$index as Data>::from_value(&Value::Int(n)).expect("the type holds integers")
+                };
                 // The model's links lose messages instead of blocking, so make these mailboxes too large to fill.
-                let config = MailboxConfig { inbox_capacity: 1 << 24, ..MailboxConfig::default() };
+                let config = MailboxConfig {
+                    inbox_capacity: 1 << 24,
+                    ..MailboxConfig::default()
+                };
                 let boxes: Mailboxes<$index, $message> = Mailboxes::local((1..=4).map(id), &config);
-                let log: Function<i64, Value> = (1..=REQUESTS).map(|n| (n, Value::Model("Nil".into()))).collect();
-                let log = Shared::new(Data::from_value(&log.to_value()).expect("the log's type holds functions"));
-                let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime starts");
+                let log: Function<i64, Value> = (1..=REQUESTS)
+                    .map(|n| (n, Value::Model("Nil".into())))
+                    .collect();
+                let log = Shared::new(
+                    Data::from_value(&log.to_value()).expect("the log's type holds functions"),
+                );
+                let runtime = Builder::new_current_thread()
+                    .enable_all()
+                    .build()
+                    .expect("a runtime starts");
                 runtime.block_on(async {
                     let (mut servers, mut clients) = (Node::new(), Node::new());
                     for n in 1..=3 {
                         let due = Due(Shared::new(n == 1), std::marker::PhantomData);
                         let chosen = ChosenOverLog::new(&log, &constants);
                         servers.spawn(
-                            Server::new(id(n), &constants, ServerParameters { net: boxes.clone(), due, chosen })
-                                .expect("the archetype starts"),
+                            Server::new(
+                                id(n),
+                                &constants,
+                                ServerParameters {
+                                    net: boxes.clone(),
+                                    due,
+                                    chosen,
+                                },
+                            )
+                            .expect("the archetype starts"),
                         );
                     }
                     let region = Region::new(ALLOCATOR);
@@ -87,7 +108,10 @@ macro_rules! form {
                         Client::new(
                             id(4),
                             &constants,
-                            ClientParameters { requests: number(REQUESTS), net: boxes.clone() },
+                            ClientParameters {
+                                requests: number(REQUESTS),
+                                net: boxes.clone(),
+                            },
                         )
                         .expect("the archetype starts"),
                     );
@@ -119,6 +143,10 @@ fn main() {
         };
         let (fast, few) = show("typed", &typed::run());
         let (slow, many) = show("Value", &untyped::run());
-        println!("typed is {:.1} times as fast and allocates {:.3} as often", fast / slow, few / many);
+        println!(
+            "typed is {:.1} times as fast and allocates {:.3} as often",
+            fast / slow,
+            few / many
+        );
     }
 }

@@ -17,26 +17,51 @@ pub fn assert_accepts_flags(program: &str, file: &Path) {
     // The parser stops at `--help`, but only after it has accepted everything before it.
     let accepts = |line: &str| {
         let parts = line.split('"').enumerate();
-        let words = parts.flat_map(|(n, part)| if n % 2 == 1 { vec![part] } else { part.split_whitespace().collect() });
-        Command::new(program).args(words).arg("--help").output().unwrap().status.success()
+        let words = parts.flat_map(|(n, part)| {
+            if n % 2 == 1 {
+                vec![part]
+            } else {
+                part.split_whitespace().collect()
+            }
+        });
+        Command::new(program)
+            .args(words)
+            .arg("--help")
+            .output()
+            .unwrap()
+            .status
+            .success()
     };
     let lines = fs::read_to_string(file).unwrap();
     let rejected: Vec<_> = lines.lines().filter(|line| !accepts(line)).collect();
     assert!(rejected.is_empty(), "no longer accepted: {rejected:#?}");
-    assert!(lines.lines().count() > 50 && !accepts("--no-such-flag") && !accepts("completions no-such-shell"));
+    assert!(
+        lines.lines().count() > 50
+            && !accepts("--no-such-flag")
+            && !accepts("completions no-such-shell")
+    );
 }
 
 /// Parses a sequence of JSON documents.
 pub fn documents(text: &str) -> Vec<Value> {
-    let parsed = serde_json::Deserializer::from_str(text).into_iter().collect::<Result<_, _>>();
+    let parsed = serde_json::Deserializer::from_str(text)
+        .into_iter()
+        .collect::<Result<_, _>>();
     parsed.unwrap_or_else(|error| panic!("{error}: {text}"))
 }
 
 /// Asserts that `output` has every field of a recorded output, with the same JSON type.
 pub fn assert_has_fields(output: &str, recorded: &Path) {
-    let (current, frozen) = (fields(output), fields(&fs::read_to_string(recorded).unwrap()));
+    let (current, frozen) = (
+        fields(output),
+        fields(&fs::read_to_string(recorded).unwrap()),
+    );
     let missing: Vec<_> = frozen.difference(&current).collect();
-    assert!(!frozen.is_empty() && missing.is_empty(), "{}: {missing:#?} missing from {output}", recorded.display());
+    assert!(
+        !frozen.is_empty() && missing.is_empty(),
+        "{}: {missing:#?} missing from {output}",
+        recorded.display()
+    );
 }
 
 /// Returns the path and the type of each value, such as `.behaviour[].step.label: string`.
@@ -48,11 +73,15 @@ fn fields(text: &str) -> BTreeSet<String> {
             Value::Number(_) => Some("number"),
             Value::String(_) => Some("string"),
             Value::Array(items) => {
-                items.iter().for_each(|item| collect(&format!("{path}[]"), item, found));
+                items
+                    .iter()
+                    .for_each(|item| collect(&format!("{path}[]"), item, found));
                 Some("array")
             }
             Value::Object(fields) => {
-                fields.iter().for_each(|(name, field)| collect(&format!("{path}.{name}"), field, found));
+                fields
+                    .iter()
+                    .for_each(|(name, field)| collect(&format!("{path}.{name}"), field, found));
                 Some("object")
             }
         };
@@ -60,7 +89,9 @@ fn fields(text: &str) -> BTreeSet<String> {
         found.extend(kind.map(|kind| format!("{path}: {kind}")));
     }
     let mut found = BTreeSet::new();
-    documents(text).iter().for_each(|document| collect("", document, &mut found));
+    documents(text)
+        .iter()
+        .for_each(|document| collect("", document, &mut found));
     found
 }
 

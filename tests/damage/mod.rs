@@ -13,8 +13,12 @@ pub type Files = BTreeMap<String, Vec<u8>>;
 pub fn read(directory: &Path) -> io::Result<Files> {
     let mut files = Files::new();
     for name in host::disk().names(directory)? {
-        let bytes = files.entry(name.to_string_lossy().into_owned()).or_default();
-        host::disk().open(&directory.join(name), Access::Read)?.read_to_end(bytes)?;
+        let bytes = files
+            .entry(name.to_string_lossy().into_owned())
+            .or_default();
+        host::disk()
+            .open(&directory.join(name), Access::Read)?
+            .read_to_end(bytes)?;
     }
     Ok(files)
 }
@@ -25,7 +29,9 @@ pub fn write(directory: &Path, files: &Files) -> io::Result<()> {
         host::disk().remove(&directory.join(name))?;
     }
     for (name, bytes) in files {
-        host::disk().open(&directory.join(name), Access::Create)?.write_all(bytes)?;
+        host::disk()
+            .open(&directory.join(name), Access::Create)?
+            .write_all(bytes)?;
     }
     Ok(())
 }

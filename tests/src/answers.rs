@@ -18,18 +18,33 @@ impl TlcCacheEntry {
     ///
     /// The key covers the path of the jar, the options, the configuration, the model, and every module in `directory`
     /// whose name the model mentions, directly or transitively.
-    pub(crate) fn for_run(jar: &Path, directory: &Path, file: &str, config: &str, options: &[&str]) -> Self {
+    pub(crate) fn for_run(
+        jar: &Path,
+        directory: &Path,
+        file: &str,
+        config: &str,
+        options: &[&str],
+    ) -> Self {
         let read = |path: &Path| fs::read_to_string(path).unwrap_or_default();
-        let mut others: Vec<_> =
-            files(directory, "tla").iter().map(|path| (name(path).to_owned(), read(path))).collect();
+        let mut others: Vec<_> = files(directory, "tla")
+            .iter()
+            .map(|path| (name(path).to_owned(), read(path)))
+            .collect();
         let mut needed = BTreeMap::from([(file.to_owned(), read(&directory.join(file)))]);
-        while let Some(index) = others.iter().position(|(other, _)| needed.values().any(|text| text.contains(other))) {
+        while let Some(index) = others
+            .iter()
+            .position(|(other, _)| needed.values().any(|text| text.contains(other)))
+        {
             let (name, text) = others.swap_remove(index);
             needed.insert(name, text);
         }
         let mut hasher = DefaultHasher::new();
         (jar, options, needed, read(&directory.join(config))).hash(&mut hasher);
-        Self(root().join("target/tests/tlc").join(format!("{:016x}.txt", hasher.finish())))
+        Self(
+            root()
+                .join("target/tests/tlc")
+                .join(format!("{:016x}.txt", hasher.finish())),
+        )
     }
 
     /// Returns the cached output, or `None` on a cache miss.
@@ -39,7 +54,9 @@ impl TlcCacheEntry {
 
     /// Stores `output` with an atomic rename, so that concurrent tests never read a partial file.
     pub(crate) fn store(&self, output: &str) {
-        let Some(directory) = self.0.parent() else { return };
+        let Some(directory) = self.0.parent() else {
+            return;
+        };
         let write = || {
             fs::create_dir_all(directory)?;
             let file = tempfile::NamedTempFile::new_in(directory)?;

@@ -14,7 +14,11 @@ use crate::{text, Tools};
 
 /// The options with which `verify` is run: one thread, two threads, and a memory limit so low that the frontier and the
 /// visited set spill to disk at once.
-const VERIFY_OPTIONS: [&[&str]; 3] = [&["--threads", "1"], &["--threads", "2"], &["--threads", "2", "--memory", "1kB"]];
+const VERIFY_OPTIONS: [&[&str]; 3] = [
+    &["--threads", "1"],
+    &["--threads", "2"],
+    &["--threads", "2", "--memory", "1kB"],
+];
 
 /// The two model checkers to compare: TLC and `mpcal-build verify`.
 #[derive(Clone, Copy, Debug)]
@@ -43,48 +47,87 @@ impl Checkers<'_> {
         let directory = translated.parent().expect("a file is in a directory");
         // Under symmetry reduction the checkers may pick different representatives, so only state counts are
         // comparable.
-        let is_symmetric = fs::read_to_string(directory.join(config))
-            .is_ok_and(|text| text.lines().any(|line| line.trim_start().starts_with("SYMMETRY")));
-        let (output, expected) = self.tools.states(directory, crate::name(translated), config, self.seconds);
+        let is_symmetric = fs::read_to_string(directory.join(config)).is_ok_and(|text| {
+            text.lines()
+                .any(|line| line.trim_start().starts_with("SYMMETRY"))
+        });
+        let (output, expected) =
+            self.tools
+                .states(directory, crate::name(translated), config, self.seconds);
         match outcome(&output) {
             "unfinished" => return Verdict::TooLarge,
             "evaluation" if expected.0.is_empty() => return Verdict::NotPlain(output),
             _ => {}
         }
         let difference = |options: &[&str]| {
-            let report = match self.verify(model, config, &[options, &["--dump", "own.dump"]].concat()) {
-                Ok(report) => report,
-                Err(output) => return Some(output),
-            };
+            let report =
+                match self.verify(model, config, &[options, &["--dump", "own.dump"]].concat()) {
+                    Ok(report) => report,
+                    Err(output) => return Some(output),
+                };
             match report["error"].as_str() {
-                None if outcome(&output) == "none" && is_symmetric => difference_in_number(&report, &expected),
-                None if outcome(&output) == "none" => difference(&model.with_file_name("own.dump"), &report, &expected),
+                None if outcome(&output) == "none" && is_symmetric => {
+                    difference_in_number(&report, &expected)
+                }
+                None if outcome(&output) == "none" => {
+                    difference(&model.with_file_name("own.dump"), &report, &expected)
+                }
                 // A search that stops at an error has visited an arbitrary subset of the states, so they are not
                 // compared.
                 Some(error) if is_same_error(error, &output) => None,
-                error => Some(format!("`verify` reports {error:?}, but TLC reports\n{output}")),
+                error => Some(format!(
+                    "`verify` reports {error:?}, but TLC reports\n{output}"
+                )),
             }
         };
-        let different =
-            VERIFY_OPTIONS.into_iter().find_map(|options| Some(format!("{options:?}: {}", difference(options)?)));
+        let different = VERIFY_OPTIONS
+            .into_iter()
+            .find_map(|options| Some(format!("{options:?}: {}", difference(options)?)));
         different.map_or(Verdict::Equal(expected.0.len()), Verdict::Different)
     }
 
     /// Runs `mpcal-build verify` and returns its JSON report, or `Err` with the error message if it prints no report.
-    fn verify(&self, model: &Path, config: &str, extra_arguments: &[&str]) -> Result<Value, String> {
+    fn verify(
+        &self,
+        model: &Path,
+        config: &str,
+        extra_arguments: &[&str],
+    ) -> Result<Value, String> {
         let mut command = Command::new(self.command);
         command
-            .args(["verify", "--message-format", "json", "--allow-deadlock", "--config", config])
+            .args([
+                "verify",
+                "--message-format",
+                "json",
+                "--allow-deadlock",
+                "--config",
+                config,
+            ])
             .args(extra_arguments);
-        for library in std::env::var_os("TLA_LIBRARY").iter().flat_map(std::env::split_paths) {
+        for library in std::env::var_os("TLA_LIBRARY")
+            .iter()
+            .flat_map(std::env::split_paths)
+        {
             command.arg("--include").arg(library);
         }
-        let output = command.arg(model).current_dir(model.with_file_name("")).output().expect("the command runs");
+        let output = command
+            .arg(model)
+            .current_dir(model.with_file_name(""))
+            .output()
+            .expect("the command runs");
         serde_json::from_slice(&output.stdout).map_err(|_| {
             let printed = text(&output);
-            let mut problems = printed.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+            let mut problems = printed
+                .lines()
+                .filter_map(|line| serde_json::from_str::<Value>(line).ok());
             let error = problems.find(|problem| problem["severity"] == "error");
-            format!("Error: {}", error.as_ref().and_then(|error| error["message"].as_str()).unwrap_or(&printed))
+            format!(
+                "Error: {}",
+                error
+                    .as_ref()
+                    .and_then(|error| error["message"].as_str())
+                    .unwrap_or(&printed)
+            )
         })
     }
 }
@@ -110,9 +153,16 @@ fn difference(dump: &Path, report: &Value, expected: &States) -> Option<String> 
     names.remove("stack");
     // Skip variables that only some states have: if a procedure variable's initial value mentions another variable,
     // `verify` has no value for it outside the procedure.
-    let count = |name: &String| own.0.iter().filter(|state| state.contains_key(name)).count();
+    let count = |name: &String| {
+        own.0
+            .iter()
+            .filter(|state| state.contains_key(name))
+            .count()
+    };
     names.retain(|name| [0, own.0.len()].contains(&count(name)));
-    own.only(&names).difference(&expected.only(&names)).or_else(|| difference_in_number(report, expected))
+    own.only(&names)
+        .difference(&expected.only(&names))
+        .or_else(|| difference_in_number(report, expected))
 }
 
 fn difference_in_number(report: &Value, expected: &States) -> Option<String> {

@@ -14,7 +14,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpcal_runtime::resource::{output, Durable, DurableLog, MailboxConfig, Mailboxes, Output, OutputReceiver};
+use mpcal_runtime::resource::{
+    output, Durable, DurableLog, MailboxConfig, Mailboxes, Output, OutputReceiver,
+};
 use mpcal_runtime::value::Seq;
 use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::Node;
@@ -83,8 +85,19 @@ impl Courier {
     ///
     /// # Errors
     /// If the log cannot be opened or the address cannot be bound.
-    pub async fn start(id: i64, file: &Path, last: i64, addresses: &[SocketAddr; 2]) -> io::Result<Self> {
-        let wal = Wal::open(file, &WalConfig { compact_at: 16 << 10, ..WalConfig::default() })?;
+    pub async fn start(
+        id: i64,
+        file: &Path,
+        last: i64,
+        addresses: &[SocketAddr; 2],
+    ) -> io::Result<Self> {
+        let wal = Wal::open(
+            file,
+            &WalConfig {
+                compact_at: 16 << 10,
+                ..WalConfig::default()
+            },
+        )?;
         let log = DurableLog::new(&wal, "log")?;
         let items = log.load();
         let next = Durable::new(&wal, "next", 1)?;
@@ -96,19 +109,43 @@ impl Courier {
             heartbeat: Duration::from_millis(200),
             ..MailboxConfig::default()
         };
-        let book: BTreeMap<i64, SocketAddr> = (0..4).map(|n| (n, addresses[n as usize % 2])).collect();
+        let book: BTreeMap<i64, SocketAddr> =
+            (0..4).map(|n| (n, addresses[n as usize % 2])).collect();
         let listener = TcpListener::bind(book[&id]).await?;
-        let net = Links::durable(Some(listener), [id, id + 2], &book, &config, &wal, "mailboxes")?;
+        let net = Links::durable(
+            Some(listener),
+            [id, id + 2],
+            &book,
+            &config,
+            &wal,
+            "mailboxes",
+        )?;
         let constants = Arc::new(model::Constants {});
         let (notify, numbers) = output(64);
         let mut node = Node::new();
         node.stop_with(&wal);
-        let parameters = model::SenderParameters { net: net.clone(), next, last };
+        let parameters = model::SenderParameters {
+            net: net.clone(),
+            next,
+            last,
+        };
         node.spawn(model::Sender::new(id, &constants, parameters).map_err(io::Error::other)?);
-        let parameters = model::ReceiverParameters { net: net.clone(), home: id };
+        let parameters = model::ReceiverParameters {
+            net: net.clone(),
+            home: id,
+        };
         node.spawn(model::Receiver::new(id + 2, &constants, parameters).map_err(io::Error::other)?);
-        let parameters = model::KeeperParameters { net, log, told: notify, home: id };
+        let parameters = model::KeeperParameters {
+            net,
+            log,
+            told: notify,
+            home: id,
+        };
         node.spawn(model::Keeper::new(id + 4, &constants, parameters).map_err(io::Error::other)?);
-        Ok(Self { received: numbers, recovered: items, node })
+        Ok(Self {
+            received: numbers,
+            recovered: items,
+            node,
+        })
     }
 }

@@ -46,7 +46,10 @@ impl Document {
     pub fn read(path: impl AsRef<Path>) -> Self {
         let path = path.as_ref().to_owned();
         let text = fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
-        Self { path, text: text.replace("\r\n", "\n") }
+        Self {
+            path,
+            text: text.replace("\r\n", "\n"),
+        }
     }
 
     /// Returns the code blocks, in order.
@@ -61,14 +64,22 @@ impl Document {
                 open = match open {
                     None => Some((line, language.trim(), at + text.len())),
                     Some((line, language, start)) => {
-                        blocks.push(CodeBlock { line, language, text: &self.text[start..at] });
+                        blocks.push(CodeBlock {
+                            line,
+                            language,
+                            text: &self.text[start..at],
+                        });
                         None
                     }
                 };
             }
             at += text.len();
         }
-        assert!(open.is_none(), "{}: a code block has no closing fence", self.path.display());
+        assert!(
+            open.is_none(),
+            "{}: a code block has no closing fence",
+            self.path.display()
+        );
         blocks
     }
 
@@ -83,17 +94,38 @@ impl Document {
             if text == "<!-- numbers vary -->" {
                 vary_markers.push(line);
             }
-            if let Some(command) = text.strip_prefix("<!-- $ ").and_then(|rest| rest.strip_suffix(" -->")) {
-                commands.push(ConsoleCommand { line, command, output: Vec::new(), varies: false });
+            if let Some(command) = text
+                .strip_prefix("<!-- $ ")
+                .and_then(|rest| rest.strip_suffix(" -->"))
+            {
+                commands.push(ConsoleCommand {
+                    line,
+                    command,
+                    output: Vec::new(),
+                    varies: false,
+                });
             }
         }
-        for block in self.blocks().into_iter().filter(|block| block.language == "console") {
+        for block in self
+            .blocks()
+            .into_iter()
+            .filter(|block| block.language == "console")
+        {
             // A blank line separates the marker from the block.
             let varies = vary_markers.contains(&(block.line.saturating_sub(2)));
             for (line, text) in (block.line + 1..).zip(block.text.lines()) {
                 match text.strip_prefix("$ ") {
-                    Some(command) => commands.push(ConsoleCommand { line, command, output: Vec::new(), varies }),
-                    None => commands.last_mut().expect("a console block starts with a command").output.push(text),
+                    Some(command) => commands.push(ConsoleCommand {
+                        line,
+                        command,
+                        output: Vec::new(),
+                        varies,
+                    }),
+                    None => commands
+                        .last_mut()
+                        .expect("a console block starts with a command")
+                        .output
+                        .push(text),
                 }
             }
         }
@@ -116,8 +148,11 @@ impl Document {
     pub fn links(&self) -> Vec<&str> {
         // Skip inline code. Search only for `](`, because a link's text may itself be inline code.
         let prose = self.prose().flat_map(|line| line.split('`').step_by(2));
-        let links = prose.flat_map(|text| text.match_indices("](").map(move |(at, _)| &text[at + 2..]));
-        links.filter_map(|rest| rest.split([')', ' ']).next()).collect()
+        let links =
+            prose.flat_map(|text| text.match_indices("](").map(move |(at, _)| &text[at + 2..]));
+        links
+            .filter_map(|rest| rest.split([')', ' ']).next())
+            .collect()
     }
 
     /// Returns the anchors that GitHub and mdBook generate for the headings.
@@ -126,7 +161,9 @@ impl Document {
         let headings = self.prose().filter(|line| line.starts_with('#'));
         let anchor = |heading: &str| {
             let text = heading.trim_start_matches('#').trim().to_lowercase();
-            let kept = text.chars().filter(|c| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_'));
+            let kept = text
+                .chars()
+                .filter(|c| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_'));
             kept.map(|c| if c == ' ' { '-' } else { c }).collect()
         };
         headings.map(anchor).collect()

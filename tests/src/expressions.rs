@@ -36,7 +36,12 @@ pub fn expression(seed: u64) -> String {
 /// Generates an expression from `numbers`. Returns the expression and the advanced `numbers`.
 #[must_use]
 pub fn expression_of(numbers: RandomSource) -> (String, RandomSource) {
-    let mut g = Generator { numbers, scope: Vec::new(), names: 0, operators: String::new() };
+    let mut g = Generator {
+        numbers,
+        scope: Vec::new(),
+        names: 0,
+        operators: String::new(),
+    };
     let depth = 1 + g.below(4);
     let t = g.ty(2);
     let mut text = g.of(&t, depth);
@@ -54,7 +59,9 @@ const BODY: &str = "(**) IN (**) ";
 /// The definitions are self-contained, so they can be moved to module level. They are empty if there is no such `LET`.
 #[must_use]
 pub fn without_operators(expression: &str) -> (&str, &str) {
-    let inside = expression.strip_prefix("(LET ").and_then(|text| text.strip_suffix(')'));
+    let inside = expression
+        .strip_prefix("(LET ")
+        .and_then(|text| text.strip_suffix(')'));
     let parts = inside.and_then(|text| text.split_once(BODY));
     parts.map_or((expression, ""), |(operators, text)| (text, operators))
 }
@@ -116,7 +123,12 @@ impl Generator {
 
     /// Generates an expression of type `t`, nested about `depth` levels deep.
     fn of(&mut self, t: &Type, depth: usize) -> String {
-        let candidates: Vec<String> = self.scope.iter().filter(|(_, s)| s == t).map(|(n, _)| n.clone()).collect();
+        let candidates: Vec<String> = self
+            .scope
+            .iter()
+            .filter(|(_, s)| s == t)
+            .map(|(n, _)| n.clone())
+            .collect();
         if !candidates.is_empty() && self.below(if depth == 0 { 2 } else { 4 }) == 0 {
             return candidates[self.below(candidates.len())].clone();
         }
@@ -138,8 +150,16 @@ impl Generator {
             Bag(e) => self.bag(e, d),
             Record(e) => match self.below(3) {
                 0 => format!("[fb |-> {}, fa |-> {}]", self.of(e, d), self.of(&Int, d)),
-                1 => format!("[{} EXCEPT !.fa = @ + {}]", self.of(t, d), self.updated(&Int, &Int, d)),
-                _ => format!("[{} EXCEPT !.fb = {}, !.fa = 2]", self.of(t, d), self.updated(e, e, d)),
+                1 => format!(
+                    "[{} EXCEPT !.fa = @ + {}]",
+                    self.of(t, d),
+                    self.updated(&Int, &Int, d)
+                ),
+                _ => format!(
+                    "[{} EXCEPT !.fb = {}, !.fa = 2]",
+                    self.of(t, d),
+                    self.updated(e, e, d)
+                ),
             },
         }
     }
@@ -158,7 +178,11 @@ impl Generator {
             }
             Bag(e) if self.below(2) == 0 => format!("SetToBag({{{}}})", self.list(e)),
             Bag(e) => format!("({} :> {})", self.literal(e), 1 + self.below(3)),
-            Record(e) => format!("[fa |-> {}, fb |-> {}]", self.literal(&Int), self.literal(e)),
+            Record(e) => format!(
+                "[fa |-> {}, fb |-> {}]",
+                self.literal(&Int),
+                self.literal(e)
+            ),
         }
     }
 
@@ -183,11 +207,24 @@ impl Generator {
         let other = self.ty(1);
         let x = self.fresh();
         match self.below(12) {
-            0 => format!("(IF {} THEN {} ELSE {})", self.of(&Bool, d), self.of(t, d), self.of(t, d)),
+            0 => format!(
+                "(IF {} THEN {} ELSE {})",
+                self.of(&Bool, d),
+                self.of(t, d),
+                self.of(t, d)
+            ),
             1 => {
                 let (a, b) = (self.of(&Bool, d), self.of(&Bool, d));
-                let other = if self.below(3) == 0 { String::new() } else { format!(" [] OTHER -> {}", self.of(t, d)) };
-                format!("(CASE {a} -> {} [] ~({a}) /\\ {b} -> {}{other})", self.of(t, d), self.of(t, d))
+                let other = if self.below(3) == 0 {
+                    String::new()
+                } else {
+                    format!(" [] OTHER -> {}", self.of(t, d))
+                };
+                format!(
+                    "(CASE {a} -> {} [] ~({a}) /\\ {b} -> {}{other})",
+                    self.of(t, d),
+                    self.of(t, d)
+                )
             }
             2 => {
                 let value = self.of(&other, d);
@@ -212,7 +249,10 @@ impl Generator {
             6 => format!("Head({})", self.of(&Seq(Box::new(t.clone())), d)),
             7 => format!("{}.fb", self.of(&Record(Box::new(t.clone())), d)),
             8..=10 => self.operator(t, d),
-            _ => format!("{}[2]", self.of(&Pair(Box::new(other), Box::new(t.clone())), d)),
+            _ => format!(
+                "{}[2]",
+                self.of(&Pair(Box::new(other), Box::new(t.clone())), d)
+            ),
         }
     }
 
@@ -224,7 +264,11 @@ impl Generator {
         let body = self.with(&a, &first, |g| g.with(&b, &second, |g| g.of(t, d + 1)));
         self.scope = outer;
         self.operators += &format!("{operator}({a}, {b}) == {body} ");
-        format!("{operator}({}, {})", self.of(&first, d), self.of(&second, d))
+        format!(
+            "{operator}({}, {})",
+            self.of(&first, d),
+            self.of(&second, d)
+        )
     }
 
     fn bool(&mut self, d: usize) -> String {
@@ -235,12 +279,22 @@ impl Generator {
             1 => format!("({} \\/ {})", self.of(&Bool, d), self.of(&Bool, d)),
             2 => format!("({} => {})", self.of(&Bool, d), self.of(&Bool, d)),
             3 => format!("({} <=> ~{})", self.of(&Bool, d), self.of(&Bool, d)),
-            4 | 5 => format!("({} {} {})", self.of(&t, d), ["=", "#"][self.below(2)], self.of(&t, d)),
+            4 | 5 => format!(
+                "({} {} {})",
+                self.of(&t, d),
+                ["=", "#"][self.below(2)],
+                self.of(&t, d)
+            ),
             6 => {
                 let op = ["<", ">", "<=", ">="][self.below(4)];
                 format!("({} {op} {})", self.of(&Int, d), self.of(&Int, d))
             }
-            7 => format!("({} {} {})", self.of(&t, d), ["\\in", "\\notin"][self.below(2)], self.of(&set, d)),
+            7 => format!(
+                "({} {} {})",
+                self.of(&t, d),
+                ["\\in", "\\notin"][self.below(2)],
+                self.of(&set, d)
+            ),
             8 => format!("({} \\subseteq {})", self.of(&set, d), self.of(&set, d)),
             9 | 10 => {
                 let quantifier = ["\\A", "\\E"][self.below(2)];
@@ -260,10 +314,22 @@ impl Generator {
                 self.of(&Set(Box::new(Int)), d),
                 self.of(&set, d)
             ),
-            12 => format!("({} \\in Seq({}))", self.of(&Seq(Box::new(t)), d), self.of(&set, d)),
+            12 => format!(
+                "({} \\in Seq({}))",
+                self.of(&Seq(Box::new(t)), d),
+                self.of(&set, d)
+            ),
             13 => format!("({} \\in SUBSET {})", self.of(&set, d), self.of(&set, d)),
-            14 => format!("({} \\sqsubseteq {})", self.of(&Bag(Box::new(t.clone())), d), self.of(&Bag(Box::new(t)), d)),
-            15 => format!("({} \\in [fa : Int, fb : {}])", self.of(&Record(Box::new(t)), d), self.of(&set, d)),
+            14 => format!(
+                "({} \\sqsubseteq {})",
+                self.of(&Bag(Box::new(t.clone())), d),
+                self.of(&Bag(Box::new(t)), d)
+            ),
+            15 => format!(
+                "({} \\in [fa : Int, fb : {}])",
+                self.of(&Record(Box::new(t)), d),
+                self.of(&set, d)
+            ),
             _ => {
                 let bag = Bag(Box::new(t.clone()));
                 match self.below(4) {
@@ -279,13 +345,27 @@ impl Generator {
     fn int(&mut self, d: usize) -> String {
         let t = Box::new(self.ty(1));
         match self.below(9) {
-            0 | 1 => format!("({} {} {})", self.of(&Int, d), ["+", "-", "*"][self.below(3)], self.of(&Int, d)),
-            2 => format!("({} {} {})", self.of(&Int, d), ["\\div", "%"][self.below(2)], self.of(&Int, d)),
+            0 | 1 => format!(
+                "({} {} {})",
+                self.of(&Int, d),
+                ["+", "-", "*"][self.below(3)],
+                self.of(&Int, d)
+            ),
+            2 => format!(
+                "({} {} {})",
+                self.of(&Int, d),
+                ["\\div", "%"][self.below(2)],
+                self.of(&Int, d)
+            ),
             3 => format!("(-({}))", self.of(&Int, d)),
             4 => format!("(({} % 7) ^ {})", self.of(&Int, d), self.below(4)),
             5 => format!("Cardinality({})", self.of(&Set(t), d)),
             6 => format!("Len({})", self.of(&Seq(t), d)),
-            7 => format!("CopiesIn({}, {})", self.of(&t, d), self.of(&Bag(t.clone()), d)),
+            7 => format!(
+                "CopiesIn({}, {})",
+                self.of(&t, d),
+                self.of(&Bag(t.clone()), d)
+            ),
             _ => format!("BagCardinality({})", self.of(&Bag(t), d)),
         }
     }
@@ -311,15 +391,22 @@ impl Generator {
             }
             4 if self.below(9) == 0 => format!("TLCEval({})", self.of(&set, d)),
             4 => format!("UNION {{{}, {}}}", self.of(&set, d), self.of(&set, d)),
-            5 => format!("DOMAIN {}", self.of(&Function(Box::new(e.clone()), Box::new(other)), d)),
+            5 => format!(
+                "DOMAIN {}",
+                self.of(&Function(Box::new(e.clone()), Box::new(other)), d)
+            ),
             6 => format!("BagToSet({})", self.of(&Bag(Box::new(e.clone())), d)),
             _ => match e {
-                Int if self.below(2) == 0 => format!("(({} % 3)..{})", self.of(&Int, d), self.below(5)),
+                Int if self.below(2) == 0 => {
+                    format!("(({} % 3)..{})", self.of(&Int, d), self.below(5))
+                }
                 Int => format!("DOMAIN {}", self.of(&Seq(Box::new(other)), d)),
                 Bool => "BOOLEAN".to_owned(),
                 Set(of) => format!("SUBSET {}", self.small(of, d)),
                 Pair(a, b) => format!("({} \\X {})", self.small(a, d), self.small(b, d)),
-                Function(a, b) if a == b && self.below(2) == 0 => format!("Permutations({})", self.small(a, d)),
+                Function(a, b) if a == b && self.below(2) == 0 => {
+                    format!("Permutations({})", self.small(a, d))
+                }
                 Function(a, b) => format!("[{} -> {}]", self.small(a, d), self.small(b, d)),
                 Record(of) => format!("[fa : {}, fb : {}]", self.small(&Int, d), self.small(of, d)),
                 Bag(of) => format!("SubBag({})", self.of(&Bag(of.clone()), 0)),
@@ -335,7 +422,12 @@ impl Generator {
             0 => format!("Append({}, {})", self.of(&seq, d), self.of(e, d)),
             1 => format!("({} \\o {})", self.of(&seq, d), self.of(&seq, d)),
             2 => format!("Tail({})", self.of(&seq, d)),
-            3 => format!("SubSeq({}, {}, {})", self.of(&seq, d), self.of(&Int, d), self.of(&Int, d)),
+            3 => format!(
+                "SubSeq({}, {}, {})",
+                self.of(&seq, d),
+                self.of(&Int, d),
+                self.of(&Int, d)
+            ),
             4 => {
                 let from = self.of(&seq, d);
                 let test = self.with(&x, e, |g| g.of(&Bool, d));
@@ -354,7 +446,12 @@ impl Generator {
                 let value = self.with(&x, &Int, |g| g.of(e, d));
                 format!("[{x} \\in 1..{} |-> {value}]", self.below(4))
             }
-            _ => format!("[{} EXCEPT ![{}] = {}]", self.of(&seq, d), self.of(&Int, d), self.updated(e, e, d)),
+            _ => format!(
+                "[{} EXCEPT ![{}] = {}]",
+                self.of(&seq, d),
+                self.of(&Int, d),
+                self.updated(e, e, d)
+            ),
         }
     }
 

@@ -31,7 +31,8 @@ const KEYS: &[ExpectationKey] = &[
         folder: "models",
         name: "rust",
         form: "ends | ends with CONDITION | may not end: REASON",
-        meaning: "how a run of the generated Rust ends; CONDITION is a Rust expression over `variables`",
+        meaning:
+            "how a run of the generated Rust ends; CONDITION is a Rust expression over `variables`",
     },
     ExpectationKey {
         folder: "models",
@@ -57,7 +58,12 @@ const KEYS: &[ExpectationKey] = &[
         form: "success | deadlock | liveness",
         meaning: "TLC's verdict",
     },
-    ExpectationKey { folder: "plain", name: "unexplored", form: "REASON", meaning: "why only TLC explores the model" },
+    ExpectationKey {
+        folder: "plain",
+        name: "unexplored",
+        form: "REASON",
+        meaning: "why only TLC explores the model",
+    },
     ExpectationKey {
         folder: "errors",
         name: "command",
@@ -101,13 +107,20 @@ impl Fixture {
     #[must_use]
     pub fn all(folder: &'static str) -> Vec<Self> {
         let directory = directory(folder);
-        let entries = fs::read_dir(&directory).unwrap_or_else(|e| panic!("{}: {e}", directory.display()));
+        let entries =
+            fs::read_dir(&directory).unwrap_or_else(|e| panic!("{}: {e}", directory.display()));
         let mut paths: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
         paths.sort();
-        let models = paths.iter().filter(|path| path.extension().is_some_and(|ending| ending == "tla"));
+        let models = paths
+            .iter()
+            .filter(|path| path.extension().is_some_and(|ending| ending == "tla"));
         let own = models.filter(|path| !path.to_string_lossy().ends_with("_twin.tla"));
         let all: Vec<Self> = own.map(|path| Self::read(folder, path)).collect();
-        assert!(!all.is_empty(), "there are no models in {}", directory.display());
+        assert!(
+            !all.is_empty(),
+            "there are no models in {}",
+            directory.display()
+        );
         all
     }
 
@@ -122,10 +135,24 @@ impl Fixture {
 
     fn read(folder: &'static str, path: &Path) -> Self {
         let text = fs::read_to_string(path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
-        let name = path.file_stem().expect("a file has a name").to_string_lossy().into_owned();
-        let mut fixture = Self { folder, path: path.to_owned(), name, text, expectations: Vec::new() };
-        let lines: Vec<String> =
-            fixture.text.lines().map_while(|l| l.strip_prefix("\\* ")).map(str::to_owned).collect();
+        let name = path
+            .file_stem()
+            .expect("a file has a name")
+            .to_string_lossy()
+            .into_owned();
+        let mut fixture = Self {
+            folder,
+            path: path.to_owned(),
+            name,
+            text,
+            expectations: Vec::new(),
+        };
+        let lines: Vec<String> = fixture
+            .text
+            .lines()
+            .map_while(|l| l.strip_prefix("\\* "))
+            .map(str::to_owned)
+            .collect();
         for line in lines {
             let expectation = fixture.expectation(&line);
             fixture.expectations.push(expectation);
@@ -136,8 +163,9 @@ impl Fixture {
     /// Parses a comment line before the module header into a key and a value.
     fn expectation(&self, line: &str) -> (&'static str, String) {
         let keys = || KEYS.iter().filter(|key| key.folder == self.folder);
-        let parsed =
-            line.split_once(": ").and_then(|(name, value)| Some((keys().find(|key| key.name == name)?, value)));
+        let parsed = line
+            .split_once(": ")
+            .and_then(|(name, value)| Some((keys().find(|key| key.name == name)?, value)));
         let Some((key, value)) = parsed else {
             let forms: String = keys().map(|key| format!("\n    {}", key.line())).collect();
             panic!(
@@ -151,7 +179,10 @@ impl Fixture {
     /// Returns the value of the expectation `name`, or `None` if the fixture does not state it.
     #[must_use]
     pub fn expected(&self, name: &str) -> Option<&str> {
-        self.expectations.iter().find(|(key, _)| *key == name).map(|(_, value)| value.as_str())
+        self.expectations
+            .iter()
+            .find(|(key, _)| *key == name)
+            .map(|(_, value)| value.as_str())
     }
 
     /// Returns the value of the mandatory expectation `name`.
@@ -160,15 +191,21 @@ impl Fixture {
     /// If the fixture does not state it. The message shows the line to add.
     #[must_use]
     pub fn required(&self, name: &str) -> &str {
-        self.expected(name).unwrap_or_else(|| panic!("{}", self.missing_message(name)))
+        self.expected(name)
+            .unwrap_or_else(|| panic!("{}", self.missing_message(name)))
     }
 
     /// Returns the error message for a missing or malformed expectation `name`. The message shows the line to add.
     #[must_use]
     pub fn missing_message(&self, name: &str) -> String {
-        let key = KEYS.iter().find(|key| key.folder == self.folder && key.name == name);
+        let key = KEYS
+            .iter()
+            .find(|key| key.folder == self.folder && key.name == name);
         let line = key.expect("the expectation is listed in `KEYS`").line();
-        format!("{}: add this line before the module header:\n    {line}", self.path.display())
+        format!(
+            "{}: add this line before the module header:\n    {line}",
+            self.path.display()
+        )
     }
 
     /// Returns the expected number of distinct states.
@@ -178,7 +215,9 @@ impl Fixture {
     #[must_use]
     pub fn states(&self) -> usize {
         let digits = self.required("states").replace('_', "");
-        digits.parse().unwrap_or_else(|_| panic!("{}", self.missing_message("states")))
+        digits
+            .parse()
+            .unwrap_or_else(|_| panic!("{}", self.missing_message("states")))
     }
 
     /// Parses the `rust` expectation. Returns `None` if it is missing or malformed.
@@ -188,7 +227,9 @@ impl Fixture {
         match (value, value.strip_prefix("ends with ")) {
             ("ends", _) => Some(ExpectedEnd::Ends(None)),
             (_, Some(condition)) => Some(ExpectedEnd::Ends(Some(condition.to_owned()))),
-            _ => value.starts_with("may not end: ").then_some(ExpectedEnd::MayNotEnd),
+            _ => value
+                .starts_with("may not end: ")
+                .then_some(ExpectedEnd::MayNotEnd),
         }
     }
 
@@ -200,7 +241,9 @@ impl Fixture {
 }
 
 fn directory(folder: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(folder)
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("fixtures")
+        .join(folder)
 }
 
 impl ExpectationKey {
@@ -226,17 +269,23 @@ mod tests {
         let fixture =
             read("\\* states: 7\n\\* rust: ends with x == 1\n---- MODULE m ----\n\\* long: is a comment\n====\n");
         assert_eq!((fixture.states(), fixture.expected("long")), (7, None));
-        assert!(matches!(fixture.expected_end(), Some(ExpectedEnd::Ends(Some(condition))) if condition == "x == 1"));
+        assert!(
+            matches!(fixture.expected_end(), Some(ExpectedEnd::Ends(Some(condition))) if condition == "x == 1")
+        );
     }
 
     #[test]
-    #[should_panic(expected = "m.tla: add this line before the module header:\n    \\* states: NUMBER   (how many")]
+    #[should_panic(
+        expected = "m.tla: add this line before the module header:\n    \\* states: NUMBER   (how many"
+    )]
     fn missing_expectation_shows_the_line_to_add() {
         let _ = read("---- MODULE m ----\n====\n").states();
     }
 
     #[test]
-    #[should_panic(expected = "m.tla: add this line before the module header:\n    \\* states: NUMBER")]
+    #[should_panic(
+        expected = "m.tla: add this line before the module header:\n    \\* states: NUMBER"
+    )]
     fn malformed_expectation_shows_the_line_to_add() {
         let _ = read("\\* states: many\n====\n").states();
     }
@@ -252,6 +301,9 @@ mod tests {
     #[test]
     fn malformed_rust_expectation_is_none() {
         assert!(read("\\* rust: perhaps\n====\n").expected_end().is_none());
-        assert!(matches!(read("\\* rust: may not end: why\n====\n").expected_end(), Some(ExpectedEnd::MayNotEnd)));
+        assert!(matches!(
+            read("\\* rust: may not end: why\n====\n").expected_end(),
+            Some(ExpectedEnd::MayNotEnd)
+        ));
     }
 }

@@ -35,7 +35,13 @@ pub enum InputKind {
 
 impl InputKind {
     /// All input kinds.
-    pub const ALL: [Self; 5] = [Self::Expressions, Self::Compiled, Self::Models, Self::Generated, Self::Algorithms];
+    pub const ALL: [Self; 5] = [
+        Self::Expressions,
+        Self::Compiled,
+        Self::Models,
+        Self::Generated,
+        Self::Algorithms,
+    ];
 
     /// Returns the number of inputs to check in one run of TLC or rustc.
     #[must_use]
@@ -58,7 +64,11 @@ impl InputKind {
                 (plain.as_block("plain"), numbers)
             }
         };
-        Input { seed, numbers: numbers.into_recorded(), text }
+        Input {
+            seed,
+            numbers: numbers.into_recorded(),
+            text,
+        }
     }
 }
 
@@ -109,8 +119,17 @@ pub struct FuzzReport {
 
 impl fmt::Display for FuzzReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { equal, errors, skipped, different } = self;
-        write!(f, "{equal} agree, {errors} errors in both, {skipped} skipped, {} different", different.len())
+        let Self {
+            equal,
+            errors,
+            skipped,
+            different,
+        } = self;
+        write!(
+            f,
+            "{equal} agree, {errors} errors in both, {skipped} skipped, {} different",
+            different.len()
+        )
     }
 }
 
@@ -127,7 +146,9 @@ impl FuzzReport {
 /// Generates an input for each of `seeds` and compares its result with TLC's.
 #[must_use]
 pub fn compare(tools: &Tools, kind: InputKind, seeds: Range<u64>) -> FuzzReport {
-    let inputs: Vec<Input> = seeds.map(|seed| kind.make(seed, RandomSource::recording(seed))).collect();
+    let inputs: Vec<Input> = seeds
+        .map(|seed| kind.make(seed, RandomSource::recording(seed)))
+        .collect();
     let mut report = FuzzReport::default();
     for (comparison, input) in compare_batch(tools, kind, &inputs).into_iter().zip(inputs) {
         match comparison {
@@ -183,9 +204,11 @@ pub fn shrink(tools: &Tools, kind: InputKind, mut difference: Difference) -> Dif
     let mut from = 0;
     for _ in 0..ROUNDS {
         let numbers = &difference.input.numbers;
-        let candidates = (from..from + CANDIDATES_PER_ROUND).map_while(|at| shrink_candidate(numbers, at));
-        let inputs: Vec<Input> =
-            candidates.map(|numbers| kind.make(difference.input.seed, RandomSource::replaying(&numbers))).collect();
+        let candidates =
+            (from..from + CANDIDATES_PER_ROUND).map_while(|at| shrink_candidate(numbers, at));
+        let inputs: Vec<Input> = candidates
+            .map(|numbers| kind.make(difference.input.seed, RandomSource::replaying(&numbers)))
+            .collect();
         if inputs.is_empty() {
             break;
         }
@@ -193,7 +216,9 @@ pub fn shrink(tools: &Tools, kind: InputKind, mut difference: Difference) -> Dif
         let size = |input: &Input| (input.text.len(), input.numbers.len());
         let comparisons = compare_batch(tools, kind, &inputs).into_iter().zip(inputs);
         let different = comparisons.filter_map(|(comparison, input)| match comparison {
-            FuzzOutcome::Different(how) if size(&input) < size(&difference.input) => Some(Difference { input, how }),
+            FuzzOutcome::Different(how) if size(&input) < size(&difference.input) => {
+                Some(Difference { input, how })
+            }
             _ => None,
         });
         if let Some(smallest) = different.min_by_key(|candidate| size(&candidate.input)) {
@@ -212,7 +237,11 @@ fn shrink_candidate(numbers: &[usize], mut at: usize) -> Option<Vec<usize>> {
         let parts = numbers.len().div_ceil(size);
         if at < 2 * parts {
             let (from, to) = (at / 2 * size, (at / 2 * size + size).min(numbers.len()));
-            let middle = if at.is_multiple_of(2) { Vec::new() } else { vec![0; to - from] };
+            let middle = if at.is_multiple_of(2) {
+                Vec::new()
+            } else {
+                vec![0; to - from]
+            };
             return Some([&numbers[..from], &middle, &numbers[to..]].concat());
         }
         at -= 2 * parts;

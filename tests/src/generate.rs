@@ -21,19 +21,29 @@ impl RandomSource {
     /// Creates a source of pseudo-random numbers from `seed`.
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        Self { rng: fastrand::Rng::with_seed(seed), given: None, taken: None }
+        Self {
+            rng: fastrand::Rng::with_seed(seed),
+            given: None,
+            taken: None,
+        }
     }
 
     /// Creates a source like [`new`](Self::new) that also records the numbers it draws.
     #[must_use]
     pub fn recording(seed: u64) -> Self {
-        Self { taken: Some(Vec::new()), ..Self::new(seed) }
+        Self {
+            taken: Some(Vec::new()),
+            ..Self::new(seed)
+        }
     }
 
     /// Creates a recording source that replays `numbers` and then returns zeros.
     #[must_use]
     pub fn replaying(numbers: &[usize]) -> Self {
-        Self { given: Some(numbers.iter().rev().copied().collect()), ..Self::recording(0) }
+        Self {
+            given: Some(numbers.iter().rev().copied().collect()),
+            ..Self::recording(0)
+        }
     }
 
     /// Returns the numbers drawn so far. The list is empty unless the source records them.
@@ -71,17 +81,33 @@ pub fn model(name: &str, seed: u64) -> String {
 #[must_use]
 pub fn model_of(name: &str, seed: u64, numbers: RandomSource) -> (String, RandomSource) {
     let live = seed > LIVE;
-    let mut cx = Generator { live, numbers, names: 0, bound: Vec::new(), macros: 0, place: Place::Archetype };
+    let mut cx = Generator {
+        live,
+        numbers,
+        names: 0,
+        bound: Vec::new(),
+        macros: 0,
+        place: Place::Archetype,
+    };
     let long = seed % 2 == 1;
-    let mut text = format!("---- MODULE {name} ----\nEXTENDS Integers, Sequences, TLC\n(*\n--mpcal {name} {{\n");
+    let mut text = format!(
+        "---- MODULE {name} ----\nEXTENDS Integers, Sequences, TLC\n(*\n--mpcal {name} {{\n"
+    );
     text.push_str(MACROS);
     text.push_str(&cx.macros());
     text.push_str(&cx.procedure());
-    let _ = write!(text, "  archetype A(ref x, ref box[_], ref link)\n  variables k = 0, m = 1{TYPED};\n  {{\n");
+    let _ = write!(
+        text,
+        "  archetype A(ref x, ref box[_], ref link)\n  variables k = 0, m = 1{TYPED};\n  {{\n"
+    );
     let labels = if long { 2 } else { 3 };
     for n in 0..labels {
         let _ = writeln!(text, "    l{n}:");
-        let count = if long && n == 0 { 9 } else { 1 + cx.numbers.below(3) };
+        let count = if long && n == 0 {
+            9
+        } else {
+            1 + cx.numbers.below(3)
+        };
         for _ in 0..count {
             cx.statement(if long { 1 } else { 2 }, 3, &mut text);
         }
@@ -89,7 +115,10 @@ pub fn model_of(name: &str, seed: u64, numbers: RandomSource) -> (String, Random
             // Count the passes through `l0`. This bounds the `goto l0` loop and keeps the state space finite.
             text.push_str("      k := k + 1;\n");
         } else if cx.numbers.below(3) == 0 {
-            text.push_str(cx.numbers.one_of(&["      if (k < 2) { goto l0; };\n", "      repeatIf(k < 2);\n"]));
+            text.push_str(cx.numbers.one_of(&[
+                "      if (k < 2) { goto l0; };\n",
+                "      repeatIf(k < 2);\n",
+            ]));
         } else if cx.numbers.below(3) == 0 {
             let _ = writeln!(text, "      call p({}, ref x);", cx.int(1));
             let _ = writeln!(text, "    after{n}:\n      m := (m + 1) % 3;");
@@ -97,7 +126,11 @@ pub fn model_of(name: &str, seed: u64, numbers: RandomSource) -> (String, Random
     }
     text.push_str("  }\n  variables x = 1, y = 0, box = [i \\in 1..2 |-> i], queue = <<1>>;\n");
     let via = cx.numbers.one_of(&["Plain", "Lossy", "Saturating"]);
-    let link = if live { "Dropping" } else { cx.numbers.one_of(&["Bounded", "Dropping"]) };
+    let link = if live {
+        "Dropping"
+    } else {
+        cx.numbers.one_of(&["Bounded", "Dropping"])
+    };
     let _ = writeln!(
         text,
         "  process (p1 \\in {{1}}) == instance A(ref x, ref box[_], ref queue)\n    mapping box[_] via {via}\n    \
@@ -175,8 +208,15 @@ impl Generator {
         let mut text = String::new();
         self.bound = vec!["u".to_owned(), "v".to_owned()];
         for n in 0..=CLOSED_MACROS {
-            self.place = if n < CLOSED_MACROS { Place::ClosedMacro } else { Place::Archetype };
-            let _ = writeln!(text, "  \\* Random macro {n}.\n  macro step{n}(place, u, v) {{");
+            self.place = if n < CLOSED_MACROS {
+                Place::ClosedMacro
+            } else {
+                Place::Archetype
+            };
+            let _ = writeln!(
+                text,
+                "  \\* Random macro {n}.\n  macro step{n}(place, u, v) {{"
+            );
             self.block(1, 2, &mut text);
             text.push_str("  }\n");
             self.macros += 1;
@@ -187,11 +227,17 @@ impl Generator {
 
     /// Generates a call of a macro that has been defined.
     fn macro_call(&mut self) -> String {
-        let count = if self.in_archetype() { self.macros } else { self.macros.min(CLOSED_MACROS) };
+        let count = if self.in_archetype() {
+            self.macros
+        } else {
+            self.macros.min(CLOSED_MACROS)
+        };
         let (n, targets) = (self.numbers.below(count), self.targets());
         let (target, u, v) = (self.numbers.one_of(targets), self.int(0), self.int(1));
         if self.in_archetype() && self.numbers.below(4) == 0 {
-            return format!("if (note.kind = \"num\") {{ take(note, {v}); step0({target}, note.n, {u}); }};");
+            return format!(
+                "if (note.kind = \"num\") {{ take(note, {v}); step0({target}, note.n, {u}); }};"
+            );
         }
         format!("step{n}({target}, {u}, {v});")
     }
@@ -202,7 +248,8 @@ impl Generator {
 
     fn procedure(&mut self) -> String {
         self.place = Place::Procedure;
-        let mut text = "  procedure p(n, ref out)\n  variables t = 2;\n  {\n    enter:\n".to_owned();
+        let mut text =
+            "  procedure p(n, ref out)\n  variables t = 2;\n  {\n    enter:\n".to_owned();
         for _ in 0..2 {
             self.statement(1, 3, &mut text);
         }
@@ -237,9 +284,16 @@ impl Generator {
             1 | 2 => self.numbers.one_of(leaves).to_owned(),
             3 | 4 => format!("(({} + {}) % 3)", self.int(depth - 1), self.int(depth - 1)),
             5 => {
-                format!("(IF {} THEN {} ELSE {})", self.condition(depth - 1), self.int(depth - 1), self.int(depth - 1))
+                format!(
+                    "(IF {} THEN {} ELSE {})",
+                    self.condition(depth - 1),
+                    self.int(depth - 1),
+                    self.int(depth - 1)
+                )
             }
-            6 if self.in_archetype() => format!("box[{}]", self.numbers.one_of(&["1", "2", "self"])),
+            6 if self.in_archetype() => {
+                format!("box[{}]", self.numbers.one_of(&["1", "2", "self"]))
+            }
             7 if self.in_archetype() && self.numbers.below(2) == 0 => "link".to_owned(),
             _ => format!("(({} * {}) % 3)", self.int(depth - 1), self.int(depth - 1)),
         }
@@ -269,7 +323,12 @@ impl Generator {
                     "(sort = \"text\" /\\ mix = mood)",
                 ])
                 .to_owned(),
-            1 => format!("({one} /\\ {})", self.numbers.one_of(&["k < 2", "TRUE", "self = 1"]).replace('k', "self")),
+            1 => format!(
+                "({one} /\\ {})",
+                self.numbers
+                    .one_of(&["k < 2", "TRUE", "self = 1"])
+                    .replace('k', "self")
+            ),
             _ => one,
         }
     }

@@ -6,7 +6,9 @@
 use std::io;
 use std::sync::Arc;
 
-use mpcal_runtime::resource::{input, output, Durable, DurableLog, Input, InputSender, Output, OutputReceiver};
+use mpcal_runtime::resource::{
+    input, output, Durable, DurableLog, Input, InputSender, Output, OutputReceiver,
+};
 use mpcal_runtime::wal::Wal;
 use mpcal_runtime::Node;
 
@@ -82,13 +84,30 @@ impl Ledger {
         let (outgoing, answers) = output(CAPACITY);
         let (seen, watched) = output(CAPACITY);
         let mut node = Node::new();
-        let parameters =
-            model::KeeperParameters { requests: incoming, answers: outgoing, total: total.clone(), log: log.clone() };
+        let parameters = model::KeeperParameters {
+            requests: incoming,
+            answers: outgoing,
+            total: total.clone(),
+            log: log.clone(),
+        };
         let keeper = model::Keeper::new(1, &constants, parameters);
-        let watcher =
-            model::Watcher::new(2, &constants, model::WatcherParameters { total: total.clone(), answers: seen });
+        let watcher = model::Watcher::new(
+            2,
+            &constants,
+            model::WatcherParameters {
+                total: total.clone(),
+                answers: seen,
+            },
+        );
         node.spawn(keeper.map_err(io::Error::other)?);
         node.spawn(watcher.map_err(io::Error::other)?);
-        Ok(Self { requests, answers, watched, total, log, node })
+        Ok(Self {
+            requests,
+            answers,
+            watched,
+            total,
+            log,
+            node,
+        })
     }
 }

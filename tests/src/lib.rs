@@ -47,7 +47,9 @@ pub fn released_example(name: &str) -> PathBuf {
 /// Returns the path of `name` in `tests/fixtures`.
 #[must_use]
 pub fn fixtures(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("fixtures")
+        .join(name)
 }
 
 /// Returns the paths of the examples' models, sorted by example.
@@ -56,7 +58,10 @@ pub fn fixtures(name: &str) -> PathBuf {
 /// If there are no models.
 #[must_use]
 pub fn examples() -> Vec<PathBuf> {
-    let models: Vec<PathBuf> = example_directories().iter().flat_map(|directory| models(directory)).collect();
+    let models: Vec<PathBuf> = example_directories()
+        .iter()
+        .flat_map(|directory| models(directory))
+        .collect();
     assert!(!models.is_empty(), "there are no examples");
     models
 }
@@ -67,8 +72,13 @@ pub fn examples() -> Vec<PathBuf> {
 /// If `examples` cannot be read.
 #[must_use]
 pub fn example_directories() -> Vec<PathBuf> {
-    let entries = fs::read_dir(root().join("examples")).expect("the `examples` directory is readable");
-    let mut directories: Vec<_> = entries.flatten().map(|entry| entry.path()).chain([root().join("raftkv")]).collect();
+    let entries =
+        fs::read_dir(root().join("examples")).expect("the `examples` directory is readable");
+    let mut directories: Vec<_> = entries
+        .flatten()
+        .map(|entry| entry.path())
+        .chain([root().join("raftkv")])
+        .collect();
     directories.sort_by(|a, b| a.file_name().cmp(&b.file_name()));
     directories
 }
@@ -79,14 +89,19 @@ pub fn example_directories() -> Vec<PathBuf> {
 /// If no example has that name.
 #[must_use]
 pub fn example_directory(name: &str) -> PathBuf {
-    example_directories().into_iter().find(|directory| directory.ends_with(name)).expect("the example exists")
+    example_directories()
+        .into_iter()
+        .find(|directory| directory.ends_with(name))
+        .expect("the example exists")
 }
 
 /// Returns the example models that can run indefinitely.
 ///
 /// This excludes the example with a seam: the messages that cross the seam are bounded for model checking.
 pub fn endless_examples() -> impl Iterator<Item = PathBuf> {
-    examples().into_iter().filter(|path| !path.with_file_name("agreement.tla").is_file())
+    examples()
+        .into_iter()
+        .filter(|path| !path.with_file_name("agreement.tla").is_file())
 }
 
 /// Returns the file name of `path` without its extension.
@@ -95,7 +110,9 @@ pub fn endless_examples() -> impl Iterator<Item = PathBuf> {
 /// If `path` has no file name, or the name is not UTF-8.
 #[must_use]
 pub fn name(path: &Path) -> &str {
-    path.file_stem().and_then(|name| name.to_str()).expect("a file has a name")
+    path.file_stem()
+        .and_then(|name| name.to_str())
+        .expect("a file has a name")
 }
 
 /// Returns the modules in `directory` that contain an `--mpcal` block, sorted. The other modules are libraries.
@@ -105,8 +122,12 @@ pub fn name(path: &Path) -> &str {
 #[must_use]
 #[track_caller]
 pub fn models(directory: &Path) -> Vec<PathBuf> {
-    let has_block = |path: &PathBuf| fs::read_to_string(path).is_ok_and(|text| text.contains("--mpcal"));
-    files(directory, "tla").into_iter().filter(has_block).collect()
+    let has_block =
+        |path: &PathBuf| fs::read_to_string(path).is_ok_and(|text| text.contains("--mpcal"));
+    files(directory, "tla")
+        .into_iter()
+        .filter(has_block)
+        .collect()
 }
 
 /// Copies the `.tla` and `.cfg` files in `directory` to a temporary directory, where a test can edit and translate
@@ -117,7 +138,10 @@ pub fn models(directory: &Path) -> Vec<PathBuf> {
 #[must_use]
 pub fn copy_of_models(directory: &Path) -> tempfile::TempDir {
     let copy = tempfile::tempdir().expect("a directory can be made");
-    for path in files(directory, "tla").into_iter().chain(files(directory, "cfg")) {
+    for path in files(directory, "tla")
+        .into_iter()
+        .chain(files(directory, "cfg"))
+    {
         let name = path.file_name().expect("a file has a name");
         fs::copy(&path, copy.path().join(name)).expect("the file can be copied");
     }
@@ -131,9 +155,13 @@ pub fn copy_of_models(directory: &Path) -> tempfile::TempDir {
 #[must_use]
 #[track_caller]
 pub fn files(directory: &Path, extension: &str) -> Vec<PathBuf> {
-    let entries = fs::read_dir(directory).unwrap_or_else(|e| panic!("{}: {e}", directory.display()));
-    let mut files: Vec<PathBuf> =
-        entries.flatten().map(|e| e.path()).filter(|p| p.extension().is_some_and(|e| e == extension)).collect();
+    let entries =
+        fs::read_dir(directory).unwrap_or_else(|e| panic!("{}: {e}", directory.display()));
+    let mut files: Vec<PathBuf> = entries
+        .flatten()
+        .map(|e| e.path())
+        .filter(|p| p.extension().is_some_and(|e| e == extension))
+        .collect();
     files.sort();
     files
 }
@@ -145,7 +173,9 @@ pub fn check_blessed(path: &Path, text: &str) {
         fs::write(path, text).expect("the blessed file can be written");
         return;
     }
-    let blessed = fs::read_to_string(path).unwrap_or_default().replace("\r\n", "\n");
+    let blessed = fs::read_to_string(path)
+        .unwrap_or_default()
+        .replace("\r\n", "\n");
     assert!(
         blessed == text,
         "{} is out of date; run `cargo xtask bless` if this new text is correct:\n{text}",
@@ -163,7 +193,11 @@ pub fn required_path(variable: &str) -> PathBuf {
     let Some(path) = std::env::var_os(variable).map(PathBuf::from) else {
         panic!("this test needs {variable}, which is not set: see tests/README.md");
     };
-    assert!(path.exists(), "{variable} names {}, which does not exist", path.display());
+    assert!(
+        path.exists(),
+        "{variable} names {}, which does not exist",
+        path.display()
+    );
     path
 }
 
@@ -173,7 +207,9 @@ pub fn required_path(variable: &str) -> PathBuf {
 /// If the variable is not a number.
 #[must_use]
 pub fn corpus_seconds() -> u32 {
-    std::env::var("PUBLIC_SECONDS").map_or(60, |seconds| seconds.parse().expect("PUBLIC_SECONDS is a number"))
+    std::env::var("PUBLIC_SECONDS").map_or(60, |seconds| {
+        seconds.parse().expect("PUBLIC_SECONDS is a number")
+    })
 }
 
 /// Turns a `fn(Option<&Tools>)` into a test that also checks something without TLC.
@@ -218,8 +254,12 @@ impl Tools {
     pub fn get() -> Self {
         let jar = required_path("TLA2TOOLS_JAR");
         // Disable the JVM's logging, or it would warn about a stale archive on every run.
-        let options =
-            |archive: PathBuf| vec!["-Xlog:disable".to_owned(), format!("-XX:SharedArchiveFile={}", archive.display())];
+        let options = |archive: PathBuf| {
+            vec![
+                "-Xlog:disable".to_owned(),
+                format!("-XX:SharedArchiveFile={}", archive.display()),
+            ]
+        };
         let classes = class_archive(&jar).map(options).unwrap_or_default();
         Self { jar, classes }
     }
@@ -230,8 +270,12 @@ impl Tools {
     /// If a path contains the separator of class paths.
     #[must_use]
     pub fn with_jar(self, jar: &Path) -> Self {
-        let class_path = std::env::join_paths([self.jar.as_path(), jar]).expect("the paths form a class path");
-        Self { jar: class_path.into(), ..self }
+        let class_path =
+            std::env::join_paths([self.jar.as_path(), jar]).expect("the paths form a class path");
+        Self {
+            jar: class_path.into(),
+            ..self
+        }
     }
 
     fn java(&self, directory: &Path, arguments: &[&str]) -> String {
@@ -246,11 +290,20 @@ impl Tools {
     /// Runs TLC with one worker for at most a minute, and returns its exit code and output.
     #[must_use]
     pub fn tlc(&self, directory: &Path, arguments: &[&str]) -> (Option<i32>, String) {
-        self.run_java(Duration::from_secs(60), directory, &[&["tlc2.TLC"], arguments].concat())
+        self.run_java(
+            Duration::from_secs(60),
+            directory,
+            &[&["tlc2.TLC"], arguments].concat(),
+        )
     }
 
     /// Runs Java and returns its exit code and output. The code is `None` if Java was killed at `limit`.
-    fn run_java(&self, limit: Duration, directory: &Path, arguments: &[&str]) -> (Option<i32>, String) {
+    fn run_java(
+        &self,
+        limit: Duration,
+        directory: &Path,
+        arguments: &[&str],
+    ) -> (Option<i32>, String) {
         // SANY unpacks the standard modules into the temporary directory, so concurrent runs each need their own.
         let temporary = tempfile::tempdir().expect("a directory can be made");
         if let Some(at) = arguments.iter().position(|argument| *argument == "-config") {
@@ -259,11 +312,15 @@ impl Tools {
         // By default TLC names its state directory after the second in which it starts, so concurrent runs would
         // collide.
         let states = temporary.path().join("states").display().to_string();
-        let states = arguments.contains(&"tlc2.TLC").then_some(["-metadir", &states]);
+        let states = arguments
+            .contains(&"tlc2.TLC")
+            .then_some(["-metadir", &states]);
         // These runs take seconds, too short to benefit from the optimizing JIT compiler.
         let speed = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
         let logs = ["stdout", "stderr"].map(|name| temporary.path().join(name));
-        let [stdout, stderr] = logs.each_ref().map(|log| fs::File::create(log).expect("a file can be written"));
+        let [stdout, stderr] = logs
+            .each_ref()
+            .map(|log| fs::File::create(log).expect("a file can be written"));
         let mut java = Command::new("java")
             .arg(format!("-Djava.io.tmpdir={}", temporary.path().display()))
             .args(library().map(|path| format!("-DTLA-Library={path}")))
@@ -282,8 +339,13 @@ impl Tools {
         while start.elapsed() < limit && java.try_wait().expect("java is a child").is_none() {
             std::thread::sleep(Duration::from_millis(10));
         }
-        let status = java.kill().and_then(|()| java.wait()).expect("java can be stopped");
-        let read = |log: PathBuf| String::from_utf8_lossy(&fs::read(log).expect("the file was written")).into_owned();
+        let status = java
+            .kill()
+            .and_then(|()| java.wait())
+            .expect("java can be stopped");
+        let read = |log: PathBuf| {
+            String::from_utf8_lossy(&fs::read(log).expect("the file was written")).into_owned()
+        };
         (status.code(), logs.map(read).concat())
     }
 
@@ -293,7 +355,8 @@ impl Tools {
     /// If `pcal.trans` rejects the file.
     #[track_caller]
     pub fn translate(&self, directory: &Path, file: &str) {
-        self.try_translate(directory, file).unwrap_or_else(|output| panic!("{file}: {output}"));
+        self.try_translate(directory, file)
+            .unwrap_or_else(|output| panic!("{file}: {output}"));
     }
 
     /// Translates PlusCal to TLA+ in place with `pcal.trans`.
@@ -313,19 +376,43 @@ impl Tools {
     ///
     /// The set of states is empty if TLC ran out of time.
     #[must_use]
-    pub fn states(&self, directory: &Path, file: &str, config: &str, seconds: u32) -> (String, States) {
+    pub fn states(
+        &self,
+        directory: &Path,
+        file: &str,
+        config: &str,
+        seconds: u32,
+    ) -> (String, States) {
         let stop = format!("-Dtlc2.TLC.stopAfter={seconds}");
-        let arguments = ["tlc2.TLC", "-deadlock", "-workers", "1", "-dump", "states.dump", "-config", config, file];
+        let arguments = [
+            "tlc2.TLC",
+            "-deadlock",
+            "-workers",
+            "1",
+            "-dump",
+            "states.dump",
+            "-config",
+            config,
+            file,
+        ];
         let start = std::time::Instant::now();
         // TLC ignores `stopAfter` while it computes initial states or evaluates one expression.
         let limit = Duration::from_secs(u64::from(seconds) + 1);
-        let mut output = self.java_within(limit, directory, &[&[stop.as_str()], &arguments[..]].concat());
+        let mut output = self.java_within(
+            limit,
+            directory,
+            &[&[stop.as_str()], &arguments[..]].concat(),
+        );
         // If the time limit stops TLC at the last state in its queue, its output looks like that of a finished run.
         if start.elapsed().as_secs() >= seconds.into() {
             output = output.replace("No error has been found", "The time is up");
         }
         let dump = directory.join("states.dump");
-        let dumped = if twice::outcome(&output) == "unfinished" { None } else { fs::read_to_string(&dump).ok() };
+        let dumped = if twice::outcome(&output) == "unfinished" {
+            None
+        } else {
+            fs::read_to_string(&dump).ok()
+        };
         let states = States::parse(&dumped.unwrap_or_default());
         let _ = fs::remove_file(dump);
         (output, states)
@@ -337,7 +424,8 @@ impl Tools {
     /// If SANY rejects the module.
     #[track_caller]
     pub fn parse(&self, directory: &Path, file: &str) {
-        self.try_parse(directory, file).unwrap_or_else(|output| panic!("{file}: {output}"));
+        self.try_parse(directory, file)
+            .unwrap_or_else(|output| panic!("{file}: {output}"));
     }
 
     /// Parses a module with SANY.
@@ -359,12 +447,31 @@ impl Tools {
     #[track_caller]
     #[must_use]
     pub fn verdicts(&self, directory: &Path) -> Vec<(PathBuf, bool)> {
-        let program = root().join("tests/java/Verdicts.java").canonicalize().expect("the Java program exists");
-        let output = self.java(directory, &[&program.display().to_string(), &directory.display().to_string()]);
-        let lines = output.lines().filter_map(|l| l.split_once(' ').filter(|(v, _)| matches!(*v, "ok" | "no")));
-        let verdicts: Vec<_> = lines.map(|(verdict, path)| (PathBuf::from(path), verdict == "ok")).collect();
-        let complete = output.lines().any(|l| l == format!("all {}", verdicts.len()));
-        assert!(complete && !verdicts.is_empty(), "no verdicts on {}: {output}", directory.display());
+        let program = root()
+            .join("tests/java/Verdicts.java")
+            .canonicalize()
+            .expect("the Java program exists");
+        let output = self.java(
+            directory,
+            &[
+                &program.display().to_string(),
+                &directory.display().to_string(),
+            ],
+        );
+        let lines = output
+            .lines()
+            .filter_map(|l| l.split_once(' ').filter(|(v, _)| matches!(*v, "ok" | "no")));
+        let verdicts: Vec<_> = lines
+            .map(|(verdict, path)| (PathBuf::from(path), verdict == "ok"))
+            .collect();
+        let complete = output
+            .lines()
+            .any(|l| l == format!("all {}", verdicts.len()));
+        assert!(
+            complete && !verdicts.is_empty(),
+            "no verdicts on {}: {output}",
+            directory.display()
+        );
         verdicts
     }
 
@@ -376,11 +483,24 @@ impl Tools {
     #[track_caller]
     #[must_use]
     pub fn configurations(&self, directory: &Path) -> Vec<(String, String)> {
-        let program = root().join("tests/java/Configurations.java").canonicalize().expect("the Java program exists");
+        let program = root()
+            .join("tests/java/Configurations.java")
+            .canonicalize()
+            .expect("the Java program exists");
         let output = self.java(directory, &[&program.display().to_string(), "."]);
-        let lines = output.lines().filter_map(|line| line.split_once(' ').filter(|(name, _)| name.ends_with(".cfg")));
-        let readings: Vec<_> = lines.map(|(name, reading)| (name.to_owned(), reading.to_owned())).collect();
-        assert!(output.lines().any(|line| line == format!("all {}", readings.len())), "{output}");
+        let lines = output.lines().filter_map(|line| {
+            line.split_once(' ')
+                .filter(|(name, _)| name.ends_with(".cfg"))
+        });
+        let readings: Vec<_> = lines
+            .map(|(name, reading)| (name.to_owned(), reading.to_owned()))
+            .collect();
+        assert!(
+            output
+                .lines()
+                .any(|line| line == format!("all {}", readings.len())),
+            "{output}"
+        );
         readings
     }
 
@@ -392,13 +512,17 @@ impl Tools {
     /// If the Java program prints no results.
     #[must_use]
     pub fn accepted(&self, directory: &Path) -> Vec<(String, String)> {
-        let program = root().join("tests/java/Accepted.java").canonicalize().expect("the Java program exists");
+        let program = root()
+            .join("tests/java/Accepted.java")
+            .canonicalize()
+            .expect("the Java program exists");
         let output = self.java(directory, &[&program.display().to_string(), "."]);
         let verdict = |line: &str| {
             let (verdict, rest) = line.split_once(' ')?;
             let (file, why) = rest.split_once(' ').unwrap_or((rest, ""));
             let why = if verdict == "no" { why } else { "" };
-            matches!(verdict, "ok" | "no").then(|| (file.trim_end_matches(".tla").to_owned(), why.to_owned()))
+            matches!(verdict, "ok" | "no")
+                .then(|| (file.trim_end_matches(".tla").to_owned(), why.to_owned()))
         };
         let verdicts: Vec<_> = output.lines().filter_map(verdict).collect();
         assert!(!verdicts.is_empty(), "{output}");
@@ -418,7 +542,11 @@ impl Tools {
         modules: Option<(&Path, &[&str])>,
         expressions: &[String],
     ) -> Vec<Result<String, String>> {
-        let extended: String = modules.iter().flat_map(|(_, names)| *names).map(|n| format!(", {n}")).collect();
+        let extended: String = modules
+            .iter()
+            .flat_map(|(_, names)| *names)
+            .map(|n| format!(", {n}"))
+            .collect();
         let mut text = format!(
             "---- MODULE M ----\nEXTENDS Integers, Sequences, FiniteSets, Bags, TLC{extended}\n{definitions}VARIABLE \
              clock\nInit == clock = 0\nNext == UNCHANGED clock\n"
@@ -427,22 +555,31 @@ impl Tools {
             text += &format!("E_{n} == {e}\n");
         }
         let directory = tempfile::tempdir().expect("a directory can be made");
-        let write =
-            |name: &str, text: &str| fs::write(directory.path().join(name), text).expect("a file can be written");
+        let write = |name: &str, text: &str| {
+            fs::write(directory.path().join(name), text).expect("a file can be written")
+        };
         for path in modules.iter().flat_map(|(from, _)| files(from, "tla")) {
             let name = path.file_name().expect("a file has a name");
             fs::copy(&path, directory.path().join(name)).expect("a copy can be made");
         }
         write("M.tla", &(text + "====\n"));
         write("M.cfg", "INIT Init\nNEXT Next\n");
-        let program = root().join("tests/java/Evaluate.java").canonicalize().expect("the Java program exists");
+        let program = root()
+            .join("tests/java/Evaluate.java")
+            .canonicalize()
+            .expect("the Java program exists");
         let at = directory.path().display().to_string();
-        let output = self.java(directory.path(), &[&program.display().to_string(), &at, "M"]);
+        let output = self.java(
+            directory.path(),
+            &[&program.display().to_string(), &at, "M"],
+        );
         expect_tlc_2_15(&output);
         let mut results: Vec<_> = expressions.iter().map(|_| Err(String::new())).collect();
         let mut count = 0;
         for line in output.lines().filter_map(|l| l.strip_prefix("E_")) {
-            let (number, rest) = line.split_once(' ').expect("a result follows the expression's index");
+            let (number, rest) = line
+                .split_once(' ')
+                .expect("a result follows the expression's index");
             let at: usize = number.parse().expect("the expression's index is a number");
             count += 1;
             results[at] = match rest.split_once(' ') {
@@ -463,8 +600,17 @@ impl Tools {
     /// If the jar is not TLC 2.15.
     #[must_use]
     pub fn sizes(&self, directory: &Path) -> BTreeMap<String, Result<StateSummary, String>> {
-        let program = root().join("tests/java/Evaluate.java").canonicalize().expect("the Java program exists");
-        let output = self.java(directory, &[&program.display().to_string(), &directory.display().to_string()]);
+        let program = root()
+            .join("tests/java/Evaluate.java")
+            .canonicalize()
+            .expect("the Java program exists");
+        let output = self.java(
+            directory,
+            &[
+                &program.display().to_string(),
+                &directory.display().to_string(),
+            ],
+        );
         expect_tlc_2_15(&output);
         let size = |line: &str| {
             let (name, rest) = line.split_once(' ')?;
@@ -472,14 +618,27 @@ impl Tools {
                 return Some((name.to_owned(), Err(why.to_owned())));
             }
             let (states, sum) = rest.strip_prefix("= ")?.split_once(' ')?;
-            Some((name.to_owned(), Ok(StateSummary { states: states.parse().ok()?, sum: sum.to_owned() })))
+            Some((
+                name.to_owned(),
+                Ok(StateSummary {
+                    states: states.parse().ok()?,
+                    sum: sum.to_owned(),
+                }),
+            ))
         };
         output.lines().filter_map(size).collect()
     }
 
     /// Runs TLC with `workers` threads for at most `seconds` and returns its output. Finished runs are cached on disk.
     #[must_use]
-    pub fn explore(&self, directory: &Path, file: &str, config: &str, workers: usize, seconds: u32) -> String {
+    pub fn explore(
+        &self,
+        directory: &Path,
+        file: &str,
+        config: &str,
+        workers: usize,
+        seconds: u32,
+    ) -> String {
         let workers = workers.to_string();
         let options = ["tlc2.TLC", "-deadlock", "-workers", &workers, "-config"];
         let cache = TlcCacheEntry::for_run(&self.jar, directory, file, config, &options);
@@ -487,7 +646,10 @@ impl Tools {
             return cached;
         }
         let (start, stop) = (Instant::now(), format!("-Dtlc2.TLC.stopAfter={seconds}"));
-        let output = self.java(directory, &[&[stop.as_str()], &options[..], &[config, file]].concat());
+        let output = self.java(
+            directory,
+            &[&[stop.as_str()], &options[..], &[config, file]].concat(),
+        );
         if output.contains("Finished in") && start.elapsed().as_secs() < seconds.into() {
             cache.store(&output);
         }
@@ -504,7 +666,10 @@ impl Tools {
 /// Panics if Java's output says that `java/Evaluate.java` does not compile against the jar.
 #[track_caller]
 fn expect_tlc_2_15(output: &str) {
-    assert!(!output.contains("compilation failed"), "this needs TLC 2.15 in TLA2TOOLS_JAR:\n{output}");
+    assert!(
+        !output.contains("compilation failed"),
+        "this needs TLC 2.15 in TLA2TOOLS_JAR:\n{output}"
+    );
 }
 
 /// Removes `CHECK_DEADLOCK` from a configuration in place, so `config` must be a copy.
@@ -513,7 +678,9 @@ fn expect_tlc_2_15(output: &str) {
 fn remove_check_deadlock(config: &Path) {
     let text = fs::read_to_string(config).unwrap_or_default();
     if text.contains("CHECK_DEADLOCK") {
-        let lines = text.split_inclusive('\n').filter(|line| !line.starts_with("CHECK_DEADLOCK"));
+        let lines = text
+            .split_inclusive('\n')
+            .filter(|line| !line.starts_with("CHECK_DEADLOCK"));
         fs::write(config, lines.collect::<String>()).expect("a copy can be changed");
     }
 }
@@ -524,8 +691,12 @@ fn remove_check_deadlock(config: &Path) {
 fn class_archive(jar: &Path) -> Option<PathBuf> {
     let archive = root().join("target/tests/tlc.jsa");
     if !archive.exists() {
-        let directory =
-            tempfile::tempdir_in(archive.parent().filter(|parent| fs::create_dir_all(parent).is_ok())?).ok()?;
+        let directory = tempfile::tempdir_in(
+            archive
+                .parent()
+                .filter(|parent| fs::create_dir_all(parent).is_ok())?,
+        )
+        .ok()?;
         fs::write(
             directory.path().join("M.tla"),
             "---- MODULE M ----\nEXTENDS Integers, Sequences, FiniteSets, TLC\n====\n",
@@ -534,9 +705,20 @@ fn class_archive(jar: &Path) -> Option<PathBuf> {
         fs::write(directory.path().join("M.cfg"), "").ok()?;
         let made = directory.path().join("made");
         let option = format!("-XX:ArchiveClassesAtExit={}", made.display());
-        let arguments =
-            ["-XX:+UseParallelGC", &option, "-cp", &jar.display().to_string(), "tlc2.TLC", "M"].map(str::to_owned);
-        Command::new("java").args(arguments).current_dir(directory.path()).output().ok()?;
+        let arguments = [
+            "-XX:+UseParallelGC",
+            &option,
+            "-cp",
+            &jar.display().to_string(),
+            "tlc2.TLC",
+            "M",
+        ]
+        .map(str::to_owned);
+        Command::new("java")
+            .args(arguments)
+            .current_dir(directory.path())
+            .output()
+            .ok()?;
         // A concurrent test may have created an equivalent archive. Replacing it is harmless.
         fs::rename(made, &archive).ok()?;
     }
@@ -560,16 +742,38 @@ fn library() -> Option<String> {
 /// Returns a process's standard output followed by its standard error.
 #[must_use]
 pub fn text(output: &Output) -> String {
-    format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
+    format!(
+        "{}{}",
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr)
+    )
 }
 
 /// Parses the number of generated states, the number of distinct states and the search depth from TLC's output.
 #[must_use]
 pub fn sizes(output: &str) -> Option<(u64, u64, u64)> {
-    let line = output.lines().rev().find(|l| l.contains("distinct states found") && l.contains("left on queue"))?;
-    let generated = line.split(" states generated").next()?.rsplit(' ').next()?.replace(',', "").parse().ok()?;
-    let depth = output.split("The depth of the complete state graph search is ").nth(1)?.split('.').next()?;
-    Some((generated, distinct_states(output)?, depth.trim().parse().ok()?))
+    let line = output
+        .lines()
+        .rev()
+        .find(|l| l.contains("distinct states found") && l.contains("left on queue"))?;
+    let generated = line
+        .split(" states generated")
+        .next()?
+        .rsplit(' ')
+        .next()?
+        .replace(',', "")
+        .parse()
+        .ok()?;
+    let depth = output
+        .split("The depth of the complete state graph search is ")
+        .nth(1)?
+        .split('.')
+        .next()?;
+    Some((
+        generated,
+        distinct_states(output)?,
+        depth.trim().parse().ok()?,
+    ))
 }
 
 /// Returns `true` if the search depth `own` is consistent with the depth that TLC reports.
@@ -584,7 +788,10 @@ pub fn depth_matches_tlc(own: u64, by_tlc: u64) -> bool {
 /// Parses the number of distinct states from TLC's output.
 #[must_use]
 pub fn distinct_states(output: &str) -> Option<u64> {
-    let line = output.lines().rev().find(|l| l.contains("distinct states found") && l.contains("left on queue"))?;
+    let line = output
+        .lines()
+        .rev()
+        .find(|l| l.contains("distinct states found") && l.contains("left on queue"))?;
     let before = line.split(" distinct states found").next()?;
     before.rsplit(", ").next()?.replace(',', "").parse().ok()
 }

@@ -138,7 +138,13 @@ pub async fn receiver(config: &MailboxConfig) -> Receiver {
 /// # Panics
 /// If the address is in use.
 pub async fn receiver_at(address: SocketAddr, config: &MailboxConfig) -> Receiver {
-    receiver_with(TcpListener::bind(address).await.expect("the address is free"), &BTreeMap::new(), config)
+    receiver_with(
+        TcpListener::bind(address)
+            .await
+            .expect("the address is free"),
+        &BTreeMap::new(),
+        config,
+    )
 }
 
 /// Starts a receiver on `listener`, with the address book `book`.
@@ -157,10 +163,22 @@ pub fn receiver_with(
     let (notify, numbers) = output(16);
     let mut node = Node::new();
     node.spawn(
-        model::Receiver::new(1, &constants(), model::ReceiverParameters { net: links.clone(), told: notify })
-            .expect("the receiver starts"),
+        model::Receiver::new(
+            1,
+            &constants(),
+            model::ReceiverParameters {
+                net: links.clone(),
+                told: notify,
+            },
+        )
+        .expect("the receiver starts"),
     );
-    Receiver { links, received: numbers, node, address }
+    Receiver {
+        links,
+        received: numbers,
+        node,
+        address,
+    }
 }
 
 impl Receiver {
@@ -170,7 +188,12 @@ impl Receiver {
     /// If a different number arrives, or nothing arrives within [`LIMIT`].
     pub async fn expect(&self, numbers: impl IntoIterator<Item = i64>) {
         for expected in numbers {
-            assert_eq!(timeout(LIMIT, self.received.receive()).await.expect("a message arrives"), expected);
+            assert_eq!(
+                timeout(LIMIT, self.received.receive())
+                    .await
+                    .expect("a message arrives"),
+                expected
+            );
         }
     }
 
@@ -189,12 +212,26 @@ impl Receiver {
 /// # Panics
 /// If the mailboxes cannot be opened.
 #[must_use]
-pub fn sender(to: SocketAddr, first: i64, last: i64, config: &MailboxConfig) -> (Mailboxes<i64, i64>, Node) {
-    let links = Mailboxes::open(None::<Listener>, [0], &BTreeMap::from([(1, to)]), config).expect("the mailboxes open");
+pub fn sender(
+    to: SocketAddr,
+    first: i64,
+    last: i64,
+    config: &MailboxConfig,
+) -> (Mailboxes<i64, i64>, Node) {
+    let links = Mailboxes::open(None::<Listener>, [0], &BTreeMap::from([(1, to)]), config)
+        .expect("the mailboxes open");
     let mut node = Node::new();
     node.spawn(
-        model::Sender::new(0, &constants(), model::SenderParameters { first, last, net: links.clone() })
-            .expect("the sender starts"),
+        model::Sender::new(
+            0,
+            &constants(),
+            model::SenderParameters {
+                first,
+                last,
+                net: links.clone(),
+            },
+        )
+        .expect("the sender starts"),
     );
     (links, node)
 }
@@ -225,7 +262,9 @@ impl FaultyProxy {
     /// # Panics
     /// If no port is free.
     pub async fn start(to: SocketAddr, faults: Faults) -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
+        let listener = TcpListener::bind("127.0.0.1:0")
+            .await
+            .expect("a port is free");
         let address = listener.local_addr().expect("the listener has an address");
         let faults = Arc::new(Mutex::new(faults));
         let mut tasks = JoinSet::new();
@@ -240,13 +279,20 @@ impl FaultyProxy {
                 connections.spawn(connect(inside, to, shared.clone(), seed));
             }
         });
-        Self { address, faults, connections, _tasks: tasks }
+        Self {
+            address,
+            faults,
+            connections,
+            _tasks: tasks,
+        }
     }
 }
 
 async fn connect(inside: TcpStream, to: SocketAddr, faults: Arc<Mutex<Faults>>, seed: u64) {
     healed(&faults).await;
-    let Ok(outside) = TcpStream::connect(to).await else { return };
+    let Ok(outside) = TcpStream::connect(to).await else {
+        return;
+    };
     // Disable Nagle's algorithm, so that the only delay is the configured one.
     for stream in [&inside, &outside] {
         let _ = stream.set_nodelay(true);
@@ -266,7 +312,12 @@ async fn healed(faults: &Mutex<Faults>) {
 }
 
 /// Forwards bytes in one direction until the stream ends or a chunk is lost.
-async fn forward_bytes(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, faults: &Mutex<Faults>, seed: u64) {
+async fn forward_bytes(
+    mut from: OwnedReadHalf,
+    mut to: OwnedWriteHalf,
+    faults: &Mutex<Faults>,
+    seed: u64,
+) {
     let mut rng = fastrand::Rng::with_seed(seed);
     let mut buffer = [0; 64];
     // The chunks in flight, each with its delivery time. A long delay needs room for many chunks.

@@ -31,13 +31,23 @@ impl Plain {
     pub fn of(name: &str, numbers: RandomSource, live: bool) -> (Self, RandomSource) {
         let mut cx = Generator::new(numbers, live);
         let fair = cx.numbers.below(6) == 0;
-        (Self { fair, text: cx.algorithm(name) }, cx.numbers)
+        (
+            Self {
+                fair,
+                text: cx.algorithm(name),
+            },
+            cx.numbers,
+        )
     }
 
     /// Returns a module that contains the algorithm as an `--algorithm` block, for `pcal.trans`.
     #[must_use]
     pub fn as_algorithm(&self, name: &str) -> String {
-        let header = if self.fair { "--fair algorithm" } else { "--algorithm" };
+        let header = if self.fair {
+            "--fair algorithm"
+        } else {
+            "--algorithm"
+        };
         module(name, &format!("{header} {}\n*)\n", self.text))
     }
 
@@ -47,7 +57,10 @@ impl Plain {
         let header = if self.fair { "--mpcal fair" } else { "--mpcal" };
         module(
             name,
-            &format!("{header} {}\n\\* BEGIN PLUSCAL TRANSLATION\n\\* END PLUSCAL TRANSLATION\n*)\n", self.text),
+            &format!(
+                "{header} {}\n\\* BEGIN PLUSCAL TRANSLATION\n\\* END PLUSCAL TRANSLATION\n*)\n",
+                self.text
+            ),
         )
     }
 }
@@ -170,7 +183,11 @@ impl Generator {
 
     fn process(&mut self, name: &str, set: &str, text: &mut String) {
         let fair = self.numbers.one_of(&["", "fair ", "fair+ "]);
-        let _ = write!(text, "  {fair}process ({name} {set})\n  variables k = 0, j = 0, t = {}", self.numbers.below(3));
+        let _ = write!(
+            text,
+            "  {fair}process ({name} {set})\n  variables k = 0, j = 0, t = {}",
+            self.numbers.below(3)
+        );
         if self.numbers.below(3) == 0 {
             text.push_str(", u \\in {0, t}");
         }
@@ -194,16 +211,30 @@ impl Generator {
         self.callable = n;
         self.jumps = 0;
         // Reuse names that other procedures and processes also declare.
-        let parameters = self.numbers.one_of(&["n, a", "n, a = 2", "n = 1, a = 0", "n, t = 1"]);
+        let parameters = self
+            .numbers
+            .one_of(&["n, a", "n, a = 2", "n = 1, a = 0", "n, t = 1"]);
         let second = if parameters.contains('t') { "t" } else { "a" };
-        let variable = self.numbers.one_of(&["", "variable w = 1;", "variable k = 0;", "variable w;"]);
-        // Sometimes initialize the variable from a parameter that has a default value.
         let variable =
-            if parameters.contains("a = ") && self.numbers.below(2) == 0 { "variable w = a + 1;" } else { variable };
+            self.numbers
+                .one_of(&["", "variable w = 1;", "variable k = 0;", "variable w;"]);
+        // Sometimes initialize the variable from a parameter that has a default value.
+        let variable = if parameters.contains("a = ") && self.numbers.below(2) == 0 {
+            "variable w = a + 1;"
+        } else {
+            variable
+        };
         // A recursive procedure (`end == 0`) must not assign `n`, or the recursion might not terminate.
         let end = self.numbers.below(4);
-        self.own = if end == 0 { vec![second] } else { vec!["n", second] };
-        let _ = writeln!(text, "  procedure proc{n}({parameters})\n  {variable}\n  {{");
+        self.own = if end == 0 {
+            vec![second]
+        } else {
+            vec!["n", second]
+        };
+        let _ = writeln!(
+            text,
+            "  procedure proc{n}({parameters})\n  {variable}\n  {{"
+        );
         if variable.starts_with("variable w = ") {
             self.own.push("w");
         }
@@ -217,7 +248,10 @@ impl Generator {
         let _ = match end {
             0 => {
                 let (a, b) = (self.label(), self.label());
-                writeln!(text, "    {a}if (n > 0) {{ call proc{n}(n - 1, {second}); }};\n    {b}return;")
+                writeln!(
+                    text,
+                    "    {a}if (n > 0) {{ call proc{n}(n - 1, {second}); }};\n    {b}return;"
+                )
             }
             1 if n > 0 => {
                 let label = self.label();
@@ -252,7 +286,11 @@ impl Generator {
 
     fn segment(&mut self, depth: usize, text: &mut String) {
         let pad = "  ".repeat(4 - depth);
-        if depth > 0 && self.loops < COUNTERS.len() && self.owner == BodyKind::Process && self.numbers.below(3) == 0 {
+        if depth > 0
+            && self.loops < COUNTERS.len()
+            && self.owner == BodyKind::Process
+            && self.numbers.below(3) == 0
+        {
             self.while_loop(depth, text);
             return;
         }
@@ -340,7 +378,11 @@ impl Generator {
             let _ = writeln!(text, "{pad}{label}{counter} := 0;");
         }
         let label = self.label();
-        let _ = writeln!(text, "{pad}{label}while ({counter} < {}) {{", 1 + self.numbers.below(2));
+        let _ = writeln!(
+            text,
+            "{pad}{label}while ({counter} < {}) {{",
+            1 + self.numbers.below(2)
+        );
         let _ = writeln!(text, "{pad}  {counter} := {counter} + 1;");
         self.assigned.insert(counter.to_owned());
         self.loops += 1;
@@ -470,7 +512,11 @@ impl Generator {
         let mut last = free[self.numbers.below(free.len())];
         for _ in 0..count {
             // Often repeat the previous variable, to get overlapping targets.
-            let variable = if self.numbers.below(2) == 0 { last } else { free[self.numbers.below(free.len())] };
+            let variable = if self.numbers.below(2) == 0 {
+                last
+            } else {
+                free[self.numbers.below(free.len())]
+            };
             last = variable;
             if whole.insert(variable) || matches!(variable, "f" | "m" | "r" | "g") {
                 let (target, value) = self.target(variable);
@@ -510,8 +556,14 @@ impl Generator {
                 1 => (format!("g[{index}][1]"), "g[1][0]".to_owned()),
                 _ => ("g[1]".to_owned(), "[g[0] EXCEPT ![0] = y]".to_owned()),
             },
-            "q" => ("q".to_owned(), format!("IF Len(q) < 1 THEN Append(q, {value}) ELSE Tail(q)")),
-            "s" => ("s".to_owned(), format!("IF 1 \\in s THEN {{}} ELSE s \\cup {{({value}) % 2}}")),
+            "q" => (
+                "q".to_owned(),
+                format!("IF Len(q) < 1 THEN Append(q, {value}) ELSE Tail(q)"),
+            ),
+            "s" => (
+                "s".to_owned(),
+                format!("IF 1 \\in s THEN {{}} ELSE s \\cup {{({value}) % 2}}"),
+            ),
             _ => (variable.to_owned(), format!("({value}) % 3")),
         }
     }
@@ -529,11 +581,25 @@ impl Generator {
                 let at = self.numbers.below(self.own.len());
                 self.own[at].to_owned()
             }
-            4 => self.numbers.one_of(&["f[1]", "f[2]", "m[1].a", "m[2].b", "r.a", "r.b[2]", "g[0][1]"]).to_owned(),
+            4 => self
+                .numbers
+                .one_of(&[
+                    "f[1]", "f[2]", "m[1].a", "m[2].b", "r.a", "r.b[2]", "g[0][1]",
+                ])
+                .to_owned(),
             5 => "Sum".to_owned(),
             6 => format!("Square({})", self.int(depth - 1)),
-            7 => format!("(IF {} THEN {} ELSE {})", self.condition(0), self.int(depth - 1), self.int(depth - 1)),
-            8 => format!("(LET z{0} == {1} IN (z{0} + z{0}) % 3)", self.next_bound(), self.int(0)),
+            7 => format!(
+                "(IF {} THEN {} ELSE {})",
+                self.condition(0),
+                self.int(depth - 1),
+                self.int(depth - 1)
+            ),
+            8 => format!(
+                "(LET z{0} == {1} IN (z{0} + z{0}) % 3)",
+                self.next_bound(),
+                self.int(0)
+            ),
             9 => "(CASE x = 0 -> 1 [] x = 1 -> 0 [] OTHER -> 2)".to_owned(),
             _ => format!("(({} + {}) % 3)", self.int(depth - 1), self.int(depth - 1)),
         }
@@ -549,11 +615,20 @@ impl Generator {
         match self.numbers.below(8) {
             0 => "1 \\in s".to_owned(),
             1 => "Bounded".to_owned(),
-            2 => format!("\\E z{0} \\in {{0, 1}} : z{0} = {1}", self.next_bound(), self.int(0)),
+            2 => format!(
+                "\\E z{0} \\in {{0, 1}} : z{0} = {1}",
+                self.next_bound(),
+                self.int(0)
+            ),
             3 => format!("q # <<>> /\\ Head(q) = {}", self.int(0)),
             4 => format!("~({} = {})", self.int(depth), self.int(0)),
             5 => format!("m[1] = m[2] \\/ {} > 0", self.int(depth)),
-            _ => format!("{} {} {}", self.int(depth), self.numbers.one_of(&["<", "=", ">", "#", "<="]), self.int(0)),
+            _ => format!(
+                "{} {} {}",
+                self.int(depth),
+                self.numbers.one_of(&["<", "=", ">", "#", "<="]),
+                self.int(0)
+            ),
         }
     }
 }

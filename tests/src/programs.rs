@@ -21,8 +21,12 @@ const CI_EXAMPLES: [&str; 4] = ["dqueue", "locksvc", "proxy", "raftkv"];
 /// Returns the sorted names of all examples that are programs, whether or not they are built.
 #[must_use]
 pub fn names() -> Vec<String> {
-    let programs = crate::example_directories().into_iter().filter(|directory| directory.join("src/main.rs").is_file());
-    programs.map(|directory| crate::name(&directory).to_owned()).collect()
+    let programs = crate::example_directories()
+        .into_iter()
+        .filter(|directory| directory.join("src/main.rs").is_file());
+    programs
+        .map(|directory| crate::name(&directory).to_owned())
+        .collect()
 }
 
 /// Returns a command for the cargo executable that runs the tests.
@@ -30,7 +34,11 @@ fn cargo() -> Command {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     // Remove the variables that cargo set for this test crate. They would make cargo rebuild some crates here, and
     // rebuild them again on the next build outside the tests.
-    let ours = |name: &str| ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"].iter().any(|start| name.starts_with(start));
+    let ours = |name: &str| {
+        ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"]
+            .iter()
+            .any(|start| name.starts_with(start))
+    };
     for (name, _) in std::env::vars_os().filter(|(name, _)| ours(&name.to_string_lossy())) {
         cargo.env_remove(name);
     }
@@ -44,21 +52,46 @@ fn artifacts() -> &'static [Value] {
         let mut build = cargo();
         // Select the whole workspace, so that cargo reuses the artifacts that it built for the tests.
         // With `--examples`, cargo also enables the features of dev-dependencies, as it does for the tests.
-        build.args(["build", "--workspace", "--examples", "--quiet", "--locked", "--message-format=json"]);
-        let selected = names().into_iter().filter(|name| is_nightly() || CI_EXAMPLES.contains(&name.as_str()));
+        build.args([
+            "build",
+            "--workspace",
+            "--examples",
+            "--quiet",
+            "--locked",
+            "--message-format=json",
+        ]);
+        let selected = names()
+            .into_iter()
+            .filter(|name| is_nightly() || CI_EXAMPLES.contains(&name.as_str()));
         build.args(selected.map(|name| format!("--bin={name}")));
-        let output = build.current_dir(root()).stderr(Stdio::inherit()).output().expect("cargo runs");
+        let output = build
+            .current_dir(root())
+            .stderr(Stdio::inherit())
+            .output()
+            .expect("cargo runs");
         assert!(output.status.success(), "the examples do not compile");
         let lines = String::from_utf8(output.stdout).expect("cargo prints UTF-8");
-        lines.lines().map(|line| serde_json::from_str(line).expect("cargo prints JSON")).collect()
+        lines
+            .lines()
+            .map(|line| serde_json::from_str(line).expect("cargo prints JSON"))
+            .collect()
     })
 }
 
 /// Returns the path of the `.rlib` of a crate that the examples depend on.
 pub(crate) fn library(name: &str) -> &'static Path {
-    let own = artifacts().iter().filter(|artifact| artifact["target"]["name"] == name);
-    let mut files = own.flat_map(|artifact| artifact["filenames"].as_array()).flatten().flat_map(Value::as_str);
-    Path::new(files.find(|file| file.ends_with(".rlib")).expect("the examples depend on the crate"))
+    let own = artifacts()
+        .iter()
+        .filter(|artifact| artifact["target"]["name"] == name);
+    let mut files = own
+        .flat_map(|artifact| artifact["filenames"].as_array())
+        .flatten()
+        .flat_map(Value::as_str);
+    Path::new(
+        files
+            .find(|file| file.ends_with(".rlib"))
+            .expect("the examples depend on the crate"),
+    )
 }
 
 /// Returns the executable of each example by name, and builds the examples on the first call.
@@ -70,13 +103,21 @@ pub(crate) fn library(name: &str) -> &'static Path {
 pub fn executables() -> &'static BTreeMap<String, PathBuf> {
     static FOUND: OnceLock<BTreeMap<String, PathBuf>> = OnceLock::new();
     let executable = |artifact: &Value| {
-        let (path, name) = (artifact["executable"].as_str()?, artifact["target"]["name"].as_str()?);
-        let is_example = crate::example_directories().iter().any(|directory| directory.ends_with(name));
+        let (path, name) = (
+            artifact["executable"].as_str()?,
+            artifact["target"]["name"].as_str()?,
+        );
+        let is_example = crate::example_directories()
+            .iter()
+            .any(|directory| directory.ends_with(name));
         is_example.then(|| (name.to_owned(), PathBuf::from(path)))
     };
     FOUND.get_or_init(|| {
         let found: BTreeMap<_, _> = artifacts().iter().filter_map(executable).collect();
-        assert!(found.len() >= scale(CI_EXAMPLES.len(), names().len()), "cargo built only {found:?}");
+        assert!(
+            found.len() >= scale(CI_EXAMPLES.len(), names().len()),
+            "cargo built only {found:?}"
+        );
         found
     })
 }
@@ -85,7 +126,9 @@ pub fn executables() -> &'static BTreeMap<String, PathBuf> {
 #[must_use]
 pub fn command(example: &str, arguments: &str) -> Command {
     let mut command = Command::new(&executables()[example]);
-    command.args(arguments.split_whitespace()).stdin(Stdio::null());
+    command
+        .args(arguments.split_whitespace())
+        .stdin(Stdio::null());
     command
 }
 
@@ -95,7 +138,9 @@ pub fn command(example: &str, arguments: &str) -> Command {
 /// If the example cannot be started.
 #[must_use]
 pub fn run(example: &str, arguments: &str) -> Output {
-    command(example, arguments).output().expect("the example starts")
+    command(example, arguments)
+        .output()
+        .expect("the example starts")
 }
 
 /// Returns the first of 16 consecutive free loopback ports, which is enough for any example.
@@ -107,7 +152,10 @@ pub fn base_port() -> u16 {
     const NEEDED: u16 = 16;
     static NEXT: AtomicU16 = AtomicU16::new(0);
     let own = u16::try_from(std::process::id() % 1000).expect("the remainder is below 1000");
-    let free = |port: &u16| (*port..port + NEEDED).all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok());
-    let tries = (0..1000).map(|_| 10_000 + (own + NEXT.fetch_add(1, Ordering::Relaxed)) % 1000 * NEEDED);
+    let free = |port: &u16| {
+        (*port..port + NEEDED).all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok())
+    };
+    let tries =
+        (0..1000).map(|_| 10_000 + (own + NEXT.fetch_add(1, Ordering::Relaxed)) % 1000 * NEEDED);
     tries.into_iter().find(free).expect("some ports are free")
 }

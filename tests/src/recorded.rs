@@ -6,7 +6,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use lz4_flex::frame::{FrameDecoder, FrameEncoder};
-use mpcal_runtime::value::steps::{self, tail, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, MERGE};
+use mpcal_runtime::value::steps::{
+    self, tail, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, MERGE,
+};
 use mpcal_runtime::value::{Schema, Value};
 
 pub use mpcal_runtime::value::steps::Access;
@@ -51,9 +53,14 @@ pub struct LoggedStep {
 #[must_use]
 pub fn read(path: &Path) -> Vec<Record> {
     let bytes = fs::read(path).expect("the step log can be read");
-    let has_tail = bytes.strip_prefix(HEAD).expect("the file starts with a step log header").starts_with(&tail::PREFIX);
-    let ((region, compressed), mut frames) =
-        (bytes.split_at(if has_tail { tail::END } else { HEAD.len() }), Vec::new());
+    let has_tail = bytes
+        .strip_prefix(HEAD)
+        .expect("the file starts with a step log header")
+        .starts_with(&tail::PREFIX);
+    let ((region, compressed), mut frames) = (
+        bytes.split_at(if has_tail { tail::END } else { HEAD.len() }),
+        Vec::new(),
+    );
     // Ignore errors: the log of a killed server ends in a truncated LZ4 frame.
     let _ = FrameDecoder::new(compressed).read_to_end(&mut frames);
     frames.extend(tail::frames_after(region, frames.len() as u64).unwrap_or_default());
@@ -75,29 +82,54 @@ pub fn read(path: &Path) -> Vec<Record> {
         if let [MERGE, merge @ ..] = frame {
             let merge: Merge = postcard::from_bytes(merge).expect("the merge is valid");
             time += merge.after;
-            records.push(Record::Merge(Merge { after: time, ..merge }));
+            records.push(Record::Merge(Merge {
+                after: time,
+                ..merge
+            }));
             continue;
         }
         if let [DIGEST, digest @ ..] = frame {
-            records.push(Record::Digest(postcard::from_bytes(digest).expect("the digest is valid")));
+            records.push(Record::Digest(
+                postcard::from_bytes(digest).expect("the digest is valid"),
+            ));
             continue;
         }
         let (frame, accesses) = postcard::take_from_bytes(frame).expect("the frame is valid");
         match frame {
             Frame::Name(name) => names.push(name.into()),
-            Frame::Parameter(parameter) => parameters.push((names[parameter.name as usize].clone(), parameter)),
+            Frame::Parameter(parameter) => {
+                parameters.push((names[parameter.name as usize].clone(), parameter))
+            }
             Frame::Process(archetype, id, _) => {
                 processes.push((names[archetype as usize].clone(), id, processes.len()));
             }
-            Frame::Step(steps::Step { process, label, after }) => {
+            Frame::Step(steps::Step {
+                process,
+                label,
+                after,
+            }) => {
                 time += after;
-                let (process, label) = (processes[process as usize].clone(), names[label as usize].clone());
-                let accesses = Access::read_all(accesses, &parameters).expect("the step's accesses are valid");
+                let (process, label) = (
+                    processes[process as usize].clone(),
+                    names[label as usize].clone(),
+                );
+                let accesses =
+                    Access::read_all(accesses, &parameters).expect("the step's accesses are valid");
                 let causes = std::mem::take(&mut causes);
-                records.push(Record::Step(LoggedStep { time, process, label, accesses, causes }));
+                records.push(Record::Step(LoggedStep {
+                    time,
+                    process,
+                    label,
+                    accesses,
+                    causes,
+                }));
             }
-            Frame::Withdrawn(process) => records.push(Record::Withdrawn(processes[process as usize].clone())),
-            Frame::Ended(process) => records.push(Record::Ended(processes[process as usize].clone())),
+            Frame::Withdrawn(process) => {
+                records.push(Record::Withdrawn(processes[process as usize].clone()))
+            }
+            Frame::Ended(process) => {
+                records.push(Record::Ended(processes[process as usize].clone()))
+            }
             Frame::Refused(steps::Step { after, .. }) => time += after,
             Frame::Again(..) => {}
         }
@@ -110,24 +142,46 @@ pub fn read(path: &Path) -> Vec<Record> {
 /// # Panics
 /// If the file cannot be written.
 pub fn write(path: &Path, records: &[Record]) {
-    let mut writer = Writer { bytes: Vec::new(), names: Vec::new(), parameters: Vec::new(), processes: Vec::new() };
+    let mut writer = Writer {
+        bytes: Vec::new(),
+        names: Vec::new(),
+        parameters: Vec::new(),
+        processes: Vec::new(),
+    };
     let mut time = 0;
     for record in records {
         match record {
             Record::Step(step) => {
                 let (process, label) = (writer.process(&step.process), writer.name(&step.label));
                 let mut accesses = Vec::new();
-                for Access { parameter, is_write, index, value } in &step.accesses {
-                    let number = Access::number(writer.parameter(parameter), *is_write, value.is_some());
+                for Access {
+                    parameter,
+                    is_write,
+                    index,
+                    value,
+                } in &step.accesses
+                {
+                    let number =
+                        Access::number(writer.parameter(parameter), *is_write, value.is_some());
                     let values = [Some(index), value.as_ref()];
                     accesses.extend(encoded(&number));
                     accesses.extend(values.into_iter().flatten().flat_map(encoded));
                 }
                 let after = step.time - std::mem::replace(&mut time, step.time);
                 if !step.causes.is_empty() {
-                    writer.frame(&CAUSES, &step.causes.iter().flat_map(encoded).collect::<Vec<_>>());
+                    writer.frame(
+                        &CAUSES,
+                        &step.causes.iter().flat_map(encoded).collect::<Vec<_>>(),
+                    );
                 }
-                writer.frame(&Frame::Step(steps::Step { process, label, after }), &accesses);
+                writer.frame(
+                    &Frame::Step(steps::Step {
+                        process,
+                        label,
+                        after,
+                    }),
+                    &accesses,
+                );
             }
             Record::Withdrawn(process) => {
                 let process = writer.process(process);
@@ -154,7 +208,8 @@ pub fn write(path: &Path, records: &[Record]) {
 #[must_use]
 pub fn log(frames: &[u8]) -> Vec<u8> {
     let mut log = FrameEncoder::new(HEAD.to_vec());
-    log.write_all(frames).expect("writing to memory cannot fail");
+    log.write_all(frames)
+        .expect("writing to memory cannot fail");
     log.finish().expect("writing to memory cannot fail")
 }
 
@@ -176,13 +231,17 @@ fn intern<T: Clone + PartialEq>(list: &mut Vec<T>, item: &T) -> (u32, bool) {
         list.push(item.clone());
         list.len() - 1
     });
-    (u32::try_from(index).expect("the index fits in 32 bits"), existing.is_none())
+    (
+        u32::try_from(index).expect("the index fits in 32 bits"),
+        existing.is_none(),
+    )
 }
 
 impl Writer {
     fn frame(&mut self, frame: &impl serde::Serialize, accesses: &[u8]) {
         let frame = encoded(frame);
-        self.bytes.extend(((frame.len() + accesses.len()) as u32).to_le_bytes());
+        self.bytes
+            .extend(((frame.len() + accesses.len()) as u32).to_le_bytes());
         self.bytes.extend(frame);
         self.bytes.extend(accesses);
     }
@@ -199,7 +258,14 @@ impl Writer {
         let (index, is_new) = intern(&mut self.parameters, parameter);
         if is_new {
             let name = self.name(parameter);
-            self.frame(&Frame::Parameter(Parameter { name, index: Schema::Value, value: Schema::Value }), &[]);
+            self.frame(
+                &Frame::Parameter(Parameter {
+                    name,
+                    index: Schema::Value,
+                    value: Schema::Value,
+                }),
+                &[],
+            );
         }
         index
     }
@@ -217,23 +283,40 @@ impl Writer {
 /// A step of a synthetic log: `(archetype, process id, label, accesses)`.
 ///
 /// Each access is `(parameter, is_write, index, value)`.
-pub type StepSpec = (&'static str, i64, &'static str, Vec<(&'static str, bool, Value, Value)>);
+pub type StepSpec = (
+    &'static str,
+    i64,
+    &'static str,
+    Vec<(&'static str, bool, Value, Value)>,
+);
 
 /// Returns the records of a synthetic log with `steps`.
 ///
 /// Each step is followed by an `Ended` record, so that trace validation treats none of them as possibly uncommitted.
 #[must_use]
 pub fn log_of(steps: &[StepSpec]) -> Vec<Record> {
-    let records = (0..).zip(steps).flat_map(|(time, (archetype, id, label, accesses))| {
-        let access = |(parameter, is_write, index, value): &(&'static str, bool, Value, Value)| Access {
-            parameter: (*parameter).into(),
-            is_write: *is_write,
-            index: index.clone(),
-            value: Some(value.clone()),
-        };
-        let (process, accesses) = (((*archetype).into(), Value::Int(*id), 0), accesses.iter().map(access).collect());
-        let step = LoggedStep { time, process, label: (*label).into(), accesses, causes: Vec::new() };
-        [Record::Step(step.clone()), Record::Ended(step.process)]
-    });
+    let records = (0..)
+        .zip(steps)
+        .flat_map(|(time, (archetype, id, label, accesses))| {
+            let access =
+                |(parameter, is_write, index, value): &(&'static str, bool, Value, Value)| Access {
+                    parameter: (*parameter).into(),
+                    is_write: *is_write,
+                    index: index.clone(),
+                    value: Some(value.clone()),
+                };
+            let (process, accesses) = (
+                ((*archetype).into(), Value::Int(*id), 0),
+                accesses.iter().map(access).collect(),
+            );
+            let step = LoggedStep {
+                time,
+                process,
+                label: (*label).into(),
+                accesses,
+                causes: Vec::new(),
+            };
+            [Record::Step(step.clone()), Record::Ended(step.process)]
+        });
     records.collect()
 }

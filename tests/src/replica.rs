@@ -124,8 +124,18 @@ impl Replica {
     ///
     /// # Errors
     /// If the log cannot be opened or the address cannot be bound.
-    pub async fn start(id: i64, file: &Path, addresses: &BTreeMap<i64, SocketAddr>) -> io::Result<Self> {
-        let wal = Wal::open(file, &WalConfig { compact_at: 4096, ..WalConfig::default() })?;
+    pub async fn start(
+        id: i64,
+        file: &Path,
+        addresses: &BTreeMap<i64, SocketAddr>,
+    ) -> io::Result<Self> {
+        let wal = Wal::open(
+            file,
+            &WalConfig {
+                compact_at: 4096,
+                ..WalConfig::default()
+            },
+        )?;
         let log = DurableLog::new(&wal, "log")?;
         let address = addresses.get(&id).ok_or(io::ErrorKind::AddrNotAvailable)?;
         let config = MailboxConfig {
@@ -134,20 +144,37 @@ impl Replica {
             heartbeat: Duration::from_millis(200),
             ..MailboxConfig::default()
         };
-        let links = Links::open(Some(TcpListener::bind(address).await?), [id], addresses, &config)?;
+        let links = Links::open(
+            Some(TcpListener::bind(address).await?),
+            [id],
+            addresses,
+            &config,
+        )?;
         let constants = Arc::new(model::Constants {});
         let (requests, incoming) = input(64);
         let (outgoing, answers) = output(64);
         let mut node = Node::new();
         node.stop_with(&wal);
         if id == LEADER {
-            let parameters =
-                model::LeaderParameters { net: links, requests: incoming, answers: outgoing, log: log.clone() };
+            let parameters = model::LeaderParameters {
+                net: links,
+                requests: incoming,
+                answers: outgoing,
+                log: log.clone(),
+            };
             node.spawn(model::Leader::new(id, &constants, parameters).map_err(io::Error::other)?);
         } else {
-            let parameters = model::FollowerParameters { net: links, log: log.clone() };
+            let parameters = model::FollowerParameters {
+                net: links,
+                log: log.clone(),
+            };
             node.spawn(model::Follower::new(id, &constants, parameters).map_err(io::Error::other)?);
         }
-        Ok(Self { requests, answers, log, node })
+        Ok(Self {
+            requests,
+            answers,
+            log,
+            node,
+        })
     }
 }

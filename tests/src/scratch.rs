@@ -18,7 +18,9 @@ impl Scratch {
     /// Returns the crate `name` in the directory `temporary`, which is normally cargo's `CARGO_TARGET_TMPDIR`.
     #[must_use]
     pub fn new(temporary: &str, name: &str) -> Self {
-        Self { directory: Path::new(temporary).join(name) }
+        Self {
+            directory: Path::new(temporary).join(name),
+        }
     }
 
     /// Writes a file of the crate.
@@ -27,7 +29,8 @@ impl Scratch {
     /// If the file cannot be written.
     pub fn write(&self, file: &str, text: &str) {
         let path = self.directory.join(file);
-        fs::create_dir_all(path.parent().expect("a file is in a directory")).expect("a directory can be made");
+        fs::create_dir_all(path.parent().expect("a file is in a directory"))
+            .expect("a directory can be made");
         fs::write(path, text).expect("a file can be written");
     }
 
@@ -49,9 +52,16 @@ impl Scratch {
         let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
         for name in ["mpcal_runtime", "postcard", "tokio"] {
             rustc.arg(format!("--extern={name}={}", library(name).display()));
-            rustc.arg(format!("-Ldependency={}", library(name).with_file_name("").display()));
+            rustc.arg(format!(
+                "-Ldependency={}",
+                library(name).with_file_name("").display()
+            ));
         }
-        rustc.args(["--edition=2021", emit, "src/main.rs"]).current_dir(&self.directory).output().expect("rustc runs")
+        rustc
+            .args(["--edition=2021", emit, "src/main.rs"])
+            .current_dir(&self.directory)
+            .output()
+            .expect("rustc runs")
     }
 
     /// Returns the path of the executable that [`build`](Self::build) produces.

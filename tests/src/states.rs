@@ -29,14 +29,21 @@ impl States {
     /// Returns the names of the variables in the first state.
     #[must_use]
     pub fn names(&self) -> BTreeSet<String> {
-        self.0.iter().next().map(|s| s.keys().cloned().collect()).unwrap_or_default()
+        self.0
+            .iter()
+            .next()
+            .map(|s| s.keys().cloned().collect())
+            .unwrap_or_default()
     }
 
     /// Projects every state onto the variables in `names`.
     #[must_use]
     pub fn only(&self, names: &BTreeSet<String>) -> Self {
         let project = |s: &BTreeMap<String, String>| {
-            s.iter().filter(|(name, _)| names.contains(*name)).map(|(n, v)| (n.clone(), v.clone())).collect()
+            s.iter()
+                .filter(|(name, _)| names.contains(*name))
+                .map(|(n, v)| (n.clone(), v.clone()))
+                .collect()
         };
         Self(self.0.iter().map(project).collect())
     }
@@ -64,8 +71,11 @@ fn variables(state: &str) -> BTreeMap<String, String> {
     let mut values = BTreeMap::new();
     let text = format!("\n{}", state.trim_end());
     // A state of one variable has no bullet.
-    let parts: Vec<&str> =
-        if text.contains("\n/\\ ") { text.split("\n/\\ ").skip(1).collect() } else { vec![text.trim_start()] };
+    let parts: Vec<&str> = if text.contains("\n/\\ ") {
+        text.split("\n/\\ ").skip(1).collect()
+    } else {
+        vec![text.trim_start()]
+    };
     for part in parts {
         if let Some((name, value)) = part.split_once(" = ") {
             values.insert(name.trim().to_owned(), canonical(value));
@@ -136,7 +146,11 @@ impl<'t> ValueParser<'t> {
         Some(format!("{key}{arrow}{}", self.value()?))
     }
 
-    fn list(&mut self, close: &str, item: impl Fn(&mut Self) -> Option<String>) -> Option<Vec<String>> {
+    fn list(
+        &mut self,
+        close: &str,
+        item: impl Fn(&mut Self) -> Option<String>,
+    ) -> Option<Vec<String>> {
         let mut items = Vec::new();
         if self.eat(close) {
             return Some(items);
@@ -162,12 +176,16 @@ impl<'t> ValueParser<'t> {
             })?;
             quote + 2
         } else {
-            self.rest.find(|c: char| !(c.is_alphanumeric() || "_-.!".contains(c))).unwrap_or(self.rest.len())
+            self.rest
+                .find(|c: char| !(c.is_alphanumeric() || "_-.!".contains(c)))
+                .unwrap_or(self.rest.len())
         };
         let (atom, rest) = self.rest.split_at(end);
         self.rest = rest;
         if let Some((from, to)) = atom.split_once("..") {
-            let mut items: Vec<_> = (from.parse::<i64>().ok()?..=to.parse().ok()?).map(|n| n.to_string()).collect();
+            let mut items: Vec<_> = (from.parse::<i64>().ok()?..=to.parse().ok()?)
+                .map(|n| n.to_string())
+                .collect();
             items.sort();
             return Some(format!("{{{}}}", items.join(",")));
         }
@@ -194,12 +212,17 @@ mod tests {
 
     #[test]
     fn difference_shows_a_state_from_each_side() {
-        let dump =
-            |x: u32| format!("State 1:\n/\\ x = {x}\n/\\ y = <<1,\n  2>>\n\nState 2:\n/\\ x = 5\n/\\ y = {{}}\n");
+        let dump = |x: u32| {
+            format!(
+                "State 1:\n/\\ x = {x}\n/\\ y = <<1,\n  2>>\n\nState 2:\n/\\ x = 5\n/\\ y = {{}}\n"
+            )
+        };
         let (one, two) = (States::parse(&dump(1)), States::parse(&dump(2)));
         assert_eq!(one.0.len(), 2);
         assert_eq!(one.difference(&one), None);
-        assert!(one.difference(&two).is_some_and(|d| d.contains("\"x\": \"1\"") && d.contains("\"x\": \"2\"")));
+        assert!(one
+            .difference(&two)
+            .is_some_and(|d| d.contains("\"x\": \"1\"") && d.contains("\"x\": \"2\"")));
         let names = BTreeSet::from(["y".to_owned()]);
         assert_eq!(one.only(&names), two.only(&names));
     }

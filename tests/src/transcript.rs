@@ -29,19 +29,37 @@ pub fn run(document: &Document, command: &Path, first: &Path, with_tlc: bool) ->
         return Vec::new();
     }
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let (programs, working_directory) = (directory.path().join("programs"), directory.path().join("here"));
+    let (programs, working_directory) = (
+        directory.path().join("programs"),
+        directory.path().join("here"),
+    );
     for path in [&programs, &working_directory] {
         fs::create_dir(path).expect("a directory can be made");
     }
-    install(&programs, "mpcal-build", &format!("exec {:?} \"$@\"", command.display().to_string()));
+    install(
+        &programs,
+        "mpcal-build",
+        &format!("exec {:?} \"$@\"", command.display().to_string()),
+    );
     install(&programs, "cargo", &cargo(first));
     let transcript = run_in_shell(&calls, &programs, &working_directory);
     let mut failures = Vec::new();
-    for (n, call) in calls.iter().enumerate().filter(|(_, call)| should_run(call, with_tlc)) {
-        let from = transcript.split_once(&format!("{MARK}{n}\n")).map_or("", |(_, rest)| rest);
+    for (n, call) in calls
+        .iter()
+        .enumerate()
+        .filter(|(_, call)| should_run(call, with_tlc))
+    {
+        let from = transcript
+            .split_once(&format!("{MARK}{n}\n"))
+            .map_or("", |(_, rest)| rest);
         let printed = from.split(MARK).next().unwrap_or_default();
         if !output_matches(call, printed) {
-            failures.push(format!("{}:{}: {}\n{printed}", document.path.display(), call.line, call.command));
+            failures.push(format!(
+                "{}:{}: {}\n{printed}",
+                document.path.display(),
+                call.line,
+                call.command
+            ));
         }
     }
     failures
@@ -52,13 +70,17 @@ fn install(programs: &Path, name: &str, script: &str) {
     let path = programs.join(name);
     fs::write(&path, format!("#!/bin/sh\n{script}\n")).expect("the script can be written");
     let made = Command::new("chmod").arg("+x").arg(&path).status();
-    assert!(made.is_ok_and(|status| status.success()), "cannot make {name} executable");
+    assert!(
+        made.is_ok_and(|status| status.success()),
+        "cannot make {name} executable"
+    );
 }
 
 /// Returns a stand-in script for `cargo run` and `cargo build` in a crate created by `mpcal-build init`. It runs or
 /// reports a prebuilt executable.
 fn cargo(first: &Path) -> String {
-    let [counter, queue] = [first.to_owned(), first.with_file_name("first-queue")].map(|p| p.display().to_string());
+    let [counter, queue] =
+        [first.to_owned(), first.with_file_name("first-queue")].map(|p| p.display().to_string());
     format!(
         r#"program={queue:?}; test -f counter.tla && program={counter:?}
 test "$1" = build && printf '{{"executable": "%s"}}\n' "$program" && exit
@@ -79,10 +101,18 @@ fn run_in_shell(calls: &[ConsoleCommand<'_>], programs: &Path, working_directory
     }
     let path = std::env::var("PATH").unwrap_or_default();
     let mut shell = Command::new("sh");
-    shell.args(["-c", &script]).current_dir(working_directory).stdin(Stdio::null());
+    shell
+        .args(["-c", &script])
+        .current_dir(working_directory)
+        .stdin(Stdio::null());
     shell.env("PATH", format!("{}:{path}", programs.display()));
-    shell.env("CARGO", programs.join("cargo")).env("TMPDIR", programs);
-    shell.env("REPOSITORY", root().canonicalize().expect("the repository root exists"));
+    shell
+        .env("CARGO", programs.join("cargo"))
+        .env("TMPDIR", programs);
+    shell.env(
+        "REPOSITORY",
+        root().canonicalize().expect("the repository root exists"),
+    );
     text(&shell.output().expect("`sh` starts"))
 }
 
@@ -91,7 +121,10 @@ fn run_in_shell(calls: &[ConsoleCommand<'_>], programs: &Path, working_directory
 /// Cargo commands other than a plain `cargo run` are skipped, because they install or build what is already built.
 /// `mpcal-build tlc` is skipped without TLC.
 fn should_run(call: &ConsoleCommand<'_>, with_tlc: bool) -> bool {
-    let mut words = call.command.split_whitespace().skip_while(|word| word.contains('='));
+    let mut words = call
+        .command
+        .split_whitespace()
+        .skip_while(|word| word.contains('='));
     match (words.next(), words.next()) {
         (Some("cargo"), Some("run")) => words.next() != Some("-p"),
         (Some("cargo"), _) => false,
@@ -113,16 +146,24 @@ fn output_matches(call: &ConsoleCommand<'_>, printed: &str) -> bool {
     let without = |line: &&str| line.replace(|c: char| c.is_ascii_digit(), "");
     shown.sort_by_key(without);
     printed.sort_by_key(without);
-    shown.len() == printed.len() && shown.iter().zip(&printed).all(|(a, b)| without(a) == without(b))
+    shown.len() == printed.len()
+        && shown
+            .iter()
+            .zip(&printed)
+            .all(|(a, b)| without(a) == without(b))
 }
 
 /// Returns `true` if the `printed` lines match the `shown` pattern, in which `…` is a wildcard.
 fn lines_match(shown: &[&str], printed: &[&str]) -> bool {
     match shown.split_first() {
         None => printed.is_empty(),
-        Some((line, rest)) if line.trim() == "…" => (0..=printed.len()).any(|n| lines_match(rest, &printed[n..])),
+        Some((line, rest)) if line.trim() == "…" => {
+            (0..=printed.len()).any(|n| lines_match(rest, &printed[n..]))
+        }
         Some((line, rest)) => {
-            let same = |(first, others): (&&str, &[&str])| line_matches(line, first) && lines_match(rest, others);
+            let same = |(first, others): (&&str, &[&str])| {
+                line_matches(line, first) && lines_match(rest, others)
+            };
             printed.split_first().is_some_and(same)
         }
     }
@@ -131,10 +172,14 @@ fn lines_match(shown: &[&str], printed: &[&str]) -> bool {
 fn line_matches(shown: &str, printed: &str) -> bool {
     let (shown, printed) = (mask_durations(shown), mask_durations(printed));
     let mut parts = shown.split('…');
-    let Some(mut rest) = printed.strip_prefix(parts.next().unwrap_or_default()) else { return false };
+    let Some(mut rest) = printed.strip_prefix(parts.next().unwrap_or_default()) else {
+        return false;
+    };
     let mut is_open = false;
     for part in parts {
-        let Some((_, behind)) = rest.split_once(part) else { return false };
+        let Some((_, behind)) = rest.split_once(part) else {
+            return false;
+        };
         (rest, is_open) = (behind, part.is_empty());
     }
     rest.is_empty() || is_open
@@ -143,10 +188,15 @@ fn line_matches(shown: &str, printed: &str) -> bool {
 /// Replaces each duration in `line`, such as `2.1ms`, with `TIME`.
 fn mask_durations(line: &str) -> String {
     let is_time = |word: &str| {
-        let number = word.strip_suffix('s').map(|word| word.trim_end_matches(['n', 'µ', 'm']));
+        let number = word
+            .strip_suffix('s')
+            .map(|word| word.trim_end_matches(['n', 'µ', 'm']));
         number.is_some_and(|number| number.parse::<f64>().is_ok())
     };
-    let words = line.trim_end().split(' ').map(|word| if is_time(word) { "TIME" } else { word });
+    let words = line
+        .trim_end()
+        .split(' ')
+        .map(|word| if is_time(word) { "TIME" } else { word });
     words.collect::<Vec<_>>().join(" ")
 }
 

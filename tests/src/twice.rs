@@ -46,9 +46,21 @@ impl fmt::Display for Verdict {
 
 /// Extracts the first error from a tool's output and joins up to five of its lines into one.
 fn error_summary(output: &str) -> String {
-    let starts = ["Unrecoverable error", "Semantic errors", "error[", "Error:", "***Parse Error"];
-    let from = output.lines().skip_while(|l| !starts.iter().any(|s| l.contains(s)));
-    from.map(str::trim).filter(|l| !l.is_empty()).take(5).collect::<Vec<_>>().join(" ")
+    let starts = [
+        "Unrecoverable error",
+        "Semantic errors",
+        "error[",
+        "Error:",
+        "***Parse Error",
+    ];
+    let from = output
+        .lines()
+        .skip_while(|l| !starts.iter().any(|s| l.contains(s)));
+    from.map(str::trim)
+        .filter(|l| !l.is_empty())
+        .take(5)
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// A comparison of the two translations of one module.
@@ -87,7 +99,10 @@ impl TranslationComparison<'_> {
         }
         let mut command = Command::new(self.command);
         command.args(["pluscal", &file]).current_dir(&ours);
-        for directory in std::env::var_os("TLA_LIBRARY").iter().flat_map(std::env::split_paths) {
+        for directory in std::env::var_os("TLA_LIBRARY")
+            .iter()
+            .flat_map(std::env::split_paths)
+        {
             command.arg("--include").arg(directory);
         }
         let output = command.output();
@@ -116,7 +131,12 @@ impl TranslationComparison<'_> {
 
     fn states(&self, original: &Path, ours: &Path, file: &str) -> Verdict {
         let run = |directory: &Path| {
-            self.tools.states(directory, &format!("{}.tla", self.root), self.configuration, self.seconds)
+            self.tools.states(
+                directory,
+                &format!("{}.tla", self.root),
+                self.configuration,
+                self.seconds,
+            )
         };
         let (output, expected) = run(original);
         let expected_outcome = outcome(&output);
@@ -135,7 +155,11 @@ impl TranslationComparison<'_> {
             return Verdict::Broken(format!("{output}\n{}", region(&ours.join(file))));
         }
         // A search that stops at an error has visited an arbitrary subset of the states, so they are not compared.
-        let difference = if expected_outcome == "none" { expected.difference(&actual) } else { None };
+        let difference = if expected_outcome == "none" {
+            expected.difference(&actual)
+        } else {
+            None
+        };
         if expected_outcome == actual_outcome && difference.is_none() {
             return Verdict::Equal(expected.0.len());
         }
@@ -164,19 +188,28 @@ pub(crate) fn outcome(output: &str) -> &'static str {
         ("No error has been found", "none"),
         ("is violated", "invariant"),
         ("Error: Temporal propert", "property"),
-        ("The first argument of Assert evaluated to FALSE", "assertion"),
+        (
+            "The first argument of Assert evaluated to FALSE",
+            "assertion",
+        ),
         ("Deadlock reached", "deadlock"),
         ("TLC threw an unexpected exception", "evaluation"),
         ("Error:", "evaluation"),
     ];
-    patterns.iter().find(|(text, _)| output.contains(text)).map_or("unfinished", |(_, word)| word)
+    patterns
+        .iter()
+        .find(|(text, _)| output.contains(text))
+        .map_or("unfinished", |(_, word)| word)
 }
 
 /// Returns the PlusCal that `mpcal-build` wrote between the translation markers of the file at `path`.
 fn region(path: &Path) -> String {
     let text = fs::read_to_string(path).unwrap_or_default();
     let from = text.split("BEGIN PLUSCAL TRANSLATION").nth(1).unwrap_or("");
-    from.split("END PLUSCAL TRANSLATION").next().unwrap_or("").to_owned()
+    from.split("END PLUSCAL TRANSLATION")
+        .next()
+        .unwrap_or("")
+        .to_owned()
 }
 
 #[cfg(test)]
@@ -188,6 +221,9 @@ mod tests {
         let output = |left: u32| {
             format!("Model checking completed. No error has been found.\n9 states generated, {left} states left on queue.\n")
         };
-        assert_eq!([outcome(&output(0)), outcome(&output(10))], ["none", "unfinished"]);
+        assert_eq!(
+            [outcome(&output(0)), outcome(&output(10))],
+            ["none", "unfinished"]
+        );
     }
 }

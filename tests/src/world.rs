@@ -36,7 +36,10 @@ impl<A: Archetype> Process for Stepper<A> {
     }
 
     fn restore(&mut self, state: &[u8]) {
-        Stepper::restore(self, postcard::from_bytes(state).expect("the bytes come from `save`"));
+        Stepper::restore(
+            self,
+            postcard::from_bytes(state).expect("the bytes come from `save`"),
+        );
     }
 
     fn attempt(&mut self, path: &[usize]) -> Outcome {
@@ -88,7 +91,10 @@ pub fn explore<M: Model>(constants: M::Constants) -> Eval<Option<StateSpace>> {
     };
     let mut unexplored = Vec::new();
     for (variables, mut processes) in initial_states(make)? {
-        unexplored.push((variables.snapshot(), processes.iter_mut().map(|p| p.save()).collect::<Vec<_>>()));
+        unexplored.push((
+            variables.snapshot(),
+            processes.iter_mut().map(|p| p.save()).collect::<Vec<_>>(),
+        ));
     }
     let (variables, mut processes) = make()?;
     let mut states: HashSet<_> = unexplored.iter().cloned().collect();

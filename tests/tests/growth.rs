@@ -27,7 +27,12 @@ fn time(arguments: &[&str], body: &str) -> Duration {
             .output()
             .expect("the command runs");
         let stderr = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{:?}: {}", output.status, stderr.lines().next().unwrap_or_default());
+        assert!(
+            output.status.success(),
+            "{:?}: {}",
+            output.status,
+            stderr.lines().next().unwrap_or_default()
+        );
         start.elapsed()
     };
     (0..3).map(run).min().expect("there are three runs")
@@ -35,14 +40,41 @@ fn time(arguments: &[&str], body: &str) -> Duration {
 
 #[test]
 fn compile_time_is_linear_in_model_size() {
-    let writes = |n: usize| format!("l:\n{}", (0..n).map(|i| format!("x := x + {i};\n")).collect::<String>());
-    let labels = |n: usize| (0..n).map(|i| format!("l{i}: x := x + {i};\n")).collect::<String>();
+    let writes = |n: usize| {
+        format!(
+            "l:\n{}",
+            (0..n)
+                .map(|i| format!("x := x + {i};\n"))
+                .collect::<String>()
+        )
+    };
+    let labels = |n: usize| {
+        (0..n)
+            .map(|i| format!("l{i}: x := x + {i};\n"))
+            .collect::<String>()
+    };
     let compare = |what: &str, command: &[&str], count: usize, body: &dyn Fn(usize) -> String| {
         let (short, long) = (time(command, &body(count)), time(command, &body(count * 4)));
-        println!("{command:?}: {count} {what} {short:.2?}, {} {what} {long:.2?}", count * 4);
-        assert!(long < short * 9, "{command:?} of {what}: {short:?}, {long:?}");
+        println!(
+            "{command:?}: {count} {what} {short:.2?}, {} {what} {long:.2?}",
+            count * 4
+        );
+        assert!(
+            long < short * 9,
+            "{command:?} of {what}: {short:?}, {long:?}"
+        );
     };
-    compare("writes", &["pluscal", "--stdout"], scale(500, 1500), &writes);
-    compare("labels", &["pluscal", "--stdout"], scale(600, 2500), &labels);
+    compare(
+        "writes",
+        &["pluscal", "--stdout"],
+        scale(500, 1500),
+        &writes,
+    );
+    compare(
+        "labels",
+        &["pluscal", "--stdout"],
+        scale(600, 2500),
+        &labels,
+    );
     compare("labels", &["check"], scale(400, 1500), &labels);
 }

@@ -33,19 +33,30 @@ fn config() -> MailboxConfig {
 /// Returns the resident memory of this process in MiB.
 fn resident() -> usize {
     let text = std::fs::read_to_string("/proc/self/statm").expect("/proc/self/statm can be read");
-    let pages: usize = text.split(' ').nth(1).and_then(|pages| pages.parse().ok()).expect("statm has a page count");
+    let pages: usize = text
+        .split(' ')
+        .nth(1)
+        .and_then(|pages| pages.parse().ok())
+        .expect("statm has a page count");
     pages * 4096 / (1 << 20)
 }
 
 /// Connects and sends `bytes`. Write errors are ignored, because the receiver may close the connection at any time.
 async fn attack(address: SocketAddr, bytes: &[u8]) -> Option<TcpStream> {
-    let mut stream = timeout(LIMIT, TcpStream::connect(address)).await.ok()?.ok()?;
+    let mut stream = timeout(LIMIT, TcpStream::connect(address))
+        .await
+        .ok()?
+        .ok()?;
     let _ = stream.write_all(bytes).await;
     Some(stream)
 }
 
 /// Asserts that a legitimate member can deliver ten messages, numbered from `first`.
-async fn assert_member_is_served(receiver: &mpcal_tests::pair::Receiver, config: &MailboxConfig, first: i64) {
+async fn assert_member_is_served(
+    receiver: &mpcal_tests::pair::Receiver,
+    config: &MailboxConfig,
+    first: i64,
+) {
     let (_links, _node) = sender(receiver.address, first, first + 9, config);
     receiver.expect(first..first + 10).await;
 }
@@ -55,7 +66,10 @@ async fn assert_member_is_served(receiver: &mpcal_tests::pair::Receiver, config:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 async fn thousands_of_connections_use_bounded_memory() {
-    let config = MailboxConfig { secret: Some(Secret::new("sesame")), ..config() };
+    let config = MailboxConfig {
+        secret: Some(Secret::new("sesame")),
+        ..config()
+    };
     let receiver = receiver(&config).await;
     let before = resident();
     let mut open = std::collections::VecDeque::new();
@@ -110,8 +124,15 @@ async fn flood(to: SocketAddr, from: Vec<std::net::Ipv4Addr>, count: Arc<AtomicU
 async fn connection_flood_does_not_lock_out_members() {
     let loopback = |n: u8| std::net::Ipv4Addr::new(127, 0, 0, n);
     let handshake_timeout = Duration::from_secs(3);
-    let config = MailboxConfig { secret: Some(Secret::new("sesame")), handshake_timeout, ..config() };
-    for from in [(2..=250).map(loopback).collect::<Vec<_>>(), vec![loopback(1)]] {
+    let config = MailboxConfig {
+        secret: Some(Secret::new("sesame")),
+        handshake_timeout,
+        ..config()
+    };
+    for from in [
+        (2..=250).map(loopback).collect::<Vec<_>>(),
+        vec![loopback(1)],
+    ] {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let book = BTreeMap::from([(0, "127.0.0.1:9".parse().unwrap())]);
         let receiver = receiver_with(listener, &book, &config);
@@ -124,26 +145,42 @@ async fn connection_flood_does_not_lock_out_members() {
             sleep(Duration::from_millis(1)).await;
         }
         let delay = Duration::from_millis(150);
-        let network = FaultyProxy::start(receiver.address, Faults { delay, ..Faults::default() }).await;
+        let network = FaultyProxy::start(
+            receiver.address,
+            Faults {
+                delay,
+                ..Faults::default()
+            },
+        )
+        .await;
         let (_links, _node) = sender(network.address, 1, 1, &config);
         let took = Instant::now();
         receiver.expect([1]).await;
         let rate = count.load(Ordering::Relaxed) as f64 / start.elapsed().as_secs_f64();
-        println!("the member was admitted after {:?}, during {rate:.0} connections per second", took.elapsed());
+        println!(
+            "the member was admitted after {:?}, during {rate:.0} connections per second",
+            took.elapsed()
+        );
     }
 }
 
 /// A Slowloris attack: more connections than the limit allows, each sending one byte at a time.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn slow_connections_do_not_lock_out_members() {
-    let config = MailboxConfig { secret: Some(Secret::new("sesame")), max_connections: 16, ..config() };
+    let config = MailboxConfig {
+        secret: Some(Secret::new("sesame")),
+        max_connections: 16,
+        ..config()
+    };
     let receiver = receiver(&config).await;
     let mut slow = JoinSet::new();
     for _ in 0..OPEN {
         let address = receiver.address;
         slow.spawn(async move {
             loop {
-                let Ok(mut stream) = TcpStream::connect(address).await else { continue };
+                let Ok(mut stream) = TcpStream::connect(address).await else {
+                    continue;
+                };
                 for byte in [0u8, 0, 0, 21, 0, b'M', b'P', b'C', b'L'] {
                     if stream.write_all(&[byte]).await.is_err() {
                         break;
@@ -181,12 +218,16 @@ async fn run_session(
         [&[2, length][..], introduction, &mac.finalize().into_bytes()].concat()
     };
     for frame in script(&prove) {
-        let length = u32::try_from(frame.len()).expect("the length fits in 32 bits").to_be_bytes();
+        let length = u32::try_from(frame.len())
+            .expect("the length fits in 32 bits")
+            .to_be_bytes();
         let _ = stream.write_all(&[&length[..], &frame].concat()).await;
     }
     let _ = stream.shutdown().await;
     let mut response = Vec::new();
-    let _ = timeout(LIMIT, stream.read_to_end(&mut response)).await.expect("the receiver closes the connection");
+    let _ = timeout(LIMIT, stream.read_to_end(&mut response))
+        .await
+        .expect("the receiver closes the connection");
     Some(response)
 }
 
@@ -211,7 +252,14 @@ fn introduction(session: u8) -> Vec<u8> {
 async fn raw_session_matches_the_protocol() {
     let receiver = receiver(&config()).await;
     run_session(receiver.address, |prove| {
-        vec![prove(&introduction(5)), RESUME.to_vec(), message(1, 2), message(2, 4), message(2, 6), message(3, 8)]
+        vec![
+            prove(&introduction(5)),
+            RESUME.to_vec(),
+            message(1, 2),
+            message(2, 4),
+            message(2, 6),
+            message(3, 8),
+        ]
     })
     .await
     .expect("the receiver sends a challenge");
@@ -234,7 +282,10 @@ async fn mutated_sessions_affect_only_their_connection() {
         attacks.spawn(run_mutated_session(address, n));
     }
     attacks.join_all().await;
-    while timeout(Duration::from_millis(50), receiver.received.receive()).await.is_ok() {}
+    while timeout(Duration::from_millis(50), receiver.received.receive())
+        .await
+        .is_ok()
+    {}
     let grown = resident().saturating_sub(before);
     assert!(grown < 100, "resident memory grew by {grown} MiB");
     assert_member_is_served(&receiver, &config(), 1).await;
@@ -272,15 +323,35 @@ fn mutate(bytes: &mut Vec<u8>, rng: &mut Rng) {
 /// An authenticated peer is disconnected if it exceeds its window, skips sequence numbers or sends an invalid frame.
 #[tokio::test]
 async fn protocol_violations_close_the_connection() {
-    let receiver = receiver(&MailboxConfig { inbox_capacity: 4, ..config() }).await;
+    let receiver = receiver(&MailboxConfig {
+        inbox_capacity: 4,
+        ..config()
+    })
+    .await;
     let many = (1..100).map(|n| message(n, 0));
-    run_session(receiver.address, |prove| [prove(&introduction(1)), RESUME.to_vec()].into_iter().chain(many).collect())
-        .await;
-    let skipping =
-        |prove: &dyn Fn(&[u8]) -> Vec<u8>| vec![prove(&introduction(2)), RESUME.to_vec(), message(1, 0), message(9, 2)];
+    run_session(receiver.address, |prove| {
+        [prove(&introduction(1)), RESUME.to_vec()]
+            .into_iter()
+            .chain(many)
+            .collect()
+    })
+    .await;
+    let skipping = |prove: &dyn Fn(&[u8]) -> Vec<u8>| {
+        vec![
+            prove(&introduction(2)),
+            RESUME.to_vec(),
+            message(1, 0),
+            message(9, 2),
+        ]
+    };
     run_session(receiver.address, skipping).await;
     let nowhere = |prove: &dyn Fn(&[u8]) -> Vec<u8>| {
-        vec![prove(&introduction(3)), RESUME.to_vec(), vec![5, 77, 1, 0, 1, 2], vec![6, 0, 1]]
+        vec![
+            prove(&introduction(3)),
+            RESUME.to_vec(),
+            vec![5, 77, 1, 0, 1, 2],
+            vec![6, 0, 1],
+        ]
     };
     run_session(receiver.address, nowhere).await;
     // The message after the gap was not delivered, and the burst was delivered only up to the available capacity.
@@ -288,9 +359,16 @@ async fn protocol_violations_close_the_connection() {
     while let Ok(number) = timeout(Duration::from_millis(100), receiver.received.receive()).await {
         got.push(number);
     }
-    assert!(got.iter().all(|number| *number == 0) && got.len() < 50, "{got:?}");
+    assert!(
+        got.iter().all(|number| *number == 0) && got.len() < 50,
+        "{got:?}"
+    );
     // The receiver rejects a 16 MiB frame from its header, without waiting for the body.
-    let mut stream = attack(receiver.address, &[1, 0, 0, 0, 1, 2, 3]).await.unwrap();
-    let _ = timeout(LIMIT, stream.read_to_end(&mut Vec::new())).await.expect("the receiver closes the connection");
+    let mut stream = attack(receiver.address, &[1, 0, 0, 0, 1, 2, 3])
+        .await
+        .unwrap();
+    let _ = timeout(LIMIT, stream.read_to_end(&mut Vec::new()))
+        .await
+        .expect("the receiver closes the connection");
     assert_member_is_served(&receiver, &config(), 1).await;
 }

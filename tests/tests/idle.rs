@@ -21,7 +21,9 @@ fn context_switches() -> Option<u64> {
     for task in std::fs::read_dir("/proc/self/task").ok()? {
         let status = std::fs::read_to_string(task.ok()?.path().join("status")).ok()?;
         let counts = status.lines().filter(|line| line.contains("ctxt_switches"));
-        all += counts.filter_map(|line| line.split_whitespace().nth(1)?.parse::<u64>().ok()).sum::<u64>();
+        all += counts
+            .filter_map(|line| line.split_whitespace().nth(1)?.parse::<u64>().ok())
+            .sum::<u64>();
     }
     Some(all)
 }
@@ -49,16 +51,25 @@ async fn idle_node_does_not_poll() {
     let (addresses, listeners) = two_listeners().await;
     let replicas: Vec<Replica<PnCounter>> = (0..)
         .zip(listeners)
-        .map(|(index, l)| Replica::open(index, Some(l), &addresses, &CrdtConfig::default()).unwrap())
+        .map(|(index, l)| {
+            Replica::open(index, Some(l), &addresses, &CrdtConfig::default()).unwrap()
+        })
         .collect();
-    conformance::commit(|s| replicas[0].clone().write(s, &(), 5)).await.unwrap();
+    conformance::commit(|s| replicas[0].clone().write(s, &(), 5))
+        .await
+        .unwrap();
     let (addresses, listeners) = two_listeners().await;
     let variables: Vec<Replicated<i64, i64>> = (0..)
         .zip(listeners)
-        .map(|(index, l)| Replicated::open(index, l, &addresses, 0, &ReplicatedConfig::default()).unwrap())
+        .map(|(index, l)| {
+            Replicated::open(index, l, &addresses, 0, &ReplicatedConfig::default()).unwrap()
+        })
         .collect();
     let agreed = timeout(LIMIT, async {
-        while conformance::commit(|s| variables[0].clone().write(s, &(), 7)).await.is_err() {
+        while conformance::commit(|s| variables[0].clone().write(s, &(), 7))
+            .await
+            .is_err()
+        {
             sleep(Duration::from_millis(1)).await;
         }
         while replicas[1].load().unwrap() != 5 || variables[1].load() != 7 {
@@ -70,9 +81,20 @@ async fn idle_node_does_not_poll() {
     let directory = tempfile::tempdir().unwrap();
     let wal = Wal::open(directory.path().join("wal"), &WalConfig::default()).unwrap();
     let mut total = Durable::new(&wal, "total", 0).unwrap();
-    conformance::commit(|s| total.write(s, &(), 1)).await.unwrap();
+    conformance::commit(|s| total.write(s, &(), 1))
+        .await
+        .unwrap();
     let mut waiting = Node::new();
-    waiting.spawn(model::Failing::new(4, &constants(), model::FailingParameters { counter: Shared::new(0) }).unwrap());
+    waiting.spawn(
+        model::Failing::new(
+            4,
+            &constants(),
+            model::FailingParameters {
+                counter: Shared::new(0),
+            },
+        )
+        .unwrap(),
+    );
     sleep(Duration::from_millis(500)).await;
     let before = context_switches().expect("/proc/self/task can be read");
     sleep(Duration::from_secs(3)).await;

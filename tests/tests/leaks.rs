@@ -24,7 +24,14 @@ async fn sections(count: u64) {
     let counter = Shared::new(0);
     let spinner = || {
         Driver::new(
-            model::Spinner::new(2, &constants(), model::SpinnerParameters { counter: counter.clone() }).unwrap(),
+            model::Spinner::new(
+                2,
+                &constants(),
+                model::SpinnerParameters {
+                    counter: counter.clone(),
+                },
+            )
+            .unwrap(),
         )
     };
     let mut drivers = [spinner(), spinner()];
@@ -37,9 +44,19 @@ async fn sections(count: u64) {
 
 /// Sends `count` messages over TCP connections that break at random.
 async fn messages(count: i64) {
-    let config = MailboxConfig { reconnect_after: Duration::from_millis(1), ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        reconnect_after: Duration::from_millis(1),
+        ..MailboxConfig::default()
+    };
     let receiver = receiver(&config).await;
-    let network = FaultyProxy::start(receiver.address, Faults { loss: 2, ..Faults::default() }).await;
+    let network = FaultyProxy::start(
+        receiver.address,
+        Faults {
+            loss: 2,
+            ..Faults::default()
+        },
+    )
+    .await;
     let (links, _node) = sender(network.address, 1, count, &config);
     receiver.expect(1..=count).await;
     timeout(LIMIT, links.flushed()).await.unwrap();
@@ -49,8 +66,14 @@ async fn messages(count: i64) {
 async fn waiting(count: i64) {
     let (send, mut receive): (_, Input<i64>) = mpcal_runtime::resource::input(4);
     let directory = tempfile::tempdir().unwrap();
-    let wal =
-        Wal::open(directory.path().join("wal"), &WalConfig { compact_at: 1 << 16, ..WalConfig::default() }).unwrap();
+    let wal = Wal::open(
+        directory.path().join("wal"),
+        &WalConfig {
+            compact_at: 1 << 16,
+            ..WalConfig::default()
+        },
+    )
+    .unwrap();
     let mut total = Durable::new(&wal, "total", 0).unwrap();
     for n in 0..count {
         send.send(n).await;
@@ -83,6 +106,16 @@ async fn memory_and_file_descriptors_do_not_leak() {
     }
     let after = usage().expect("/proc/self can be read");
     println!("(KiB, open files): {before:?} before and {after:?} after {rounds} rounds");
-    assert!(after.0 < before.0 + 4096, "memory grows from {} to {} KiB", before.0, after.0);
-    assert!(after.1 <= before.1 + 2, "open files grow from {} to {}", before.1, after.1);
+    assert!(
+        after.0 < before.0 + 4096,
+        "memory grows from {} to {} KiB",
+        before.0,
+        after.0
+    );
+    assert!(
+        after.1 <= before.1 + 2,
+        "open files grow from {} to {}",
+        before.1,
+        after.1
+    );
 }

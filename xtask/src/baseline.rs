@@ -42,24 +42,39 @@ pub(crate) fn measure(flushes: bool, time: Duration) -> io::Result<f64> {
 
 /// Runs one server until a connection closes: forwards each command to `followers`, writes and fsyncs it if there is a
 /// `log`, and acknowledges it to `upstream`.
-fn serve(mut upstream: TcpStream, mut followers: Vec<TcpStream>, mut log: Option<File>) -> io::Result<()> {
+fn serve(
+    mut upstream: TcpStream,
+    mut followers: Vec<TcpStream>,
+    mut log: Option<File>,
+) -> io::Result<()> {
     let mut command = COMMAND;
     loop {
         upstream.read_exact(&mut command)?;
-        followers.iter_mut().try_for_each(|follower| follower.write_all(&command))?;
+        followers
+            .iter_mut()
+            .try_for_each(|follower| follower.write_all(&command))?;
         if let Some(log) = &mut log {
             log.write_all(&command)?;
             log.sync_data()?;
         }
-        followers.iter_mut().take(1).try_for_each(|follower| follower.read_exact(&mut command))?;
+        followers
+            .iter_mut()
+            .take(1)
+            .try_for_each(|follower| follower.read_exact(&mut command))?;
         upstream.write_all(&command)?;
-        followers.iter_mut().skip(1).try_for_each(|follower| follower.read_exact(&mut command))?;
+        followers
+            .iter_mut()
+            .skip(1)
+            .try_for_each(|follower| follower.read_exact(&mut command))?;
     }
 }
 
 fn connection() -> io::Result<(TcpStream, TcpStream)> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
-    let (near, (far, _)) = (TcpStream::connect(listener.local_addr()?)?, listener.accept()?);
+    let (near, (far, _)) = (
+        TcpStream::connect(listener.local_addr()?)?,
+        listener.accept()?,
+    );
     near.set_nodelay(true)?;
     far.set_nodelay(true)?;
     Ok((near, far))

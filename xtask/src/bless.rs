@@ -36,7 +36,10 @@ fn snapshot_tests() -> Result<Vec<String>> {
         for path in entries(folder)? {
             let text = fs::read_to_string(&path)?;
             if SNAPSHOT_MARKERS.iter().any(|marker| text.contains(marker)) {
-                filters.extend(path.file_stem().map(|name| format!("{}::", name.to_string_lossy())));
+                filters.extend(
+                    path.file_stem()
+                        .map(|name| format!("{}::", name.to_string_lossy())),
+                );
             }
         }
     }

@@ -33,10 +33,15 @@ pub(crate) enum Step {
 
 /// Runs the given steps in order and stops at the first failure. Runs all steps if `steps` is empty.
 pub(crate) fn check(steps: &[Step]) -> Result<()> {
-    for step in if steps.is_empty() { Step::value_variants() } else { steps } {
+    for step in if steps.is_empty() {
+        Step::value_variants()
+    } else {
+        steps
+    } {
         let (name, start) = (step.name(), Instant::now());
         println!("\n== {name}");
-        step.run().with_context(|| format!("step `{name}` failed"))?;
+        step.run()
+            .with_context(|| format!("step `{name}` failed"))?;
         println!("== {name} passed in {} s", start.elapsed().as_secs());
     }
     Ok(())
@@ -44,7 +49,10 @@ pub(crate) fn check(steps: &[Step]) -> Result<()> {
 
 impl Step {
     fn name(self) -> String {
-        self.to_possible_value().expect("no step is hidden").get_name().to_owned()
+        self.to_possible_value()
+            .expect("no step is hidden")
+            .get_name()
+            .to_owned()
     }
 
     fn run(self) -> Result<()> {
@@ -53,7 +61,11 @@ impl Step {
             Self::Lints => lints(),
             Self::Docs => crate::compat::rustdoc::current(cargo("")).map(drop),
             Self::Book => run(command(tools::mdbook()?, "build docs").env("RUST_LOG", "warn")),
-            Self::Tests => crate::test::Suite { require_tlc: true, lint: false }.run(),
+            Self::Tests => crate::test::Suite {
+                require_tlc: true,
+                lint: false,
+            }
+            .run(),
             Self::Page => crate::page::Page::default().run(),
             Self::Light => light(),
             Self::Compat => crate::compat::check_api(cargo("")),
@@ -72,7 +84,9 @@ fn lints() -> Result<()> {
 fn unoptimized(arguments: &str) -> Command {
     let mut cargo = cargo(arguments);
     for krate in repository::OPTIMIZED {
-        cargo.arg("--config").arg(format!("profile.dev.package.{krate}.opt-level=0"));
+        cargo
+            .arg("--config")
+            .arg(format!("profile.dev.package.{krate}.opt-level=0"));
     }
     cargo
 }
@@ -83,8 +97,12 @@ pub(crate) fn workspace_docs() -> Result<()> {
     let mut doc = unoptimized(
         "doc --workspace --no-deps --locked --quiet --exclude mpcal-edition2021 --exclude mpcal-edition2024",
     );
-    for example in repository::examples()?.iter().filter(|example| !example.join("src/lib.rs").is_file()) {
-        doc.arg("--exclude").arg(example.file_name().context("an example has a name")?);
+    for example in repository::examples()?
+        .iter()
+        .filter(|example| !example.join("src/lib.rs").is_file())
+    {
+        doc.arg("--exclude")
+            .arg(example.file_name().context("an example has a name")?);
     }
     run(doc.env("RUSTDOCFLAGS", "-D warnings"))
 }
@@ -92,8 +110,13 @@ pub(crate) fn workspace_docs() -> Result<()> {
 /// Checks each crate on its own with the feature sets that users select, then packages the published crates.
 fn light() -> Result<()> {
     // The trybuild test of `mpcal-macros` builds that crate on its own, and `mpcal-build` without default features.
-    for krate in ["mpcal-build", "mpcal-check --no-default-features", "mpcal-values"] {
-        run(crate::compat::cargo_in(root()).args(format!("check --locked --package {krate}").split(' ')))?;
+    for krate in [
+        "mpcal-build",
+        "mpcal-check --no-default-features",
+        "mpcal-values",
+    ] {
+        run(crate::compat::cargo_in(root())
+            .args(format!("check --locked --package {krate}").split(' ')))?;
     }
     // The crates are packaged in one command, because they depend on each other.
     let mut package = cargo("package --quiet --no-verify --allow-dirty");

@@ -109,19 +109,35 @@ impl Cluster {
         let (as_etcd, own) = clients.split_at(SERVERS);
         let commands = match system {
             System::Etcd => etcd(&directory, peers, as_etcd),
-            System::RaftkvAsEtcd | System::Raftkv => raftkv(program, &directory, peers, own, as_etcd)?,
+            System::RaftkvAsEtcd | System::Raftkv => {
+                raftkv(program, &directory, peers, own, as_etcd)?
+            }
         };
-        let endpoints = if system == System::Raftkv { own } else { as_etcd }.to_vec();
-        let mut cluster = Self { system, program: program.to_owned(), servers: Vec::new(), endpoints, directory };
+        let endpoints = if system == System::Raftkv {
+            own
+        } else {
+            as_etcd
+        }
+        .to_vec();
+        let mut cluster = Self {
+            system,
+            program: program.to_owned(),
+            servers: Vec::new(),
+            endpoints,
+            directory,
+        };
         for (number, mut command) in (1..).zip(commands) {
             let log = File::create(cluster.directory.join(format!("{number}.log")))?;
             command.stdout(log.try_clone()?).stderr(log);
             let program = command.get_program().to_owned();
-            let server = command.spawn().with_context(|| format!("cannot run {}", program.display()))?;
+            let server = command
+                .spawn()
+                .with_context(|| format!("cannot run {}", program.display()))?;
             cluster.servers.push(server);
         }
         let started = Instant::now();
-        while let Err(error) = cluster.bench(Placement::Spread, "--clients 1 --commands 1 --keys 1") {
+        while let Err(error) = cluster.bench(Placement::Spread, "--clients 1 --commands 1 --keys 1")
+        {
             ensure!(
                 started.elapsed() < STARTUP_TIMEOUT,
                 "{} did not answer within {STARTUP_TIMEOUT:?}: {error:#}",
@@ -136,7 +152,9 @@ impl Cluster {
     pub(crate) fn shut_down(mut self) -> Result<()> {
         for (number, server) in (1..).zip(&mut self.servers) {
             // Use the shell's built-in, because some systems have no `kill` binary.
-            command("sh", "-c").arg(format!("kill {}", server.id())).status()?;
+            command("sh", "-c")
+                .arg(format!("kill {}", server.id()))
+                .status()?;
             let started = Instant::now();
             while server.try_wait()?.is_none() && started.elapsed() < SHUTDOWN_TIMEOUT {
                 sleep(Duration::from_millis(20));
@@ -155,7 +173,10 @@ impl Cluster {
             Placement::Spread => self.endpoints.join(","),
         };
         let protocol = self.system.protocol();
-        Ok(command(&self.program, &format!("bench --json --protocol {protocol} --endpoints {endpoints} {options}")))
+        Ok(command(
+            &self.program,
+            &format!("bench --json --protocol {protocol} --endpoints {endpoints} {options}"),
+        ))
     }
 
     /// Runs `raftkv bench` against the cluster and returns its report.
@@ -165,7 +186,10 @@ impl Cluster {
 
     /// Returns the CPU time that the servers have used so far, in microseconds.
     pub(crate) fn cpu_time(&self) -> Result<f64> {
-        self.servers.iter().map(|server| cpu_time(server.id())).sum()
+        self.servers
+            .iter()
+            .map(|server| cpu_time(server.id()))
+            .sum()
     }
 
     /// Returns the mean resident memory of the servers, in MiB.
@@ -174,8 +198,13 @@ impl Cluster {
         for server in &self.servers {
             let status = fs::read_to_string(format!("/proc/{}/status", server.id()))
                 .context("measuring memory requires Linux's /proc")?;
-            let resident = status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.split_whitespace().next());
-            total += resident.context("cannot measure memory: a server has exited")?.parse::<f64>()? / 1024.0;
+            let resident = status
+                .lines()
+                .find_map(|line| line.strip_prefix("VmRSS:")?.split_whitespace().next());
+            total += resident
+                .context("cannot measure memory: a server has exited")?
+                .parse::<f64>()?
+                / 1024.0;
         }
         Ok(total / SERVERS as f64)
     }
@@ -185,7 +214,10 @@ impl Cluster {
         let leader = self.leader()?;
         let options = format!("--clients {clients} --timeout 1 --duration {FAILOVER_SECONDS}");
         let mut client = self.client(Placement::Spread, &options)?;
-        let client = client.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+        let client = client
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()?;
         sleep(KILL_DELAY);
         self.servers[leader].kill()?;
         Ok(report(&client.wait_with_output()?)?.longest_pause)
@@ -196,9 +228,14 @@ impl Cluster {
         let endpoints = format!("--endpoints {}", self.endpoints.join(","));
         let (mut status, is_leader): (_, fn(&Value) -> bool) = match self.system {
             System::Etcd | System::RaftkvAsEtcd => {
-                let mut status = command("etcdctl", &format!("{endpoints} endpoint status --write-out json"));
+                let mut status = command(
+                    "etcdctl",
+                    &format!("{endpoints} endpoint status --write-out json"),
+                );
                 status.env("ETCDCTL_API", "3");
-                (status, |server| server["Status"]["leader"] == server["Status"]["header"]["member_id"])
+                (status, |server| {
+                    server["Status"]["leader"] == server["Status"]["header"]["member_id"]
+                })
             }
             System::Raftkv => {
                 let status = command(&self.program, &format!("status --json {endpoints}"));
@@ -206,16 +243,24 @@ impl Cluster {
             }
         };
         let output = status.output().context("cannot query the cluster status")?;
-        let servers: Vec<Value> = serde_json::from_slice(&output.stdout).context("cannot parse the cluster status")?;
-        servers.iter().position(is_leader).context("the cluster has no leader")
+        let servers: Vec<Value> =
+            serde_json::from_slice(&output.stdout).context("cannot parse the cluster status")?;
+        servers
+            .iter()
+            .position(is_leader)
+            .context("the cluster has no leader")
     }
 }
 
 /// Returns the sum of a process's user and kernel CPU time, in microseconds.
 fn cpu_time(process: u32) -> Result<f64> {
-    let stat =
-        fs::read_to_string(format!("/proc/{process}/stat")).context("measuring CPU time requires Linux's /proc")?;
-    stat.split(' ').skip(UTIME_FIELD).take(2).map(|ticks| Ok(ticks.parse::<f64>()? * TICK_MICROS)).sum()
+    let stat = fs::read_to_string(format!("/proc/{process}/stat"))
+        .context("measuring CPU time requires Linux's /proc")?;
+    stat.split(' ')
+        .skip(UTIME_FIELD)
+        .take(2)
+        .map(|ticks| Ok(ticks.parse::<f64>()? * TICK_MICROS))
+        .sum()
 }
 
 fn report(output: &std::process::Output) -> Result<Report> {
@@ -227,12 +272,20 @@ fn report(output: &std::process::Output) -> Result<Report> {
 
 /// Returns `count` loopback addresses whose ports are currently free.
 fn free_addresses(count: usize) -> Result<Vec<String>> {
-    let listeners = (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<Vec<_>, _>>()?;
-    listeners.iter().map(|listener| Ok(listener.local_addr()?.to_string())).collect()
+    let listeners = (0..count)
+        .map(|_| TcpListener::bind("127.0.0.1:0"))
+        .collect::<Result<Vec<_>, _>>()?;
+    listeners
+        .iter()
+        .map(|listener| Ok(listener.local_addr()?.to_string()))
+        .collect()
 }
 
 fn etcd(directory: &Path, peers: &[String], clients: &[String]) -> Vec<Command> {
-    let members = peers.iter().enumerate().map(|(at, peer)| format!("server-{at}=http://{peer}"));
+    let members = peers
+        .iter()
+        .enumerate()
+        .map(|(at, peer)| format!("server-{at}=http://{peer}"));
     let members = members.collect::<Vec<_>>().join(",");
     let member = |(at, (peer, client)): (usize, (&String, &String))| {
         let mut etcd = command(
@@ -243,7 +296,8 @@ fn etcd(directory: &Path, peers: &[String], clients: &[String]) -> Vec<Command> 
                  --listen-client-urls http://{client} --advertise-client-urls http://{client}"
             ),
         );
-        etcd.arg("--data-dir").arg(directory.join(format!("server-{at}")));
+        etcd.arg("--data-dir")
+            .arg(directory.join(format!("server-{at}")));
         etcd
     };
     peers.iter().zip(clients).enumerate().map(member).collect()
@@ -258,7 +312,10 @@ fn raftkv(
 ) -> Result<Vec<Command>> {
     let mut document = "data = \"data\"\n".to_owned();
     for ((peer, client), etcd) in peers.iter().zip(clients).zip(etcd) {
-        write!(document, "[[server]]\npeers = \"{peer}\"\nclients = \"{client}\"\netcd = \"{etcd}\"\n")?;
+        write!(
+            document,
+            "[[server]]\npeers = \"{peer}\"\nclients = \"{client}\"\netcd = \"{etcd}\"\n"
+        )?;
     }
     let config = directory.join("cluster.toml");
     fs::write(&config, document)?;

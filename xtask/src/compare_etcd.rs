@@ -21,8 +21,14 @@ const WORKLOADS: [(&str, &str); 9] = [
     ("get, 1 client", "--mix get --keys 1000 --clients 1"),
     ("get, 10 clients", "--mix get --keys 1000 --clients 10"),
     ("get, 100 clients", "--mix get --keys 1000 --clients 100"),
-    ("4 KiB put, 100 clients", "--keys 1000 --value-size 4096 --clients 100"),
-    ("watched put, 100 clients", "--keys 1000 --watchers 1000 --clients 100"),
+    (
+        "4 KiB put, 100 clients",
+        "--keys 1000 --value-size 4096 --clients 100",
+    ),
+    (
+        "watched put, 100 clients",
+        "--keys 1000 --watchers 1000 --clients 100",
+    ),
     ("10,000-key range, 10 clients", "--mix range --clients 10"),
 ];
 /// The number of clients in the failover benchmark.
@@ -60,9 +66,14 @@ struct Row {
 /// Runs the benchmarks and prints the results as a Markdown table.
 pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
     let program = match &arguments.raftkv {
-        Some(path) => path.canonicalize().with_context(|| format!("cannot find {}", path.display()))?,
+        Some(path) => path
+            .canonicalize()
+            .with_context(|| format!("cannot find {}", path.display()))?,
         None => {
-            run(&mut cargo(&format!("build --profile {} --package raftkv", arguments.profile)))?;
+            run(&mut cargo(&format!(
+                "build --profile {} --package raftkv",
+                arguments.profile
+            )))?;
             target_directory().join(&arguments.profile).join("raftkv")
         }
     };
@@ -75,14 +86,25 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
     println!("| --- | --- | --- | --- | --- | --- | --- |");
     for (at, row) in rounds[0].iter().enumerate() {
         let cells = |placement: usize| {
-            let of = |system: usize| median(rounds.iter().filter_map(|rows| Some(rows[at].values[placement]?[system])));
+            let of = |system: usize| {
+                median(
+                    rounds
+                        .iter()
+                        .filter_map(|rows| Some(rows[at].values[placement]?[system])),
+                )
+            };
             let both = of(0).zip(of(1));
-            both.map_or("| |".to_owned(), |(etcd, own)| format!("{etcd:.1} | {own:.1} | {:.2}", own / etcd))
+            both.map_or("| |".to_owned(), |(etcd, own)| {
+                format!("{etcd:.1} | {own:.1} | {:.2}", own / etcd)
+            })
         };
         println!("| {} | {} | {} |", row.name, cells(0), cells(1));
     }
     let time = Duration::from_secs(arguments.seconds.into());
-    let (puts, gets) = (baseline::measure(true, time)?, baseline::measure(false, time)?);
+    let (puts, gets) = (
+        baseline::measure(true, time)?,
+        baseline::measure(false, time)?,
+    );
     println!(
         "\nBaseline for one client, with only the messages and fsyncs: {puts:.0} puts or {gets:.0} gets per second."
     );
@@ -91,9 +113,15 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
 
 /// Runs one round of all measurements on new clusters.
 fn measure(arguments: &Arguments, program: &Path) -> Result<Vec<Row>> {
-    let start = || anyhow::Ok([Cluster::start(System::Etcd, program)?, Cluster::start(System::RaftkvAsEtcd, program)?]);
-    let is_selected =
-        |name: &str| arguments.only.is_empty() || arguments.only.iter().any(|word| name.starts_with(word));
+    let start = || {
+        anyhow::Ok([
+            Cluster::start(System::Etcd, program)?,
+            Cluster::start(System::RaftkvAsEtcd, program)?,
+        ])
+    };
+    let is_selected = |name: &str| {
+        arguments.only.is_empty() || arguments.only.iter().any(|word| name.starts_with(word))
+    };
     let (mut clusters, mut rows) = (start()?, Vec::new());
     for (name, options) in WORKLOADS.into_iter().filter(|(name, _)| is_selected(name)) {
         let options = format!("{options} --duration {}", arguments.seconds);
@@ -102,34 +130,65 @@ fn measure(arguments: &Arguments, program: &Path) -> Result<Vec<Row>> {
             figures.push(on_both(&mut clusters, |cluster| {
                 let before = cluster.cpu_time()?;
                 let report = cluster.bench(placement, &options).context(name)?;
-                Ok([report.commands_per_second, report.p99 / 1e3, (cluster.cpu_time()? - before) / report.commands])
+                Ok([
+                    report.commands_per_second,
+                    report.p99 / 1e3,
+                    (cluster.cpu_time()? - before) / report.commands,
+                ])
             })?);
         }
         // The CPU time of reads would include the puts that create their keys.
         let count = if name.starts_with("put") { 3 } else { 2 };
-        for (at, unit) in ["per second", "p99 in ms", "servers' CPU in µs"].into_iter().enumerate().take(count) {
-            let values = [0, 1].map(|placement| Some(figures[placement].map(|of_system| of_system[at])));
-            rows.push(Row { name: format!("{name}: {unit}"), values });
+        for (at, unit) in ["per second", "p99 in ms", "servers' CPU in µs"]
+            .into_iter()
+            .enumerate()
+            .take(count)
+        {
+            let values =
+                [0, 1].map(|placement| Some(figures[placement].map(|of_system| of_system[at])));
+            rows.push(Row {
+                name: format!("{name}: {unit}"),
+                values,
+            });
         }
     }
-    let pauses = on_both(&mut clusters, |cluster| cluster.kill_leader(FAILOVER_CLIENTS))?;
-    rows.push(Row { name: "pause after `kill -9` of the leader, in ms".to_owned(), values: [None, Some(pauses)] });
+    let pauses = on_both(&mut clusters, |cluster| {
+        cluster.kill_leader(FAILOVER_CLIENTS)
+    })?;
+    rows.push(Row {
+        name: "pause after `kill -9` of the leader, in ms".to_owned(),
+        values: [None, Some(pauses)],
+    });
     drop(clusters);
     if arguments.puts > 0 {
         let memory = on_both(&mut start()?, |cluster| {
-            cluster
-                .bench(Placement::Spread, &format!("--clients 100 --duration 3600 --commands {}", arguments.puts))?;
+            cluster.bench(
+                Placement::Spread,
+                &format!(
+                    "--clients 100 --duration 3600 --commands {}",
+                    arguments.puts
+                ),
+            )?;
             cluster.memory()
         })?;
         let name = format!("a server's memory after {} puts, in MiB", arguments.puts);
-        rows.push(Row { name, values: [None, Some(memory)] });
+        rows.push(Row {
+            name,
+            values: [None, Some(memory)],
+        });
     }
     Ok(rows)
 }
 
 /// Measures etcd's cluster and then raftkv's.
-fn on_both<T>([etcd, raftkv]: &mut [Cluster; 2], measure: impl Fn(&mut Cluster) -> Result<T>) -> Result<[T; 2]> {
-    Ok([measure(etcd).context("etcd")?, measure(raftkv).context("raftkv")?])
+fn on_both<T>(
+    [etcd, raftkv]: &mut [Cluster; 2],
+    measure: impl Fn(&mut Cluster) -> Result<T>,
+) -> Result<[T; 2]> {
+    Ok([
+        measure(etcd).context("etcd")?,
+        measure(raftkv).context("raftkv")?,
+    ])
 }
 
 fn median(values: impl Iterator<Item = f64>) -> Option<f64> {

@@ -47,19 +47,30 @@ impl Profile {
 pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
     let compiler = match &arguments.compiler {
         Some(path) => path.canonicalize()?,
-        None => run(&mut cargo("build --quiet --package mpcal-build")).map(|()| built("mpcal-build".as_ref()))?,
+        None => run(&mut cargo("build --quiet --package mpcal-build"))
+            .map(|()| built("mpcal-build".as_ref()))?,
     };
-    let tools = Tools { compiler, jar: tools::jar()?.canonicalize()? };
+    let tools = Tools {
+        compiler,
+        jar: tools::jar()?.canonicalize()?,
+    };
     let mut models = vec![(root().to_owned(), RAFTKV)];
     match env::var_os("PGO_CHECKOUT") {
-        Some(checkout) => models.extend(PGO_MODELS.map(|model| (Path::new(&checkout).join("systems"), model))),
+        Some(checkout) => {
+            models.extend(PGO_MODELS.map(|model| (Path::new(&checkout).join("systems"), model)))
+        }
         None => eprintln!("PGO_CHECKOUT is not set, so PGo's models are skipped"),
     }
-    models.retain(|(_, (name, _))| arguments.only.is_empty() || arguments.only.iter().any(|only| only == name));
-    println!("| model | route | states per second | ratio | actions | liveness | safety | storage |");
+    models.retain(|(_, (name, _))| {
+        arguments.only.is_empty() || arguments.only.iter().any(|only| only == name)
+    });
+    println!(
+        "| model | route | states per second | ratio | actions | liveness | safety | storage |"
+    );
     println!("{}|", "| --- ".repeat(8));
     for (parent, (name, state_count)) in models {
-        let [pluscal, tla] = tools.fastest(&parent.join(name), name, state_count, arguments.rounds)?;
+        let [pluscal, tla] =
+            tools.fastest(&parent.join(name), name, state_count, arguments.rounds)?;
         for (route, profile) in [("pluscal", &pluscal), ("tla", &tla)] {
             let (speed, ratio) = (1e6 / profile.total(), pluscal.total() / profile.total());
             let parts = profile.0.map(|part| format!("{part:.0} µs")).join(" | ");
@@ -76,8 +87,17 @@ struct Tools {
 
 impl Tools {
     /// Runs the PlusCal route and the direct route alternately, and returns the fastest profile of each, in that order.
-    fn fastest(&self, source: &Path, name: &str, state_count: u32, rounds: u32) -> Result<[Profile; 2]> {
-        let directories = [self.translate(source, name, "pluscal")?, self.translate(source, name, "tla")?];
+    fn fastest(
+        &self,
+        source: &Path,
+        name: &str,
+        state_count: u32,
+        rounds: u32,
+    ) -> Result<[Profile; 2]> {
+        let directories = [
+            self.translate(source, name, "pluscal")?,
+            self.translate(source, name, "tla")?,
+        ];
         let mut best = [const { Profile([f64::INFINITY; 4]) }; 2];
         for _ in 0..rounds {
             for (directory, best) in directories.iter().zip(&mut best) {
@@ -94,12 +114,21 @@ impl Tools {
     fn translate(&self, source: &Path, name: &str, route: &str) -> Result<PathBuf> {
         let directory = root().join("target/routes").join(name).join(route);
         fs::create_dir_all(&directory)?;
-        for module in entries(source)?.iter().filter(|path| path.extension().is_some_and(|e| e == "tla")) {
-            fs::copy(module, directory.join(module.strip_prefix(root().join(source))?))?;
+        for module in entries(source)?
+            .iter()
+            .filter(|path| path.extension().is_some_and(|e| e == "tla"))
+        {
+            fs::copy(
+                module,
+                directory.join(module.strip_prefix(root().join(source))?),
+            )?;
         }
         // Older versions of TLC reject the `CHECK_DEADLOCK` keyword.
         let configuration = fs::read_to_string(root().join(source).join(format!("{name}.cfg")))?;
-        fs::write(directory.join(format!("{name}.cfg")), configuration.replace("CHECK_DEADLOCK FALSE", ""))?;
+        fs::write(
+            directory.join(format!("{name}.cfg")),
+            configuration.replace("CHECK_DEADLOCK FALSE", ""),
+        )?;
         output(command(&self.compiler, &format!("{route} {name}.tla")).current_dir(&directory))?;
         if route == "pluscal" {
             output(self.java(&directory).args(["pcal.trans", "-nocfg", name]))?;
@@ -110,18 +139,34 @@ impl Tools {
     fn profile(&self, directory: &Path, name: &str, state_count: u32) -> Result<Profile> {
         let mut tlc = self.java(directory);
         // With `-Xbatch` the worker waits for the JIT compiler, so it is equally warm on a busy machine and an idle one.
-        tlc.args(["-Xbatch", "-XX:MaxJavaStackTraceDepth=0"]).arg(root().join("xtask/java/Profile.java"));
-        tlc.arg(state_count.to_string()).args(["-deadlock", "-workers", "1", "-lncheck", "final", name]);
+        tlc.args(["-Xbatch", "-XX:MaxJavaStackTraceDepth=0"])
+            .arg(root().join("xtask/java/Profile.java"));
+        tlc.arg(state_count.to_string()).args([
+            "-deadlock",
+            "-workers",
+            "1",
+            "-lncheck",
+            "final",
+            name,
+        ]);
         let printed = output(&mut tlc)?;
-        let line = printed.lines().find_map(|line| line.strip_prefix("profile:"));
+        let line = printed
+            .lines()
+            .find_map(|line| line.strip_prefix("profile:"));
         let line = line.with_context(|| format!("TLC stopped early:\n{printed}"))?;
         fs::remove_dir_all(directory.join("states"))?;
-        let parts = line.split_whitespace().map(str::parse).collect::<Result<Vec<f64>, _>>()?;
+        let parts = line
+            .split_whitespace()
+            .map(str::parse)
+            .collect::<Result<Vec<f64>, _>>()?;
         Ok(Profile(parts[..].try_into()?))
     }
 
     fn java(&self, directory: &Path) -> Command {
-        let mut java = command("java", "-XX:+UseParallelGC -Xmx1g -Xms1g -Djava.io.tmpdir=. -cp");
+        let mut java = command(
+            "java",
+            "-XX:+UseParallelGC -Xmx1g -Xms1g -Djava.io.tmpdir=. -cp",
+        );
         java.arg(&self.jar).current_dir(directory);
         java
     }
@@ -129,7 +174,9 @@ impl Tools {
 
 /// Runs a command and returns its standard output followed by its standard error. Returns `Err` if the command fails.
 fn output(command: &mut Command) -> Result<String> {
-    let output = command.output().with_context(|| format!("cannot run {command:?}"))?;
+    let output = command
+        .output()
+        .with_context(|| format!("cannot run {command:?}"))?;
     let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     ensure!(output.status.success(), "{command:?} failed:\n{printed}");
     Ok(printed)

@@ -79,23 +79,30 @@ impl Run {
 pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
     let compiler = match &arguments.compiler {
         Some(path) => path.canonicalize()?,
-        None => run(&mut cargo("build --release --package mpcal-build --target-dir target"))
-            .map(|()| root().join("target/release/mpcal-build"))?,
+        None => run(&mut cargo(
+            "build --release --package mpcal-build --target-dir target",
+        ))
+        .map(|()| root().join("target/release/mpcal-build"))?,
     };
     println!(
         "| model | TLC | interpreted | ratio | compiled | ratio | distinct | one thread | speed-up | machine | bytes |"
     );
     println!("{}|", "| --- ".repeat(11));
     let pgo = env::var_os("PGO_CHECKOUT").map(PathBuf::from);
-    for case in
-        CASES.iter().filter(|case| arguments.only.is_empty() || arguments.only.iter().any(|only| only == case.name))
-    {
+    for case in CASES.iter().filter(|case| {
+        arguments.only.is_empty() || arguments.only.iter().any(|only| only == case.name)
+    }) {
         let Some(model) = case.prepare(pgo.as_deref(), &root().join("target/compare-tlc"))? else {
             eprintln!("PGO_CHECKOUT is not set, so {} is skipped", case.name);
             continue;
         };
         let verify = |name: &str, options: &str| {
-            verify(&compiler, &model, name, &format!("{options} --max-states {}", case.max_states))
+            verify(
+                &compiler,
+                &model,
+                name,
+                &format!("{options} --max-states {}", case.max_states),
+            )
         };
         let single_threaded = |name| verify(name, "--compiled --threads 1");
         // Two independent single-threaded searches show the speed-up that the machine's second core gives when nothing
@@ -107,23 +114,51 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
                     .map(|run| run.join().expect("a benchmark thread does not panic"))
             });
             let (one, other) = (one?, other?);
-            anyhow::Ok(Run { seconds: one.generated as f64 / (one.rate() + other.rate()), ..one })
+            anyhow::Ok(Run {
+                seconds: one.generated as f64 / (one.rate() + other.rate()),
+                ..one
+            })
         };
-        let round = |_| Ok((single_threaded("one")?, verify("two", "--compiled --threads 2")?, side_by_side()?));
-        let (ones, twos, pairs) = (0..arguments.rounds).map(round).collect::<Result<(Vec<_>, Vec<_>, Vec<_>)>>()?;
+        let round = |_| {
+            Ok((
+                single_threaded("one")?,
+                verify("two", "--compiled --threads 2")?,
+                side_by_side()?,
+            ))
+        };
+        let (ones, twos, pairs) =
+            (0..arguments.rounds)
+                .map(round)
+                .collect::<Result<(Vec<_>, Vec<_>, Vec<_>)>>()?;
         // The machine's speed drifts, so each run is compared with the single-threaded run of the same round.
         let gain = |runs: &[Run]| {
-            median(runs.iter().zip(&ones).map(|(run, one)| run.rate() / one.rate()).collect(), |gain| *gain)
+            median(
+                runs.iter()
+                    .zip(&ones)
+                    .map(|(run, one)| run.rate() / one.rate())
+                    .collect(),
+                |gain| *gain,
+            )
         };
         let (speed_up, machine) = (gain(&twos), gain(&pairs));
         let [one, two] = [ones, twos].map(|runs| median(runs, Run::rate));
-        let (interpreted, tlc) = (verify("interpreted", "--threads 2")?, tlc(&compiler, &model, arguments.seconds)?);
-        let mut counts: Vec<_> =
-            [&one, &two, &interpreted, &tlc].iter().filter(|run| run.complete).map(|run| run.distinct).collect();
+        let (interpreted, tlc) = (
+            verify("interpreted", "--threads 2")?,
+            tlc(&compiler, &model, arguments.seconds)?,
+        );
+        let mut counts: Vec<_> = [&one, &two, &interpreted, &tlc]
+            .iter()
+            .filter(|run| run.complete)
+            .map(|run| run.distinct)
+            .collect();
         counts.dedup();
-        ensure!(counts.len() < 2, "{}: the checkers disagree on the number of distinct states: {counts:?}", case.name);
-        let [interpreted, compiled] =
-            [&interpreted, &two].map(|run| format!("{:.0} | {:.1}", run.rate(), run.rate() / tlc.rate()));
+        ensure!(
+            counts.len() < 2,
+            "{}: the checkers disagree on the number of distinct states: {counts:?}",
+            case.name
+        );
+        let [interpreted, compiled] = [&interpreted, &two]
+            .map(|run| format!("{:.0} | {:.1}", run.rate(), run.rate() / tlc.rate()));
         println!(
             "| {} | {:.0} | {interpreted} | {compiled} | {:.0} | {:.2} s | {speed_up:.2} | {machine:.2} | {}, {} |",
             case.name,
@@ -147,13 +182,20 @@ impl Case {
     /// Copies the model and its adjusted configuration below `parent`, and returns the path of the copy. Returns `None`
     /// if the model is PGo's and `pgo` names no checkout.
     pub(crate) fn prepare(&self, pgo: Option<&Path>, parent: &Path) -> Result<Option<PathBuf>> {
-        let checkout = if self.name.starts_with("pgo-") { pgo } else { Some(root()) };
-        let Some(source) = checkout.map(|checkout| root().join(checkout).join(self.module)) else { return Ok(None) };
+        let checkout = if self.name.starts_with("pgo-") {
+            pgo
+        } else {
+            Some(root())
+        };
+        let Some(source) = checkout.map(|checkout| root().join(checkout).join(self.module)) else {
+            return Ok(None);
+        };
         let directory = parent.join(self.name);
         let copy = |path: &Path| directory.join(path.file_name().unwrap_or_default());
         fs::create_dir_all(&directory)?;
-        for module in
-            entries(source.with_file_name(""))?.iter().filter(|path| path.extension().is_some_and(|e| e == "tla"))
+        for module in entries(source.with_file_name(""))?
+            .iter()
+            .filter(|path| path.extension().is_some_and(|e| e == "tla"))
         {
             fs::copy(module, copy(module))?;
         }
@@ -164,9 +206,13 @@ impl Case {
             self.name,
             self.change.0
         );
-        let is_kept = |line: &&str| !line.starts_with("PROPERT") && !line.starts_with("CHECK_DEADLOCK");
+        let is_kept =
+            |line: &&str| !line.starts_with("PROPERT") && !line.starts_with("CHECK_DEADLOCK");
         let config: String = config.split_inclusive('\n').filter(is_kept).collect();
-        fs::write(copy(&source).with_extension("cfg"), config.replace(self.change.0, self.change.1))?;
+        fs::write(
+            copy(&source).with_extension("cfg"),
+            config.replace(self.change.0, self.change.1),
+        )?;
         Ok(Some(copy(&source)))
     }
 }
@@ -174,35 +220,85 @@ impl Case {
 /// Runs `mpcal-build verify` and polls its peak memory use. The output goes to `name.json` and `name.log` next to the
 /// model.
 fn verify(compiler: &Path, model: &Path, name: &str, options: &str) -> Result<Run> {
-    let [result, log] = ["json", "log"].map(|extension| model.with_file_name(name).with_extension(extension));
-    let mut verify = command(compiler, &format!("verify --allow-deadlock --message-format json {options}"));
-    let mut child = verify.arg(model).stdout(fs::File::create(&result)?).stderr(fs::File::create(&log)?).spawn()?;
+    let [result, log] =
+        ["json", "log"].map(|extension| model.with_file_name(name).with_extension(extension));
+    let mut verify = command(
+        compiler,
+        &format!("verify --allow-deadlock --message-format json {options}"),
+    );
+    let mut child = verify
+        .arg(model)
+        .stdout(fs::File::create(&result)?)
+        .stderr(fs::File::create(&log)?)
+        .spawn()?;
     let mut bytes = 0;
     while child.try_wait()?.is_none() {
         bytes = peak_bytes(child.id()).unwrap_or(bytes);
         thread::sleep(Duration::from_millis(20));
     }
-    ensure!(child.wait()?.success(), "`verify {options}` failed: see {} and {}", result.display(), log.display());
-    Ok(Run { bytes, ..serde_json::from_slice(&fs::read(result)?)? })
+    ensure!(
+        child.wait()?.success(),
+        "`verify {options}` failed: see {} and {}",
+        result.display(),
+        log.display()
+    );
+    Ok(Run {
+        bytes,
+        ..serde_json::from_slice(&fs::read(result)?)?
+    })
 }
 
 /// Runs TLC for at most `seconds`. The time is measured from the end of the initial states to the last progress report.
 fn tlc(compiler: &Path, model: &Path, seconds: u32) -> Result<Run> {
-    ensure!(command(compiler, "tla").arg(model).output()?.status.success(), "cannot translate {}", model.display());
-    let mut java = command("java", &format!("-XX:+UseParallelGC -Dtlc2.TLC.stopAfter={seconds} -cp"));
-    java.arg(tools::jar()?).args(["tlc2.TLC", "-deadlock", "-cleanup", "-workers", "2"]).arg(model);
-    let mut child = java.stdout(Stdio::piped()).spawn().context("cannot run java")?;
+    ensure!(
+        command(compiler, "tla")
+            .arg(model)
+            .output()?
+            .status
+            .success(),
+        "cannot translate {}",
+        model.display()
+    );
+    let mut java = command(
+        "java",
+        &format!("-XX:+UseParallelGC -Dtlc2.TLC.stopAfter={seconds} -cp"),
+    );
+    java.arg(tools::jar()?)
+        .args(["tlc2.TLC", "-deadlock", "-cleanup", "-workers", "2"])
+        .arg(model);
+    let mut child = java
+        .stdout(Stdio::piped())
+        .spawn()
+        .context("cannot run java")?;
     let (mut start, mut last) = (Instant::now(), None);
-    for line in BufReader::new(child.stdout.take().context("the standard output of TLC is not piped")?).lines() {
+    for line in BufReader::new(
+        child
+            .stdout
+            .take()
+            .context("the standard output of TLC is not piped")?,
+    )
+    .lines()
+    {
         let line = line?.replace(',', "");
         ensure!(!line.starts_with("Error"), "TLC failed: {line}");
         if line.starts_with("Finished computing initial states") {
             start = Instant::now();
         }
-        let numbers: Vec<u64> = line.split(' ').filter_map(|word| word.parse().ok()).collect();
-        if let ([generated, distinct, left], true) = (&numbers[..], line.ends_with("states left on queue.")) {
+        let numbers: Vec<u64> = line
+            .split(' ')
+            .filter_map(|word| word.parse().ok())
+            .collect();
+        if let ([generated, distinct, left], true) =
+            (&numbers[..], line.ends_with("states left on queue."))
+        {
             let seconds = start.elapsed().as_secs_f64();
-            last = Some(Run { generated: *generated, distinct: *distinct, complete: *left == 0, seconds, bytes: 0 });
+            last = Some(Run {
+                generated: *generated,
+                distinct: *distinct,
+                complete: *left == 0,
+                seconds,
+                bytes: 0,
+            });
         }
     }
     child.wait()?;

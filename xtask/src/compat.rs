@@ -36,7 +36,9 @@ pub(crate) fn run_examples() -> Result<()> {
     run(frozen_workspace(FIRST)?.args(["check", "--workspace"]))?;
     for example in ["dqueue", "locksvc", "proxy"] {
         // Each example checks its own result, and fails if that is wrong.
-        run(frozen_workspace(FIRST)?.args(["run", "--package", example]).stdout(Stdio::null()))?;
+        run(frozen_workspace(FIRST)?
+            .args(["run", "--package", example])
+            .stdout(Stdio::null()))?;
     }
     Ok(())
 }
@@ -46,12 +48,15 @@ pub(crate) fn run_examples() -> Result<()> {
 /// `cargo` is a cargo command without arguments. With the environment of the last test run, it builds nothing.
 pub(crate) fn check_api(cargo: Command) -> Result<()> {
     let libraries = Libraries::read(root(), rustdoc::current(cargo)?)?;
-    RELEASES.iter().try_for_each(|release| check_release(release, &libraries))
+    RELEASES
+        .iter()
+        .try_for_each(|release| check_release(release, &libraries))
 }
 
 fn check_release(release: &str, libraries: &Libraries) -> Result<()> {
     let file = frozen(release).join("api.txt");
-    let listing = fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
+    let listing =
+        fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
     let frozen: BTreeSet<String> = listing.lines().map(str::to_owned).collect();
 
     // A type that a release exported under two names is listed under that of its definition.
@@ -69,22 +74,37 @@ fn check_release(release: &str, libraries: &Libraries) -> Result<()> {
          `cargo xtask api --print` lists the current items.",
         missing.join("\n")
     );
-    println!("all {} public items of {release} are unchanged", frozen.len());
+    println!(
+        "all {} public items of {release} are unchanged",
+        frozen.len()
+    );
     Ok(())
 }
 
 /// Prints the public items of the working tree, or of a commit.
 pub(crate) fn print_api(commit: Option<&str>) -> Result<()> {
     let sources = commit.map_or_else(|| Ok(root().to_owned()), export)?;
-    let files = if commit.is_some() { rustdoc::exported(&sources) } else { rustdoc::current(cargo("")) }?;
-    Libraries::read(&sources, files)?.list(&BTreeSet::new()).iter().for_each(|line| println!("{line}"));
+    let files = if commit.is_some() {
+        rustdoc::exported(&sources)
+    } else {
+        rustdoc::current(cargo(""))
+    }?;
+    Libraries::read(&sources, files)?
+        .list(&BTreeSet::new())
+        .iter()
+        .for_each(|line| println!("{line}"));
     Ok(())
 }
 
 /// Runs `cargo-semver-checks` on each library against each release.
 pub(crate) fn semver() -> Result<()> {
-    let installed = cargo("semver-checks --version").output().is_ok_and(|output| output.status.success());
-    ensure!(installed, "cargo-semver-checks is missing: run `cargo install --locked cargo-semver-checks`");
+    let installed = cargo("semver-checks --version")
+        .output()
+        .is_ok_and(|output| output.status.success());
+    ensure!(
+        installed,
+        "cargo-semver-checks is missing: run `cargo install --locked cargo-semver-checks`"
+    );
     RELEASES.into_iter().try_for_each(semver_against)
 }
 
@@ -101,18 +121,30 @@ fn semver_against(release: &str) -> Result<()> {
             continue;
         }
         let mut check = cargo("semver-checks --release-type minor");
-        let output = check.arg("--baseline-rustdoc").arg(baseline).arg("--current-rustdoc").arg(file).output()?;
+        let output = check
+            .arg("--baseline-rustdoc")
+            .arg(baseline)
+            .arg("--current-rustdoc")
+            .arg(file)
+            .output()?;
         let report = String::from_utf8_lossy(&output.stdout);
         if output.status.success() {
             println!("{name}: compatible");
         } else if concerns_only_moved_modules(&report) {
             println!("{name}: compatible, apart from re-exported modules, which only `cargo xtask api` can check");
         } else {
-            println!("{name}:\n{report}{}", String::from_utf8_lossy(&output.stderr));
+            println!(
+                "{name}:\n{report}{}",
+                String::from_utf8_lossy(&output.stderr)
+            );
             failed.push(name);
         }
     }
-    ensure!(failed.is_empty(), "cargo-semver-checks rejects {} against {release}", failed.join(", "));
+    ensure!(
+        failed.is_empty(),
+        "cargo-semver-checks rejects {} against {release}",
+        failed.join(", ")
+    );
     Ok(())
 }
 
@@ -120,8 +152,13 @@ fn semver_against(release: &str) -> Result<()> {
 /// crate. The tool cannot follow the re-export, and reports every item of such a module as missing.
 fn concerns_only_moved_modules(report: &str) -> bool {
     let sections = report.split("Failed in:\n").skip(1);
-    let findings: Vec<_> = sections.flat_map(|text| text.lines().take_while(|line| line.starts_with("  "))).collect();
-    !findings.is_empty() && findings.iter().all(|line| api::MOVED.iter().any(|(old, _)| line.contains(old)))
+    let findings: Vec<_> = sections
+        .flat_map(|text| text.lines().take_while(|line| line.starts_with("  ")))
+        .collect();
+    !findings.is_empty()
+        && findings
+            .iter()
+            .all(|line| api::MOVED.iter().any(|(old, _)| line.contains(old)))
 }
 
 fn frozen(release: &str) -> PathBuf {
@@ -138,16 +175,27 @@ fn target() -> PathBuf {
 pub(crate) fn cargo_in(workspace: &Path) -> Command {
     let mut cargo = cargo("--quiet");
     for krate in repository::OPTIMIZED {
-        cargo.arg("--config").arg(format!("profile.dev.package.{krate}.opt-level=0"));
+        cargo
+            .arg("--config")
+            .arg(format!("profile.dev.package.{krate}.opt-level=0"));
     }
-    cargo.envs([("CARGO_PROFILE_DEV_DEBUG", "0"), ("CARGO_PROFILE_DEV_LTO", "off")]);
-    cargo.current_dir(workspace).env("CARGO_TARGET_DIR", target()).env("CARGO_INCREMENTAL", "0");
+    cargo.envs([
+        ("CARGO_PROFILE_DEV_DEBUG", "0"),
+        ("CARGO_PROFILE_DEV_LTO", "off"),
+    ]);
+    cargo
+        .current_dir(workspace)
+        .env("CARGO_TARGET_DIR", target())
+        .env("CARGO_INCREMENTAL", "0");
     cargo
 }
 
 /// Returns a cargo command for the frozen examples of a release, with the dependency versions of the current lock file.
 fn frozen_workspace(release: &str) -> Result<Command> {
-    fs::copy(root().join("Cargo.lock"), frozen(release).join("Cargo.lock"))?;
+    fs::copy(
+        root().join("Cargo.lock"),
+        frozen(release).join("Cargo.lock"),
+    )?;
     Ok(cargo_in(&frozen(release)))
 }
 
@@ -155,10 +203,21 @@ fn frozen_workspace(release: &str) -> Result<Command> {
 fn export(commit: &str) -> Result<PathBuf> {
     let (sources, archive) = (target().join(commit), target().join("export.tar"));
     fs::create_dir_all(&sources)?;
-    let archived = command("git", "archive --output").arg(&archive).arg(commit).status()?;
-    ensure!(archived.success(), "cannot export commit {commit}: in a shallow clone, run `git fetch --unshallow`");
+    let archived = command("git", "archive --output")
+        .arg(&archive)
+        .arg(commit)
+        .status()?;
     ensure!(
-        command("tar", "-xmf").arg(&archive).arg("-C").arg(&sources).status()?.success(),
+        archived.success(),
+        "cannot export commit {commit}: in a shallow clone, run `git fetch --unshallow`"
+    );
+    ensure!(
+        command("tar", "-xmf")
+            .arg(&archive)
+            .arg("-C")
+            .arg(&sources)
+            .status()?
+            .success(),
         "cannot extract {commit}"
     );
     Ok(sources)
@@ -174,13 +233,21 @@ struct Libraries {
 
 impl Libraries {
     fn read(workspace: &Path, files: rustdoc::Files) -> Result<Self> {
-        let mut libraries = Self { crates: Vec::new(), features: Vec::new() };
+        let mut libraries = Self {
+            crates: Vec::new(),
+            features: Vec::new(),
+        };
         for (name, file) in files {
-            let json = serde_json::from_slice(&fs::read(&file)?).with_context(|| file.display().to_string())?;
+            let json = serde_json::from_slice(&fs::read(&file)?)
+                .with_context(|| file.display().to_string())?;
             libraries.crates.push(json);
 
             let features = rustdoc::features(&workspace.join(&name))?;
-            libraries.features.extend(features.iter().map(|feature| format!("{name}/{feature} feature")));
+            libraries.features.extend(
+                features
+                    .iter()
+                    .map(|feature| format!("{name}/{feature} feature")),
+            );
         }
         Ok(libraries)
     }

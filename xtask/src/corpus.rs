@@ -86,12 +86,15 @@ impl Corpus {
     /// Checks the inputs, builds the tests that match `filters` and runs them.
     fn run_tests(&self, filters: &[&str]) -> Result<()> {
         let mut marked = CorpusTests::new();
-        for directory in
-            entries("")?.iter().filter(|path| path.join("Cargo.toml").is_file() || path.ends_with("examples"))
+        for directory in entries("")?
+            .iter()
+            .filter(|path| path.join("Cargo.toml").is_file() || path.ends_with("examples"))
         {
             find_marked(directory, &mut marked)?;
         }
-        marked.retain(|name, _| filters.is_empty() || filters.iter().any(|filter| name.contains(filter)));
+        marked.retain(|name, _| {
+            filters.is_empty() || filters.iter().any(|filter| name.contains(filter))
+        });
         ensure!(!marked.is_empty(), "no corpus test matches {filters:?}");
         let inputs = Inputs::find(&self.checkouts, marked.values().flatten())?;
         let mut tests = build(&marked, &inputs)?;
@@ -120,10 +123,15 @@ fn find_marked(directory: &Path, marked: &mut CorpusTests) -> Result<()> {
 fn marked_in(source: &str) -> CorpusTests {
     let (mut marked, mut lines) = (CorpusTests::new(), source.lines().map(str::trim));
     while let Some(line) = lines.next() {
-        let reason =
-            line.strip_prefix("#[ignore = \"needs ").and_then(|rest| rest.strip_suffix(": cargo xtask corpus\"]"));
+        let reason = line
+            .strip_prefix("#[ignore = \"needs ")
+            .and_then(|rest| rest.strip_suffix(": cargo xtask corpus\"]"));
         let Some(reason) = reason else { continue };
-        let needs = reason.split([' ', ',']).filter(|word| !matches!(*word, "" | "and")).map(str::to_owned).collect();
+        let needs = reason
+            .split([' ', ','])
+            .filter(|word| !matches!(*word, "" | "and"))
+            .map(str::to_owned)
+            .collect();
         let name = lines.find_map(|line| Some(line.split_once("fn ")?.1.split_once('(')?.0));
         marked.extend(name.map(|name| (name.to_owned(), needs)));
     }
@@ -132,29 +140,54 @@ fn marked_in(source: &str) -> CorpusTests {
 
 /// Builds the tests as `cargo test --workspace` does, and returns those that are listed in `marked`.
 fn build(marked: &CorpusTests, inputs: &Inputs) -> Result<Vec<Test>> {
-    let mut build = cargo("test --workspace --locked --no-run --message-format=json-render-diagnostics");
-    let output =
-        build.env("TLA2TOOLS_JAR", inputs.jar()).stderr(Stdio::inherit()).output().context("cannot run cargo")?;
+    let mut build =
+        cargo("test --workspace --locked --no-run --message-format=json-render-diagnostics");
+    let output = build
+        .env("TLA2TOOLS_JAR", inputs.jar())
+        .stderr(Stdio::inherit())
+        .output()
+        .context("cannot run cargo")?;
     ensure!(output.status.success(), "the tests do not compile");
     let (mut tests, mut missing) = (Vec::new(), marked.clone());
     for line in String::from_utf8(output.stdout)?.lines() {
         let artifact: Value = serde_json::from_str(line)?;
-        let program = artifact["executable"].as_str().filter(|_| artifact["profile"]["test"] == true);
-        let (Some(program), Some(manifest)) = (program, artifact["manifest_path"].as_str()) else { continue };
-        let list = Command::new(program).args(["--list", "--ignored"]).output().context("cannot list the tests")?;
-        for name in String::from_utf8(list.stdout)?.lines().filter_map(|line| line.strip_suffix(": test")) {
+        let program = artifact["executable"]
+            .as_str()
+            .filter(|_| artifact["profile"]["test"] == true);
+        let (Some(program), Some(manifest)) = (program, artifact["manifest_path"].as_str()) else {
+            continue;
+        };
+        let list = Command::new(program)
+            .args(["--list", "--ignored"])
+            .output()
+            .context("cannot list the tests")?;
+        for name in String::from_utf8(list.stdout)?
+            .lines()
+            .filter_map(|line| line.strip_suffix(": test"))
+        {
             let function = name.rsplit("::").next().unwrap_or(name);
-            let Some(needs) = marked.get(function) else { continue };
+            let Some(needs) = marked.get(function) else {
+                continue;
+            };
             missing.remove(function);
             let mut command = Command::new(program);
             command.args(["--ignored", "--exact", "--nocapture", name]);
             // An inherited `TLA_LIBRARY` would shadow the modules that other tests provide themselves.
-            command.env_remove(inputs::LIBRARY).envs(inputs.variables(needs));
+            command
+                .env_remove(inputs::LIBRARY)
+                .envs(inputs.variables(needs));
             command.current_dir(Path::new(manifest).with_file_name(""));
-            tests.push(Test { name: name.to_owned(), command });
+            tests.push(Test {
+                name: name.to_owned(),
+                command,
+            });
         }
     }
-    ensure!(missing.is_empty(), "these corpus tests are not in any test binary: {:?}", missing.keys());
+    ensure!(
+        missing.is_empty(),
+        "these corpus tests are not in any test binary: {:?}",
+        missing.keys()
+    );
     Ok(tests)
 }
 
@@ -163,15 +196,27 @@ fn run_all(tests: Vec<Test>, job_count: usize) -> Result<()> {
     let logs = root().join("target/corpus-logs");
     fs::create_dir_all(&logs)?;
     let (start, total) = (Instant::now(), tests.len());
-    println!("running {total} tests; their output is in {}", logs.display());
+    println!(
+        "running {total} tests; their output is in {}",
+        logs.display()
+    );
     let (mut waiting, mut running) = (tests.into_iter(), Vec::<RunningTest>::new());
     let (mut done_count, mut failed, mut reported) = (0, Vec::new(), start);
     while done_count < total {
         for Test { name, mut command } in waiting.by_ref().take(job_count - running.len()) {
             let log = logs.join(name.replace("::", "-")).with_extension("log");
             let file = File::create(&log)?;
-            let child = command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file).spawn()?;
-            running.push(RunningTest { name, child, log, start: Instant::now() });
+            let child = command
+                .stdin(Stdio::null())
+                .stdout(file.try_clone()?)
+                .stderr(file)
+                .spawn()?;
+            running.push(RunningTest {
+                name,
+                child,
+                log,
+                start: Instant::now(),
+            });
         }
         sleep(Duration::from_millis(100));
         for mut test in std::mem::take(&mut running) {
@@ -181,7 +226,11 @@ fn run_all(tests: Vec<Test>, job_count: usize) -> Result<()> {
             };
             done_count += 1;
             let verdict = if status.success() { "ok" } else { "FAILED" };
-            println!("[{done_count}/{total}] {} ... {verdict} ({} s)", test.name, test.start.elapsed().as_secs());
+            println!(
+                "[{done_count}/{total}] {} ... {verdict} ({} s)",
+                test.name,
+                test.start.elapsed().as_secs()
+            );
             if !status.success() {
                 println!("{}", last_lines(&test.log, 20)?);
                 failed.push(test.name);
@@ -199,7 +248,12 @@ fn run_all(tests: Vec<Test>, job_count: usize) -> Result<()> {
             }
         }
     }
-    println!("{} passed, {} failed in {} s", total - failed.len(), failed.len(), start.elapsed().as_secs());
+    println!(
+        "{} passed, {} failed in {} s",
+        total - failed.len(),
+        failed.len(),
+        start.elapsed().as_secs()
+    );
     ensure!(failed.is_empty(), "failed: {}", failed.join(", "));
     Ok(())
 }
@@ -219,7 +273,10 @@ mod tests {
     fn parses_a_corpus_test_and_its_inputs() {
         let source =
             "#[test]\n#[ignore = \"needs A and B: cargo xtask corpus\"]\nasync fn one() {}\n#[ignore]\nfn two() {}";
-        assert_eq!(marked_in(source), [("one".to_owned(), vec!["A".to_owned(), "B".to_owned()])].into());
+        assert_eq!(
+            marked_in(source),
+            [("one".to_owned(), vec!["A".to_owned(), "B".to_owned()])].into()
+        );
     }
 
     #[test]
@@ -230,7 +287,10 @@ mod tests {
             .for_each(|directory| find_marked(&root().join(directory), &mut marked).unwrap());
         assert!(marked.len() > 10, "{marked:?}");
         for (test, needs) in &marked {
-            assert!(needs.iter().all(|name| inputs::is_known(name)), "{test} needs {needs:?}: see corpus/inputs.rs");
+            assert!(
+                needs.iter().all(|name| inputs::is_known(name)),
+                "{test} needs {needs:?}: see corpus/inputs.rs"
+            );
         }
     }
 }

@@ -82,19 +82,31 @@ struct ModelChoice {
 impl ModelChoice {
     fn resolve(&self, session: &Session, default_dimensions: u32) -> Result<Model> {
         if let Some(module) = &self.model {
-            let configuration = self.config.clone().unwrap_or_else(|| module.with_extension("cfg"));
-            return Ok(Model { module: existing(module)?, configuration: existing(&configuration)? });
+            let configuration = self
+                .config
+                .clone()
+                .unwrap_or_else(|| module.with_extension("cfg"));
+            return Ok(Model {
+                module: existing(module)?,
+                configuration: existing(&configuration)?,
+            });
         }
         let dimensions = self.dimensions.unwrap_or(default_dimensions);
         let configuration = session.directory.join(format!("Grid{dimensions}.cfg"));
-        let text = format!("SPECIFICATION Spec\nINVARIANT Inside\nCONSTANTS Dimensions = {dimensions} Size = 10\n");
+        let text = format!(
+            "SPECIFICATION Spec\nINVARIANT Inside\nCONSTANTS Dimensions = {dimensions} Size = 10\n"
+        );
         fs::write(&configuration, text)?;
-        Ok(Model { module: root().join("xtask/models/Grid.tla"), configuration })
+        Ok(Model {
+            module: root().join("xtask/models/Grid.tla"),
+            configuration,
+        })
     }
 }
 
 fn existing(path: &Path) -> Result<PathBuf> {
-    path.canonicalize().with_context(|| format!("cannot find {}", path.display()))
+    path.canonicalize()
+        .with_context(|| format!("cannot find {}", path.display()))
 }
 
 /// The settings that all runs of a step share.
@@ -108,29 +120,55 @@ struct Session {
 impl Arguments {
     pub(crate) fn run(&self) -> Result<()> {
         if let Step::Relay { count, delay_ms } = self.step {
-            return Ok(relay::run((0..count).map(network::route), Duration::from_millis(delay_ms))?);
+            return Ok(relay::run(
+                (0..count).map(network::route),
+                Duration::from_millis(delay_ms),
+            )?);
         }
         let checker = match &self.checker {
             Some(checker) => existing(checker)?,
             None => {
                 repository::run(&mut cargo("build --release --package mpcal-build"))?;
                 let debug = built("mpcal-build".as_ref());
-                let target = debug.ancestors().nth(2).context("the build has no directory")?;
-                existing(&target.join("release").join(debug.file_name().unwrap_or_default()))?
+                let target = debug
+                    .ancestors()
+                    .nth(2)
+                    .context("the build has no directory")?;
+                existing(
+                    &target
+                        .join("release")
+                        .join(debug.file_name().unwrap_or_default()),
+                )?
             }
         };
         let directory = root().join(format!("target/distributed/{}", std::process::id()));
         fs::create_dir_all(&directory)?;
-        let session = Session { checker, directory, end: Instant::now() + Duration::from_secs(60 * self.minutes) };
+        let session = Session {
+            checker,
+            directory,
+            end: Instant::now() + Duration::from_secs(60 * self.minutes),
+        };
         let mut random = fastrand::Rng::with_seed(self.seed);
         let outcome = match &self.step {
             Step::Compare(arguments) => arguments.run(&session, &mut random),
-            Step::Memory { model, processes } => measure::memory(&session, &model.resolve(&session, 8)?, *processes),
-            Step::Speed { model, repetitions } => measure::speed(&session, &model.resolve(&session, 7)?, *repetitions),
-            Step::Kills { model, kills } => kills::run(&session, &model.resolve(&session, 7)?, *kills, &mut random),
+            Step::Memory { model, processes } => {
+                measure::memory(&session, &model.resolve(&session, 8)?, *processes)
+            }
+            Step::Speed { model, repetitions } => {
+                measure::speed(&session, &model.resolve(&session, 7)?, *repetitions)
+            }
+            Step::Kills { model, kills } => {
+                kills::run(&session, &model.resolve(&session, 7)?, *kills, &mut random)
+            }
             Step::Relay { .. } => Ok(()),
         };
-        outcome.with_context(|| format!("seed {}, files in {}", self.seed, session.directory.display()))?;
+        outcome.with_context(|| {
+            format!(
+                "seed {}, files in {}",
+                self.seed,
+                session.directory.display()
+            )
+        })?;
         Ok(fs::remove_dir_all(&session.directory)?)
     }
 }

@@ -19,10 +19,15 @@ const DEBIAN_POSTGRESQL: &str = "/usr/lib/postgresql";
 type Program = (&'static str, &'static str);
 
 const ETCD: Program = ("etcd", "apt-get install etcd-server");
-const APISERVER: Program = ("kube-apiserver", "micromamba create -p DIR -c conda-forge kubernetes-server");
+const APISERVER: Program = (
+    "kube-apiserver",
+    "micromamba create -p DIR -c conda-forge kubernetes-server",
+);
 const COREDNS: Program = ("coredns", "micromamba create -p DIR -c conda-forge coredns");
-const PATRONI: Program =
-    ("patroni", "/usr/bin/python3 -m venv DIR && DIR/bin/pip install 'patroni[etcd3,psycopg2-binary]'");
+const PATRONI: Program = (
+    "patroni",
+    "/usr/bin/python3 -m venv DIR && DIR/bin/pip install 'patroni[etcd3,psycopg2-binary]'",
+);
 const POSTGRESQL: Program = ("pg_ctl", "apt-get install postgresql");
 
 /// The arguments that both commands have.
@@ -73,14 +78,25 @@ enum Client {
 
 impl Kubernetes {
     pub(crate) fn run(&self) -> Result<()> {
-        let numbers = [("SEED", self.seed), ("FAULTS", self.faults), ("MINUTES", self.minutes.into())];
-        run(self.setup.tests(&["kubernetes"], &[APISERVER])?.envs(numbers.map(|(name, n)| (name, n.to_string()))))
+        let numbers = [
+            ("SEED", self.seed),
+            ("FAULTS", self.faults),
+            ("MINUTES", self.minutes.into()),
+        ];
+        run(self
+            .setup
+            .tests(&["kubernetes"], &[APISERVER])?
+            .envs(numbers.map(|(name, n)| (name, n.to_string()))))
     }
 }
 
 impl EtcdClients {
     pub(crate) fn run(&self) -> Result<()> {
-        let clients = if self.clients.is_empty() { Client::value_variants() } else { &self.clients };
+        let clients = if self.clients.is_empty() {
+            Client::value_variants()
+        } else {
+            &self.clients
+        };
         let scenario = |client: &Client| match client {
             Client::Coredns => ("coredns", vec![COREDNS]),
             Client::Patroni => ("patroni", vec![PATRONI, POSTGRESQL]),
@@ -94,24 +110,42 @@ impl Setup {
     /// Returns the command that runs the scenarios in `modules`, or an error that lists the missing `programs`.
     fn tests(&self, modules: &[&str], programs: &[Program]) -> Result<Command> {
         ensure!(cfg!(target_os = "linux"), "this command needs Linux");
-        let mut directories = self.programs.iter().map(path::absolute).collect::<Result<Vec<_>, _>>()?;
+        let mut directories = self
+            .programs
+            .iter()
+            .map(path::absolute)
+            .collect::<Result<Vec<_>, _>>()?;
         directories.extend(env::split_paths(&env::var_os("PATH").unwrap_or_default()));
         let versions = entries(DEBIAN_POSTGRESQL).unwrap_or_default();
         directories.extend(versions.iter().rev().map(|version| version.join("bin")));
 
         let needed = programs.iter().chain(self.etcd.then_some(&ETCD));
-        let missing = needed.filter(|(name, _)| !directories.iter().any(|directory| directory.join(name).is_file()));
-        let lines: Vec<_> = missing.map(|(name, install)| format!("  {name}: {install}\n")).collect();
+        let missing = needed.filter(|(name, _)| {
+            !directories
+                .iter()
+                .any(|directory| directory.join(name).is_file())
+        });
+        let lines: Vec<_> = missing
+            .map(|(name, install)| format!("  {name}: {install}\n"))
+            .collect();
         ensure!(
             lines.is_empty(),
             "these programs are not on the PATH:\n{}Install them, and pass `--programs DIR/bin` for each new directory.",
             lines.concat()
         );
 
-        let (profile, system) =
-            (if self.release { "--release" } else { "" }, if self.etcd { "etcd" } else { "raftkv" });
-        let mut tests = cargo(&format!("test {profile} -p raftkv --test faults -- --ignored --nocapture --exact"));
-        tests.arg("--test-threads=1").args(modules.iter().map(|module| format!("{module}::on_{system}")));
+        let (profile, system) = (
+            if self.release { "--release" } else { "" },
+            if self.etcd { "etcd" } else { "raftkv" },
+        );
+        let mut tests = cargo(&format!(
+            "test {profile} -p raftkv --test faults -- --ignored --nocapture --exact"
+        ));
+        tests.arg("--test-threads=1").args(
+            modules
+                .iter()
+                .map(|module| format!("{module}::on_{system}")),
+        );
         tests.env("PATH", env::join_paths(directories)?);
         Ok(tests)
     }

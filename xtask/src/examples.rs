@@ -34,12 +34,19 @@ pub(crate) fn measure(only: &[String]) -> Result<()> {
     let text = fs::read_to_string(&path)?;
     let (above, tables) = text.split_at(text.find(TABLES).unwrap_or(text.len()));
     let existing_rows = |start: &str| -> String {
-        tables.lines().filter(|line| line.starts_with(start)).flat_map(|line| [line, "\n"]).collect()
+        tables
+            .lines()
+            .filter(|line| line.starts_with(start))
+            .flat_map(|line| [line, "\n"])
+            .collect()
     };
     run(&mut cargo("build --release --locked --package mpcal-build"))?;
     let jar = tools::jar()?;
-    let mut lines = format!("{TABLES} model | generated | written by hand |\n| --- | --- | --- | --- |\n");
-    let mut checks = "| configuration | states | `mpcal-build verify` | TLC |\n| --- | --- | --- | --- |\n".to_owned();
+    let mut lines =
+        format!("{TABLES} model | generated | written by hand |\n| --- | --- | --- | --- |\n");
+    let mut checks =
+        "| configuration | states | `mpcal-build verify` | TLC |\n| --- | --- | --- | --- |\n"
+            .to_owned();
     for example in examples()? {
         let (models, name) = (models(&example)?, file_name(&example));
         if !only.is_empty() && !only.contains(&name) {
@@ -63,7 +70,10 @@ pub(crate) fn measure(only: &[String]) -> Result<()> {
 }
 
 fn file_name(path: &Path) -> String {
-    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    path.file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned()
 }
 
 /// Returns a command that runs the release build of `mpcal-build`.
@@ -119,24 +129,53 @@ pub(crate) fn configurations(model: &Path, is_only: bool) -> Result<Vec<PathBuf>
 /// Checks a model with `mpcal-build verify` and with TLC, and returns the table row with the results.
 fn check(example: &str, model: &Path, config: &Path, jar: &Path) -> Result<String> {
     let limit = LIMIT.as_secs();
-    let mut verify = mpcal_build(&format!("verify --allow-deadlock --message-format json --max-time {limit} --config"));
+    let mut verify = mpcal_build(&format!(
+        "verify --allow-deadlock --message-format json --max-time {limit} --config"
+    ));
     let summary: VerifySummary = serde_json::from_str(&stdout_of(verify.arg(config).arg(model))?)?;
     // TLC needs the translation to be written into the file, so it runs on a copy.
     let directory = root().join("target/tlc");
     fs::create_dir_all(&directory)?;
-    for path in entries(model.parent().context("a file is in a directory")?)?.iter().filter(|path| path.is_file()) {
+    for path in entries(model.parent().context("a file is in a directory")?)?
+        .iter()
+        .filter(|path| path.is_file())
+    {
         fs::copy(path, directory.join(file_name(path)))?;
     }
     let started = Instant::now();
     let mut tlc = mpcal_build("tlc --config");
-    tlc.arg(directory.join(file_name(config))).arg(directory.join(file_name(model)));
-    tlc.args(["--", "-deadlock", "-workers", "2"]).env("TLA2TOOLS_JAR", jar);
-    let output = tlc.env("JAVA_TOOL_OPTIONS", format!("-Dtlc2.TLC.stopAfter={limit}")).output()?;
-    ensure!(output.status.success(), "{}: {}", file_name(config), String::from_utf8_lossy(&output.stdout));
+    tlc.arg(directory.join(file_name(config)))
+        .arg(directory.join(file_name(model)));
+    tlc.args(["--", "-deadlock", "-workers", "2"])
+        .env("TLA2TOOLS_JAR", jar);
+    let output = tlc
+        .env("JAVA_TOOL_OPTIONS", format!("-Dtlc2.TLC.stopAfter={limit}"))
+        .output()?;
+    ensure!(
+        output.status.success(),
+        "{}: {}",
+        file_name(config),
+        String::from_utf8_lossy(&output.stdout)
+    );
     let took = started.elapsed();
-    let time =
-        |is_complete: bool, seconds: f64| if is_complete { format!("{seconds:.1} s") } else { "more".to_owned() };
-    let (verify, tlc) = (time(summary.complete, summary.seconds), time(took < LIMIT, took.as_secs_f64()));
-    let states = if summary.complete { summary.distinct.to_string() } else { format!("over {}", summary.distinct) };
-    Ok(format!("| {example}/{} | {states} | {verify} | {tlc} |\n", file_name(config)))
+    let time = |is_complete: bool, seconds: f64| {
+        if is_complete {
+            format!("{seconds:.1} s")
+        } else {
+            "more".to_owned()
+        }
+    };
+    let (verify, tlc) = (
+        time(summary.complete, summary.seconds),
+        time(took < LIMIT, took.as_secs_f64()),
+    );
+    let states = if summary.complete {
+        summary.distinct.to_string()
+    } else {
+        format!("over {}", summary.distinct)
+    };
+    Ok(format!(
+        "| {example}/{} | {states} | {verify} | {tlc} |\n",
+        file_name(config)
+    ))
 }

@@ -76,37 +76,73 @@ impl Fuzz {
             }
         }
 
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+        let now = SystemTime::now()
+            .duration_since(UNIX_EPOCH)
+            .unwrap_or_default()
+            .as_secs();
         let seed = self.seed.unwrap_or(now % 900_000);
         let count = self.count.unwrap_or(u64::MAX);
 
         if let Some(parts) = &self.mutants {
-            ensure!(kinds == [Kind::Deployments], "`--mutants` applies only to `cargo xtask fuzz deployments`");
+            ensure!(
+                kinds == [Kind::Deployments],
+                "`--mutants` applies only to `cargo xtask fuzz deployments`"
+            );
 
             // A time limit could give a mutant models that the unchanged sources have not passed.
             let model_count = self.count.unwrap_or(MODELS_PER_MUTANT);
-            return Deployments { seed, model_count, seconds: u64::MAX }.run_mutants(parts);
+            return Deployments {
+                seed,
+                model_count,
+                seconds: u64::MAX,
+            }
+            .run_mutants(parts);
         }
 
-        let jar =
-            kinds.iter().any(|kind| !matches!(kind, Kind::Deployments | Kind::Specs)).then(tools::jar).transpose()?;
+        let jar = kinds
+            .iter()
+            .any(|kind| !matches!(kind, Kind::Deployments | Kind::Specs))
+            .then(tools::jar)
+            .transpose()?;
         if jar.is_some() {
-            run(&mut cargo("build --quiet --locked --package mpcal-tests --bin fuzz"))?;
+            run(&mut cargo(
+                "build --quiet --locked --package mpcal-tests --bin fuzz",
+            ))?;
         }
 
         let end = Instant::now() + Duration::from_secs(60 * self.minutes);
         let mut failed = 0;
         for (n, kind) in kinds.iter().enumerate() {
-            let seconds = end.saturating_duration_since(Instant::now()).as_secs() / (kinds.len() - n) as u64;
+            let seconds =
+                end.saturating_duration_since(Instant::now()).as_secs() / (kinds.len() - n) as u64;
             let result = if *kind == Kind::Deployments {
-                Deployments { seed, model_count: count, seconds }.run()
+                Deployments {
+                    seed,
+                    model_count: count,
+                    seconds,
+                }
+                .run()
             } else if *kind == Kind::Specs {
-                let routes = if self.routes.is_empty() { Route::value_variants() } else { &self.routes };
-                Specs { seed, count, seconds, checker: self.checker.clone(), routes: routes.to_vec() }.run()
+                let routes = if self.routes.is_empty() {
+                    Route::value_variants()
+                } else {
+                    &self.routes
+                };
+                Specs {
+                    seed,
+                    count,
+                    seconds,
+                    checker: self.checker.clone(),
+                    routes: routes.to_vec(),
+                }
+                .run()
             } else {
                 let value = kind.to_possible_value().expect("no kind is hidden");
                 let fuzz = "run --quiet --locked --package mpcal-tests --bin fuzz --";
-                let mut fuzz = cargo(&format!("{fuzz} {} {seed} {count} {seconds}", value.get_name()));
+                let mut fuzz = cargo(&format!(
+                    "{fuzz} {} {seed} {count} {seconds}",
+                    value.get_name()
+                ));
                 run(fuzz.envs(jar.iter().map(|jar| ("TLA2TOOLS_JAR", jar))))
             };
             if let Err(error) = result {
@@ -115,7 +151,10 @@ impl Fuzz {
             }
         }
 
-        ensure!(failed == 0, "fuzzing failed for {failed} of the input kinds: the failing inputs are in target/fuzz");
+        ensure!(
+            failed == 0,
+            "fuzzing failed for {failed} of the input kinds: the failing inputs are in target/fuzz"
+        );
         Ok(())
     }
 }

@@ -176,7 +176,9 @@ fn run(task: Task) -> anyhow::Result<()> {
         Task::TraceSpeed(arguments) => trace_speed::measure(&arguments),
         Task::Distributed(arguments) => arguments.run(),
         Task::Api { print: None } => compat::check_api(repository::cargo("")),
-        Task::Api { print: Some(commit) } => compat::print_api(commit.as_deref()),
+        Task::Api {
+            print: Some(commit),
+        } => compat::print_api(commit.as_deref()),
         Task::Semver => compat::semver(),
         Task::Page(page) => page.run(),
         Task::Pictures { only } => pictures::redraw(&only),

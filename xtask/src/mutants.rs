@@ -80,30 +80,53 @@ impl Mutants {
     }
 
     fn selected(&self) -> Result<Vec<Mutant>> {
-        let List { mutant: mut mutants } = toml::from_str(&fs::read_to_string(root().join(LIST))?).context(LIST)?;
-        let is_in =
-            |part: &String, mutant: &Mutant| mutant.name.contains(part) || mutant.file.to_string_lossy().contains(part);
-        mutants.retain(|mutant| self.parts.is_empty() || self.parts.iter().any(|part| is_in(part, mutant)));
-        ensure!(!mutants.is_empty(), "no mutant in {LIST} has a name or file that contains any of {:?}", self.parts);
+        let List {
+            mutant: mut mutants,
+        } = toml::from_str(&fs::read_to_string(root().join(LIST))?).context(LIST)?;
+        let is_in = |part: &String, mutant: &Mutant| {
+            mutant.name.contains(part) || mutant.file.to_string_lossy().contains(part)
+        };
+        mutants.retain(|mutant| {
+            self.parts.is_empty() || self.parts.iter().any(|part| is_in(part, mutant))
+        });
+        ensure!(
+            !mutants.is_empty(),
+            "no mutant in {LIST} has a name or file that contains any of {:?}",
+            self.parts
+        );
         Ok(mutants)
     }
 }
 
 /// Tests the mutants whose name or file contains one of `parts` with the fuzzer `test`, which takes the selections of
 /// their models.
-pub(crate) fn run_with(parts: &[String], test: impl Fn(&[String]) -> Result<MutantOutcome>) -> Result<()> {
-    let mut mutants = Mutants { parts: parts.to_vec() }.selected()?;
+pub(crate) fn run_with(
+    parts: &[String],
+    test: impl Fn(&[String]) -> Result<MutantOutcome>,
+) -> Result<()> {
+    let mut mutants = Mutants {
+        parts: parts.to_vec(),
+    }
+    .selected()?;
     mutants.retain(|mutant| mutant.fuzzed_with.is_some());
-    ensure!(!mutants.is_empty(), "none of these mutants has `fuzzed-with` in {LIST}");
+    ensure!(
+        !mutants.is_empty(),
+        "none of these mutants has `fuzzed-with` in {LIST}"
+    );
 
     copy_sources()?;
-    mutants.iter().try_for_each(|mutant| mutant.mutated().map(drop))?;
+    mutants
+        .iter()
+        .try_for_each(|mutant| mutant.mutated().map(drop))?;
 
     let selection = |mutant: &Mutant| mutant.fuzzed_with.as_deref().unwrap_or_default().join("\n");
     let selections: Vec<_> = mutants.iter().map(selection).collect();
 
     println!("without a mutant:");
-    ensure!(matches!(test(&selections)?, MutantOutcome::Survived(_)), "the test does not pass without a mutant");
+    ensure!(
+        matches!(test(&selections)?, MutantOutcome::Survived(_)),
+        "the test does not pass without a mutant"
+    );
     test_each(&mutants, |mutant| test(&[selection(mutant)]))
 }
 
@@ -114,7 +137,11 @@ fn test_each(mutants: &[Mutant], test: impl Fn(&Mutant) -> Result<MutantOutcome>
         println!("{}/{} {}: {outcome}", n + 1, mutants.len(), mutant.name);
         outcomes.push(outcome);
     }
-    println!("\n{}\nin {} min", table(mutants, &outcomes), started.elapsed().as_secs().div_ceil(60));
+    println!(
+        "\n{}\nin {} min",
+        table(mutants, &outcomes),
+        started.elapsed().as_secs().div_ceil(60)
+    );
     ensure!(
         outcomes.iter().all(MutantOutcome::is_acceptable),
         "a mutant survived or did not compile: add a test, or fix {LIST}"
@@ -125,8 +152,14 @@ fn test_each(mutants: &[Mutant], test: impl Fn(&Mutant) -> Result<MutantOutcome>
 /// Checks that every mutation applies and that every test passes on the unmodified sources, so that a mistake in the
 /// list is reported before the long run starts.
 fn check(mutants: &[Mutant]) -> Result<()> {
-    mutants.iter().try_for_each(|mutant| mutant.mutated().map(drop))?;
-    for test in mutants.iter().map(|mutant| &mutant.found_by).collect::<BTreeSet<_>>() {
+    mutants
+        .iter()
+        .try_for_each(|mutant| mutant.mutated().map(drop))?;
+    for test in mutants
+        .iter()
+        .map(|mutant| &mutant.found_by)
+        .collect::<BTreeSet<_>>()
+    {
         println!("without a mutant: cargo test {test}");
         let output = capture(&mut cargo_test(test, None))?;
         ensure!(
@@ -141,7 +174,8 @@ fn check(mutants: &[Mutant]) -> Result<()> {
 impl Mutant {
     /// Returns the text of the mutant's file before and after the mutation.
     fn mutated(&self) -> Result<(String, String)> {
-        let text = fs::read_to_string(root().join(SOURCES).join(&self.file)).with_context(|| self.name.clone())?;
+        let text = fs::read_to_string(root().join(SOURCES).join(&self.file))
+            .with_context(|| self.name.clone())?;
         let count = text.matches(&self.text).count();
         ensure!(
             count == 1,
@@ -173,16 +207,28 @@ impl Mutant {
         if output.success {
             return Ok(MutantOutcome::Survived(self.survives.clone()));
         }
-        let failed = output.text.lines().filter_map(|line| line.strip_prefix("test ")?.strip_suffix(" ... FAILED"));
+        let failed = output
+            .text
+            .lines()
+            .filter_map(|line| line.strip_prefix("test ")?.strip_suffix(" ... FAILED"));
         let failed: Vec<_> = failed.filter_map(|name| name.rsplit("::").next()).collect();
         // If no test is reported as failed, the test binary timed out or crashed.
         let aborted = || format!("`{}`, which hangs or crashes", self.found_by);
-        let by = if failed.is_empty() { aborted() } else { failed.join(", ") };
-        let seed = output.text.lines().find(|line| line.starts_with("seed ") && line.contains(" fails after "));
+        let by = if failed.is_empty() {
+            aborted()
+        } else {
+            failed.join(", ")
+        };
+        let seed = output
+            .text
+            .lines()
+            .find(|line| line.starts_with("seed ") && line.contains(" fails after "));
         Ok(match seed {
             Some(seed) => MutantOutcome::Killed(format!("{by}: {seed}")),
             // A simulation that timed out has not detected the bug.
-            None if self.seeds.is_some() && failed.is_empty() => MutantOutcome::Survived(self.survives.clone()),
+            None if self.seeds.is_some() && failed.is_empty() => {
+                MutantOutcome::Survived(self.survives.clone())
+            }
             None => MutantOutcome::Killed(by),
         })
     }
@@ -206,8 +252,15 @@ impl fmt::Display for MutantOutcome {
 }
 
 fn table(mutants: &[Mutant], outcomes: &[MutantOutcome]) -> String {
-    let width = mutants.iter().map(|mutant| mutant.name.len()).max().unwrap_or_default();
-    let lines = mutants.iter().zip(outcomes).map(|(mutant, outcome)| format!("{:width$}  {outcome}\n", mutant.name));
+    let width = mutants
+        .iter()
+        .map(|mutant| mutant.name.len())
+        .max()
+        .unwrap_or_default();
+    let lines = mutants
+        .iter()
+        .zip(outcomes)
+        .map(|(mutant, outcome)| format!("{:width$}  {outcome}\n", mutant.name));
     lines.collect()
 }
 
@@ -215,12 +268,15 @@ fn table(mutants: &[Mutant], outcomes: &[MutantOutcome]) -> String {
 fn cargo_test(arguments: &str, seeds: Option<u32>) -> Command {
     let limit = LIMIT + LIMIT_PER_SEED * seeds.unwrap_or(0);
     let mut test = cargo("test --locked --config");
-    test.arg(format!("target.'cfg(unix)'.runner=['timeout', '--signal=KILL', '{limit}']"));
+    test.arg(format!(
+        "target.'cfg(unix)'.runner=['timeout', '--signal=KILL', '{limit}']"
+    ));
     test.args(arguments.split_whitespace());
     // By default the slow tests check only a sample of their inputs, which may miss the mutant.
     test.env("MPCAL_NIGHTLY", "1").env("SEEDS", "700");
     if let Some(seeds) = seeds {
-        test.env("MPCAL_SIMULATIONS", seeds.to_string()).env("MPCAL_SHRINKING", "0");
+        test.env("MPCAL_SIMULATIONS", seeds.to_string())
+            .env("MPCAL_SHRINKING", "0");
     }
     in_copy(&mut test);
     test
@@ -228,7 +284,9 @@ fn cargo_test(arguments: &str, seeds: Option<u32>) -> Command {
 
 /// Makes a cargo command work on the copy of the sources.
 pub(crate) fn in_copy(cargo: &mut Command) -> &mut Command {
-    cargo.current_dir(root().join(SOURCES)).env("CARGO_TARGET_DIR", root().join(TARGET))
+    cargo
+        .current_dir(root().join(SOURCES))
+        .env("CARGO_TARGET_DIR", root().join(TARGET))
 }
 
 struct CapturedOutput {
@@ -239,8 +297,13 @@ struct CapturedOutput {
 /// Runs a command and captures its output. A non-zero exit status is not an error.
 fn capture(command: &mut Command) -> Result<CapturedOutput> {
     let output = command.output().context("cannot run cargo")?;
-    let text = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).concat();
-    Ok(CapturedOutput { success: output.status.success(), text })
+    let text = [output.stdout, output.stderr]
+        .map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+        .concat();
+    Ok(CapturedOutput {
+        success: output.status.success(),
+        text,
+    })
 }
 
 /// Synchronizes the copy of the sources with the repository, which also undoes a mutation left by an interrupted run.
@@ -256,7 +319,10 @@ fn copy_sources() -> Result<()> {
         }
     }
     let own = files(&copy, "--work-tree=. ls-files -z --cached --others")?;
-    for name in own.iter().filter(|name| !root().join(name).is_file() && copy.join(name).is_file()) {
+    for name in own
+        .iter()
+        .filter(|name| !root().join(name).is_file() && copy.join(name).is_file())
+    {
         fs::remove_file(copy.join(name))?;
     }
     Ok(())
@@ -264,8 +330,15 @@ fn copy_sources() -> Result<()> {
 
 /// Runs git with `arguments` in `directory`, and returns the NUL-separated paths that it prints.
 fn files(directory: &Path, arguments: &str) -> Result<Vec<PathBuf>> {
-    let listed = command("git", arguments).current_dir(directory).output().context("cannot run git")?;
-    ensure!(listed.status.success(), "git {arguments}: {}", String::from_utf8_lossy(&listed.stderr));
+    let listed = command("git", arguments)
+        .current_dir(directory)
+        .output()
+        .context("cannot run git")?;
+    ensure!(
+        listed.status.success(),
+        "git {arguments}: {}",
+        String::from_utf8_lossy(&listed.stderr)
+    );
     let names = String::from_utf8(listed.stdout)?;
     Ok(names.split_terminator('\0').map(PathBuf::from).collect())
 }

@@ -79,7 +79,12 @@ impl Nightly {
     /// Runs the full-size suite and then the rounds. Stops at the first failure.
     pub(crate) fn run(&self) -> Result<()> {
         let deadline = Instant::now() + Duration::from_secs(u64::from(self.minutes) * 60);
-        let first_seed = self.seed.unwrap_or_else(|| SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs());
+        let first_seed = self.seed.unwrap_or_else(|| {
+            SystemTime::UNIX_EPOCH
+                .elapsed()
+                .unwrap_or_default()
+                .as_secs()
+        });
         let jar = test::jar()?;
         let tests = |selection: &str| {
             let mut tests = cargo(&format!("{} {selection}", test::ARGUMENTS));
@@ -88,8 +93,13 @@ impl Nightly {
         };
         if !self.rounds_only {
             println!("== the suite at full size");
-            let has_finished = run_until(deadline, tests("").envs(FULL_SIZE))? && run_until(deadline, &tests(SLOW))?;
-            ensure!(has_finished, "the suite did not finish in {} minutes: raise `--minutes`", self.minutes);
+            let has_finished = run_until(deadline, tests("").envs(FULL_SIZE))?
+                && run_until(deadline, &tests(SLOW))?;
+            ensure!(
+                has_finished,
+                "the suite did not finish in {} minutes: raise `--minutes`",
+                self.minutes
+            );
             compat::run_examples()?;
             ci::check(&[ci::Step::Light])?;
             ci::workspace_docs()?;
@@ -97,20 +107,36 @@ impl Nightly {
 
             println!("== generated deployments");
             let seconds = deadline.saturating_duration_since(Instant::now()).as_secs() / 4;
-            Deployments { seed: first_seed, model_count: FUZZED_MODELS, seconds }.run()?;
+            Deployments {
+                seed: first_seed,
+                model_count: FUZZED_MODELS,
+                seconds,
+            }
+            .run()?;
         }
         for round in 0.. {
             let seed = first_seed.wrapping_add(round * SEEDS_PER_ROUND);
             let minutes_left = deadline.saturating_duration_since(Instant::now()).as_secs() / 60;
-            println!("== round {} with seed {seed}, {minutes_left} minutes left", round + 1);
+            println!(
+                "== round {} with seed {seed}, {minutes_left} minutes left",
+                round + 1
+            );
             for selection in RANDOMIZED {
                 let mut tests = tests(selection);
-                tests.envs(WORKLOADS).envs(SEEDS.map(|name| (name, seed.to_string())));
-                let repeat = || format!("to repeat this round: cargo xtask nightly --rounds-only --seed {seed}");
+                tests
+                    .envs(WORKLOADS)
+                    .envs(SEEDS.map(|name| (name, seed.to_string())));
+                let repeat = || {
+                    format!("to repeat this round: cargo xtask nightly --rounds-only --seed {seed}")
+                };
                 let limit = deadline.min(Instant::now() + HANG_LIMIT);
                 if !run_until(limit, &tests).with_context(repeat)? {
                     ensure!(limit == deadline, "a test hangs; {}", repeat());
-                    ensure!(round > 0, "no round finished in {} minutes: raise `--minutes`", self.minutes);
+                    ensure!(
+                        round > 0,
+                        "no round finished in {} minutes: raise `--minutes`",
+                        self.minutes
+                    );
                     println!("== time limit reached: {round} complete rounds from seed {first_seed}, no failure");
                     return Ok(());
                 }
@@ -129,8 +155,16 @@ fn run_until(deadline: Instant, command: &Command) -> Result<bool> {
     // `timeout` signals its own process group, so the servers that tests have started end too. The shell stays in the
     // terminal's group and forwards Ctrl-C to it.
     let mut limited = Command::new("sh");
-    limited.args(["-c", r#"timeout "$@" & trap 'kill $!' INT TERM; wait $!"#, "sh"]);
-    limited.arg(seconds.to_string()).arg(command.get_program()).args(command.get_args()).current_dir(root());
+    limited.args([
+        "-c",
+        r#"timeout "$@" & trap 'kill $!' INT TERM; wait $!"#,
+        "sh",
+    ]);
+    limited
+        .arg(seconds.to_string())
+        .arg(command.get_program())
+        .args(command.get_args())
+        .current_dir(root());
     for (name, value) in command.get_envs() {
         match value {
             Some(value) => limited.env(name, value),

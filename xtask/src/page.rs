@@ -44,10 +44,15 @@ impl Page {
     pub(crate) fn run(self) -> Result<()> {
         match self.part {
             Some(Part::Prepare { install_chromium }) => prepare(install_chromium),
-            Some(Part::Test { command, simulation }) => test(&command, simulation),
+            Some(Part::Test {
+                command,
+                simulation,
+            }) => test(&command, simulation),
             None => {
                 prepare(false)?;
-                run(&mut cargo(&format!("test --quiet --workspace {SIMULATION_TEST}")))?;
+                run(&mut cargo(&format!(
+                    "test --quiet --workspace {SIMULATION_TEST}"
+                )))?;
                 test(&build_command()?, None)
             }
         }
@@ -61,7 +66,8 @@ fn npm(arguments: &str) -> Command {
 }
 
 fn install_packages() -> Result<()> {
-    run(&mut npm("ci --ignore-scripts --loglevel=error")).context("the run page needs Node.js 20.19 or later, and npm")
+    run(&mut npm("ci --ignore-scripts --loglevel=error"))
+        .context("the run page needs Node.js 20.19 or later, and npm")
 }
 
 fn build_command() -> Result<PathBuf> {
@@ -70,11 +76,20 @@ fn build_command() -> Result<PathBuf> {
 }
 
 fn prepare(install_chromium: bool) -> Result<()> {
-    let has_chromium = || env::var_os("CHROMIUM").is_some() || command("chromium", "--version").output().is_ok();
+    let has_chromium =
+        || env::var_os("CHROMIUM").is_some() || command("chromium", "--version").output().is_ok();
     if install_chromium && !has_chromium() {
-        for task in ["update", "install --yes --no-install-recommends chromium fonts-dejavu-core"] {
-            let mut apt = command("apt-get", "-qq -o Acquire::Languages=none -o DPkg::Lock::Timeout=120");
-            run(apt.args(task.split(' ')).env("DEBIAN_FRONTEND", "noninteractive"))?;
+        for task in [
+            "update",
+            "install --yes --no-install-recommends chromium fonts-dejavu-core",
+        ] {
+            let mut apt = command(
+                "apt-get",
+                "-qq -o Acquire::Languages=none -o DPkg::Lock::Timeout=120",
+            );
+            run(apt
+                .args(task.split(' '))
+                .env("DEBIAN_FRONTEND", "noninteractive"))?;
         }
     }
     install_packages()?;
@@ -84,17 +99,25 @@ fn prepare(install_chromium: bool) -> Result<()> {
 fn test(command: &Path, simulation: Option<PathBuf>) -> Result<()> {
     let target = target_directory();
     let simulation = simulation.unwrap_or_else(|| target.join("tmp/simulation.html"));
-    ensure!(command.is_file(), "{} does not exist: build it first", command.display());
+    ensure!(
+        command.is_file(),
+        "{} does not exist: build it first",
+        command.display()
+    );
     ensure!(
         simulation.is_file(),
         "{} does not exist: `cargo test --workspace {SIMULATION_TEST}` writes the page of a failed simulation",
         simulation.display()
     );
-    run(npm("test --silent --").arg(path::absolute(command)?).arg(path::absolute(simulation)?))
+    run(npm("test --silent --")
+        .arg(path::absolute(command)?)
+        .arg(path::absolute(simulation)?))
 }
 
 /// Exports the sequence diagram of a planted Raft bug to `file`.
 pub(crate) fn draw_diagram(file: &Path) -> Result<()> {
     install_packages()?;
-    run(npm("run --silent picture --").arg(build_command()?).arg(file))
+    run(npm("run --silent picture --")
+        .arg(build_command()?)
+        .arg(file))
 }

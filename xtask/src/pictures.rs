@@ -37,7 +37,11 @@ pub(crate) enum Picture {
 /// Redraws the pictures in `only`, or all pictures if it is empty.
 pub(crate) fn redraw(only: &[Picture]) -> Result<()> {
     fs::create_dir_all(root().join(DIRECTORY))?;
-    let pictures = if only.is_empty() { Picture::value_variants() } else { only };
+    let pictures = if only.is_empty() {
+        Picture::value_variants()
+    } else {
+        only
+    };
     pictures.iter().try_for_each(|picture| match picture {
         Picture::Counterexample => counterexample(),
         Picture::Diagram => crate::page::draw_diagram(&root().join(DIRECTORY).join("diagram.svg")),
@@ -47,31 +51,51 @@ pub(crate) fn redraw(only: &[Picture]) -> Result<()> {
 }
 
 fn throughput() -> Result<()> {
-    let chart = throughput::chart(&fs::read_to_string(root().join("raftkv/docs/performance.md"))?)?;
-    Ok(fs::write(root().join(DIRECTORY).join("throughput.svg"), chart)?)
+    let chart = throughput::chart(&fs::read_to_string(
+        root().join("raftkv/docs/performance.md"),
+    )?)?;
+    Ok(fs::write(
+        root().join(DIRECTORY).join("throughput.svg"),
+        chart,
+    )?)
 }
 
 fn counterexample() -> Result<()> {
     run(&mut cargo("build --quiet --package mpcal-build"))?;
     let directory = root().join(LOST_UPDATE_MODEL).with_file_name("");
     let mut verify = command(built("mpcal-build".as_ref()), "");
-    let verify = verify.args(["verify", "counter.tla"]).current_dir(directory);
+    let verify = verify
+        .args(["verify", "counter.tla"])
+        .current_dir(directory);
     let output = verify.output().context("cannot run mpcal-build")?;
     let text = String::from_utf8(output.stdout)?;
-    ensure!(text.contains("is violated"), "the model has no counterexample: {text}");
+    ensure!(
+        text.contains("is violated"),
+        "the model has no counterexample: {text}"
+    );
     // Omit the line with the state counts and elapsed time: it is irrelevant here and would make the picture differ
     // between runs.
-    let steps = text.lines().filter(|line| !line.contains(" states generated"));
-    let lines: Vec<_> = ["$ mpcal-build verify counter.tla"].into_iter().chain(steps).collect();
-    fs::write(root().join(DIRECTORY).join("counterexample.svg"), terminal(&lines))?;
+    let steps = text
+        .lines()
+        .filter(|line| !line.contains(" states generated"));
+    let lines: Vec<_> = ["$ mpcal-build verify counter.tla"]
+        .into_iter()
+        .chain(steps)
+        .collect();
+    fs::write(
+        root().join(DIRECTORY).join("counterexample.svg"),
+        terminal(&lines),
+    )?;
     Ok(())
 }
 
 fn latencies() -> Result<()> {
     run(&mut cargo("build --release --package raftkv"))?;
     let plot = format!("{DIRECTORY}/latencies.svg");
-    Cluster::start(System::Raftkv, &target_directory().join("release/raftkv"))?
-        .bench(Placement::Spread, &format!("--clients {CLIENTS} --duration {SECONDS} --plot {plot}"))?;
+    Cluster::start(System::Raftkv, &target_directory().join("release/raftkv"))?.bench(
+        Placement::Spread,
+        &format!("--clients {CLIENTS} --duration {SECONDS} --plot {plot}"),
+    )?;
     run(command("git", "status --short").arg(DIRECTORY))
 }
 
@@ -80,8 +104,15 @@ fn terminal(lines: &[&str]) -> String {
     const LINE: usize = 18;
     const LETTER: f64 = 7.8;
     const MARGIN: usize = 16;
-    let letters = lines.iter().map(|line| line.chars().count()).max().unwrap_or_default();
-    let (width, height) = (2 * MARGIN + (letters as f64 * LETTER) as usize, 2 * MARGIN + lines.len() * LINE);
+    let letters = lines
+        .iter()
+        .map(|line| line.chars().count())
+        .max()
+        .unwrap_or_default();
+    let (width, height) = (
+        2 * MARGIN + (letters as f64 * LETTER) as usize,
+        2 * MARGIN + lines.len() * LINE,
+    );
     let mut text = String::new();
     for (n, line) in lines.iter().enumerate() {
         let escaped = line.replace('&', "&amp;").replace('<', "&lt;");

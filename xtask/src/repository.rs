@@ -13,14 +13,19 @@ pub(crate) const OPTIMIZED: [&str; 4] = ["mpcal-check", "mpcal-eval", "mpcal-sim
 
 /// Returns the root directory of the repository.
 pub(crate) fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("this crate is in the repository")
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .parent()
+        .expect("this crate is in the repository")
 }
 
 /// Returns the sorted paths of a directory's entries. A relative `directory` is resolved against the repository root.
 pub(crate) fn entries(directory: impl AsRef<Path>) -> Result<Vec<PathBuf>> {
     let directory = root().join(directory);
-    let entries = fs::read_dir(&directory).with_context(|| format!("cannot read {}", directory.display()))?;
-    let mut entries = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+    let entries =
+        fs::read_dir(&directory).with_context(|| format!("cannot read {}", directory.display()))?;
+    let mut entries = entries
+        .map(|entry| Ok(entry?.path()))
+        .collect::<Result<Vec<_>>>()?;
     entries.sort();
     Ok(entries)
 }
@@ -36,7 +41,9 @@ pub(crate) fn examples() -> Result<Vec<PathBuf>> {
 
 /// Returns the names of the published crates, `mpcal-*`.
 pub(crate) fn published() -> Result<Vec<String>> {
-    let names = entries("")?.into_iter().filter_map(|path| Some(path.file_name()?.to_str()?.to_owned()));
+    let names = entries("")?
+        .into_iter()
+        .filter_map(|path| Some(path.file_name()?.to_str()?.to_owned()));
     Ok(names.filter(|name| name.starts_with("mpcal-")).collect())
 }
 
@@ -47,7 +54,10 @@ pub(crate) fn target_directory() -> PathBuf {
 
 /// Returns the path of the debug build of a workspace binary. This function does not build it.
 pub(crate) fn built(name: &OsStr) -> PathBuf {
-    target_directory().join("debug").join(name).with_extension(env::consts::EXE_EXTENSION)
+    target_directory()
+        .join("debug")
+        .join(name)
+        .with_extension(env::consts::EXE_EXTENSION)
 }
 
 /// Returns the models of an example: its `.tla` files that contain an MPCal block.
@@ -61,7 +71,9 @@ pub(crate) fn models(example: &Path) -> Result<Vec<PathBuf>> {
 /// Returns a command that runs in the repository root. `arguments` is split at whitespace.
 pub(crate) fn command(program: impl AsRef<OsStr>, arguments: &str) -> Command {
     let mut command = Command::new(program);
-    command.args(arguments.split_whitespace()).current_dir(root());
+    command
+        .args(arguments.split_whitespace())
+        .current_dir(root());
     command
 }
 
@@ -70,7 +82,9 @@ pub(crate) fn cargo(arguments: &str) -> Command {
     let mut cargo = command(env::var_os("CARGO").unwrap_or("cargo".into()), arguments);
     // Remove the variables that cargo set for xtask itself: inheriting them would make cargo rebuild some crates.
     let is_xtask_variable = |name: &OsStr| {
-        ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix))
+        ["CARGO_PKG_", "CARGO_MANIFEST_"]
+            .iter()
+            .any(|prefix| name.to_string_lossy().starts_with(prefix))
     };
     for (name, _) in env::vars_os().filter(|(name, _)| is_xtask_variable(name)) {
         cargo.env_remove(name);
@@ -82,21 +96,30 @@ pub(crate) fn cargo(arguments: &str) -> Command {
 pub(crate) fn run(command: &mut Command) -> Result<()> {
     let line = command_line(command);
     println!("$ {line}");
-    let status = command.status().with_context(|| format!("cannot run `{line}`"))?;
+    let status = command
+        .status()
+        .with_context(|| format!("cannot run `{line}`"))?;
     ensure!(status.success(), "`{line}` failed: {status}");
     Ok(())
 }
 
 /// Formats a command as a user would type it in a shell.
 fn command_line(command: &Command) -> String {
-    let program = Path::new(command.get_program()).file_stem().unwrap_or_default();
+    let program = Path::new(command.get_program())
+        .file_stem()
+        .unwrap_or_default();
     let words = [program].into_iter().chain(command.get_args());
-    words.map(OsStr::to_string_lossy).collect::<Vec<_>>().join(" ")
+    words
+        .map(OsStr::to_string_lossy)
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// Returns the peak resident memory of a running process in bytes, on Linux.
 pub(crate) fn peak_bytes(process: u32) -> Option<u64> {
     let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
-    let field = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
+    let field = status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmHWM:"))?;
     Some(field.split_whitespace().next()?.parse::<u64>().ok()? << 10)
 }

@@ -52,8 +52,13 @@ impl Suite {
         // Every cargo command gets the same environment, because a difference would rebuild the workspace.
         let cargo = |arguments: &str| {
             let mut cargo = cargo(arguments);
-            cargo.env_remove("TLA2TOOLS_JAR").envs(jar.iter().map(|jar| ("TLA2TOOLS_JAR", jar)));
-            cargo.envs(self.lint.then_some(("RUSTC_WORKSPACE_WRAPPER", "clippy-driver")));
+            cargo
+                .env_remove("TLA2TOOLS_JAR")
+                .envs(jar.iter().map(|jar| ("TLA2TOOLS_JAR", jar)));
+            cargo.envs(
+                self.lint
+                    .then_some(("RUSTC_WORKSPACE_WRAPPER", "clippy-driver")),
+            );
             cargo
         };
         let build = match self.lint {
@@ -64,21 +69,38 @@ impl Suite {
         // therefore run beside them.
         let (regular, (output, others)) = std::thread::scope(|scope| {
             let others = scope.spawn(|| self.run_beside(&cargo, jar.as_deref()));
-            let regular = run(&mut cargo(&format!("{ARGUMENTS} --tests -- --skip {UI_TEST}")));
-            (regular, others.join().expect("running a command does not panic"))
+            let regular = run(&mut cargo(&format!(
+                "{ARGUMENTS} --tests -- --skip {UI_TEST}"
+            )));
+            (
+                regular,
+                others.join().expect("running a command does not panic"),
+            )
         });
         print!("{output}");
         build.and(regular).and(others)
     }
 
     /// Runs the checks that overlap with the test binaries. Returns their output, and the first error.
-    fn run_beside(&self, cargo: &dyn Fn(&str) -> Command, jar: Option<&OsStr>) -> (String, Result<()>) {
+    fn run_beside(
+        &self,
+        cargo: &dyn Fn(&str) -> Command,
+        jar: Option<&OsStr>,
+    ) -> (String, Result<()>) {
         let mut output = String::new();
         let test = |selection: &str| cargo(&format!("{ARGUMENTS} {selection}"));
         let mut results = vec![
-            run_single(&mut test(&format!("--test ui -- --exact {UI_TEST}")), UI_TEST, &mut output),
+            run_single(
+                &mut test(&format!("--test ui -- --exact {UI_TEST}")),
+                UI_TEST,
+                &mut output,
+            ),
             capture(&mut test("--doc"), &mut output),
-            if self.lint { compat::check_api(cargo("")) } else { Ok(()) },
+            if self.lint {
+                compat::check_api(cargo(""))
+            } else {
+                Ok(())
+            },
         ];
         if let Some(jar) = jar {
             let mut ignored = |binary: &str, name: &str, variable: &str, value: OsString| {
@@ -86,7 +108,9 @@ impl Suite {
                 run_single(test.env(variable, value), name, &mut output)
             };
             let modules = tools::standard_modules(jar.as_ref());
-            results.push(modules.and_then(|modules| ignored("compiler", PARSER_TEST, "TLA_CORPUS", modules.into())));
+            results.push(modules.and_then(|modules| {
+                ignored("compiler", PARSER_TEST, "TLA_CORPUS", modules.into())
+            }));
             match tools::path_with_etcdctl() {
                 Ok(path) => results.push(ignored("etcd", ETCDCTL_TEST, "PATH", path)),
                 Err(error) => {
@@ -101,26 +125,50 @@ impl Suite {
 
 /// Runs a cargo build that prints JSON messages. Prints each warning and error, and fails if there is one.
 fn build_without_warnings(mut build: Command) -> Result<()> {
-    let output = build.stderr(Stdio::inherit()).output().context("cannot run cargo")?;
+    let output = build
+        .stderr(Stdio::inherit())
+        .output()
+        .context("cannot run cargo")?;
     let messages = serde_json::Deserializer::from_slice(&output.stdout).into_iter::<Value>();
     let messages = messages.collect::<Result<Vec<_>, _>>()?;
-    let problems: BTreeSet<&str> = messages.iter().filter_map(|line| line["message"]["rendered"].as_str()).collect();
+    let problems: BTreeSet<&str> = messages
+        .iter()
+        .filter_map(|line| line["message"]["rendered"].as_str())
+        .collect();
     problems.iter().for_each(|problem| println!("{problem}"));
-    ensure!(output.status.success() && problems.is_empty(), "Clippy reported the problems above");
+    ensure!(
+        output.status.success() && problems.is_empty(),
+        "Clippy reported the problems above"
+    );
     Ok(())
 }
 
 /// Returns the path of `tla2tools.jar`, or `Err` if Java is missing or the jar cannot be downloaded.
 pub(crate) fn jar() -> Result<OsString> {
-    Command::new("java").arg("-version").output().context("Java is not installed")?;
+    Command::new("java")
+        .arg("-version")
+        .output()
+        .context("Java is not installed")?;
     Ok(tools::jar()?.into())
 }
 
 /// Runs a command that must succeed, and appends everything that it prints to `output`.
 fn capture(command: &mut Command, output: &mut String) -> Result<()> {
-    let Output { status, stdout, stderr } = command.output().context("cannot run cargo")?;
-    output.extend([stderr, stdout].iter().map(|bytes| String::from_utf8_lossy(bytes)));
-    ensure!(status.success(), "cargo failed with the arguments {:?}", command.get_args().collect::<Vec<_>>());
+    let Output {
+        status,
+        stdout,
+        stderr,
+    } = command.output().context("cannot run cargo")?;
+    output.extend(
+        [stderr, stdout]
+            .iter()
+            .map(|bytes| String::from_utf8_lossy(bytes)),
+    );
+    ensure!(
+        status.success(),
+        "cargo failed with the arguments {:?}",
+        command.get_args().collect::<Vec<_>>()
+    );
     Ok(())
 }
 
@@ -128,6 +176,9 @@ fn capture(command: &mut Command, output: &mut String) -> Result<()> {
 fn run_single(test: &mut Command, name: &str, output: &mut String) -> Result<()> {
     let start = output.len();
     capture(test, output)?;
-    ensure!(output[start..].contains(" 1 passed"), "there is no test {name}");
+    ensure!(
+        output[start..].contains(" 1 passed"),
+        "there is no test {name}"
+    );
     Ok(())
 }

@@ -18,7 +18,12 @@ pub(crate) struct Arguments {
     #[arg(value_name = "NAME")]
     only: Vec<String>,
     /// Multiply the length of each run by these factors
-    #[arg(long, value_name = "FACTOR", value_delimiter = ',', default_value = "1")]
+    #[arg(
+        long,
+        value_name = "FACTOR",
+        value_delimiter = ',',
+        default_value = "1"
+    )]
     scale: Vec<f64>,
     /// Validate each run this many times, and report the median
     #[arg(long, value_name = "N", default_value_t = 3)]
@@ -45,8 +50,18 @@ struct Run {
     flags: &'static str,
 }
 
-const fn example(name: &'static str, size: u32, [arguments, constants, flags]: [&'static str; 3]) -> Run {
-    Run { name, size, arguments, constants, flags }
+const fn example(
+    name: &'static str,
+    size: u32,
+    [arguments, constants, flags]: [&'static str; 3],
+) -> Run {
+    Run {
+        name,
+        size,
+        arguments,
+        constants,
+        flags,
+    }
 }
 
 /// The value of each constant that bounds the model for the checker, but not the run.
@@ -81,25 +96,42 @@ impl Run {
     }
 
     fn directory(&self) -> PathBuf {
-        root().join(if self.name == "raftkv" { "" } else { "examples" }).join(self.program())
+        root()
+            .join(if self.name == "raftkv" {
+                ""
+            } else {
+                "examples"
+            })
+            .join(self.program())
     }
 
     /// Returns the TLC configuration for a run of this `size`.
     fn configuration(&self, size: u32) -> String {
         let news: String = (1..=size).map(|n| format!("\"news {n}\", ")).collect();
-        let entries = (1..=size).flat_map(|n| (1..=3).map(move |node| format!("\"news {n} of node {node}\", ")));
-        let constants = self.constants.replace('#', &size.to_string()).replace('*', UNBOUNDED).replace("NEWS", &news);
+        let entries = (1..=size)
+            .flat_map(|n| (1..=3).map(move |node| format!("\"news {n} of node {node}\", ")));
+        let constants = self
+            .constants
+            .replace('#', &size.to_string())
+            .replace('*', UNBOUNDED)
+            .replace("NEWS", &news);
         let slots: Vec<_> = (1..=4 * size).map(|slot| slot.to_string()).collect();
-        let constants = constants.replace("SLOTS", &slots.len().to_string()).replace("EACH", &slots.join(", "));
+        let constants = constants
+            .replace("SLOTS", &slots.len().to_string())
+            .replace("EACH", &slots.join(", "));
         let constants = constants.replace("ENTRIES", &entries.collect::<String>());
-        fs::read_to_string(self.directory().join("trace.cfg"))
-            .unwrap_or_else(|_| format!("SPECIFICATION Spec CONSTANTS {constants} defaultInitValue = defaultInitValue"))
+        fs::read_to_string(self.directory().join("trace.cfg")).unwrap_or_else(|_| {
+            format!("SPECIFICATION Spec CONSTANTS {constants} defaultInitValue = defaultInitValue")
+        })
     }
 
     /// Runs the example, and returns the time in seconds. If `logs` is given, that directory gets the step logs.
     fn record(&self, examples: &Path, size: u32, logs: Option<&Path>) -> Result<f64> {
         let arguments = self.arguments.replace('#', &size.to_string());
-        let mut example = command(examples.join(self.program()), &arguments.replace("--step-log LOGS", ""));
+        let mut example = command(
+            examples.join(self.program()),
+            &arguments.replace("--step-log LOGS", ""),
+        );
         if let Some(logs) = logs {
             let _ = fs::remove_dir_all(logs);
             fs::create_dir_all(logs)?;
@@ -109,8 +141,16 @@ impl Run {
             };
         }
         let start = Instant::now();
-        let output = example.stdin(Stdio::null()).output().with_context(|| format!("cannot run {}", self.program()))?;
-        ensure!(output.status.success(), "{} failed: {}", self.name, String::from_utf8_lossy(&output.stderr));
+        let output = example
+            .stdin(Stdio::null())
+            .output()
+            .with_context(|| format!("cannot run {}", self.program()))?;
+        ensure!(
+            output.status.success(),
+            "{} failed: {}",
+            self.name,
+            String::from_utf8_lossy(&output.stderr)
+        );
         Ok(start.elapsed().as_secs_f64())
     }
 }
@@ -123,58 +163,129 @@ fn validate(
     directory: &Path,
     extra: &str,
 ) -> Result<bool> {
-    check.args(["--message-format", "json", "--config"]).arg(directory.join("trace.cfg")).arg(model);
+    check
+        .args(["--message-format", "json", "--config"])
+        .arg(directory.join("trace.cfg"))
+        .arg(model);
     check.arg(directory.join("steps"));
     let mut timed = |_| {
         let start = Instant::now();
-        check.output().map(|output| (start.elapsed().as_secs_f64(), output)).context("cannot run mpcal-build")
+        check
+            .output()
+            .map(|output| (start.elapsed().as_secs_f64(), output))
+            .context("cannot run mpcal-build")
     };
-    let (seconds, output) = median((0..rounds.max(1)).map(&mut timed).collect::<Result<_>>()?, |(seconds, _)| *seconds);
+    let (seconds, output) = median(
+        (0..rounds.max(1)).map(&mut timed).collect::<Result<_>>()?,
+        |(seconds, _)| *seconds,
+    );
     let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    let (steps, verdict) = (report["steps"].as_f64(), report["verdict"].as_str().unwrap_or_default());
+    let (steps, verdict) = (
+        report["steps"].as_f64(),
+        report["verdict"].as_str().unwrap_or_default(),
+    );
     let steps = steps.with_context(|| {
-        format!("{name}: {}", String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()))
+        format!(
+            "{name}: {}",
+            String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat())
+        )
     })?;
-    println!("| `{name}` | {verdict} | {steps} | {seconds:.2} s | {:.0} |{extra}", steps / seconds);
+    println!(
+        "| `{name}` | {verdict} | {steps} | {seconds:.2} s | {:.0} |{extra}",
+        steps / seconds
+    );
     Ok(verdict == "explained")
 }
 
 /// Records and validates a run of each selected example, and prints a table.
 pub(crate) fn measure(arguments: &Arguments) -> Result<()> {
-    let is_selected = |run: &&Run| arguments.only.is_empty() || arguments.only.iter().any(|name| name == run.program());
+    let is_selected = |run: &&Run| {
+        arguments.only.is_empty() || arguments.only.iter().any(|name| name == run.program())
+    };
     let runs: Vec<_> = RUNS.iter().filter(is_selected).collect();
-    ensure!(!runs.is_empty(), "no example has one of these names: {}", arguments.only.join(", "));
+    ensure!(
+        !runs.is_empty(),
+        "no example has one of these names: {}",
+        arguments.only.join(", ")
+    );
     let target = target_directory();
     if arguments.checker.is_none() {
-        let packages = runs.iter().map(|run| format!("--package={}", run.program()));
+        let packages = runs
+            .iter()
+            .map(|run| format!("--package={}", run.program()));
         run(cargo("build --release --locked --package=mpcal-build").args(packages))?;
     }
-    let examples = std::path::absolute(arguments.examples.clone().unwrap_or_else(|| target.join("release")))?;
-    let checker = std::path::absolute(arguments.checker.clone().unwrap_or_else(|| examples.join("mpcal-build")))?;
-    let check = |flags: &str| (command(&checker, &format!("trace check {flags}")), arguments.rounds);
+    let examples = std::path::absolute(
+        arguments
+            .examples
+            .clone()
+            .unwrap_or_else(|| target.join("release")),
+    )?;
+    let checker = std::path::absolute(
+        arguments
+            .checker
+            .clone()
+            .unwrap_or_else(|| examples.join("mpcal-build")),
+    )?;
+    let check = |flags: &str| {
+        (
+            command(&checker, &format!("trace check {flags}")),
+            arguments.rounds,
+        )
+    };
 
-    let (overhead, lines) = if arguments.overhead > 0 { (" throughput lost |", " --- |") } else { ("", "") };
+    let (overhead, lines) = if arguments.overhead > 0 {
+        (" throughput lost |", " --- |")
+    } else {
+        ("", "")
+    };
     println!("| run | verdict | steps | validation | steps per second |{overhead}");
     println!("| --- | --- | --- | --- | --- |{lines}");
     let stored = root().join("tests/fixtures/traces");
-    let is_accepted = validate("stored mismatch", check("--open wishes"), &stored.join("chain.tla"), &stored, "")?;
+    let is_accepted = validate(
+        "stored mismatch",
+        check("--open wishes"),
+        &stored.join("chain.tla"),
+        &stored,
+        "",
+    )?;
     let mut wrong = Vec::from_iter(is_accepted.then_some("stored mismatch"));
-    for (run, scale) in runs.iter().flat_map(|run| arguments.scale.iter().map(move |scale| (run, scale))) {
-        let (size, directory) =
-            ((f64::from(run.size) * scale).ceil() as u32, target.join("trace-speed").join(run.name));
+    for (run, scale) in runs
+        .iter()
+        .flat_map(|run| arguments.scale.iter().map(move |scale| (run, scale)))
+    {
+        let (size, directory) = (
+            (f64::from(run.size) * scale).ceil() as u32,
+            target.join("trace-speed").join(run.name),
+        );
         let logs = directory.join("steps");
         // Each loss compares two consecutive runs, because the machine's speed drifts.
-        let loss = |_| Ok(1.0 - run.record(&examples, size, None)? / run.record(&examples, size, Some(&logs))?);
-        let losses = (0..arguments.overhead).map(loss).collect::<Result<Vec<f64>>>()?;
-        let extra =
-            if losses.is_empty() { String::new() } else { format!(" {:.1} % |", 100.0 * median(losses, |loss| *loss)) };
+        let loss = |_| {
+            Ok(1.0
+                - run.record(&examples, size, None)? / run.record(&examples, size, Some(&logs))?)
+        };
+        let losses = (0..arguments.overhead)
+            .map(loss)
+            .collect::<Result<Vec<f64>>>()?;
+        let extra = if losses.is_empty() {
+            String::new()
+        } else {
+            format!(" {:.1} % |", 100.0 * median(losses, |loss| *loss))
+        };
         run.record(&examples, size, Some(&logs))?;
         fs::write(directory.join("trace.cfg"), run.configuration(size))?;
-        let model = run.directory().join(run.name.rsplit('/').next().unwrap_or(run.name)).with_extension("tla");
+        let model = run
+            .directory()
+            .join(run.name.rsplit('/').next().unwrap_or(run.name))
+            .with_extension("tla");
         if !validate(run.name, check(run.flags), &model, &directory, &extra)? {
             wrong.push(run.name);
         }
     }
-    ensure!(wrong.is_empty(), "these runs have the wrong verdict: {}", wrong.join(", "));
+    ensure!(
+        wrong.is_empty(),
+        "these runs have the wrong verdict: {}",
+        wrong.join(", ")
+    );
     Ok(())
 }

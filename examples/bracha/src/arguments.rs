@@ -18,7 +18,13 @@ pub struct Arguments {
     pub role: Option<Role>,
 
     /// Number of broadcasts; the nodes take turns as the sender
-    #[arg(long, global = true, value_name = "N", default_value_t = 200, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 200,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(1..=100_000))]
     pub broadcasts: i64,
 

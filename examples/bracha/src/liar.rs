@@ -11,13 +11,21 @@ use crate::node::{topics, value, Topic};
 
 /// Runs the Byzantine node `id` until the future is dropped.
 pub async fn run(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64) -> Result<()> {
-    let mut liar: Liar<Topic, Str> =
-        Liar::open(id, &cluster.nodes, &keys, cluster.constants.production_identity()).await?;
+    let mut liar: Liar<Topic, Str> = Liar::open(
+        id,
+        &cluster.nodes,
+        &keys,
+        cluster.constants.production_identity(),
+    )
+    .await?;
     for topic in topics(&cluster.constants) {
         match topic.0 / 4 % 4 {
             0 => {} // Stay silent.
             1 => liar.send_garbage().await,
-            _ => liar.equivocate(&topic, &[Some(value(topic.0)), Some("lies".into())]).await?,
+            _ => {
+                liar.equivocate(&topic, &[Some(value(topic.0)), Some("lies".into())])
+                    .await?
+            }
         }
     }
     loop {

@@ -35,10 +35,16 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { role, broadcasts, keys, base_port } = Arguments::parse();
+    let Arguments {
+        role,
+        broadcasts,
+        keys,
+        base_port,
+    } = Arguments::parse();
     let temporary = tempfile::tempdir()?;
     let own = role.map_or(1..=NODES, |(Role::Node { id } | Role::Liar { id })| id..=id);
-    let keys = loopback::keys::exchange(keys.as_deref().unwrap_or(temporary.path()), own, NODES).await?;
+    let keys =
+        loopback::keys::exchange(keys.as_deref().unwrap_or(temporary.path()), own, NODES).await?;
     let cluster = node::cluster(broadcasts, base_port);
     match role {
         None => run_all(&cluster, keys).await,
@@ -49,13 +55,18 @@ async fn main() -> Result<()> {
 
 /// Runs the honest node `id` and prints the values that it delivers.
 async fn run_node(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64) -> Result<()> {
-    let deployment = deployment(keys).serve(|node| submit(node, Duration::ZERO)).serve(|node| async move {
-        for (broadcast, delivered) in (1..).zip(deliveries(&node)?) {
-            println!("{broadcast}: {}", delivered.receive().await.as_str());
-        }
-        Ok(())
-    });
-    loopback::launch(&deployment, cluster, Some(id)).await?.run().await?;
+    let deployment = deployment(keys)
+        .serve(|node| submit(node, Duration::ZERO))
+        .serve(|node| async move {
+            for (broadcast, delivered) in (1..).zip(deliveries(&node)?) {
+                println!("{broadcast}: {}", delivered.receive().await.as_str());
+            }
+            Ok(())
+        });
+    loopback::launch(&deployment, cluster, Some(id))
+        .await?
+        .run()
+        .await?;
     Ok(())
 }
 
@@ -64,9 +75,15 @@ async fn run_all(cluster: &Cluster<Constants>, keys: Keyring<i64>) -> Result<()>
     let check = async {
         let mut running = loopback::liar::start_honest(&deployment(keys.clone()), cluster).await?;
         for node in running.nodes() {
-            submit(node.handle(), Duration::ZERO).await.map_err(|error| anyhow!(error))?;
+            submit(node.handle(), Duration::ZERO)
+                .await
+                .map_err(|error| anyhow!(error))?;
         }
-        let nodes: Vec<_> = running.nodes().iter().map(|node| deliveries(node)).collect::<Result<_, _>>()?;
+        let nodes: Vec<_> = running
+            .nodes()
+            .iter()
+            .map(|node| deliveries(node))
+            .collect::<Result<_, _>>()?;
         running.watch(check(&cluster.constants, &nodes)).await
     };
     tokio::select! {
@@ -92,16 +109,24 @@ async fn check(constants: &Constants, nodes: &[Vec<OutputReceiver<Str>>]) -> Res
             let delivered = timeout(TIMEOUT, node[index].receive())
                 .await
                 .with_context(|| format!("timed out waiting for broadcast {broadcast}"))?;
-            ensure!(delivered == value(broadcast), "{delivered:?} was delivered as broadcast {broadcast}");
+            ensure!(
+                delivered == value(broadcast),
+                "{delivered:?} was delivered as broadcast {broadcast}"
+            );
         }
         arrived += 1;
     }
     let seconds = started.elapsed().as_secs_f64();
-    println!("{arrived} broadcasts of honest nodes arrived everywhere, {:.0} a second", f64::from(arrived) / seconds);
+    println!(
+        "{arrived} broadcasts of honest nodes arrived everywhere, {:.0} a second",
+        f64::from(arrived) / seconds
+    );
     let (count, mut delivered) = (liar_broadcasts.len(), 0);
     for index in liar_broadcasts {
         let received: Vec<_> = nodes.iter().map(|node| node[index].try_receive()).collect();
-        let Some(first) = received.iter().flatten().next() else { continue };
+        let Some(first) = received.iter().flatten().next() else {
+            continue;
+        };
         for (node, received) in nodes.iter().zip(&received) {
             let received = match received {
                 Some(received) => received.clone(),
@@ -109,7 +134,10 @@ async fn check(constants: &Constants, nodes: &[Vec<OutputReceiver<Str>>]) -> Res
                     .await
                     .context("only some honest nodes delivered a broadcast")?,
             };
-            ensure!(received == *first, "honest nodes delivered different values: {first:?} and {received:?}");
+            ensure!(
+                received == *first,
+                "honest nodes delivered different values: {first:?} and {received:?}"
+            );
         }
         delivered += 1;
     }

@@ -26,7 +26,8 @@ pub fn value(broadcast: i64) -> Str {
 
 /// Returns all topics: each combination of a broadcast and a message kind.
 pub fn topics(constants: &Constants) -> impl Iterator<Item = Topic> {
-    (1..=constants.num_broadcasts).flat_map(|broadcast| [INITIAL, ECHO, READY].map(|kind| (broadcast, kind)))
+    (1..=constants.num_broadcasts)
+        .flat_map(|broadcast| [INITIAL, ECHO, READY].map(|kind| (broadcast, kind)))
 }
 
 /// Describes the nodes on 127.0.0.1.
@@ -37,7 +38,9 @@ pub fn cluster(broadcasts: i64, base_port: u16) -> Cluster<Constants> {
 
 /// Returns the definition of an honest node.
 pub fn deployment(keys: Keyring<i64>) -> Deployment {
-    model::deployment().bind_said(move |member| member.signed(&keys, topics(member.constants()))).unpair_wish()
+    model::deployment()
+        .bind_said(move |member| member.signed(&keys, topics(member.constants())))
+        .unpair_wish()
 }
 
 /// Submits the value of each broadcast to `node`, which uses it if it is the sender. Waits for `pause` after each.
@@ -53,5 +56,8 @@ pub async fn submit(node: NodeHandle<Constants>, pause: Duration) -> Result<(), 
 
 /// Returns, for each broadcast, the receiver of the value that `node` delivers.
 pub fn deliveries(node: &NodeHandle<Constants>) -> Result<Vec<OutputReceiver<Str>>> {
-    node.processes().iter().map(MemberHandle::delivered).collect()
+    node.processes()
+        .iter()
+        .map(MemberHandle::delivered)
+        .collect()
 }

@@ -17,9 +17,12 @@ fn honest_nodes_agree_under_faults() {
     let summary = simulation::check(2, |mut simulation| {
         let (cluster, keys) = (node::cluster(40, 8000), loopback::keys::fixed(NODES));
         let constants = cluster.constants.clone();
-        let deployment = node::deployment(keys.clone()).serve(|node| node::submit(node, Duration::from_millis(10)));
+        let deployment = node::deployment(keys.clone())
+            .serve(|node| node::submit(node, Duration::from_millis(10)));
         let honest = simulation.deploy_except(&deployment, &cluster, &["node-4"]);
-        simulation.node("liar", move || liar::run(cluster.clone(), keys.clone(), LIAR));
+        simulation.node("liar", move || {
+            liar::run(cluster.clone(), keys.clone(), LIAR)
+        });
         // The nodes submit values for 400 ms, so the faults strike while broadcasts are under way.
         let (during, per_minute) = (Duration::from_millis(300), 1000.0);
         let faults = Faults {

@@ -46,15 +46,27 @@ struct Arguments {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { server, servers, changes, base_port } = Arguments::parse();
+    let Arguments {
+        server,
+        servers,
+        changes,
+        base_port,
+    } = Arguments::parse();
     let deployment = server::deployment(servers, false);
     let cluster = server::cluster(&deployment, base_port)?;
     if let Some(id) = server {
-        loopback::launch(&deployment.serve_server(serve_stdin), cluster, Some(id)).await?.run().await?;
+        loopback::launch(&deployment.serve_server(serve_stdin), cluster, Some(id))
+            .await?
+            .run()
+            .await?;
         return Ok(());
     }
     let mut running = loopback::launch(&deployment, cluster, None).await?;
-    let pages = running.processes().iter().map(Page::new).collect::<Result<_, _>>()?;
+    let pages = running
+        .processes()
+        .iter()
+        .map(Page::new)
+        .collect::<Result<_, _>>()?;
     running.watch(measure::run(pages, changes)).await
 }
 
@@ -68,7 +80,12 @@ async fn serve_stdin(server: ServerHandle) -> Result<(), BoxError> {
             ["label", key, text] => (ChangeKind::Label, 0, key, text),
             _ => return None,
         };
-        Some(Change { kind, by, key: key.into(), text: text.into() })
+        Some(Change {
+            kind,
+            by,
+            key: key.into(),
+            text: text.into(),
+        })
     });
     loop {
         tokio::select! {

@@ -33,7 +33,9 @@ async fn measure_latency(pages: &mut [Page], changes: i64) -> Result<Vec<Duratio
         // Alternate between upvotes and downvotes.
         let by = if number % 2 == 0 { 1 } else { -1 };
         let started = Instant::now();
-        pages[number as usize % pages.len()].submit(ChangeKind::Vote, by).await;
+        pages[number as usize % pages.len()]
+            .submit(ChangeKind::Vote, by)
+            .await;
         wait_for(pages, |seen| seen.votes == (by + 1) / 2).await?;
         times.push(started.elapsed());
     }
@@ -57,13 +59,22 @@ async fn measure_throughput(pages: &mut [Page], changes: i64) -> Result<(Duratio
 
 async fn wait_for(pages: &mut [Page], condition: impl Fn(&Seen) -> bool) -> Result<()> {
     for page in pages {
-        timeout(TIMEOUT, page.wait_for(&condition)).await.context("timed out waiting for a server to converge")?;
+        timeout(TIMEOUT, page.wait_for(&condition))
+            .await
+            .context("timed out waiting for a server to converge")?;
     }
     Ok(())
 }
 
 impl Page {
     async fn submit(&self, kind: ChangeKind, by: i64) {
-        self.changes.send(Change { kind, by, key: "".into(), text: "".into() }).await;
+        self.changes
+            .send(Change {
+                kind,
+                by,
+                key: "".into(),
+                text: "".into(),
+            })
+            .await;
     }
 }

@@ -4,12 +4,14 @@ use std::time::Duration;
 
 use mpcal_runtime::deploy::{BindContext, BoxError, Cluster, Result};
 use mpcal_runtime::resource::{
-    Crdt, GrowOnlyCounter, Input, InputSender, LastWriterWinsMap, Output, OutputReceiver, PnCounter, Replica,
+    Crdt, GrowOnlyCounter, Input, InputSender, LastWriterWinsMap, Output, OutputReceiver,
+    PnCounter, Replica,
 };
 use mpcal_runtime::value::{Function, Str};
 
 use crate::model::{
-    self, Change, Constants, Deployment, GrowOnly, LastWriterWins, Screen, Seen, ServerHandle, UpAndDown, Wish,
+    self, Change, Constants, Deployment, GrowOnly, LastWriterWins, Screen, Seen, ServerHandle,
+    UpAndDown, Wish,
 };
 
 /// Implements the model's CRDT mapping macros with replicas. Each replica merges its peers' updates in the background.
@@ -31,13 +33,18 @@ pub fn deployment(servers: i64, is_durable: bool) -> Deployment {
         .constants(Constants::for_production(servers))
         .bind_looks(move |server| replica::<GrowOnlyCounter>(server, is_durable.then_some("looks")))
         .bind_votes(move |server| replica::<PnCounter>(server, is_durable.then_some("votes")))
-        .bind_labels(move |server| replica::<LastWriterWinsMap<Str, Str>>(server, is_durable.then_some("labels")))
+        .bind_labels(move |server| {
+            replica::<LastWriterWinsMap<Str, Str>>(server, is_durable.then_some("labels"))
+        })
         .bind_wish(BindContext::input::<Change>)
         .bind_screen(BindContext::output::<Seen>)
 }
 
 /// Returns a replica that the log stores under `name`, or that is kept in memory if `name` is `None`.
-fn replica<C: Crdt>(server: &BindContext<Constants, i64>, name: Option<&str>) -> Result<Replica<C>, BoxError> {
+fn replica<C: Crdt>(
+    server: &BindContext<Constants, i64>,
+    name: Option<&str>,
+) -> Result<Replica<C>, BoxError> {
     name.map_or_else(|| server.replica(), |name| server.durable_replica(name))
 }
 
@@ -64,8 +71,17 @@ pub struct Page {
 impl Page {
     /// Returns the page of `server`.
     pub fn new(server: &ServerHandle) -> Result<Self> {
-        let seen = Seen { done: 0, looks: 0, votes: 0, labels: Function::new() };
-        Ok(Self { changes: server.handle("wish")?, shown: server.handle("screen")?, seen })
+        let seen = Seen {
+            done: 0,
+            looks: 0,
+            votes: 0,
+            labels: Function::new(),
+        };
+        Ok(Self {
+            changes: server.handle("wish")?,
+            shown: server.handle("screen")?,
+            seen,
+        })
     }
 
     /// Waits until the page changes and returns its new state.

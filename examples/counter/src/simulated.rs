@@ -34,10 +34,16 @@ impl Workload {
     /// The count must be between the number of confirmed views and the number of submitted views, because a crash can
     /// lose a view that is not yet confirmed.
     fn has_converged(&self) -> bool {
-        let [Some(first), others @ ..] = &self.shown else { return false };
-        let same = |seen: &Seen| (seen.looks, seen.votes, &seen.labels) == (first.looks, first.votes, &first.labels);
+        let [Some(first), others @ ..] = &self.shown else {
+            return false;
+        };
+        let same = |seen: &Seen| {
+            (seen.looks, seen.votes, &seen.labels) == (first.looks, first.votes, &first.labels)
+        };
         let is_exact = (self.confirmed..=self.looks).contains(&first.looks);
-        self.submitted == CHANGES && is_exact && others.iter().all(|seen| seen.as_ref().is_some_and(same))
+        self.submitted == CHANGES
+            && is_exact
+            && others.iter().all(|seen| seen.as_ref().is_some_and(same))
     }
 }
 
@@ -46,10 +52,20 @@ fn servers_converge_under_faults() {
     let summary = simulation::check(3, |mut simulation| {
         let workload = Arc::new(Mutex::new(Workload::default()));
         let shared = workload.clone();
-        let deployment = server::deployment(3, true).serve_server(move |server| run_user(server, shared.clone()));
-        simulation.deploy_cluster(&deployment, &server::cluster(&deployment, 8000).expect("the constants are valid"));
+        let deployment = server::deployment(3, true)
+            .serve_server(move |server| run_user(server, shared.clone()));
+        simulation.deploy_cluster(
+            &deployment,
+            &server::cluster(&deployment, 8000).expect("the constants are valid"),
+        );
         let during = Duration::from_secs(20);
-        simulation.faults(Faults { during, power_losses: 10.0, kills: 10.0, partitions: 10.0, ..Faults::default() });
+        simulation.faults(Faults {
+            during,
+            power_losses: 10.0,
+            kills: 10.0,
+            partitions: 10.0,
+            ..Faults::default()
+        });
         simulation.run(|_| async move {
             while !workload.lock().has_converged() {
                 sleep(Duration::from_secs(1)).await;
@@ -79,7 +95,12 @@ async fn run_user(server: ServerHandle, workload: Arc<Mutex<Workload>>) -> Resul
         let kind = [ChangeKind::Look, ChangeKind::Vote, ChangeKind::Label][number as usize % 3];
         let is_look = i64::from(kind == ChangeKind::Look);
         workload.lock().looks += is_look;
-        let change = Change { kind, by: number % 2 * 2 - 1, key: "about".into(), text: number.to_string().into() };
+        let change = Change {
+            kind,
+            by: number % 2 * 2 - 1,
+            key: "about".into(),
+            text: number.to_string().into(),
+        };
         page.changes.send(change).await;
         done += 1;
         page.wait_for(|seen| seen.done == done).await;

@@ -20,12 +20,24 @@ pub struct Arguments {
     pub role: Option<Role>,
 
     /// Number of consumers
-    #[arg(long, global = true, value_name = "N", default_value_t = 3, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 3,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(1..=1000))]
     pub consumers: i64,
 
     /// Number of items
-    #[arg(long, global = true, value_name = "N", default_value_t = 300, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 300,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(0..=1_000_000_000))]
     pub items: i64,
 
@@ -69,11 +81,19 @@ impl Arguments {
         let arguments = Self::parse();
         match arguments.role {
             Some(_) if arguments.bench => Self::command()
-                .error(ErrorKind::ArgumentConflict, "--bench runs all processes and takes no role")
+                .error(
+                    ErrorKind::ArgumentConflict,
+                    "--bench runs all processes and takes no role",
+                )
                 .exit(),
             Some(Role::Consumer { id }) if !(1..=arguments.consumers).contains(&id) => {
-                let message = format!("invalid value '{id}' for '<ID>': {id} is not in 1..={}", arguments.consumers);
-                Self::command().error(ErrorKind::ValueValidation, message).exit()
+                let message = format!(
+                    "invalid value '{id}' for '<ID>': {id} is not in 1..={}",
+                    arguments.consumers
+                );
+                Self::command()
+                    .error(ErrorKind::ValueValidation, message)
+                    .exit()
             }
             _ => arguments,
         }

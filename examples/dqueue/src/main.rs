@@ -22,13 +22,27 @@ mod model {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { role, consumers, items, bench: is_bench, base_port } = Arguments::read();
+    let Arguments {
+        role,
+        consumers,
+        items,
+        bench: is_bench,
+        base_port,
+    } = Arguments::read();
     if is_bench {
         return bench(base_port).await;
     }
-    let deployment = model::deployment().constants(Constants { num_consumers: consumers, num_items: items });
+    let deployment = model::deployment().constants(Constants {
+        num_consumers: consumers,
+        num_items: items,
+    });
     let started = Instant::now();
-    let mut nodes = loopback::launch(&deployment, deployment.loopback(base_port)?, role.map(Role::id)).await?;
+    let mut nodes = loopback::launch(
+        &deployment,
+        deployment.loopback(base_port)?,
+        role.map(Role::id),
+    )
+    .await?;
     nodes.run().await?;
     if !matches!(role, Some(Role::Producer)) {
         report(&nodes.processes(), started.elapsed())?;
@@ -36,7 +50,10 @@ async fn main() -> Result<()> {
     match role {
         _ if nodes.is_interrupted() => {}
         None => {
-            ensure!(all_done(&nodes.processes())?.into_iter().eq(1..=items), "an item was lost or done twice");
+            ensure!(
+                all_done(&nodes.processes())?.into_iter().eq(1..=items),
+                "an item was lost or done twice"
+            );
             println!("each item was done once");
         }
         Some(Role::Producer) => println!("every consumer knows that there is nothing left"),
@@ -49,14 +66,22 @@ async fn main() -> Result<()> {
 async fn bench(base_port: u16) -> Result<()> {
     println!("consumers  connections  items a second");
     for (round, (consumers, sharing)) in (0..).zip([(1, 1), (3, 1), (20, 20)]) {
-        let deployment = model::deployment().constants(Constants { num_consumers: consumers, num_items: 200_000 });
+        let deployment = model::deployment().constants(Constants {
+            num_consumers: consumers,
+            num_items: 200_000,
+        });
         // Use different ports in each round, because the previous round's ports may not be free yet.
-        let cluster = deployment.loopback(base_port + 10 * round)?.colocate("consumers", 1..=sharing);
+        let cluster = deployment
+            .loopback(base_port + 10 * round)?
+            .colocate("consumers", 1..=sharing);
         let (started, connections) = (Instant::now(), cluster.nodes.len() - 1);
         let mut nodes = loopback::launch(&deployment, cluster, None).await?;
         nodes.run().await?;
         let done = all_done(&nodes.processes())?.len() as f64;
-        println!("{consumers:>9}  {connections:>11}  {:>14.0}", done / started.elapsed().as_secs_f64());
+        println!(
+            "{consumers:>9}  {connections:>11}  {:>14.0}",
+            done / started.elapsed().as_secs_f64()
+        );
         if nodes.is_interrupted() {
             break;
         }
@@ -84,6 +109,9 @@ fn report(consumers: &[ConsumerHandle], elapsed: Duration) -> Result<()> {
         }
         count += done;
     }
-    println!("{count} items in {elapsed:.0?}: {:.0} a second", count as f64 / elapsed.as_secs_f64());
+    println!(
+        "{count} items in {elapsed:.0?}: {:.0} a second",
+        count as f64 / elapsed.as_secs_f64()
+    );
     Ok(())
 }

@@ -11,7 +11,10 @@ use tokio::time::sleep;
 use crate::all_done;
 use crate::model::{self, Constants};
 
-const CONSTANTS: Constants = Constants { num_consumers: 3, num_items: 1000 };
+const CONSTANTS: Constants = Constants {
+    num_consumers: 3,
+    num_items: 1000,
+};
 
 #[test]
 fn each_item_is_done_once_under_faults() {
@@ -34,7 +37,10 @@ fn each_item_is_done_once_under_faults() {
             while all_done(&consumers)?.len() < items as usize {
                 sleep(Duration::from_millis(100)).await;
             }
-            ensure!(all_done(&consumers)?.into_iter().eq(1..=items), "an item was lost or done twice");
+            ensure!(
+                all_done(&consumers)?.into_iter().eq(1..=items),
+                "an item was lost or done twice"
+            );
             Ok(())
         })
     });

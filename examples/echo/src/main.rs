@@ -17,7 +17,10 @@ mod model {
     mpcal_runtime::include_model!("echo");
 }
 
-const CONSTANTS: Constants = Constants { num_callers: 3, rounds: 1000 };
+const CONSTANTS: Constants = Constants {
+    num_callers: 3,
+    rounds: 1000,
+};
 
 /// Run an echo server and three callers over TCP on loopback
 #[derive(Parser)]
@@ -44,8 +47,14 @@ async fn main() -> Result<()> {
     let started = Instant::now();
     nodes.run().await?;
     if process.is_none() && !nodes.is_interrupted() {
-        let (calls, seconds) = (CONSTANTS.num_callers * CONSTANTS.rounds, started.elapsed().as_secs_f64());
-        println!("every caller was answered: {calls} calls, {:.0} a second", calls as f64 / seconds);
+        let (calls, seconds) = (
+            CONSTANTS.num_callers * CONSTANTS.rounds,
+            started.elapsed().as_secs_f64(),
+        );
+        println!(
+            "every caller was answered: {calls} calls, {:.0} a second",
+            calls as f64 / seconds
+        );
     }
     Ok(())
 }

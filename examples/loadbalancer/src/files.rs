@@ -28,11 +28,17 @@ impl MappingMacro for Files {
     type Write = File;
 
     fn read(&mut self, _: &mut Section, name: &Str) -> StepResult<File> {
-        Ok(self.0.get(name).cloned().unwrap_or_else(|| File { version: NO_VERSION, parts: Seq::new() }))
+        Ok(self.0.get(name).cloned().unwrap_or_else(|| File {
+            version: NO_VERSION,
+            parts: Seq::new(),
+        }))
     }
 
     fn write(&mut self, _: &mut Section, _: &Str, _: File) -> StepResult<()> {
-        Err(Error::Resource("cannot write a file: a server's files are read-only".to_owned()).into())
+        Err(
+            Error::Resource("cannot write a file: a server's files are read-only".to_owned())
+                .into(),
+        )
     }
 }
 
@@ -40,22 +46,37 @@ impl MappingMacro for Files {
 pub fn split(content: &[u8]) -> File {
     let mut hasher = DefaultHasher::new();
     content.hash(&mut hasher);
-    let parts = content.chunks(PART_SIZE).map(|part| Parts::new(Bytes::copy_from_slice(part))).collect();
-    File { version: Str::from(format!("{:016x}", hasher.finish())), parts }
+    let parts = content
+        .chunks(PART_SIZE)
+        .map(|part| Parts::new(Bytes::copy_from_slice(part)))
+        .collect();
+    File {
+        version: Str::from(format!("{:016x}", hasher.finish())),
+        parts,
+    }
 }
 
 /// Concatenates `parts`.
 pub fn join(parts: &Seq<Parts>) -> Vec<u8> {
-    parts.iter().map(|part| &part[..]).collect::<Vec<_>>().concat()
+    parts
+        .iter()
+        .map(|part| &part[..])
+        .collect::<Vec<_>>()
+        .concat()
 }
 
 /// Loads the regular files in `directory`.
 pub fn read(directory: &Path) -> Result<Files> {
     let mut files = Vec::new();
-    for entry in fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))? {
+    for entry in
+        fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))?
+    {
         let entry = entry?;
         if entry.file_type()?.is_file() {
-            files.push((Str::from(entry.file_name().to_string_lossy().into_owned()), split(&fs::read(entry.path())?)));
+            files.push((
+                Str::from(entry.file_name().to_string_lossy().into_owned()),
+                split(&fs::read(entry.path())?),
+            ));
         }
     }
     Ok(files.into_iter().collect())

@@ -51,19 +51,29 @@ struct Arguments {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { process, fetches, files, base_port } = Arguments::parse();
+    let Arguments {
+        process,
+        fetches,
+        files,
+        base_port,
+    } = Arguments::parse();
     if process.is_none() {
         return run_all(base_port, fetches).await;
     }
     let (deployment, cluster) = describe(base_port, move |_| files::read(&files))?;
-    loopback::launch(&deployment.serve_client(serve_stdin), cluster, process).await?.run().await?;
+    loopback::launch(&deployment.serve_client(serve_stdin), cluster, process)
+        .await?
+        .run()
+        .await?;
     Ok(())
 }
 
 /// Downloads and prints each file that is named on standard input.
 async fn serve_stdin(client: ClientHandle) -> Result<(), BoxError> {
     let mut commands = read_commands("the name of a file, without spaces", |words| {
-        <[&str; 1]>::try_from(words).ok().map(|[name]| name.to_owned())
+        <[&str; 1]>::try_from(words)
+            .ok()
+            .map(|[name]| name.to_owned())
     });
     while let Some(name) = commands.recv().await {
         match fetch(&client, &name).await {
@@ -79,7 +89,11 @@ async fn serve_stdin(client: ClientHandle) -> Result<(), BoxError> {
 /// Server 1 is killed after a third of the downloads have started, and restarts with newer files after two thirds.
 async fn run_all(base_port: u16, fetches: u64) -> Result<()> {
     let has_started = AtomicBool::new(false);
-    let load = move |id| Ok(workload::files(id == 1 && has_started.swap(true, Ordering::Relaxed)));
+    let load = move |id| {
+        Ok(workload::files(
+            id == 1 && has_started.swap(true, Ordering::Relaxed),
+        ))
+    };
     let (deployment, cluster) = describe(base_port, load)?;
     let mut nodes = loopback::launch(&deployment, cluster, None).await?;
     let workload = Arc::new(Workload::new(fetches));

@@ -30,17 +30,24 @@ pub fn describe(
     base_port: u16,
     load: impl Fn(i64) -> Result<Files> + Send + Sync + 'static,
 ) -> Result<(Deployment, Cluster<Constants>)> {
-    let deployment = model::deployment().constants(Constants::for_production(SERVERS, CLIENTS, TRIES));
+    let deployment =
+        model::deployment().constants(Constants::for_production(SERVERS, CLIENTS, TRIES));
     let mut cluster = deployment.loopback(base_port)?.timer("late", RETRY_TIMEOUT);
     cluster.settings.failure_detector.interval = Duration::from_millis(50);
     cluster.settings.failure_detector.timeout = Duration::from_millis(200);
-    Ok((deployment.bind_files(move |server| Ok(load(server.id())?)), cluster))
+    Ok((
+        deployment.bind_files(move |server| Ok(load(server.id())?)),
+        cluster,
+    ))
 }
 
 /// Downloads the file `name` through `client`. Returns the complete file or an error, never a part of it.
 pub async fn fetch(client: &ClientHandle, name: &str) -> Result<Vec<u8>> {
     let told = client.wish()?.call(name.into(), TIMEOUT).await?;
-    ensure!(told.version != ANY_VERSION, "cannot fetch {name}: no server returned all parts of one version");
+    ensure!(
+        told.version != ANY_VERSION,
+        "cannot fetch {name}: no server returned all parts of one version"
+    );
     ensure!(told.version != NO_VERSION, "there is no file {name}");
     Ok(join(&told.parts))
 }

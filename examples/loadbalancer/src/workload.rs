@@ -27,7 +27,14 @@ fn content(file: u64, is_new: bool) -> Vec<u8> {
 
 /// Generates all files, in their old or their new version.
 pub fn files(is_new: bool) -> Files {
-    (0..FILES).map(|file| (Str::from(format!("file-{file}")), split(&content(file, is_new)))).collect()
+    (0..FILES)
+        .map(|file| {
+            (
+                Str::from(format!("file-{file}")),
+                split(&content(file, is_new)),
+            )
+        })
+        .collect()
 }
 
 /// A fixed number of downloads that the clients share, and their results.
@@ -51,18 +58,29 @@ struct Results {
 impl Workload {
     /// Creates a workload of `fetches` downloads.
     pub fn new(fetches: u64) -> Self {
-        Self { fetches, requested: watch::Sender::new(0), results: Mutex::default() }
+        Self {
+            fetches,
+            requested: watch::Sender::new(0),
+            results: Mutex::default(),
+        }
     }
 
     /// Waits until the given number of thirds of all downloads have started. For example, `2` waits for two thirds.
     pub async fn wait_for_thirds(&self, thirds: u64) -> Result<()> {
-        self.requested.subscribe().wait_for(|requested| requested * 3 >= self.fetches * thirds).await?;
+        self.requested
+            .subscribe()
+            .wait_for(|requested| requested * 3 >= self.fetches * thirds)
+            .await?;
         Ok(())
     }
 
     /// Runs the downloads on `clients` and prints the results. A random delay of up to `pause` precedes each
     /// download.
-    pub async fn fetch(self: &Arc<Self>, clients: Vec<ClientHandle>, pause: Duration) -> Result<()> {
+    pub async fn fetch(
+        self: &Arc<Self>,
+        clients: Vec<ClientHandle>,
+        pause: Duration,
+    ) -> Result<()> {
         let (started, mut tasks) = (Instant::now(), JoinSet::new());
         for client in clients {
             tasks.spawn(self.clone().run_client(client, pause));
@@ -70,8 +88,20 @@ impl Workload {
         while let Some(done) = tasks.join_next().await {
             done??;
         }
-        let (seconds, Results { bytes, old, new, errors }) = (started.elapsed().as_secs_f64(), &*self.results.lock());
-        println!("{} files in {seconds:.2} s, {:.0} MB a second", self.fetches, *bytes as f64 / 1e6 / seconds);
+        let (
+            seconds,
+            Results {
+                bytes,
+                old,
+                new,
+                errors,
+            },
+        ) = (started.elapsed().as_secs_f64(), &*self.results.lock());
+        println!(
+            "{} files in {seconds:.2} s, {:.0} MB a second",
+            self.fetches,
+            *bytes as f64 / 1e6 / seconds
+        );
         println!("{old} had the old version, {new} the new version, none mixed; {errors} failed");
         Ok(())
     }

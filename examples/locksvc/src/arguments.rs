@@ -20,12 +20,24 @@ pub struct Arguments {
     pub role: Option<Role>,
 
     /// Number of clients
-    #[arg(long, global = true, value_name = "N", default_value_t = 5, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 5,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(1..=1000))]
     pub clients: i64,
 
     /// Number of times that each client takes the lock
-    #[arg(long, global = true, value_name = "N", default_value_t = 20, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 20,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(0..=1_000_000_000))]
     pub rounds: i64,
 
@@ -83,8 +95,13 @@ impl Arguments {
         }
         match arguments.role {
             Some(Role::Client { id }) if !(1..=arguments.clients).contains(&id) => {
-                let message = format!("invalid value '{id}' for '<ID>': {id} is not in 1..={}", arguments.clients);
-                Self::command().error(ErrorKind::ValueValidation, message).exit()
+                let message = format!(
+                    "invalid value '{id}' for '<ID>': {id} is not in 1..={}",
+                    arguments.clients
+                );
+                Self::command()
+                    .error(ErrorKind::ValueValidation, message)
+                    .exit()
             }
             _ => arguments,
         }

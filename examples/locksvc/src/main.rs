@@ -30,10 +30,18 @@ mod model {
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
     let arguments = Arguments::read();
-    let register = Register::new(Duration::from_millis(arguments.work), arguments.quiet || arguments.json);
+    let register = Register::new(
+        Duration::from_millis(arguments.work),
+        arguments.quiet || arguments.json,
+    );
     let deployment = deployment(&arguments, register.clone());
     let process = arguments.role.map(Role::id);
-    let mut nodes = loopback::launch(&deployment, deployment.loopback(arguments.base_port)?, process).await?;
+    let mut nodes = loopback::launch(
+        &deployment,
+        deployment.loopback(arguments.base_port)?,
+        process,
+    )
+    .await?;
     // The server never terminates, so wait only for the clients.
     let counters = nodes.run_processes::<ClientHandle>().await?;
     if process == Some(SERVER) {
@@ -46,20 +54,31 @@ async fn main() -> Result<()> {
 fn deployment(arguments: &Arguments, register: Arc<Register>) -> Deployment {
     let rounds = arguments.rounds;
     model::deployment()
-        .constants(Constants { num_clients: arguments.clients })
+        .constants(Constants {
+            num_clients: arguments.clients,
+        })
         .bind_holding(move |client| Ok(Work::new(client.id(), register.clone())))
         .bind_rounds(move |_| Ok(Shared::new(rounds)))
 }
 
 /// Prints the result. Fails if `register` has lost an update.
 fn report(register: &Register, counters: Counters, as_json: bool) -> Result<()> {
-    let report = Report::new(register.operations(), register.count(), register.elapsed(), counters);
+    let report = Report::new(
+        register.operations(),
+        register.count(),
+        register.elapsed(),
+        counters,
+    );
     if as_json {
         println!("{}", serde_json::to_string(&report)?);
     } else {
         println!("{report}");
     }
-    ensure!(report.lost == 0, "mutual exclusion was violated: {} updates were lost", report.lost);
+    ensure!(
+        report.lost == 0,
+        "mutual exclusion was violated: {} updates were lost",
+        report.lost
+    );
     Ok(())
 }
 
@@ -72,7 +91,11 @@ mod tests {
     fn one_client_at_a_time_holds_the_lock() {
         let holders = |v: &VariablesSnapshot| v.holding.iter().filter(|(_, holds)| **holds).count();
         let checker = mpcal_check::checker::<Variables>(Constants::checked()).allow_deadlock();
-        let report = checker.invariant("MutualExclusion", move |v| holders(v) <= 1).run();
-        report.expect("the model has initial states").expect_no_violation();
+        let report = checker
+            .invariant("MutualExclusion", move |v| holders(v) <= 1)
+            .run();
+        report
+            .expect("the model has initial states")
+            .expect_no_violation();
     }
 }

@@ -38,12 +38,22 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { operations, lost, seconds, operations_per_second, steps, retries } = self;
+        let Self {
+            operations,
+            lost,
+            seconds,
+            operations_per_second,
+            steps,
+            retries,
+        } = self;
         writeln!(
             f,
             "the lock was taken {operations} times in {seconds:.3} s: {operations_per_second:.0} times a second"
         )?;
-        writeln!(f, "the clients made {steps} steps and had to wait {retries} times")?;
+        writeln!(
+            f,
+            "the clients made {steps} steps and had to wait {retries} times"
+        )?;
         write!(f, "the unprotected counter lost {lost} updates")
     }
 }

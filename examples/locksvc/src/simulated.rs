@@ -32,7 +32,10 @@ fn one_client_at_a_time_holds_the_lock_under_faults() {
             while register.operations() < arguments.rounds * arguments.clients {
                 sleep(Duration::from_millis(100)).await;
             }
-            ensure!(register.count() == register.operations(), "mutual exclusion was violated");
+            ensure!(
+                register.count() == register.operations(),
+                "mutual exclusion was violated"
+            );
             Ok(())
         })
     });

@@ -23,7 +23,13 @@ impl Register {
     /// Creates a counter at zero. Each increment waits for `pause` between its read and its write.
     pub fn new(pause: Duration, quiet: bool) -> Arc<Self> {
         let (count, operations) = Default::default();
-        Arc::new(Self { count, operations, pause, quiet, started: Instant::now() })
+        Arc::new(Self {
+            count,
+            operations,
+            pause,
+            quiet,
+            started: Instant::now(),
+        })
     }
 
     /// Returns the counter's value.
@@ -44,7 +50,10 @@ impl Register {
 
     async fn increment(&self, client: i64) {
         if !self.quiet {
-            println!("{:>6} ms  client {client} holds the lock", self.elapsed().as_millis());
+            println!(
+                "{:>6} ms  client {client} holds the lock",
+                self.elapsed().as_millis()
+            );
         }
         let before = self.count();
         if self.pause.is_zero() {
@@ -74,7 +83,14 @@ struct WorkCell {
 impl Work {
     /// Creates the resource for client `id`.
     pub fn new(id: i64, register: Arc<Register>) -> Self {
-        Self { cell: Arc::new(WorkCell { core: CellHeader::new(), id, register, busy: Shared::new(false) }) }
+        Self {
+            cell: Arc::new(WorkCell {
+                core: CellHeader::new(),
+                id,
+                register,
+                busy: Shared::new(false),
+            }),
+        }
     }
 }
 

@@ -19,28 +19,44 @@ use tokio::time::sleep;
 ///
 /// # Errors
 /// Fails if the directory is not writable, or if a file does not contain a valid public key.
-pub async fn exchange(directory: &Path, own: RangeInclusive<i64>, node_count: i64) -> Result<Keyring<i64>> {
+pub async fn exchange(
+    directory: &Path,
+    own: RangeInclusive<i64>,
+    node_count: i64,
+) -> Result<Keyring<i64>> {
     let (mut signing, mut public) = (Vec::new(), Vec::new());
     let path = |id: i64| directory.join(format!("{id}.public"));
     for id in own {
         let (key, path) = (SigningKey::from_bytes(&random_bytes()?), path(id));
-        fs::write(&path, key.verifying_key().to_bytes()).with_context(|| format!("cannot write {}", path.display()))?;
+        fs::write(&path, key.verifying_key().to_bytes())
+            .with_context(|| format!("cannot write {}", path.display()))?;
         signing.push((id, key));
     }
     for id in 1..=node_count {
         let bytes = loop {
-            if let Some(bytes) = fs::read(path(id)).ok().and_then(|bytes| bytes.try_into().ok()) {
+            if let Some(bytes) = fs::read(path(id))
+                .ok()
+                .and_then(|bytes| bytes.try_into().ok())
+            {
                 break bytes;
             }
             sleep(Duration::from_millis(20)).await;
         };
         let invalid = || format!("{} does not contain a valid public key", path(id).display());
-        public.push((id, VerifyingKey::from_bytes(&bytes).ok().with_context(invalid)?));
+        public.push((
+            id,
+            VerifyingKey::from_bytes(&bytes)
+                .ok()
+                .with_context(invalid)?,
+        ));
     }
     Ok(Keyring::new(signing, public))
 }
 
 /// Returns predictable keys for the nodes from 1 to `node_count`, which make a simulation reproducible.
 pub fn fixed(node_count: i64) -> Keyring<i64> {
-    Keyring::new((1..=node_count).map(|id| (id, SigningKey::from_bytes(&[id as u8; 32]))), [])
+    Keyring::new(
+        (1..=node_count).map(|id| (id, SigningKey::from_bytes(&[id as u8; 32]))),
+        [],
+    )
 }

@@ -17,9 +17,12 @@ pub async fn launch<M: Deployable>(
     mut cluster: Cluster<M::Constants>,
     process: Option<i64>,
 ) -> Result<RunningCluster<M::Constants>> {
-    (cluster.settings.peer_wait, cluster.settings.drain) = (Duration::from_secs(9), Duration::from_secs(1));
+    (cluster.settings.peer_wait, cluster.settings.drain) =
+        (Duration::from_secs(9), Duration::from_secs(1));
     let mut nodes = match deployment.launch(&cluster, process).await {
-        Err(error) if error.is_port_unavailable() => return Err(anyhow!("{error}, see --base-port")),
+        Err(error) if error.is_port_unavailable() => {
+            return Err(anyhow!("{error}, see --base-port"))
+        }
         launched => launched?,
     };
     if let Some(id) = process {

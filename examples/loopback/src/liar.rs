@@ -24,7 +24,11 @@ const CHANNEL: &str = "said";
 pub fn cluster<C>(constants: C, base_port: u16, node_count: i64, process_count: i64) -> Cluster<C> {
     let node = |(id, port): (i64, u16)| {
         let processes = (id..=process_count).step_by(node_count as usize);
-        NodeSpec::new(format!("node-{id}"), SocketAddr::from((Ipv4Addr::LOCALHOST, port)), processes)
+        NodeSpec::new(
+            format!("node-{id}"),
+            SocketAddr::from((Ipv4Addr::LOCALHOST, port)),
+            processes,
+        )
     };
     Cluster::new(constants, (1..=node_count).zip(base_port..).map(node))
 }
@@ -39,7 +43,11 @@ pub async fn start_honest<M: Deployable>(
 ) -> Result<RunningCluster<M::Constants>> {
     let mut running = launch(deployment, cluster.clone(), Some(1)).await?;
     for id in 2..cluster.nodes.len() as i64 {
-        running.insert(launch(deployment, cluster.clone(), Some(id)).await?.take(cluster.node_of(id)?)?);
+        running.insert(
+            launch(deployment, cluster.clone(), Some(id))
+                .await?
+                .take(cluster.node_of(id)?)?,
+        );
     }
     Ok(running)
 }
@@ -70,18 +78,48 @@ impl<T: Data, V: Data> Liar<T, V> {
     ///
     /// # Errors
     /// Fails if the node's port is in use, or if `keys` lacks its signing key.
-    pub async fn open(id: i64, nodes: &[NodeSpec], keys: &Keyring<i64>, model: Identity) -> Result<Self> {
-        let key = keys.signing_key(&id).with_context(|| format!("node {id} has no signing key"))?.clone();
+    pub async fn open(
+        id: i64,
+        nodes: &[NodeSpec],
+        keys: &Keyring<i64>,
+        model: Identity,
+    ) -> Result<Self> {
+        let key = keys
+            .signing_key(&id)
+            .with_context(|| format!("node {id} has no signing key"))?
+            .clone();
         let own = &nodes[id as usize - 1].address;
-        let port = own.listen().await.with_context(|| format!("cannot listen on {own}, see --base-port"))?;
-        let addresses: Peers<i64> = (1..).zip(nodes.iter().map(|node| node.address.channel(CHANNEL))).collect();
-        let mailboxes = Mailboxes::builder(&MailboxConfig { model, ..MailboxConfig::default() });
-        let network = mailboxes.listener(Channels::new(port).listener(CHANNEL)).local([id]).peers(&addresses).open()?;
-        Ok(Self { id, key, addresses, network, random: Rng::with_seed(7) })
+        let port = own
+            .listen()
+            .await
+            .with_context(|| format!("cannot listen on {own}, see --base-port"))?;
+        let addresses: Peers<i64> = (1..)
+            .zip(nodes.iter().map(|node| node.address.channel(CHANNEL)))
+            .collect();
+        let mailboxes = Mailboxes::builder(&MailboxConfig {
+            model,
+            ..MailboxConfig::default()
+        });
+        let network = mailboxes
+            .listener(Channels::new(port).listener(CHANNEL))
+            .local([id])
+            .peers(&addresses)
+            .open()?;
+        Ok(Self {
+            id,
+            key,
+            addresses,
+            network,
+            random: Rng::with_seed(7),
+        })
     }
 
     fn peers(&self) -> Vec<i64> {
-        self.addresses.to_map().into_keys().filter(|process| *process != self.id).collect()
+        self.addresses
+            .to_map()
+            .into_keys()
+            .filter(|process| *process != self.id)
+            .collect()
     }
 
     /// Sends each peer a signed message about `topic`. The value is picked at random from `choices` for each peer, so
@@ -92,7 +130,11 @@ impl<T: Data, V: Data> Liar<T, V> {
     pub async fn equivocate(&mut self, topic: &T, choices: &[Option<V>]) -> Result<()> {
         for to in self.peers() {
             if let Some(Some(value)) = self.random.choice(choices) {
-                self.send(to, Statement::new(self.id, topic.clone(), value.clone(), &self.key)).await?;
+                self.send(
+                    to,
+                    Statement::new(self.id, topic.clone(), value.clone(), &self.key),
+                )
+                .await?;
             }
         }
         Ok(())
@@ -104,7 +146,8 @@ impl<T: Data, V: Data> Liar<T, V> {
     /// Fails if the mailbox has failed.
     pub async fn receive(&mut self) -> Result<Statement<i64, T, V>> {
         loop {
-            let statements = commit_with_retry(|section| self.network.read(section, &self.id)).await?;
+            let statements =
+                commit_with_retry(|section| self.network.read(section, &self.id)).await?;
             let first = statements.iter().next().cloned();
             if let Some(statement) = first {
                 return Ok(statement);
@@ -119,7 +162,14 @@ impl<T: Data, V: Data> Liar<T, V> {
     /// Fails if a message cannot be sent.
     pub async fn forge(&mut self, statement: &Statement<i64, T, V>, value: V) -> Result<()> {
         for to in self.peers() {
-            self.send(to, Statement { value: value.clone(), ..statement.clone() }).await?;
+            self.send(
+                to,
+                Statement {
+                    value: value.clone(),
+                    ..statement.clone()
+                },
+            )
+            .await?;
             self.send(to, statement.clone()).await?;
         }
         Ok(())
@@ -127,7 +177,9 @@ impl<T: Data, V: Data> Liar<T, V> {
 
     /// Connects to every process and sends it random bytes.
     pub async fn send_garbage(&mut self) {
-        let bytes: Vec<u8> = (0..self.random.usize(1..1000)).map(|_| self.random.u8(..)).collect();
+        let bytes: Vec<u8> = (0..self.random.usize(1..1000))
+            .map(|_| self.random.u8(..))
+            .collect();
         for address in self.addresses.to_map().values() {
             if let Ok(stream) = address.connect().await {
                 let (_reader, mut writer) = stream.into_split();

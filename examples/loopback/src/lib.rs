@@ -14,7 +14,10 @@ pub use crate::launch::launch;
 ///
 /// `parse` receives the words of a line. If it returns `None`, the line is skipped and an error that includes `usage`
 /// is printed.
-pub fn read_commands<T: Send + 'static>(usage: &'static str, parse: fn(&[&str]) -> Option<T>) -> Receiver<T> {
+pub fn read_commands<T: Send + 'static>(
+    usage: &'static str,
+    parse: fn(&[&str]) -> Option<T>,
+) -> Receiver<T> {
     let (sender, receiver) = channel(1);
     // Use a dedicated thread: with tokio's `stdin`, the program could not exit until the next line arrives.
     std::thread::spawn(move || {

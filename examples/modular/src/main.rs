@@ -35,12 +35,24 @@ pub struct Arguments {
     role: Option<Role>,
 
     /// Number of clients per node
-    #[arg(long, global = true, value_name = "N", default_value_t = 16, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 16,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(1..=10_000))]
     clients: i64,
 
     /// Number of put and get pairs per client between two kills
-    #[arg(long, global = true, value_name = "N", default_value_t = 20, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 20,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(1..=1_000_000))]
     rounds: i64,
 
@@ -66,15 +78,26 @@ enum Role {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { role, clients, rounds, base_port } = Arguments::parse();
+    let Arguments {
+        role,
+        clients,
+        rounds,
+        base_port,
+    } = Arguments::parse();
     let writers = Writers::new(clients, rounds)?;
     let (deployment, cluster) = describe(base_port)?;
     let temporary = tempfile::tempdir()?;
-    let (id, data) = role.map_or((None, temporary.path().to_owned()), |Role::Node { id, data }| (Some(id), data));
+    let (id, data) = role.map_or(
+        (None, temporary.path().to_owned()),
+        |Role::Node { id, data }| (Some(id), data),
+    );
     let mut nodes = loopback::launch(&deployment, cluster.data(data), id).await?;
     match id {
         None => demo::run(&deployment, nodes, writers).await,
-        Some(id) => nodes.run_during(serve(connect(&nodes.process(id)?)?, writers)).await.map(drop),
+        Some(id) => nodes
+            .run_during(serve(connect(&nodes.process(id)?)?, writers))
+            .await
+            .map(drop),
     }
 }
 

@@ -11,7 +11,9 @@ use mpcal_runtime::deploy::{seam, BindContext, Cluster};
 use mpcal_runtime::resource::Delivery::Relaxed;
 use mpcal_runtime::resource::{Client, Each, Input, Mailboxes, Output};
 
-use crate::consensus::{self, Constants, Deployment, Inbox, InboxRead as Message, Post, ServerHandle};
+use crate::consensus::{
+    self, Constants, Deployment, Inbox, InboxRead as Message, Post, ServerHandle,
+};
 use crate::store::{self, Answer, AnswerRecord, Command, ReplicaHandle, Wish};
 
 /// Relaxed mailboxes may lose messages, which the consensus model allows.
@@ -48,7 +50,11 @@ pub fn describe(base_port: u16) -> Result<(Deployment, Cluster<Constants>)> {
         .bind_answer(BindContext::output);
     let deployment = consensus::deployment()
         .constants(Constants::for_production(NODES))
-        .embed(move |outer| store.clone().constants(store::Constants::for_production(outer.num_servers)))
+        .embed(move |outer| {
+            store
+                .clone()
+                .constants(store::Constants::for_production(outer.num_servers))
+        })
         .stored_as("Server(_).term", "term")
         .stored_as("Server(_).origin", "origin")
         .stored_as("Server(_).log", "log")
@@ -56,13 +62,25 @@ pub fn describe(base_port: u16) -> Result<(Deployment, Cluster<Constants>)> {
         .bind_decided(decided)
         .bind_inbox(|server| Ok(server.mailboxes(Relaxed)?))
         .bind_send(|server| Ok(Each(server.mailboxes(Relaxed)?)));
-    let cluster = deployment.loopback(base_port)?.name_nodes("node").timer("heartbeat", HEARTBEAT);
-    let cluster = cluster.timer("election", ELECTION).resource("election", |timer| timer.jitter = Some(ELECTION));
-    Ok((deployment, cluster.resource("network", |network| network.max_frame = Some(MAX_MESSAGE))))
+    let cluster = deployment
+        .loopback(base_port)?
+        .name_nodes("node")
+        .timer("heartbeat", HEARTBEAT);
+    let cluster = cluster
+        .timer("election", ELECTION)
+        .resource("election", |timer| timer.jitter = Some(ELECTION));
+    Ok((
+        deployment,
+        cluster.resource("network", |network| network.max_frame = Some(MAX_MESSAGE)),
+    ))
 }
 
 /// Connects to the replica beside `server`. Call this once after each start, because the handle takes all answers.
 pub fn connect(server: &ServerHandle) -> Result<Clients> {
     let replica: ReplicaHandle = server.embedded()?;
-    Ok(Client::new(replica.handle("wish")?, replica.handle("answer")?, |a: &AnswerRecord| (a.client, a.number)))
+    Ok(Client::new(
+        replica.handle("wish")?,
+        replica.handle("answer")?,
+        |a: &AnswerRecord| (a.client, a.number),
+    ))
 }

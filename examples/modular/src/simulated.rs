@@ -18,9 +18,18 @@ fn each_put_is_applied_once_under_faults() {
         let (deployment, cluster) = describe(8000).expect("the constants are valid");
         let turns = Arc::new(AtomicU32::new(0));
         let counted = turns.clone();
-        simulation.deploy_cluster(&deployment.serve_server(move |server| work(server, counted.clone())), &cluster);
+        simulation.deploy_cluster(
+            &deployment.serve_server(move |server| work(server, counted.clone())),
+            &cluster,
+        );
         let during = Duration::from_secs(20);
-        simulation.faults(Faults { during, power_losses: 10.0, kills: 10.0, partitions: 10.0, ..Faults::default() });
+        simulation.faults(Faults {
+            during,
+            power_losses: 10.0,
+            kills: 10.0,
+            partitions: 10.0,
+            ..Faults::default()
+        });
         simulation.run(|_| async move {
             while turns.load(Ordering::Relaxed) < 30 {
                 sleep(Duration::from_secs(1)).await;

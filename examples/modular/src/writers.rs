@@ -41,7 +41,11 @@ struct Writer {
 impl Writers {
     pub fn new(clients: i64, rounds: i64) -> Result<Self> {
         let first = (unique()? >> 2) as i64;
-        Ok(Self { clients, rounds, first })
+        Ok(Self {
+            clients,
+            rounds,
+            first,
+        })
     }
 
     /// Runs the workload and prints its throughput.
@@ -54,7 +58,13 @@ impl Writers {
         for index in 0..count {
             let id = self.first + index;
             let (key, number) = (Str::from(format!("key of {id}")), 0);
-            let writer = Writer { id, key, number, replicas: replicas.to_vec(), index: index as usize };
+            let writer = Writer {
+                id,
+                key,
+                number,
+                replicas: replicas.to_vec(),
+                index: index as usize,
+            };
             tasks.spawn(writer.work(self.rounds));
         }
         while let Some(done) = tasks.join_next().await {
@@ -62,7 +72,10 @@ impl Writers {
         }
         self.first += count;
         let (commands, seconds) = (2 * self.rounds * count, started.elapsed().as_secs_f64());
-        println!("{commands} commands in {seconds:.2} s, {:.0} a second", commands as f64 / seconds);
+        println!(
+            "{commands} commands in {seconds:.2} s, {:.0} a second",
+            commands as f64 / seconds
+        );
         Ok(())
     }
 }
@@ -87,7 +100,13 @@ impl Writer {
     async fn call(&mut self, op: Str, value: Str) -> Result<Entry> {
         self.number += 1;
         let key = (self.id, self.number);
-        let command = Command { client: self.id, number: self.number, op, key: self.key.clone(), value };
+        let command = Command {
+            client: self.id,
+            number: self.number,
+            op,
+            key: self.key.clone(),
+            value,
+        };
         let answered = async {
             loop {
                 let replica = &self.replicas[self.index % self.replicas.len()];
@@ -98,6 +117,8 @@ impl Writer {
                 }
             }
         };
-        Ok(timeout(TIMEOUT, answered).await.context("timed out waiting for any replica to answer")??)
+        Ok(timeout(TIMEOUT, answered)
+            .await
+            .context("timed out waiting for any replica to answer")??)
     }
 }

@@ -9,7 +9,9 @@ use mpcal_runtime::resource::Delivery::Relaxed;
 use mpcal_runtime::resource::{Each, Input, Mailboxes, Nested, Output, Protocol};
 use mpcal_runtime::value::{Set, Str};
 
-use crate::growset::{self, Answers, AnswersRecord, Broadcast, News, ReplicaHandle, Request, RequestKind, Requests};
+use crate::growset::{
+    self, Answers, AnswersRecord, Broadcast, News, ReplicaHandle, Request, RequestKind, Requests,
+};
 use crate::petition::{self, DeskHandle, GrowOnlySet};
 
 /// Implements the `GrowOnlySet` mapping macro, which specifies the petition's set of signatures. The implementation
@@ -27,11 +29,19 @@ impl Protocol for AsSet {
     type Answer = AnswersRecord;
 
     fn read(&self, number: i64, _: &i64) -> Request {
-        Request { kind: RequestKind::Read, number, elements: Set::new() }
+        Request {
+            kind: RequestKind::Read,
+            number,
+            elements: Set::new(),
+        }
     }
 
     fn write(&self, number: i64, _: &i64, elements: Set<Str>) -> Request {
-        Request { kind: RequestKind::Add, number, elements }
+        Request {
+            kind: RequestKind::Add,
+            number,
+            elements,
+        }
     }
 
     fn answer(&self, AnswersRecord { number, elements }: AnswersRecord) -> Option<(i64, Set<Str>)> {
@@ -73,7 +83,12 @@ pub fn replicas(count: i64) -> growset::Deployment {
 
 /// Returns the resource that accesses the set through `replica`.
 pub fn signatures(replica: &ReplicaHandle) -> Result<Nested<AsSet>> {
-    Ok(Nested::new(AsSet, replica.handle("requests")?, replica.handle("answers")?, 8))
+    Ok(Nested::new(
+        AsSet,
+        replica.handle("requests")?,
+        replica.handle("answers")?,
+        8,
+    ))
 }
 
 /// Returns the desks, each with its replica of the set, and their layout on the ports from `base_port`.

@@ -57,30 +57,55 @@ struct Arguments {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { desk, visits, names, data, base_port } = Arguments::parse();
+    let Arguments {
+        desk,
+        visits,
+        names,
+        data,
+        base_port,
+    } = Arguments::parse();
     let temporary = tempfile::tempdir()?;
     let data = data.unwrap_or_else(|| temporary.path().to_owned());
     let (deployment, cluster) = describe(base_port)?;
     let mut nodes = loopback::launch(&deployment, cluster.data(data), desk).await?;
     if let Some(id) = desk {
-        return nodes.run_during(serve_stdin(nodes.process(id)?)).await.map(drop);
+        return nodes
+            .run_during(serve_stdin(nodes.process(id)?))
+            .await
+            .map(drop);
     }
     let names = names.unwrap_or(u64::from(visits) / 3 + 1);
     let (started, visitors) = (Instant::now(), Visitors::new(visits as usize, names, 3));
-    let visit = |id| nodes.process(id).map(|desk| visitors.visit(desk, Duration::ZERO));
+    let visit = |id| {
+        nodes
+            .process(id)
+            .map(|desk| visitors.visit(desk, Duration::ZERO))
+    };
     let (first, second, third) = (visit(1)?, visit(2)?, visit(3)?);
-    nodes.watch(async { tokio::try_join!(first, second, third) }).await?;
-    let (seconds, count) =
-        (started.elapsed().as_secs_f64(), visitors.agreed_count().context("the desks report different counts")?);
-    println!("{visits} visits in {seconds:.2} s, {:.0} a second", f64::from(visits) / seconds);
+    nodes
+        .watch(async { tokio::try_join!(first, second, third) })
+        .await?;
+    let (seconds, count) = (
+        started.elapsed().as_secs_f64(),
+        visitors
+            .agreed_count()
+            .context("the desks report different counts")?,
+    );
+    println!(
+        "{visits} visits in {seconds:.2} s, {:.0} a second",
+        f64::from(visits) / seconds
+    );
     println!("every desk has the same {count} signatures: nobody was counted twice");
     Ok(())
 }
 
 /// Signs the petition with each name read from standard input.
 async fn serve_stdin(desk: DeskHandle) -> Result<()> {
-    let mut commands =
-        read_commands("a name without spaces", |words| <[&str; 1]>::try_from(words).ok().map(|[name]| Str::from(name)));
+    let mut commands = read_commands("a name without spaces", |words| {
+        <[&str; 1]>::try_from(words)
+            .ok()
+            .map(|[name]| Str::from(name))
+    });
     while let Some(name) = commands.recv().await {
         println!("{} have signed", sign(&desk, name).await?);
     }

@@ -24,7 +24,13 @@ fn each_name_is_counted_once_under_faults() {
         });
         simulation.deploy_cluster(&deployment, &cluster);
         let during = Duration::from_secs(20);
-        simulation.faults(Faults { during, power_losses: 10.0, kills: 10.0, partitions: 10.0, ..Faults::default() });
+        simulation.faults(Faults {
+            during,
+            power_losses: 10.0,
+            kills: 10.0,
+            partitions: 10.0,
+            ..Faults::default()
+        });
         simulation.run(|_| async move {
             while visitors.agreed_count().is_none() {
                 sleep(Duration::from_secs(1)).await;
@@ -39,16 +45,21 @@ fn each_name_is_counted_once_under_faults() {
 /// mapping macro allows.
 #[test]
 fn nested_set_refines_its_mapping_macro() {
-    let constants = Constants { num_desks: 2, ..Constants::checked() };
-    let summary = RefinementTest::<Variables, GrowOnlySetOverSignatures>::new(constants).cases(8).check_nodes(
-        |id: i64| async move {
+    let constants = Constants {
+        num_desks: 2,
+        ..Constants::checked()
+    };
+    let summary = RefinementTest::<Variables, GrowOnlySetOverSignatures>::new(constants)
+        .cases(8)
+        .check_nodes(|id: i64| async move {
             let set = replicas(2);
-            let mut node = set.launch(&set.loopback(8000)?.timer("tick", PERIOD), Some(id)).await?;
+            let mut node = set
+                .launch(&set.loopback(8000)?.timer("tick", PERIOD), Some(id))
+                .await?;
             let resource = signatures(&node.process(id)?);
             tokio::spawn(async move { node.join().await });
             resource
-        },
-    );
+        });
     println!("{summary}");
     assert_eq!(summary.open, 0, "{summary}");
 }

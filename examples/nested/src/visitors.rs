@@ -34,7 +34,12 @@ struct History {
 impl Visitors {
     /// Creates a workload of `visits` visits to `desks` desks, by visitors with `names` distinct names.
     pub fn new(visits: usize, names: u64, desks: usize) -> Self {
-        Self { visits, names, desks, history: Mutex::default() }
+        Self {
+            visits,
+            names,
+            desks,
+            history: Mutex::default(),
+        }
     }
 
     /// Returns the final number of signatures once all visits have finished and every desk reports that number. Returns
@@ -43,8 +48,12 @@ impl Visitors {
         let history = self.history.lock();
         let count = history.came.len();
         let is_known = history.reported.len() == self.desks
-            && history.reported.values().all(|reported| *reported as usize == count);
-        (is_known && history.visits >= self.visits && history.signed == history.came).then_some(count)
+            && history
+                .reported
+                .values()
+                .all(|reported| *reported as usize == count);
+        (is_known && history.visits >= self.visits && history.signed == history.came)
+            .then_some(count)
     }
 
     /// Sends visitors to `desk` until all desks agree. A random delay of up to `pause` follows each visit.
@@ -55,8 +64,15 @@ impl Visitors {
             let name = {
                 let mut history = self.history.lock();
                 history.visits += 1;
-                let again = history.came.difference(&history.signed).next().or(history.came.first()).copied();
-                let name = again.filter(|_| history.visits > self.visits).unwrap_or(random.u64(..self.names));
+                let again = history
+                    .came
+                    .difference(&history.signed)
+                    .next()
+                    .or(history.came.first())
+                    .copied();
+                let name = again
+                    .filter(|_| history.visits > self.visits)
+                    .unwrap_or(random.u64(..self.names));
                 history.came.insert(name);
                 name
             };

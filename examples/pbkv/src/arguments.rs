@@ -21,7 +21,13 @@ pub struct Arguments {
     pub role: Option<Role>,
 
     /// Number of clients; must be the same for all processes
-    #[arg(long, global = true, value_name = "N", default_value_t = 64, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 64,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(1..=10_000))]
     pub clients: i64,
 
@@ -68,7 +74,9 @@ impl Arguments {
         let arguments = Self::parse();
         if matches!(arguments.role, Some(Role::Server { .. })) && arguments.data.is_none() {
             let message = "a server needs `--data DIRECTORY` to keep its state across crashes";
-            Self::command().error(ErrorKind::MissingRequiredArgument, message).exit()
+            Self::command()
+                .error(ErrorKind::MissingRequiredArgument, message)
+                .exit()
         }
         arguments
     }

@@ -19,13 +19,24 @@ pub struct Client {
 impl Client {
     /// Connects to `process`. The commands get sequence numbers above `number`.
     pub fn new(process: &ClientHandle, number: i64) -> Result<Self> {
-        Ok(Self { commands: process.handle("wish")?, told: process.handle("told")?, number })
+        Ok(Self {
+            commands: process.handle("wish")?,
+            told: process.handle("told")?,
+            number,
+        })
     }
 
     /// Submits a command and waits for its result.
     pub async fn call(&mut self, kind: RequestKind, key: &Str, value: Str) -> ToldRecord {
         self.number += 1;
-        self.commands.send(Command { kind, key: key.clone(), value, number: self.number }).await;
+        self.commands
+            .send(Command {
+                kind,
+                key: key.clone(),
+                value,
+                number: self.number,
+            })
+            .await;
         self.told.receive().await
     }
 }

@@ -19,12 +19,20 @@ use crate::work::Workload;
 const MAX_DOWNTIME: Duration = Duration::from_secs(3);
 
 /// Runs the servers as child processes, and kills them in turn while `commands` submits the commands of `work`.
-pub async fn run(arguments: &Arguments, work: &Workload, commands: impl Future<Output = Result<()>>) -> Result<()> {
+pub async fn run(
+    arguments: &Arguments,
+    work: &Workload,
+    commands: impl Future<Output = Result<()>>,
+) -> Result<()> {
     let temporary = tempfile::tempdir()?;
-    let (data, mut servers) = (arguments.data.as_deref().unwrap_or(temporary.path()), BTreeMap::new());
+    let (data, mut servers) = (
+        arguments.data.as_deref().unwrap_or(temporary.path()),
+        BTreeMap::new(),
+    );
     for (id, port) in (0..=2).zip(arguments.base_port..) {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        TcpListener::bind(address).with_context(|| format!("cannot listen on {address}, see --base-port"))?;
+        TcpListener::bind(address)
+            .with_context(|| format!("cannot listen on {address}, see --base-port"))?;
         servers.insert(id, start(arguments, data, id)?);
     }
     tokio::try_join!(commands, kill(arguments, data, &mut servers, work))?;
@@ -37,27 +45,56 @@ pub async fn run(arguments: &Arguments, work: &Workload, commands: impl Future<O
 
 fn start(arguments: &Arguments, data: &Path, id: i64) -> Result<Child> {
     let mut command = Command::new(env::current_exe()?);
-    command.args(["server", &id.to_string(), "--clients", &arguments.clients.to_string()]);
-    command.args(["--base-port", &arguments.base_port.to_string()]).arg("--data").arg(data);
+    command.args([
+        "server",
+        &id.to_string(),
+        "--clients",
+        &arguments.clients.to_string(),
+    ]);
+    command
+        .args(["--base-port", &arguments.base_port.to_string()])
+        .arg("--data")
+        .arg(data);
     Ok(command.kill_on_drop(true).spawn()?)
 }
 
 /// Kills and restarts the servers and the witness in turn, at evenly spaced points in the workload.
-async fn kill(arguments: &Arguments, data: &Path, servers: &mut BTreeMap<i64, Child>, work: &Workload) -> Result<()> {
-    let kills = if arguments.bench { 0 } else { arguments.kills.into() };
+async fn kill(
+    arguments: &Arguments,
+    data: &Path,
+    servers: &mut BTreeMap<i64, Child>,
+    work: &Workload,
+) -> Result<()> {
+    let kills = if arguments.bench {
+        0
+    } else {
+        arguments.kills.into()
+    };
     for number in 1..=kills {
-        work.answered(arguments.commands * number / (kills + 1)).await?;
+        work.answered(arguments.commands * number / (kills + 1))
+            .await?;
         let id = number as i64 % 3;
-        let server = servers.get_mut(&id).with_context(|| format!("server {id} is not running"))?;
+        let server = servers
+            .get_mut(&id)
+            .with_context(|| format!("server {id} is not running"))?;
         // On Unix this sends `SIGKILL`, so the server cannot shut down cleanly.
         server.kill().await?;
         let killed = Instant::now();
         // Each client may have one answer in flight from before the kill, so only a further answer proves progress.
-        let others = work.answered((work.count() + arguments.clients as u64 + 1).min(arguments.commands));
+        let others =
+            work.answered((work.count() + arguments.clients as u64 + 1).min(arguments.commands));
         let resumed = timeout(MAX_DOWNTIME, others).await.is_ok();
-        let name = if id == 0 { "the witness".to_owned() } else { format!("server {id}") };
+        let name = if id == 0 {
+            "the witness".to_owned()
+        } else {
+            format!("server {id}")
+        };
         let paused = killed.elapsed();
-        let outcome = if resumed { "the store resumed" } else { "the store was still unavailable" };
+        let outcome = if resumed {
+            "the store resumed"
+        } else {
+            "the store was still unavailable"
+        };
         println!("{name} was killed, and {outcome} after {paused:.1?}");
         *server = start(arguments, data, id)?;
     }

@@ -31,7 +31,10 @@ async fn main() -> Result<()> {
     let arguments = Arguments::read();
     let (deployment, cluster) = nodes::describe(arguments.clients, arguments.base_port)?;
     if let (Some(Role::Server { id }), Some(data)) = (&arguments.role, &arguments.data) {
-        loopback::launch(&deployment, cluster.data(data), Some(*id)).await?.run().await?;
+        loopback::launch(&deployment, cluster.data(data), Some(*id))
+            .await?
+            .run()
+            .await?;
         return Ok(());
     }
     let mut clients = loopback::launch(&deployment, cluster, Some(FIRST_CLIENT)).await?;

@@ -8,7 +8,8 @@ use mpcal_runtime::resource::Delivery::Relaxed;
 use mpcal_runtime::resource::{Batched, Each, Input, Mailboxes, Output};
 
 use crate::model::{
-    self, Answer, Answers, Command, Constants, Deployment, Reply, Request, Requests, Told, ToldRecord, Wish,
+    self, Answer, Answers, Command, Constants, Deployment, Reply, Request, Requests, Told,
+    ToldRecord, Wish,
 };
 
 /// Relaxed mailboxes drop messages to a crashed process, and lose their queued messages in a crash.
@@ -45,7 +46,10 @@ pub fn describe(clients: i64, base_port: u16) -> Result<(Deployment, Cluster<Con
         .bind_client_answers(|client| Ok(client.mailboxes(Relaxed)?))
         .bind_wish(BindContext::input)
         .bind_told(BindContext::output);
-    let cluster = deployment.loopback(base_port)?.name_nodes("server").timer("late", RETRY_TIMEOUT);
+    let cluster = deployment
+        .loopback(base_port)?
+        .name_nodes("server")
+        .timer("late", RETRY_TIMEOUT);
     let cluster = cluster.resource("network", |network| network.max_frame = Some(MAX_MESSAGE));
     let mut cluster = cluster.colocate("clients", FIRST_CLIENT..FIRST_CLIENT + clients);
     cluster.settings.failure_detector.interval = Duration::from_millis(100);

@@ -49,13 +49,31 @@ impl History {
     ///
     /// `known` is the newest version of the key that any client had seen when the command was submitted.
     fn add(&mut self, told: ToldRecord, known: i64) -> Result<()> {
-        let ToldRecord { kind, key, value, version } = told;
-        let oldest = if kind == RequestKind::Put { known + 1 } else { known };
-        ensure!(version >= oldest, "stale answer for {key:?}: got version {version} after version {known}");
+        let ToldRecord {
+            kind,
+            key,
+            value,
+            version,
+        } = told;
+        let oldest = if kind == RequestKind::Put {
+            known + 1
+        } else {
+            known
+        };
+        ensure!(
+            version >= oldest,
+            "stale answer for {key:?}: got version {version} after version {known}"
+        );
         let newest = self.newest.entry(key.clone()).or_default();
         *newest = version.max(*newest);
-        let own = self.values.entry((key.clone(), version)).or_insert_with(|| value.clone());
-        ensure!(*own == value, "version {version} of {key:?} has two values: {own:?} and {value:?}");
+        let own = self
+            .values
+            .entry((key.clone(), version))
+            .or_insert_with(|| value.clone());
+        ensure!(
+            *own == value,
+            "version {version} of {key:?} has two values: {own:?} and {value:?}"
+        );
         if kind == RequestKind::Put {
             self.made.entry(key).or_default().insert(version);
         }
@@ -67,7 +85,10 @@ impl History {
     /// A put that was applied twice leaves a gap in the versions that puts returned.
     fn check(&self) -> Result<()> {
         for (key, made) in &self.made {
-            let all = made.first().zip(made.last()).map_or(0, |(first, last)| last - first + 1);
+            let all = made
+                .first()
+                .zip(made.last())
+                .map_or(0, |(first, last)| last - first + 1);
             ensure!(
                 all == made.len() as i64,
                 "a put was applied twice: {} puts created {all} versions of {key:?}",
@@ -80,7 +101,13 @@ impl History {
 
 impl Workload {
     pub fn new(commands: u64, pause: Duration, number: i64) -> Self {
-        Self { commands, pause, number, answered: watch::Sender::new(0), history: Arc::default() }
+        Self {
+            commands,
+            pause,
+            number,
+            answered: watch::Sender::new(0),
+            history: Arc::default(),
+        }
     }
 
     /// Returns the number of commands that have been answered.
@@ -90,7 +117,10 @@ impl Workload {
 
     /// Waits until `count` commands have been answered.
     pub async fn answered(&self, count: u64) -> Result<()> {
-        self.answered.subscribe().wait_for(|answered| *answered >= count).await?;
+        self.answered
+            .subscribe()
+            .wait_for(|answered| *answered >= count)
+            .await?;
         Ok(())
     }
 
@@ -99,14 +129,20 @@ impl Workload {
         let started = Instant::now();
         let mut tasks = JoinSet::new();
         for (number, client) in (0..).zip(clients) {
-            tasks.spawn(self.clone().run_client(Client::new(&client, self.number)?, fastrand::Rng::with_seed(number)));
+            tasks.spawn(self.clone().run_client(
+                Client::new(&client, self.number)?,
+                fastrand::Rng::with_seed(number),
+            ));
         }
         while let Some(done) = tasks.join_next().await {
             done??;
         }
         self.history.lock().check()?;
         let (seconds, commands) = (started.elapsed().as_secs_f64(), self.commands);
-        println!("{commands} commands in {seconds:.2} s, {:.0} a second", commands as f64 / seconds);
+        println!(
+            "{commands} commands in {seconds:.2} s, {:.0} a second",
+            commands as f64 / seconds
+        );
         println!("no answer was stale, and each put was applied once");
         Ok(())
     }
@@ -121,14 +157,23 @@ impl Workload {
             let (number, known) = {
                 let mut history = self.history.lock();
                 history.submitted += 1;
-                (history.submitted, history.newest.get(&key).copied().unwrap_or_default())
+                (
+                    history.submitted,
+                    history.newest.get(&key).copied().unwrap_or_default(),
+                )
             };
             if number > self.commands {
                 return Ok(());
             }
-            let kind = if random.bool() { RequestKind::Put } else { RequestKind::Get };
+            let kind = if random.bool() {
+                RequestKind::Put
+            } else {
+                RequestKind::Get
+            };
             let answer = client.call(kind, &key, Str::from(number.to_string()));
-            let told = timeout(TIMEOUT, answer).await.with_context(|| format!("command {number} timed out"))?;
+            let told = timeout(TIMEOUT, answer)
+                .await
+                .with_context(|| format!("command {number} timed out"))?;
             self.history.lock().add(told, known)?;
             self.answered.send_modify(|answered| *answered += 1);
         }

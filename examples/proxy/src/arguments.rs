@@ -21,17 +21,35 @@ pub struct Arguments {
     pub role: Option<Role>,
 
     /// Number of back-ends; the first has ID 2
-    #[arg(long, global = true, value_name = "N", default_value_t = 3, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 3,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(1..=1000))]
     pub backends: i64,
 
     /// Number of clients; their IDs follow those of the back-ends
-    #[arg(long, global = true, value_name = "N", default_value_t = 2, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 2,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(1..=1000))]
     pub clients: i64,
 
     /// Number of requests per client
-    #[arg(long, global = true, value_name = "N", default_value_t = 40, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 40,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(0..=1_000_000_000))]
     pub rounds: i64,
 
@@ -77,7 +95,9 @@ impl Arguments {
         let last_backend = 1 + arguments.backends;
         match arguments.role {
             Some(Role::Backend { id }) => check(id, 2..=last_backend),
-            Some(Role::Client { id }) => check(id, last_backend + 1..=last_backend + arguments.clients),
+            Some(Role::Client { id }) => {
+                check(id, last_backend + 1..=last_backend + arguments.clients)
+            }
             Some(Role::Relay) | None => {}
         }
         arguments
@@ -87,6 +107,8 @@ impl Arguments {
 fn check(id: i64, range: RangeInclusive<i64>) {
     if !range.contains(&id) {
         let message = format!("invalid value '{id}' for '<ID>': {id} is not in {range:?}");
-        Arguments::command().error(ErrorKind::ValueValidation, message).exit();
+        Arguments::command()
+            .error(ErrorKind::ValueValidation, message)
+            .exit();
     }
 }

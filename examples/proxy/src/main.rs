@@ -24,14 +24,31 @@ mod model {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { role, backends, clients, rounds, base_port } = Arguments::read();
-    let (deployment, answers) = deployment(Constants { num_backends: backends, num_clients: clients, rounds });
-    let mut nodes = loopback::launch(&deployment, deployment.loopback(base_port)?, role.map(Role::id)).await?;
+    let Arguments {
+        role,
+        backends,
+        clients,
+        rounds,
+        base_port,
+    } = Arguments::read();
+    let (deployment, answers) = deployment(Constants {
+        num_backends: backends,
+        num_clients: clients,
+        rounds,
+    });
+    let mut nodes = loopback::launch(
+        &deployment,
+        deployment.loopback(base_port)?,
+        role.map(Role::id),
+    )
+    .await?;
     match role {
         None => run_all(&mut nodes, &answers, clients * rounds).await?,
         Some(Role::Client { .. }) => {
             let mut summary = Summary::new();
-            nodes.run_during(receive(&answers, &mut summary, rounds)).await?;
+            nodes
+                .run_during(receive(&answers, &mut summary, rounds))
+                .await?;
             println!("{summary}");
         }
         Some(Role::Relay | Role::Backend { .. }) => drop(nodes.run().await?),
@@ -43,18 +60,31 @@ async fn main() -> Result<()> {
 /// Returns the nodes of the service, and one queue for the responses that all clients receive.
 fn deployment(constants: Constants) -> (Deployment, OutputReceiver<Told>) {
     let (told, answers) = output(16);
-    (model::deployment().constants(constants).bind_told(move |_| Ok(told.clone())), answers)
+    (
+        model::deployment()
+            .constants(constants)
+            .bind_told(move |_| Ok(told.clone())),
+        answers,
+    )
 }
 
 /// Runs the whole service, and kills the busiest back-end once half of the requests have been answered.
-async fn run_all(nodes: &mut RunningCluster<Constants>, answers: &OutputReceiver<Told>, requests: i64) -> Result<()> {
+async fn run_all(
+    nodes: &mut RunningCluster<Constants>,
+    answers: &OutputReceiver<Told>,
+    requests: i64,
+) -> Result<()> {
     let mut summary = Summary::new();
-    let first_half = nodes.run_during(receive(answers, &mut summary, requests / 2)).await?;
+    let first_half = nodes
+        .run_during(receive(answers, &mut summary, requests / 2))
+        .await?;
     if let Some(id) = first_half.and(summary.busiest()) {
         println!("killing back-end {id}, which has answered the most requests");
         nodes.kill(id)?;
     }
-    nodes.run_during(receive(answers, &mut summary, requests)).await?;
+    nodes
+        .run_during(receive(answers, &mut summary, requests))
+        .await?;
     println!("{summary}");
     if summary.requests() == requests {
         println!("every request was answered");

@@ -13,9 +13,18 @@ const ROUNDS: i64 = 300;
 #[test]
 fn every_request_is_answered_under_faults() {
     let summary = simulation::check(2, |mut simulation| {
-        let (deployment, answers) = deployment(Constants { num_backends: 3, num_clients: 2, rounds: ROUNDS });
-        let cluster = deployment.loopback(8000).expect("the constants are valid").colocate("front", [FRONT, 5, 6]);
-        simulation.deploy_except(&deployment, &cluster, &["front"]).never_restart();
+        let (deployment, answers) = deployment(Constants {
+            num_backends: 3,
+            num_clients: 2,
+            rounds: ROUNDS,
+        });
+        let cluster = deployment
+            .loopback(8000)
+            .expect("the constants are valid")
+            .colocate("front", [FRONT, 5, 6]);
+        simulation
+            .deploy_except(&deployment, &cluster, &["front"])
+            .never_restart();
         let (during, per_minute) = (Duration::from_secs(5), 60.0);
         simulation.faults(Faults {
             during,
@@ -26,8 +35,17 @@ fn every_request_is_answered_under_faults() {
         });
         // The relay and the clients never crash, so they are part of the workload.
         simulation.run(|_| async move {
-            let (mut front, mut responses) = (deployment.launch(&cluster, Some(FRONT)).await?, Summary::new());
-            front.watch(receive(&answers, &mut responses, ROUNDS * cluster.constants.num_clients)).await
+            let (mut front, mut responses) = (
+                deployment.launch(&cluster, Some(FRONT)).await?,
+                Summary::new(),
+            );
+            front
+                .watch(receive(
+                    &answers,
+                    &mut responses,
+                    ROUNDS * cluster.constants.num_clients,
+                ))
+                .await
         })
     });
     println!("{summary}");

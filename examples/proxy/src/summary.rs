@@ -17,7 +17,11 @@ pub struct Summary {
 impl Summary {
     /// Creates an empty summary and starts its clock.
     pub fn new() -> Self {
-        Self { started: Instant::now(), by_backend: BTreeMap::new(), failed: 0 }
+        Self {
+            started: Instant::now(),
+            by_backend: BTreeMap::new(),
+            failed: 0,
+        }
     }
 
     /// Counts one response.
@@ -36,7 +40,10 @@ impl Summary {
 
     /// Returns the back-end that has answered the most requests, or `None` if no back-end has answered yet.
     pub fn busiest(&self) -> Option<i64> {
-        self.by_backend.iter().max_by_key(|(_, count)| **count).map(|(id, _)| *id)
+        self.by_backend
+            .iter()
+            .max_by_key(|(_, count)| **count)
+            .map(|(id, _)| *id)
     }
 }
 
@@ -45,8 +52,16 @@ impl fmt::Display for Summary {
         for (id, count) in &self.by_backend {
             writeln!(f, "back-end {id} answered {count}")?;
         }
-        writeln!(f, "{} requests failed because no back-end answered", self.failed)?;
+        writeln!(
+            f,
+            "{} requests failed because no back-end answered",
+            self.failed
+        )?;
         let (requests, elapsed) = (self.requests(), self.started.elapsed());
-        write!(f, "{requests} requests in {elapsed:.0?}: {:.0} a second", requests as f64 / elapsed.as_secs_f64())
+        write!(
+            f,
+            "{requests} requests in {elapsed:.0?}: {:.0} a second",
+            requests as f64 / elapsed.as_secs_f64()
+        )
     }
 }

@@ -56,23 +56,48 @@ struct Arguments {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { replica, replicas, users, commands, data, base_port } = Arguments::parse();
+    let Arguments {
+        replica,
+        replicas,
+        users,
+        commands,
+        data,
+        base_port,
+    } = Arguments::parse();
     let temporary = tempfile::tempdir()?;
     let data = data.unwrap_or_else(|| temporary.path().to_owned());
     let deployment = replica::deployment(replicas);
-    let cluster = deployment.loopback(base_port)?.name_nodes("replica").data(data);
+    let cluster = deployment
+        .loopback(base_port)?
+        .name_nodes("replica")
+        .data(data);
     let mut nodes = loopback::launch(&deployment, cluster, replica).await?;
-    let stores = nodes.processes().iter().map(Store::new).collect::<Result<Vec<_>>>()?;
+    let stores = nodes
+        .processes()
+        .iter()
+        .map(Store::new)
+        .collect::<Result<Vec<_>>>()?;
     if replica.is_some() {
         return nodes.run_during(serve_stdin(&stores[0])).await.map(drop);
     }
-    let (started, history, mut tasks) = (Instant::now(), Arc::new(History::new(commands, 50)), JoinSet::new());
+    let (started, history, mut tasks) = (
+        Instant::now(),
+        Arc::new(History::new(commands, 50)),
+        JoinSet::new(),
+    );
     for store in &stores {
-        (0..users).for_each(|_| drop(tasks.spawn(history.clone().run_user(store.clone(), Duration::ZERO))));
+        (0..users).for_each(|_| {
+            drop(tasks.spawn(history.clone().run_user(store.clone(), Duration::ZERO)))
+        });
     }
-    nodes.watch(async { tasks.join_all().await.into_iter().collect::<Result<()>>() }).await?;
+    nodes
+        .watch(async { tasks.join_all().await.into_iter().collect::<Result<()>>() })
+        .await?;
     let seconds = started.elapsed().as_secs_f64();
-    println!("{commands} commands at {replicas} replicas in {seconds:.2} s, {:.0} a second", commands as f64 / seconds);
+    println!(
+        "{commands} commands at {replicas} replicas in {seconds:.2} s, {:.0} a second",
+        commands as f64 / seconds
+    );
     history.check()?;
     println!("the history is linearizable");
     Ok(())

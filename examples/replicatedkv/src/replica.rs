@@ -8,7 +8,9 @@ use mpcal_runtime::host::unique;
 use mpcal_runtime::resource::{Client, Output};
 use mpcal_runtime::value::Str;
 
-use crate::model::{self, Command, CommandKind, Constants, Deployment, ReplicaHandle, Told, ToldRecord};
+use crate::model::{
+    self, Command, CommandKind, Constants, Deployment, ReplicaHandle, Told, ToldRecord,
+};
 
 /// Users receive results through an output channel.
 impl Told for Output<ToldRecord> {}
@@ -35,15 +37,31 @@ pub struct Store {
 impl Store {
     /// Connects to `replica`. Call this once for each replica, because the handle takes all of its results.
     pub fn new(replica: &ReplicaHandle) -> Result<Self> {
-        let client = Client::new(replica.wish()?, replica.handle("told")?, |told: &ToldRecord| (told.by, told.number));
-        Ok(Self { id: replica.id(), client })
+        let client = Client::new(
+            replica.wish()?,
+            replica.handle("told")?,
+            |told: &ToldRecord| (told.by, told.number),
+        );
+        Ok(Self {
+            id: replica.id(),
+            client,
+        })
     }
 
     /// Submits a command and returns the value of `key` after the command has been applied.
     pub async fn call(&self, kind: CommandKind, key: Str, value: Str) -> Result<Str> {
         // The number identifies the command, and must be unique even across crashes.
         let number = (unique()? >> 1) as i64;
-        let command = Command { kind, key, value, number };
-        Ok(self.client.call((self.id, number), command, CALL_TIMEOUT).await?.value)
+        let command = Command {
+            kind,
+            key,
+            value,
+            number,
+        };
+        Ok(self
+            .client
+            .call((self.id, number), command, CALL_TIMEOUT)
+            .await?
+            .value)
     }
 }

@@ -18,10 +18,20 @@ fn history_is_linearizable_under_faults() {
         // Each replica has one user, which starts again after a crash.
         simulation.deploy(&deployment(3).serve_replica(move |replica| {
             let history = shared.clone();
-            async move { Ok(history.run_user(Store::new(&replica)?, Duration::from_secs(1)).await?) }
+            async move {
+                Ok(history
+                    .run_user(Store::new(&replica)?, Duration::from_secs(1))
+                    .await?)
+            }
         }));
         let during = Duration::from_secs(20);
-        simulation.faults(Faults { during, power_losses: 10.0, kills: 10.0, partitions: 10.0, ..Faults::default() });
+        simulation.faults(Faults {
+            during,
+            power_losses: 10.0,
+            kills: 10.0,
+            partitions: 10.0,
+            ..Faults::default()
+        });
         simulation.run(|_| async move {
             while !history.is_over() {
                 sleep(Duration::from_millis(200)).await;

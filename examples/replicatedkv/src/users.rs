@@ -25,9 +25,16 @@ impl Object for Key {
         Str::literal("")
     }
 
-    fn apply(&self, state: &Str, (kind, _, value): &Self::Input, output: Option<&Str>) -> Option<Str> {
+    fn apply(
+        &self,
+        state: &Str,
+        (kind, _, value): &Self::Input,
+        output: Option<&Str>,
+    ) -> Option<Str> {
         let next = if *kind == Put { value } else { state };
-        output.is_none_or(|output| output == next).then(|| next.clone())
+        output
+            .is_none_or(|output| output == next)
+            .then(|| next.clone())
     }
 }
 
@@ -55,7 +62,11 @@ impl Recorder {
 impl History {
     /// Creates an empty history for a workload of `commands` commands on `keys` keys.
     pub fn new(commands: u64, keys: u64) -> Self {
-        Self { commands, keys, recorder: Mutex::default() }
+        Self {
+            commands,
+            keys,
+            recorder: Mutex::default(),
+        }
     }
 
     /// Returns `true` if all commands have been submitted.
@@ -76,7 +87,11 @@ impl History {
                 }
                 let mut random = Rng::with_seed(index as u64);
                 let kind = if random.bool() { Put } else { Get };
-                let input = (kind, Str::from(format!("key-{}", random.u64(..self.keys))), Str::from(index.to_string()));
+                let input = (
+                    kind,
+                    Str::from(format!("key-{}", random.u64(..self.keys))),
+                    Str::from(index.to_string()),
+                );
                 recorder.operations.push(Operation {
                     client: index as u64,
                     input: input.clone(),
@@ -101,7 +116,12 @@ impl History {
         for (key, history) in partition(operations, |(_, key, _)| key.clone()) {
             let verdict = linearize(&Key, &history, Duration::from_secs(60));
             let is_linearizable = matches!(verdict, Verdict::Linearizable(_));
-            ensure!(is_linearizable, "{}: {}", key.as_str(), Explained(&history, &verdict));
+            ensure!(
+                is_linearizable,
+                "{}: {}",
+                key.as_str(),
+                Explained(&history, &verdict)
+            );
         }
         Ok(())
     }

@@ -24,7 +24,10 @@ struct State {
 impl Ledger {
     /// Creates an empty ledger for a workload of `counts` increments.
     pub fn new(counts: i64) -> Self {
-        Self { counts, state: Mutex::default() }
+        Self {
+            counts,
+            state: Mutex::default(),
+        }
     }
 
     /// Returns the largest number handed out so far.
@@ -53,9 +56,19 @@ impl Ledger {
         };
         let number = increment(member).await?;
         let mut state = self.state.lock();
-        ensure!(state.numbers.insert(number), "number {number} was handed out twice");
-        ensure!(number > known, "the counter returned {number} after it had returned {known}");
-        ensure!(number <= state.requested, "the counter returned {number} after only {} requests", state.requested);
+        ensure!(
+            state.numbers.insert(number),
+            "number {number} was handed out twice"
+        );
+        ensure!(
+            number > known,
+            "the counter returned {number} after it had returned {known}"
+        );
+        ensure!(
+            number <= state.requested,
+            "the counter returned {number} after only {} requests",
+            state.requested
+        );
         state.newest = state.newest.max(number);
         Ok(true)
     }

@@ -53,17 +53,33 @@ struct Arguments {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { node, nodes, counts, data, base_port } = Arguments::parse();
+    let Arguments {
+        node,
+        nodes,
+        counts,
+        data,
+        base_port,
+    } = Arguments::parse();
     let temporary = tempfile::tempdir()?;
     let data = data.unwrap_or_else(|| temporary.path().to_owned());
     let deployment = deployment(nodes);
-    let cluster = deployment.loopback(base_port)?.name_nodes("node").data(data);
+    let cluster = deployment
+        .loopback(base_port)?
+        .name_nodes("node")
+        .data(data);
     if let Some(id) = node {
-        loopback::launch(&deployment.serve_member(serve_stdin), cluster, Some(id)).await?.run().await?;
+        loopback::launch(&deployment.serve_member(serve_stdin), cluster, Some(id))
+            .await?
+            .run()
+            .await?;
         return Ok(());
     }
     let mut running = loopback::launch(&deployment, cluster, None).await?;
-    let (started, ledger, mut tasks) = (Instant::now(), Arc::new(Ledger::new(counts)), JoinSet::new());
+    let (started, ledger, mut tasks) = (
+        Instant::now(),
+        Arc::new(Ledger::new(counts)),
+        JoinSet::new(),
+    );
     for member in running.processes::<MemberHandle>() {
         let ledger = ledger.clone();
         tasks.spawn(async move {
@@ -71,7 +87,10 @@ async fn main() -> Result<()> {
             anyhow::Ok(())
         });
     }
-    while let Some(done) = running.watch(async { anyhow::Ok(tasks.join_next().await) }).await? {
+    while let Some(done) = running
+        .watch(async { anyhow::Ok(tasks.join_next().await) })
+        .await?
+    {
         done??;
     }
     let seconds = started.elapsed().as_secs_f64();

@@ -21,5 +21,9 @@ pub fn deployment(nodes: i64) -> Deployment {
 /// Increments the counter at `member` and returns its new value.
 pub async fn increment(member: &MemberHandle) -> Result<i64> {
     // The client replaces the ID 0 with one that is unique even across crashes.
-    Ok(member.wish()?.call(Request { request_id: 0 }, CALL_TIMEOUT).await?.number)
+    Ok(member
+        .wish()?
+        .call(Request { request_id: 0 }, CALL_TIMEOUT)
+        .await?
+        .number)
 }

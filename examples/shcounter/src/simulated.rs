@@ -17,9 +17,16 @@ fn numbers_are_unique_under_faults() {
     let summary = simulation::check(2, |mut simulation| {
         let ledger = Arc::new(Ledger::new(300));
         let shared = ledger.clone();
-        simulation.deploy(&deployment(3).serve_member(move |member| run_user(member, shared.clone())));
+        simulation
+            .deploy(&deployment(3).serve_member(move |member| run_user(member, shared.clone())));
         let during = Duration::from_secs(20);
-        simulation.faults(Faults { during, power_losses: 10.0, kills: 10.0, partitions: 10.0, ..Faults::default() });
+        simulation.faults(Faults {
+            during,
+            power_losses: 10.0,
+            kills: 10.0,
+            partitions: 10.0,
+            ..Faults::default()
+        });
         simulation.run(|_| async move {
             while !ledger.is_done() {
                 sleep(Duration::from_secs(1)).await;

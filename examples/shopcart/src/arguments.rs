@@ -21,7 +21,13 @@ pub struct Arguments {
     pub role: Option<Role>,
 
     /// Number of nodes; with `--bench`, the largest cluster to measure
-    #[arg(long, global = true, value_name = "N", default_value_t = 3, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 3,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(2..=9))]
     pub nodes: i64,
 
@@ -66,12 +72,19 @@ impl Arguments {
         let arguments = Self::parse();
         match arguments.role {
             Some(Role::Node { id, .. }) if !(1..=arguments.nodes).contains(&id) => {
-                let message = format!("invalid value '{id}' for '<ID>': {id} is not in 1..={}", arguments.nodes);
-                Self::command().error(ErrorKind::ValueValidation, message).exit()
+                let message = format!(
+                    "invalid value '{id}' for '<ID>': {id} is not in 1..={}",
+                    arguments.nodes
+                );
+                Self::command()
+                    .error(ErrorKind::ValueValidation, message)
+                    .exit()
             }
             Some(Role::Node { .. }) if arguments.data.is_none() => {
                 let message = "a node needs `--data DIRECTORY` to keep its state across crashes";
-                Self::command().error(ErrorKind::MissingRequiredArgument, message).exit()
+                Self::command()
+                    .error(ErrorKind::MissingRequiredArgument, message)
+                    .exit()
             }
             _ => arguments,
         }

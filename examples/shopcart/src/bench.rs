@@ -22,13 +22,22 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub async fn run(arguments: &Arguments) -> Result<()> {
     println!("nodes  seen by all, µs: median     99 %  bare broadcast: median     99 %  all at once, changes a second");
     for nodes in 3.min(arguments.nodes)..=arguments.nodes {
-        let deployment = node::deployment(nodes).bind_cart(|shopper| shopper.replica::<AddWinsSet<Str>>());
+        let deployment =
+            node::deployment(nodes).bind_cart(|shopper| shopper.replica::<AddWinsSet<Str>>());
         // Use different ports for each cluster size, because the previous cluster's ports may not be free yet.
         let cluster = node::cluster(&deployment, arguments.base_port + 10 * (nodes - 2) as u16)?;
         let mut running = loopback::launch(&deployment, cluster, None).await?;
-        let mut handles: Vec<_> = running.processes().iter().map(LocalNode::new).collect::<Result<_>>()?;
-        let ours = running.watch(measure_latency(&mut handles, arguments.changes)).await?;
-        let rate = running.watch(measure_throughput(&mut handles, arguments.changes)).await?;
+        let mut handles: Vec<_> = running
+            .processes()
+            .iter()
+            .map(LocalNode::new)
+            .collect::<Result<_>>()?;
+        let ours = running
+            .watch(measure_latency(&mut handles, arguments.changes))
+            .await?;
+        let rate = running
+            .watch(measure_throughput(&mut handles, arguments.changes))
+            .await?;
         let bare = broadcast::measure(nodes, arguments.changes).await?;
         let ((median, p99), (bare_median, bare_p99)) = (quantiles(ours), quantiles(bare));
         println!("{nodes:5}  {median:24} {p99:8} {bare_median:23} {bare_p99:8} {rate:30.0}");
@@ -54,17 +63,30 @@ struct LocalNode {
 
 impl LocalNode {
     fn new(shopper: &ShopperHandle) -> Result<Self> {
-        let (seen, (sender, shown)) = (shopper.handle::<Carts>("screen")?, watch::channel(Set::new()));
+        let (seen, (sender, shown)) = (
+            shopper.handle::<Carts>("screen")?,
+            watch::channel(Set::new()),
+        );
         let watcher = tokio::spawn(async move {
             loop {
                 sender.send_replace(seen.receive().await);
             }
         });
-        Ok(Self { id: shopper.id(), changes: shopper.wish()?, shown, watcher })
+        Ok(Self {
+            id: shopper.id(),
+            changes: shopper.wish()?,
+            shown,
+            watcher,
+        })
     }
 
     async fn submit(&self, kind: ChangeKind, item: &Str) {
-        self.changes.send(Change { item: item.clone(), kind }).await;
+        self.changes
+            .send(Change {
+                item: item.clone(),
+                kind,
+            })
+            .await;
     }
 
     async fn wait_for(&mut self, condition: impl FnMut(&Set<Str>) -> bool) -> Result<()> {
@@ -89,10 +111,16 @@ async fn measure_latency(handles: &mut [LocalNode], changes: u32) -> Result<Vec<
     for number in 0..changes as usize {
         let is_there = number % 2 == 0;
         let started = Instant::now();
-        let kind = if is_there { ChangeKind::Put } else { ChangeKind::Drop };
+        let kind = if is_there {
+            ChangeKind::Put
+        } else {
+            ChangeKind::Drop
+        };
         handles[number % handles.len()].submit(kind, &item).await;
         for handle in &mut *handles {
-            handle.wait_for(|cart| cart.contains(&item) == is_there).await?;
+            handle
+                .wait_for(|cart| cart.contains(&item) == is_there)
+                .await?;
         }
         times.push(started.elapsed());
     }
@@ -106,12 +134,29 @@ async fn measure_throughput(handles: &mut [LocalNode], changes: u32) -> Result<f
     let writers = handles.iter().map(|handle| {
         let (id, sender) = (handle.id, handle.changes.clone());
         tokio::spawn(async move {
-            let (some, last) = (Str::from(format!("some-{id}")), Str::from(format!("last-{id}")));
+            let (some, last) = (
+                Str::from(format!("some-{id}")),
+                Str::from(format!("last-{id}")),
+            );
             for number in 1..changes {
-                let kind = if number % 2 == 0 { ChangeKind::Drop } else { ChangeKind::Put };
-                sender.send(Change { item: some.clone(), kind }).await;
+                let kind = if number % 2 == 0 {
+                    ChangeKind::Drop
+                } else {
+                    ChangeKind::Put
+                };
+                sender
+                    .send(Change {
+                        item: some.clone(),
+                        kind,
+                    })
+                    .await;
             }
-            sender.send(Change { item: last, kind: ChangeKind::Put }).await;
+            sender
+                .send(Change {
+                    item: last,
+                    kind: ChangeKind::Put,
+                })
+                .await;
         })
     });
     for writer in writers.collect::<Vec<_>>() {
@@ -119,7 +164,14 @@ async fn measure_throughput(handles: &mut [LocalNode], changes: u32) -> Result<f
     }
     let all = handles.len();
     for handle in &mut *handles {
-        handle.wait_for(|cart| cart.iter().filter(|item| item.as_str().starts_with("last-")).count() == all).await?;
+        handle
+            .wait_for(|cart| {
+                cart.iter()
+                    .filter(|item| item.as_str().starts_with("last-"))
+                    .count()
+                    == all
+            })
+            .await?;
     }
     Ok(f64::from(changes) * all as f64 / started.elapsed().as_secs_f64())
 }

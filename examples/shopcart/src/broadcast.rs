@@ -33,7 +33,10 @@ pub async fn measure(nodes: i64, rounds: u32) -> Result<Vec<Duration>> {
             link.write_all(&[1; FRAME_SIZE]).await?;
         }
         for _ in 1..nodes {
-            arrived.recv().await.context("all receivers of the broadcast have exited")?;
+            arrived
+                .recv()
+                .await
+                .context("all receivers of the broadcast have exited")?;
         }
         times.push(started.elapsed());
     }

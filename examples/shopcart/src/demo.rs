@@ -15,7 +15,14 @@ use crate::process::{Cart, NodeProcess};
 pub async fn run(arguments: &Arguments, data: &Path) -> Result<()> {
     let network = FaultyNetwork::start(arguments.base_port, arguments.nodes).await?;
     let (processes, expected, slowest) = (BTreeMap::new(), Cart::new(), Duration::ZERO);
-    let mut shop = Shop { arguments, data, network, processes, expected, slowest };
+    let mut shop = Shop {
+        arguments,
+        data,
+        network,
+        processes,
+        expected,
+        slowest,
+    };
     shop.run_scenarios().await?;
     shop.run_random_faults().await?;
     // Wait for the children to exit, so that the next run finds their ports free.
@@ -48,14 +55,20 @@ impl Shop<'_> {
         let started = Instant::now();
         self.join(last).await?;
         self.converge().await?;
-        println!("node {last} joined and caught up in {:.1?}", started.elapsed());
+        println!(
+            "node {last} joined and caught up in {:.1?}",
+            started.elapsed()
+        );
 
         self.network.partition([1]);
         self.drop(1, "milk").await?;
         self.drop(2, "milk").await?;
         self.put(2, "milk").await?;
         self.put(1, "bread").await?;
-        ensure!(!self.process(1)?.cart().contains("milk"), "node 1 received an update across the partition");
+        ensure!(
+            !self.process(1)?.cart().contains("milk"),
+            "node 1 received an update across the partition"
+        );
         let took = self.heal().await?;
         println!(
             "node 1 removed milk while node 2 added it: all nodes have milk {took:.1?} after the partition healed"
@@ -66,7 +79,10 @@ impl Shop<'_> {
         self.network.partition([2]);
         self.join(2).await?;
         let cart = self.process(2)?.cart();
-        ensure!(cart.contains("milk") && !cart.contains("tea"), "node 2 recovered {cart:?}, expected milk and no tea");
+        ensure!(
+            cart.contains("milk") && !cart.contains("tea"),
+            "node 2 recovered {cart:?}, expected milk and no tea"
+        );
         let took = self.heal().await?;
         println!("node 2 was killed, recovered its cart, and caught up {took:.1?} after the partition healed");
         Ok(())
@@ -81,7 +97,8 @@ impl Shop<'_> {
             let id = random.i64(1..=nodes);
             match random.u8(..20) {
                 0 => {
-                    self.network.partition((1..=nodes).filter(|_| random.bool()));
+                    self.network
+                        .partition((1..=nodes).filter(|_| random.bool()));
                     partitions += 1;
                 }
                 1 => {
@@ -103,23 +120,33 @@ impl Shop<'_> {
         println!(
             "{changes} changes with {partitions} partitions and {kills} kills in {seconds:.2} s, {rate:.0} a second"
         );
-        println!("every node showed its own changes within {:.1?}", self.slowest);
+        println!(
+            "every node showed its own changes within {:.1?}",
+            self.slowest
+        );
         let (took, count) = (self.heal().await?, self.expected.len());
         println!("every cart is the same {took:.1?} after the last partition healed: {count} items, as expected");
         Ok(())
     }
 
     async fn join(&mut self, id: i64) -> Result<()> {
-        self.processes.insert(id, NodeProcess::start(self.arguments, self.data, id).await?);
+        self.processes
+            .insert(id, NodeProcess::start(self.arguments, self.data, id).await?);
         Ok(())
     }
 
     async fn leave(&mut self, id: i64) -> Result<()> {
-        self.processes.remove(&id).with_context(|| format!("node {id} is not running"))?.kill().await
+        self.processes
+            .remove(&id)
+            .with_context(|| format!("node {id} is not running"))?
+            .kill()
+            .await
     }
 
     fn process(&mut self, id: i64) -> Result<&mut NodeProcess> {
-        self.processes.get_mut(&id).with_context(|| format!("node {id} is not running"))
+        self.processes
+            .get_mut(&id)
+            .with_context(|| format!("node {id} is not running"))
     }
 
     async fn put(&mut self, id: i64, item: &str) -> Result<()> {

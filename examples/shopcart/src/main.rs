@@ -31,7 +31,9 @@ async fn main() -> Result<()> {
     }
     let (data, _temporary) = match &arguments.data {
         Some(data) => (data.clone(), None),
-        None => tempfile::tempdir().map(|directory| (directory.path().to_owned(), Some(directory)))?,
+        None => {
+            tempfile::tempdir().map(|directory| (directory.path().to_owned(), Some(directory)))?
+        }
     };
     match arguments.role {
         None => demo::run(&arguments, &data).await,

@@ -38,10 +38,18 @@ impl FaultyNetwork {
         let side = watch::Sender::new(BTreeSet::new());
         for from in 1..=nodes {
             for to in (1..=nodes).filter(|to| *to != from) {
-                let (near, far) = (address(through(base_port, nodes, from), to), address(base_port, to));
+                let (near, far) = (
+                    address(through(base_port, nodes, from), to),
+                    address(base_port, to),
+                );
                 let listening = TcpListener::bind(near).await;
-                let listener = listening.with_context(|| format!("cannot listen on {near}, see --base-port"))?;
-                let link = ProxyLink { from, to, side: side.subscribe() };
+                let listener = listening
+                    .with_context(|| format!("cannot listen on {near}, see --base-port"))?;
+                let link = ProxyLink {
+                    from,
+                    to,
+                    side: side.subscribe(),
+                };
                 tokio::spawn(async move {
                     while let Ok((stream, _)) = listener.accept().await {
                         tokio::spawn(link.clone().connect(stream, far));
@@ -62,7 +70,9 @@ impl ProxyLink {
     /// Forwards the connection `near` to the address `far`, in both directions, until either end closes.
     async fn connect(mut self, near: TcpStream, far: SocketAddr) {
         self.wait_until_connected().await;
-        let Ok(far) = TcpStream::connect(far).await else { return };
+        let Ok(far) = TcpStream::connect(far).await else {
+            return;
+        };
         let ((near_in, near_out), (far_in, far_out)) = (near.into_split(), far.into_split());
         tokio::select! {
             () = self.clone().forward(near_in, far_out) => {}
@@ -83,6 +93,9 @@ impl ProxyLink {
     /// Waits until both nodes are on the same side of the partition.
     async fn wait_until_connected(&mut self) {
         let (from, to) = (self.from, self.to);
-        let _ = self.side.wait_for(|side| side.contains(&from) == side.contains(&to)).await;
+        let _ = self
+            .side
+            .wait_for(|side| side.contains(&from) == side.contains(&to))
+            .await;
     }
 }

@@ -11,7 +11,9 @@ use mpcal_runtime::resource::{AddWinsSet, Output, OutputReceiver, Replica};
 use mpcal_runtime::value::{Set, Str};
 
 use crate::arguments::Arguments;
-use crate::model::{self, AddWins, Change, ChangeKind, Constants, Deployment, Screen, ShopperHandle};
+use crate::model::{
+    self, AddWins, Change, ChangeKind, Constants, Deployment, Screen, ShopperHandle,
+};
 
 /// Implements the model's `AddWins` mapping macro with a CRDT replica. The replica merges its peers' updates in the
 /// background. The model represents that merging by a separate process, named `hearing`.
@@ -52,7 +54,9 @@ pub fn cluster(deployment: &Deployment, base_port: u16) -> Result<Cluster<Consta
 ///
 /// If `through` is given, the node reaches its peers through proxies, the first of which listens on that port.
 pub async fn run(arguments: &Arguments, data: &Path, id: i64, through: Option<u16>) -> Result<()> {
-    let deployment = deployment(arguments.nodes).serve_shopper(change).serve_shopper(show);
+    let deployment = deployment(arguments.nodes)
+        .serve_shopper(change)
+        .serve_shopper(show);
     let mut cluster = cluster(&deployment, through.unwrap_or(arguments.base_port))?.data(data);
     cluster.nodes[id as usize - 1].address = address(arguments.base_port, id).into();
     match deployment.launch(&cluster, Some(id)).await {
@@ -70,7 +74,10 @@ async fn change(shopper: ShopperHandle) -> Result<(), BoxError> {
             ["drop", item] => (ChangeKind::Drop, item),
             _ => return None,
         };
-        Some(Change { item: item.into(), kind })
+        Some(Change {
+            item: item.into(),
+            kind,
+        })
     });
     while let Some(wish) = commands.recv().await {
         shopper.wish()?.send(wish).await;

@@ -34,21 +34,46 @@ impl NodeProcess {
     pub async fn start(arguments: &Arguments, data: &Path, id: i64) -> Result<Self> {
         let (nodes, port) = (arguments.nodes, arguments.base_port);
         let mut command = Command::new(env::current_exe()?);
-        command.args(["node", &id.to_string(), "--nodes", &nodes.to_string(), "--base-port", &port.to_string()]);
-        command.args(["--through", &through(port, nodes, id).to_string()]).arg("--data").arg(data);
-        let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true).spawn()?;
-        let stdin = process.stdin.take().context("the node's standard input is not piped")?;
-        let output = process.stdout.take().context("the node's standard output is not piped")?;
+        command.args([
+            "node",
+            &id.to_string(),
+            "--nodes",
+            &nodes.to_string(),
+            "--base-port",
+            &port.to_string(),
+        ]);
+        command
+            .args(["--through", &through(port, nodes, id).to_string()])
+            .arg("--data")
+            .arg(data);
+        let mut process = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()?;
+        let stdin = process
+            .stdin
+            .take()
+            .context("the node's standard input is not piped")?;
+        let output = process
+            .stdout
+            .take()
+            .context("the node's standard output is not piped")?;
         let (sender, shown) = watch::channel(None);
         tokio::spawn(async move {
             let mut lines = BufReader::new(output).lines();
             while let Ok(Some(line)) = lines.next_line().await {
                 if let Some(items) = line.strip_prefix("cart: ") {
-                    sender.send_replace(Some(items.split_whitespace().map(str::to_owned).collect()));
+                    sender
+                        .send_replace(Some(items.split_whitespace().map(str::to_owned).collect()));
                 }
             }
         });
-        let mut node = Self { process, stdin, shown };
+        let mut node = Self {
+            process,
+            stdin,
+            shown,
+        };
         node.wait_for(|_| true).await?;
         Ok(node)
     }
@@ -74,7 +99,10 @@ impl NodeProcess {
 
     async fn send_command(&mut self, verb: &str, item: &str) -> Result<Instant> {
         let sent_at = Instant::now();
-        self.stdin.write_all(format!("{verb} {item}\n").as_bytes()).await.context("a node exited unexpectedly")?;
+        self.stdin
+            .write_all(format!("{verb} {item}\n").as_bytes())
+            .await
+            .context("a node exited unexpectedly")?;
         Ok(sent_at)
     }
 
@@ -85,7 +113,9 @@ impl NodeProcess {
 
     /// Waits until the node's cart satisfies `condition`.
     pub async fn wait_for(&mut self, mut condition: impl FnMut(&Cart) -> bool) -> Result<()> {
-        let seen = self.shown.wait_for(|cart| cart.as_ref().is_some_and(&mut condition));
+        let seen = self
+            .shown
+            .wait_for(|cart| cart.as_ref().is_some_and(&mut condition));
         timeout(TIMEOUT, seen)
             .await
             .context("timed out waiting for a node to show the expected cart")?

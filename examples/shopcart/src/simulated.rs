@@ -34,8 +34,11 @@ struct Shop {
 impl Shop {
     /// Returns `true` if all users are done and all nodes show the same cart, with every kept item and no removed item.
     fn has_converged(&self) -> bool {
-        let Some(cart) = self.seen.get(&1) else { return false };
-        let is_done = (1..=NODES).all(|id| self.submitted.get(&id) == Some(&ITEMS) && self.seen.get(&id) == Some(cart));
+        let Some(cart) = self.seen.get(&1) else {
+            return false;
+        };
+        let is_done = (1..=NODES)
+            .all(|id| self.submitted.get(&id) == Some(&ITEMS) && self.seen.get(&id) == Some(cart));
         is_done
             && self.kept.iter().all(|item| cart.contains(item))
             && !self.removed.iter().any(|item| cart.contains(item))
@@ -47,10 +50,20 @@ fn carts_converge_under_faults() {
     let summary = simulation::check(1, |mut simulation| {
         let shop = Arc::new(Mutex::new(Shop::default()));
         let shared = shop.clone();
-        let deployment = node::deployment(NODES).serve_shopper(move |shopper| run_user(shopper, shared.clone()));
-        simulation.deploy_cluster(&deployment, &node::cluster(&deployment, 8000).expect("the constants are valid"));
+        let deployment =
+            node::deployment(NODES).serve_shopper(move |shopper| run_user(shopper, shared.clone()));
+        simulation.deploy_cluster(
+            &deployment,
+            &node::cluster(&deployment, 8000).expect("the constants are valid"),
+        );
         let during = Duration::from_secs(20);
-        simulation.faults(Faults { during, power_losses: 10.0, kills: 10.0, partitions: 10.0, ..Faults::default() });
+        simulation.faults(Faults {
+            during,
+            power_losses: 10.0,
+            kills: 10.0,
+            partitions: 10.0,
+            ..Faults::default()
+        });
         simulation.run(|_| async move {
             while !shop.lock().has_converged() {
                 sleep(Duration::from_secs(1)).await;
@@ -64,7 +77,11 @@ fn carts_converge_under_faults() {
 /// Simulates the user of `shopper` until its next crash. The user adds items and removes half of them again, and after
 /// the last change keeps recording each cart that the node shows.
 async fn run_user(shopper: ShopperHandle, shop: Arc<Mutex<Shop>>) -> Result<(), BoxError> {
-    let (id, changes, seen) = (shopper.id(), shopper.wish()?, shopper.handle::<Carts>("screen")?);
+    let (id, changes, seen) = (
+        shopper.id(),
+        shopper.wish()?,
+        shopper.handle::<Carts>("screen")?,
+    );
     loop {
         let number = {
             let mut shop = shop.lock();
@@ -79,7 +96,10 @@ async fn run_user(shopper: ShopperHandle, shop: Arc<Mutex<Shop>>) -> Result<(), 
             continue;
         };
         let item = Str::from(format!("thing {number} of {id}"));
-        let change = |kind| Change { item: item.clone(), kind };
+        let change = |kind| Change {
+            item: item.clone(),
+            kind,
+        };
         changes.send(change(ChangeKind::Put)).await;
         while !next_cart(&shop, id, &seen).await.contains(&item) {}
         if number % 2 == 0 {

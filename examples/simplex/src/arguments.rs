@@ -18,12 +18,23 @@ pub struct Arguments {
     pub role: Option<Role>,
 
     /// Number of log entries that every honest node waits for; each takes about 26 KB of memory
-    #[arg(long, global = true, value_name = "N", default_value_t = 100, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 100,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(1..=100_000))]
     pub entries: i64,
 
     /// Time after which a node votes to skip a slot; it should allow for three message delays
-    #[arg(long, global = true, value_name = "MILLISECONDS", default_value_t = 100)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "MILLISECONDS",
+        default_value_t = 100
+    )]
     #[arg(value_parser = value_parser!(u64).range(1..=60_000))]
     pub slot_timeout: u64,
 

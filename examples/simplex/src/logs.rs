@@ -38,7 +38,10 @@ impl Logs {
                 longest.push(entry.clone());
             }
             let other = &longest[*length];
-            ensure!(entry == other, "the logs diverge: node {id} has {entry:?} where another node has {other:?}");
+            ensure!(
+                entry == other,
+                "the logs diverge: node {id} has {entry:?} where another node has {other:?}"
+            );
             *length += 1;
         }
         Ok(*length)
@@ -47,6 +50,10 @@ impl Logs {
     /// Returns the longest common prefix of the nodes' logs.
     pub fn common(&self) -> Vec<Entry> {
         let State { longest, lengths } = &*self.0.lock();
-        longest.iter().take(lengths.values().copied().min().unwrap_or(0)).cloned().collect()
+        longest
+            .iter()
+            .take(lengths.values().copied().min().unwrap_or(0))
+            .cloned()
+            .collect()
     }
 }

@@ -35,11 +35,18 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let Arguments { role, entries, slot_timeout, keys, base_port } = Arguments::parse();
+    let Arguments {
+        role,
+        entries,
+        slot_timeout,
+        keys,
+        base_port,
+    } = Arguments::parse();
     let slot_timeout = Duration::from_millis(slot_timeout);
     let temporary = tempfile::tempdir()?;
     let own = role.map_or(1..=NODES, |(Role::Node { id } | Role::Liar { id })| id..=id);
-    let keys = loopback::keys::exchange(keys.as_deref().unwrap_or(temporary.path()), own, NODES).await?;
+    let keys =
+        loopback::keys::exchange(keys.as_deref().unwrap_or(temporary.path()), own, NODES).await?;
     // Allow more slots than entries: the Byzantine node's slots may be skipped, and so may others on a busy machine.
     let cluster = node::cluster(4 * entries, base_port);
     match role {
@@ -50,7 +57,12 @@ async fn main() -> Result<()> {
 }
 
 /// Runs the honest node `id` and prints its log entries as they become final.
-async fn run_node(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64, slot_timeout: Duration) -> Result<()> {
+async fn run_node(
+    cluster: Cluster<Constants>,
+    keys: Keyring<i64>,
+    id: i64,
+    slot_timeout: Duration,
+) -> Result<()> {
     let deployment = deployment(keys, slot_timeout).serve_user(|reader| async move {
         let log = reader.log()?;
         loop {
@@ -59,7 +71,10 @@ async fn run_node(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64, slot
             }
         }
     });
-    loopback::launch(&deployment, cluster, Some(id)).await?.run().await?;
+    loopback::launch(&deployment, cluster, Some(id))
+        .await?
+        .run()
+        .await?;
     Ok(())
 }
 
@@ -71,12 +86,19 @@ async fn run_all(
     slot_timeout: Duration,
 ) -> Result<()> {
     let agree = async {
-        let mut running = loopback::liar::start_honest(&deployment(keys.clone(), slot_timeout), cluster).await?;
-        let (started, logs, readers) = (Instant::now(), Logs::default(), running.processes::<UserHandle>());
+        let mut running =
+            loopback::liar::start_honest(&deployment(keys.clone(), slot_timeout), cluster).await?;
+        let (started, logs, readers) = (
+            Instant::now(),
+            Logs::default(),
+            running.processes::<UserHandle>(),
+        );
         let read = |index: usize| logs.read(&readers[index], entries);
         let read = running.watch(async { tokio::try_join!(read(0), read(1), read(2)) });
         let limit = TIMEOUT + 2 * slot_timeout * entries as u32;
-        timeout(limit, read).await.with_context(|| format!("timed out waiting for {entries} log entries"))??;
+        timeout(limit, read)
+            .await
+            .with_context(|| format!("timed out waiting for {entries} log entries"))??;
         report(&cluster.constants, &logs.common(), started.elapsed())
     };
     tokio::select! {
@@ -93,11 +115,19 @@ fn report(constants: &Constants, log: &[Entry], elapsed: Duration) -> Result<()>
         let leader = constants.leader(*slot)?;
         liar_entries += i32::from(leader == LIAR);
         let is_genuine = leader == LIAR || value.as_str().ends_with(&format!("of node {leader}"));
-        ensure!(is_genuine, "slot {slot} contains {value:?}, which its leader, node {leader}, never proposed");
+        ensure!(
+            is_genuine,
+            "slot {slot} contains {value:?}, which its leader, node {leader}, never proposed"
+        );
         slots = *slot;
     }
     let count = log.len();
-    println!("{count} entries in {slots} slots, {:.0} a second", count as f64 / elapsed.as_secs_f64());
-    println!("{liar_entries} of them were proposed by the liar; every honest node has the same log");
+    println!(
+        "{count} entries in {slots} slots, {:.0} a second",
+        count as f64 / elapsed.as_secs_f64()
+    );
+    println!(
+        "{liar_entries} of them were proposed by the liar; every honest node has the same log"
+    );
     Ok(())
 }

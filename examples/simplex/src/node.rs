@@ -8,7 +8,8 @@ use mpcal_runtime::value::{Function, Set, Str};
 use mpcal_runtime::{MappingMacro, Section, StepResult};
 
 use crate::model::{
-    self, Block, Certified, Constants, Deployment, MemberHandle, Patience, SignedLink, FINAL, PROPOSAL, SKIP, VOTE,
+    self, Block, Certified, Constants, Deployment, MemberHandle, Patience, SignedLink, FINAL,
+    PROPOSAL, SKIP, VOTE,
 };
 
 /// The number of nodes.
@@ -37,7 +38,12 @@ impl MappingMacro for CertificatesFrom {
         Ok(self.0.read(section, kind)?.between(first, &i64::MAX))
     }
 
-    fn write(&mut self, section: &mut Section, (kind, _): &Topic, value: Self::Write) -> StepResult<()> {
+    fn write(
+        &mut self,
+        section: &mut Section,
+        (kind, _): &Topic,
+        value: Self::Write,
+    ) -> StepResult<()> {
         self.0.write(section, kind, value)
     }
 }
@@ -49,22 +55,33 @@ impl Patience for Timer {}
 
 /// Describes the nodes on 127.0.0.1, with a log of `slots` slots. Every node also runs a reader of the log.
 pub fn cluster(slots: i64, base_port: u16) -> Cluster<Constants> {
-    loopback::liar::cluster(Constants::for_production(NODES, slots, Set::new(), NODES), base_port, NODES, 2 * NODES)
+    loopback::liar::cluster(
+        Constants::for_production(NODES, slots, Set::new(), NODES),
+        base_port,
+        NODES,
+        2 * NODES,
+    )
 }
 
 /// Returns the definition of an honest node, which votes to skip a slot after `slot_timeout`.
 pub fn deployment(keys: Keyring<i64>, slot_timeout: Duration) -> Deployment {
     let open = move |member: &BindContext<Constants, i64>| {
         let constants = member.constants();
-        let topics = (1..=constants.num_slots).flat_map(|slot| [PROPOSAL, VOTE, SKIP, FINAL].map(|kind| (kind, slot)));
-        let (signed, certificates) = member.certified(&keys, topics, constants.quorum()? as usize)?;
-        member.node().shared(CERTIFICATES, || Ok(CertificatesFrom(certificates)))?;
+        let topics = (1..=constants.num_slots)
+            .flat_map(|slot| [PROPOSAL, VOTE, SKIP, FINAL].map(|kind| (kind, slot)));
+        let (signed, certificates) =
+            member.certified(&keys, topics, constants.quorum()? as usize)?;
+        member
+            .node()
+            .shared(CERTIFICATES, || Ok(CertificatesFrom(certificates)))?;
         Ok::<Signed<i64, Topic, Block>, BoxError>(signed)
     };
     model::deployment()
         .bind_said(open)
         .bind_certified(|process| {
-            process.node().shared::<CertificatesFrom>(CERTIFICATES, || Err("`said` must be bound first".into()))
+            process.node().shared::<CertificatesFrom>(CERTIFICATES, || {
+                Err("`said` must be bound first".into())
+            })
         })
         .bind_late(move |_| Ok(Timer::new(slot_timeout).running()))
         .serve_member(submit)
@@ -74,7 +91,9 @@ pub fn deployment(keys: Keyring<i64>, slot_timeout: Duration) -> Deployment {
 async fn submit(member: MemberHandle) -> Result<(), BoxError> {
     let values = member.wish()?;
     for turn in 1..=member.constants().num_slots / NODES + 1 {
-        values.send(Str::from(format!("news {turn} of node {}", member.id()))).await;
+        values
+            .send(Str::from(format!("news {turn} of node {}", member.id())))
+            .await;
     }
     Ok(())
 }

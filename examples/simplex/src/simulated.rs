@@ -22,12 +22,15 @@ fn honest_logs_never_diverge_under_faults() {
         let (cluster, keys) = (node::cluster(2000, 8000), loopback::keys::fixed(NODES));
         let logs = Arc::new(Logs::default());
         let shared = logs.clone();
-        let deployment = node::deployment(keys.clone(), Duration::from_millis(100)).serve_user(move |reader| {
-            let logs = shared.clone();
-            async move { Ok(logs.read(&reader, usize::MAX).await?) }
-        });
+        let deployment =
+            node::deployment(keys.clone(), Duration::from_millis(100)).serve_user(move |reader| {
+                let logs = shared.clone();
+                async move { Ok(logs.read(&reader, usize::MAX).await?) }
+            });
         simulation.deploy_except(&deployment, &cluster, &["node-4"]);
-        simulation.node("liar", move || liar::run(cluster.clone(), keys.clone(), LIAR));
+        simulation.node("liar", move || {
+            liar::run(cluster.clone(), keys.clone(), LIAR)
+        });
         let (during, per_minute) = (Duration::from_secs(5), 60.0);
         let faults = Faults {
             during,

@@ -20,12 +20,24 @@ pub struct Arguments {
     pub role: Option<Role>,
 
     /// Number of branches
-    #[arg(long, global = true, value_name = "N", default_value_t = 3, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 3,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(2..=100))]
     pub branches: i64,
 
     /// Number of payments per branch
-    #[arg(long, global = true, value_name = "N", default_value_t = 4000, allow_negative_numbers = true)]
+    #[arg(
+        long,
+        global = true,
+        value_name = "N",
+        default_value_t = 4000,
+        allow_negative_numbers = true
+    )]
     #[arg(value_parser = value_parser!(i64).range(0..=1_000_000))]
     pub payments: i64,
 
@@ -61,12 +73,19 @@ impl Arguments {
         let arguments = Self::parse();
         match arguments.role {
             Some(Role::Branch { id }) if !(1..=arguments.branches).contains(&id) => {
-                let message = format!("invalid value '{id}' for '<ID>': {id} is not in 1..={}", arguments.branches);
-                Self::command().error(ErrorKind::ValueValidation, message).exit()
+                let message = format!(
+                    "invalid value '{id}' for '<ID>': {id} is not in 1..={}",
+                    arguments.branches
+                );
+                Self::command()
+                    .error(ErrorKind::ValueValidation, message)
+                    .exit()
             }
             Some(Role::Branch { .. }) if arguments.data.is_none() => {
                 let message = "a branch needs `--data DIRECTORY` to keep its state across crashes";
-                Self::command().error(ErrorKind::MissingRequiredArgument, message).exit()
+                Self::command()
+                    .error(ErrorKind::MissingRequiredArgument, message)
+                    .exit()
             }
             _ => arguments,
         }

@@ -26,7 +26,10 @@ pub async fn run(arguments: &Arguments, data: &Path, id: i64) -> Result<()> {
         Ok(())
     });
     let cluster = deployment.loopback(arguments.base_port)?.data(data);
-    loopback::launch(&deployment, cluster, Some(id)).await?.run().await?;
+    loopback::launch(&deployment, cluster, Some(id))
+        .await?
+        .run()
+        .await?;
     Ok(())
 }
 
@@ -55,13 +58,21 @@ async fn pay(branch: BranchHandle, payments: i64, pause: Duration) -> Result<(),
             sleep(pause).await;
         }
         let to = 1 + (branch.id() + number % (branches - 1)) % branches;
-        orders.send(Payment { to, amount: 1 + number % 3 }).await;
+        orders
+            .send(Payment {
+                to,
+                amount: 1 + number % 3,
+            })
+            .await;
     }
     Ok(())
 }
 
 /// Passes the recovered account of `branch` to `show`, and then each statement.
-fn show_statements(branch: BranchHandle, show: impl Fn(i64, Account) -> Result<()> + Send + 'static) -> impl Task<()> {
+fn show_statements(
+    branch: BranchHandle,
+    show: impl Fn(i64, Account) -> Result<()> + Send + 'static,
+) -> impl Task<()> {
     // This line runs before the branch's first step, so the account is the one on disk.
     let recovered = branch.account().map(|account| account.load());
     async move {

@@ -35,20 +35,39 @@ struct Branch {
 impl Branch {
     fn start(arguments: &Arguments, data: &Path, id: i64) -> Result<Self> {
         let mut command = Command::new(env::current_exe()?);
-        command.arg("branch").arg(id.to_string()).arg("--data").arg(data);
-        for (name, value) in [("--branches", arguments.branches), ("--payments", arguments.payments)] {
+        command
+            .arg("branch")
+            .arg(id.to_string())
+            .arg("--data")
+            .arg(data);
+        for (name, value) in [
+            ("--branches", arguments.branches),
+            ("--payments", arguments.payments),
+        ] {
             command.arg(name).arg(value.to_string());
         }
-        command.arg("--base-port").arg(arguments.base_port.to_string());
+        command
+            .arg("--base-port")
+            .arg(arguments.base_port.to_string());
         let mut process = command.stdout(Stdio::piped()).kill_on_drop(true).spawn()?;
-        let output = process.stdout.take().context("the branch's standard output is not piped")?;
+        let output = process
+            .stdout
+            .take()
+            .context("the branch's standard output is not piped")?;
         let (sender, statement) = watch::channel(AccountStatement::default());
         tokio::spawn(async move {
             let mut lines = BufReader::new(output).lines();
             while let Ok(Some(line)) = lines.next_line().await {
-                let numbers: Vec<i64> = line.split(' ').filter_map(|number| number.parse().ok()).collect();
+                let numbers: Vec<i64> = line
+                    .split(' ')
+                    .filter_map(|number| number.parse().ok())
+                    .collect();
                 if let [balance, paid, received] = numbers[..] {
-                    sender.send_replace(AccountStatement { balance, paid, received });
+                    sender.send_replace(AccountStatement {
+                        balance,
+                        paid,
+                        received,
+                    });
                 }
             }
         });
@@ -56,7 +75,10 @@ impl Branch {
     }
 
     /// Waits until the branch prints a statement that satisfies `condition`, and returns that statement.
-    async fn wait_for(&mut self, condition: impl FnMut(&AccountStatement) -> bool) -> Result<AccountStatement> {
+    async fn wait_for(
+        &mut self,
+        condition: impl FnMut(&AccountStatement) -> bool,
+    ) -> Result<AccountStatement> {
         let statement = timeout(TIMEOUT, self.statement.wait_for(condition))
             .await
             .context("timed out waiting for a branch to make progress")?;
@@ -75,35 +97,53 @@ pub async fn run(arguments: &Arguments, data: &Path) -> Result<()> {
     for kill in 0..arguments.kills {
         sleep(Duration::from_millis(20 + u64::from(kill) * 37 % 60)).await;
         let id = 1 + i64::from(kill) * 7 % arguments.branches;
-        let branch = branches.get_mut(&id).with_context(|| format!("branch {id} is not running"))?;
+        let branch = branches
+            .get_mut(&id)
+            .with_context(|| format!("branch {id} is not running"))?;
         // On Unix this sends `SIGKILL`, so the branch cannot shut down cleanly.
         branch.process.kill().await?;
         let before = *branch.statement.borrow();
         *branch = Branch::start(arguments, data, id)?;
-        let after = branch.wait_for(|statement| statement.balance + statement.paid + statement.received > 0).await?;
+        let after = branch
+            .wait_for(|statement| statement.balance + statement.paid + statement.received > 0)
+            .await?;
         ensure!(
             after.paid >= before.paid && after.received >= before.received,
             "branch {id} lost payments in a crash: {before:?} became {after:?}"
         );
-        println!("branch {id} was killed, and is back with {} payments made, {} received", after.paid, after.received);
+        println!(
+            "branch {id} was killed, and is back with {} payments made, {} received",
+            after.paid, after.received
+        );
     }
     let (mut total, mut received) = (0, 0);
     for branch in branches.values_mut() {
-        branch.wait_for(|statement| statement.paid == arguments.payments).await?;
+        branch
+            .wait_for(|statement| statement.paid == arguments.payments)
+            .await?;
     }
     let all = arguments.branches * arguments.payments;
     let everything = async {
         while received < all {
             sleep(Duration::from_millis(10)).await;
             let statements = branches.values().map(|branch| *branch.statement.borrow());
-            (total, received) =
-                statements.fold((0, 0), |(t, r), statement| (t + statement.balance, r + statement.received));
+            (total, received) = statements.fold((0, 0), |(t, r), statement| {
+                (t + statement.balance, r + statement.received)
+            });
         }
     };
-    timeout(TIMEOUT, everything).await.context("timed out waiting for all payments to arrive")?;
+    timeout(TIMEOUT, everything)
+        .await
+        .context("timed out waiting for all payments to arrive")?;
     let seconds = started.elapsed().as_secs_f64();
-    println!("{all} payments in {seconds:.2} s, {:.0} a second", all as f64 / seconds);
-    ensure!(received == all, "{all} payments were made, {received} have arrived");
+    println!(
+        "{all} payments in {seconds:.2} s, {:.0} a second",
+        all as f64 / seconds
+    );
+    ensure!(
+        received == all,
+        "{all} payments were made, {received} have arrived"
+    );
     ensure!(
         total == arguments.branches * OPENING,
         "the total balance changed from {} to {total}",

@@ -26,13 +26,23 @@ fn no_money_is_lost_under_faults() {
         let show = move |id, account| record(&recorded, id, &account);
         simulation.deploy(&deployment(&arguments, Duration::from_millis(100), show));
         let during = Duration::from_secs(20);
-        simulation.faults(Faults { during, power_losses: 10.0, kills: 10.0, partitions: 10.0, ..Faults::default() });
+        simulation.faults(Faults {
+            during,
+            power_losses: 10.0,
+            kills: 10.0,
+            partitions: 10.0,
+            ..Faults::default()
+        });
         simulation.run(|_| async move {
             loop {
                 let sum = |part: fn(&Account) -> i64| latest.lock().values().map(part).sum::<i64>();
                 if sum(|account| account.received) == arguments.branches * arguments.payments {
-                    let (total, opening) = (sum(|account| account.balance), arguments.branches * OPENING);
-                    ensure!(total == opening, "the total balance changed from {opening} to {total}");
+                    let (total, opening) =
+                        (sum(|account| account.balance), arguments.branches * OPENING);
+                    ensure!(
+                        total == opening,
+                        "the total balance changed from {opening} to {total}"
+                    );
                     return Ok(());
                 }
                 sleep(Duration::from_secs(1)).await;
@@ -46,7 +56,11 @@ fn no_money_is_lost_under_faults() {
 /// change was lost.
 fn record(latest: &Statements, id: i64, account: &Account) -> Result<()> {
     let before = latest.lock().insert(id, account.clone());
-    let is_current = before.is_none_or(|before| before.paid <= account.paid && before.received <= account.received);
-    ensure!(is_current, "branch {id} lost payments that an earlier statement showed");
+    let is_current = before
+        .is_none_or(|before| before.paid <= account.paid && before.received <= account.received);
+    ensure!(
+        is_current,
+        "branch {id} lost payments that an earlier statement showed"
+    );
     Ok(())
 }

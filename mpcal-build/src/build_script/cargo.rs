@@ -14,12 +14,28 @@ use super::inputs::Inputs;
 
 /// Tells cargo to run the build script again when an input changes, disappears or appears.
 pub(super) fn depend_on(inputs: &Inputs) {
-    inputs.present().iter().for_each(|path| rerun_if_changed(path));
-    let Some(out_dir) = std::env::var_os("OUT_DIR").map(PathBuf::from) else { return };
-    for absent in inputs.absent().iter().filter_map(|path| path::absolute(path).ok()) {
+    inputs
+        .present()
+        .iter()
+        .for_each(|path| rerun_if_changed(path));
+    let Some(out_dir) = std::env::var_os("OUT_DIR").map(PathBuf::from) else {
+        return;
+    };
+    for absent in inputs
+        .absent()
+        .iter()
+        .filter_map(|path| path::absolute(path).ok())
+    {
         // Without symbolic links, watch the file's directory instead, unless that directory contains `OUT_DIR`.
-        let parent = || absent.parent().filter(|parent| parent.is_dir() && !out_dir.starts_with(parent));
-        if let Some(directory) = link_to(&absent, &out_dir).ok().or_else(|| parent().map(Path::to_owned)) {
+        let parent = || {
+            absent
+                .parent()
+                .filter(|parent| parent.is_dir() && !out_dir.starts_with(parent))
+        };
+        if let Some(directory) = link_to(&absent, &out_dir)
+            .ok()
+            .or_else(|| parent().map(Path::to_owned))
+        {
             rerun_if_changed(&directory);
         }
     }
@@ -27,7 +43,9 @@ pub(super) fn depend_on(inputs: &Inputs) {
 
 /// Makes cargo show the compiler's `warnings` to the user, by printing each line as a `cargo::warning` directive.
 pub(super) fn warn(warnings: &str) {
-    warnings.lines().for_each(|line| println!("cargo::warning={line}"));
+    warnings
+        .lines()
+        .for_each(|line| println!("cargo::warning={line}"));
 }
 
 fn rerun_if_changed(path: &Path) {

@@ -25,7 +25,10 @@ pub(super) const STRICT_CODES: &[&str] = &[
 ];
 
 fn names<'n>() -> impl Iterator<Item = &'n str> {
-    EXPLANATIONS.iter().map(|explanation| explanation.code).chain([STRICT])
+    EXPLANATIONS
+        .iter()
+        .map(|explanation| explanation.code)
+        .chain([STRICT])
 }
 
 /// Returns `true` if `name` is a diagnostic code or a group.
@@ -42,5 +45,9 @@ pub(super) fn warn_unknown(denied: &[String]) -> String {
         };
         format!("warning: there is no diagnostic code `{name}` to deny\n  = help: {help}\n")
     };
-    denied.iter().filter(|name| !is_known(name)).map(warning).collect()
+    denied
+        .iter()
+        .filter(|name| !is_known(name))
+        .map(warning)
+        .collect()
 }

@@ -37,7 +37,9 @@ impl Error {
     /// Returns the file that could not be read or written, and the reason. Returns `None` for errors in the model.
     #[cfg(feature = "cli")]
     pub(crate) fn file_and_cause(&self) -> Option<(&Path, &str)> {
-        self.file.as_ref().map(|(path, cause)| (path.as_path(), cause.as_str()))
+        self.file
+            .as_ref()
+            .map(|(path, cause)| (path.as_path(), cause.as_str()))
     }
 }
 

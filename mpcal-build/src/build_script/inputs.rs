@@ -44,12 +44,22 @@ impl Inputs {
     }
 
     fn record(&self, path: &Path, exists: bool) {
-        self.tried.lock().unwrap_or_else(PoisonError::into_inner).push((path.to_owned(), exists));
+        self.tried
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push((path.to_owned(), exists));
     }
 
     fn paths(&self, exists: bool) -> Vec<PathBuf> {
-        let (tried, mut seen) = (self.tried.lock().unwrap_or_else(PoisonError::into_inner), BTreeSet::new());
-        tried.iter().filter(|(path, e)| *e == exists && seen.insert(path)).map(|(path, _)| path.clone()).collect()
+        let (tried, mut seen) = (
+            self.tried.lock().unwrap_or_else(PoisonError::into_inner),
+            BTreeSet::new(),
+        );
+        tried
+            .iter()
+            .filter(|(path, e)| *e == exists && seen.insert(path))
+            .map(|(path, _)| path.clone())
+            .collect()
     }
 }
 
@@ -61,7 +71,9 @@ pub(crate) fn read(path: &Path) -> io::Result<Source> {
     let mut bytes = Vec::new();
     // Read only enough for the decoder to reject an oversized file. The extra bytes allow for a byte order mark, which
     // does not count towards the limit.
-    File::open(path)?.take(MAX_BYTES as u64 + 4).read_to_end(&mut bytes)?;
+    File::open(path)?
+        .take(MAX_BYTES as u64 + 4)
+        .read_to_end(&mut bytes)?;
     Source::decode(path.display().to_string(), &bytes).map_err(io::Error::other)
 }
 
@@ -71,7 +83,9 @@ pub(crate) fn read(path: &Path) -> io::Result<Source> {
 /// meant that file to be used.
 pub(crate) fn read_if_present(path: &Path) -> io::Result<Option<Source>> {
     match fs::symlink_metadata(path) {
-        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(None),
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+            Ok(None)
+        }
         // Opening a named pipe would block.
         _ if !fs::metadata(path)?.is_file() => Err(io::Error::other("not a regular file")),
         _ => read(path).map(Some),

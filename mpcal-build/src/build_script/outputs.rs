@@ -12,7 +12,8 @@ use std::{env, fs};
 use super::Error;
 
 /// The last line of a module that is named after its model's path.
-const QUALIFIED: &str = "// This file is named after its model's path, because the file stem is ambiguous.\n";
+const QUALIFIED: &str =
+    "// This file is named after its model's path, because the file stem is ambiguous.\n";
 
 /// The modules that this process has generated, by the file that their stem names.
 static MODULES: Mutex<BTreeMap<PathBuf, Vec<Module>>> = Mutex::new(BTreeMap::new());
@@ -26,7 +27,11 @@ struct Module {
 }
 
 /// Writes the module of `model` to `target`. Returns a message if another model has the same target.
-pub(super) fn write_module(target: &Path, model: &Path, rust: &str) -> Result<Option<String>, Error> {
+pub(super) fn write_module(
+    target: &Path,
+    model: &Path,
+    rust: &str,
+) -> Result<Option<String>, Error> {
     let mut all = MODULES.lock().unwrap_or_else(PoisonError::into_inner);
     let modules = all.entry(target.to_owned()).or_default();
 
@@ -34,7 +39,11 @@ pub(super) fn write_module(target: &Path, model: &Path, rust: &str) -> Result<Op
     let is_occupied = target.exists();
     let canonical = model.canonicalize().unwrap_or_else(|_| model.to_owned());
     modules.retain(|module| is_occupied && module.model != canonical);
-    modules.push(Module { model: canonical, name: qualified_name(model), rust: rust.to_owned() });
+    modules.push(Module {
+        model: canonical,
+        name: qualified_name(model),
+        rust: rust.to_owned(),
+    });
     write_if_changed(target, rust)?;
 
     let is_ambiguous = modules.len() > 1;
@@ -42,7 +51,9 @@ pub(super) fn write_module(target: &Path, model: &Path, rust: &str) -> Result<Op
         // A file from an earlier build must not go stale when the other model is removed.
         let file = target.with_file_name(format!("{}.rs", module.name));
         if is_ambiguous || fs::read_to_string(&file).is_ok_and(|old| old.ends_with(QUALIFIED)) {
-            file.parent().map_or(Ok(()), fs::create_dir_all).map_err(|e| Error::file(&file, &e))?;
+            file.parent()
+                .map_or(Ok(()), fs::create_dir_all)
+                .map_err(|e| Error::file(&file, &e))?;
             write_if_changed(&file, format!("{}{QUALIFIED}", module.rust))?;
         }
     }
@@ -52,7 +63,10 @@ pub(super) fn write_module(target: &Path, model: &Path, rust: &str) -> Result<Op
 
 fn describe_ambiguity(target: &Path, modules: &[Module]) -> String {
     let stem = target.file_stem().unwrap_or_default().to_string_lossy();
-    let includes: Vec<_> = modules.iter().map(|module| format!("`include_model!({:?})`", module.name)).collect();
+    let includes: Vec<_> = modules
+        .iter()
+        .map(|module| format!("`include_model!({:?})`", module.name))
+        .collect();
     format!(
         "several models have the file stem `{stem}`; their modules are {}\n  \
          = help: rename a model, or give each its own `Config::out_dir`\n",
@@ -62,7 +76,9 @@ fn describe_ambiguity(target: &Path, modules: &[Module]) -> String {
 
 /// Returns the path of `model` relative to the crate and without its extension, with `__` in place of `..`.
 fn qualified_name(model: &Path) -> String {
-    let relative = env::current_dir().ok().and_then(|directory| model.strip_prefix(directory).ok());
+    let relative = env::current_dir()
+        .ok()
+        .and_then(|directory| model.strip_prefix(directory).ok());
     let path = relative.unwrap_or(model).with_extension("");
 
     let parts = path.components().filter_map(|component| match component {

@@ -8,7 +8,15 @@ use super::inputs::{self, Inputs};
 use super::{Config, Error};
 
 /// The modules that an include directory cannot replace. The library of TLAPS has copies of some, which lack operators.
-const STANDARD_MODULES: [&str; 7] = ["Naturals", "Integers", "Reals", "Sequences", "FiniteSets", "Bags", "TLC"];
+const STANDARD_MODULES: [&str; 7] = [
+    "Naturals",
+    "Integers",
+    "Reals",
+    "Sequences",
+    "FiniteSets",
+    "Bags",
+    "TLC",
+];
 
 impl Config {
     /// Reads the TLC configuration for the module at `path`: the named file, or else the `.cfg` file beside the module.
@@ -36,13 +44,24 @@ impl Config {
 
     /// Parses and resolves `source` as a plain specification. This configuration's denied warnings and scenario replace
     /// those of `options`.
-    pub(crate) fn spec_compilation_with(&self, source: Source, mut options: SpecOptions) -> SpecCompilation {
+    pub(crate) fn spec_compilation_with(
+        &self,
+        source: Source,
+        mut options: SpecOptions,
+    ) -> SpecCompilation {
         options.scenario.clone_from(&self.scenario);
         options.deny.clone_from(&self.deny);
         let (path, inputs) = (source.path.clone(), Inputs::default());
-        let beside = Self { include: Vec::new(), ..self.clone() };
+        let beside = Self {
+            include: Vec::new(),
+            ..self.clone()
+        };
         let read = |module: &str| {
-            let config = if STANDARD_MODULES.contains(&module) { &beside } else { self };
+            let config = if STANDARD_MODULES.contains(&module) {
+                &beside
+            } else {
+                self
+            };
             config.read_module(module, Path::new(&path).parent(), &inputs)
         };
         SpecCompilation::new(source, &read, options)

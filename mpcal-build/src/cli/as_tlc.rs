@@ -20,7 +20,10 @@ use std::process::ExitCode;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use mpcal_check::{Checkpoint, Limits, Phase, Progress, Report, SearchOptions, SetupError, Strategy, Verdict, Walks};
+use mpcal_check::{
+    Checkpoint, Limits, Phase, Progress, Report, SearchOptions, SetupError, Strategy, Verdict,
+    Walks,
+};
 use mpcal_check::{Failure, Specification, SpecificationOptions, State};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::{with_stack, Sources, SpecCompilation, SpecOptions};
@@ -65,7 +68,9 @@ impl AsTlc {
     pub(super) fn run_by_program_name() -> Option<ExitCode> {
         let mut arguments = std::env::args_os();
         let program = PathBuf::from(arguments.next()?);
-        let arguments: Vec<_> = arguments.map(|argument| argument.to_string_lossy().into_owned()).collect();
+        let arguments: Vec<_> = arguments
+            .map(|argument| argument.to_string_lossy().into_owned())
+            .collect();
 
         let delegated = match program.file_stem()?.to_str()? {
             "tlc" | "tlc2" => None,
@@ -84,30 +89,51 @@ impl AsTlc {
 
         let parsed = Flags::parse(&self.arguments);
         let out = match &parsed {
-            Ok(flags) => Printer::new(flags.is_tool, flags.hides_warnings, flags.suppressed.clone()),
+            Ok(flags) => Printer::new(
+                flags.is_tool,
+                flags.hides_warnings,
+                flags.suppressed.clone(),
+            ),
             Err(_) => Printer::new(is_tool, false, Vec::new()),
         };
         let version = env!("CARGO_PKG_VERSION");
-        out.info(Code::Version, &format!("TLC2 Version emulated by mpcal-build {version} (this is not TLC)"));
+        out.info(
+            Code::Version,
+            &format!("TLC2 Version emulated by mpcal-build {version} (this is not TLC)"),
+        );
         let status = match parsed {
             Ok(flags) if flags.wants_help => {
                 out.line(flags::HELP);
                 Status::Success
             }
             Ok(flags) => {
-                let status = with_stack(|| Run { flags: &flags, out: &out }.check(config)).unwrap_or_else(|e| e);
+                let status = with_stack(|| {
+                    Run {
+                        flags: &flags,
+                        out: &out,
+                    }
+                    .check(config)
+                })
+                .unwrap_or_else(|e| e);
                 out.finished(limits::elapsed());
                 status
             }
             Err(message) => {
-                out.error(Code::WrongArguments, &format!("{message}\nUse -help for the list of flags."));
+                out.error(
+                    Code::WrongArguments,
+                    &format!("{message}\nUse -help for the list of flags."),
+                );
                 Status::WrongArguments
             }
         };
 
         // The output that has failed may be the standard output.
         let finished = destinations::finish().inspect_err(|message| eprintln!("Error: {message}"));
-        let status = if finished.is_err() && status == Status::Success { Status::Error } else { status };
+        let status = if finished.is_err() && status == Status::Success {
+            Status::Error
+        } else {
+            status
+        };
         ExitCode::from(status as u8)
     }
 }
@@ -122,12 +148,18 @@ impl Run<'_> {
     fn check(&self, config: &Config) -> Result<Status, Status> {
         let Self { flags, out } = *self;
         self.print_mode();
-        flags.warnings.iter().for_each(|warning| out.warning(warning));
+        flags
+            .warnings
+            .iter()
+            .for_each(|warning| out.warning(warning));
         limits::handle_interrupts().map_err(|error| self.fail(&error))?;
         let compilation = self.compile(config)?;
         out.info(Code::Starting, &format!("Starting... ({})", now()));
         let mut search = self.search_options(&compilation)?;
-        for path in flags.outputs().chain(search.keep.as_ref().map(|keep| keep.file.clone())) {
+        for path in flags
+            .outputs()
+            .chain(search.keep.as_ref().map(|keep| keep.file.clone()))
+        {
             destinations::add_output(&path).map_err(|error| self.fail_to_write(&path, error))?;
         }
 
@@ -136,14 +168,21 @@ impl Run<'_> {
         if flags.walks.is_some() && !system.properties().is_empty() {
             out.warning("Simulation does not check liveness properties. It checks invariants and action properties.");
         }
-        if let Some(risk) = route::liveness_risk(&system, &compilation).filter(|_| flags.walks.is_none()) {
+        if let Some(risk) =
+            route::liveness_risk(&system, &compilation).filter(|_| flags.walks.is_none())
+        {
             report::note(MessageFormat::Human, &risk);
         }
         out.info(Code::ComputingInitial, "Computing initial states...");
 
         let initial_counts = OnceLock::new();
         let print_coverage = || {
-            coverage::print(out, &system, compilation.sources(), initial_counts.get().copied().unwrap_or_default());
+            coverage::print(
+                out,
+                &system,
+                compilation.sources(),
+                initial_counts.get().copied().unwrap_or_default(),
+            );
         };
         let snapshots = Snapshots::new(flags);
         let latest = Mutex::new((limits::elapsed(), limits::elapsed(), 0));
@@ -153,7 +192,8 @@ impl Run<'_> {
                 snapshots.update(&system, &progress);
             }
 
-            let (printed_at, covered_at, left) = &mut *latest.lock().unwrap_or_else(PoisonError::into_inner);
+            let (printed_at, covered_at, left) =
+                &mut *latest.lock().unwrap_or_else(PoisonError::into_inner);
             *left = progress.left;
             if progress.phase == Phase::States && progress.depth == 0 {
                 initial_counts.get_or_init(|| [progress.distinct, progress.generated]);
@@ -161,20 +201,33 @@ impl Run<'_> {
             } else if limits::elapsed() >= *printed_at + PROGRESS_INTERVAL {
                 *printed_at = limits::elapsed();
                 out.progress(&progress);
-                if flags.coverage.is_some_and(|interval| *printed_at - *covered_at >= interval) {
+                if flags
+                    .coverage
+                    .is_some_and(|interval| *printed_at - *covered_at >= interval)
+                {
                     *covered_at = *printed_at;
                     print_coverage();
                 }
             }
         };
-        let printer = TracePrinter { system: &system, compilation: &compilation, flags, out };
+        let printer = TracePrinter {
+            system: &system,
+            compilation: &compilation,
+            flags,
+            out,
+        };
         let failed_write = OnceLock::new();
         let on_violation = |failure: &Failure, states: &[State]| {
             printer.print_violation(Some(failure), states);
 
-            let copy = |state: &State| State { step: state.step.clone(), components: state.components.clone() };
-            if let Err(status) = self.write_traces(&system, &Verdict::Violated(None, states.iter().map(copy).collect()))
-            {
+            let copy = |state: &State| State {
+                step: state.step.clone(),
+                components: state.components.clone(),
+            };
+            if let Err(status) = self.write_traces(
+                &system,
+                &Verdict::Violated(None, states.iter().map(copy).collect()),
+            ) {
                 failed_write.get_or_init(|| status);
             }
         };
@@ -192,16 +245,28 @@ impl Run<'_> {
         })?;
         let left = latest.lock().unwrap_or_else(PoisonError::into_inner).2;
         self.warn(compilation.sources(), &system.warnings());
-        let outcome = Outcome { system: &system, compilation: &compilation, report: &report, flags, out };
+        let outcome = Outcome {
+            system: &system,
+            compilation: &compilation,
+            report: &report,
+            flags,
+            out,
+        };
         let status = outcome.print_verdict();
-        let files = self.write_files(&outcome).and(self.conclude_checkpoint(&report, &search));
+        let files = self
+            .write_files(&outcome)
+            .and(self.conclude_checkpoint(&report, &search));
         if flags.coverage.is_some() {
             print_coverage();
         }
         outcome.print_statistics(left);
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
-        Ok(if status == Status::Success { files.err().or(failed_write.into_inner()).unwrap_or(status) } else { status })
+        Ok(if status == Status::Success {
+            files.err().or(failed_write.into_inner()).unwrap_or(status)
+        } else {
+            status
+        })
     }
 
     fn print_mode(&self) {
@@ -209,11 +274,24 @@ impl Run<'_> {
         let (code, mode) = match (self.flags.walks, self.flags.depth_first) {
             (Some(_), _) => (Code::ModeSimulation, "Random Simulation"),
             (None, Some(_)) => (Code::ModeDepthFirst, "depth-first search Model-Checking"),
-            (None, None) if self.flags.uses_stack() => (Code::ModeBreadthFirst, "StateDeque search Model-Checking"),
-            (None, None) => (Code::ModeBreadthFirst, "breadth-first search Model-Checking"),
+            (None, None) if self.flags.uses_stack() => {
+                (Code::ModeBreadthFirst, "StateDeque search Model-Checking")
+            }
+            (None, None) => (
+                Code::ModeBreadthFirst,
+                "breadth-first search Model-Checking",
+            ),
         };
-        let workers = if code == Code::ModeBreadthFirst { *workers } else { 1 };
-        let (plural, cores, pid) = (if workers == 1 { "" } else { "s" }, flags::processors(), std::process::id());
+        let workers = if code == Code::ModeBreadthFirst {
+            *workers
+        } else {
+            1
+        };
+        let (plural, cores, pid) = (
+            if workers == 1 { "" } else { "s" },
+            flags::processors(),
+            std::process::id(),
+        );
         let text =
             format!("Running {mode} with seed {seed} with {workers} worker{plural} on {cores} cores [pid: {pid}].");
         self.out.info(code, &text);
@@ -226,20 +304,34 @@ impl Run<'_> {
         config.include.push(PathBuf::from("."));
         config.include.extend(flags.library.iter().cloned());
         let unreadable = |code, status, error: crate::Error| {
-            out.error(code, &format!("Cannot read {}", error.to_string().trim_start_matches("error: ")));
+            out.error(
+                code,
+                &format!(
+                    "Cannot read {}",
+                    error.to_string().trim_start_matches("error: ")
+                ),
+            );
             status
         };
-        let source =
-            config.source(&flags.module).map_err(|e| unreadable(Code::ParsingFailed, Status::ModuleError, e))?;
-        let named = flags.configuration.as_ref().or(config.configuration.as_ref());
+        let source = config
+            .source(&flags.module)
+            .map_err(|e| unreadable(Code::ParsingFailed, Status::ModuleError, e))?;
+        let named = flags
+            .configuration
+            .as_ref()
+            .or(config.configuration.as_ref());
         let path = match named {
             Some(path) if path.exists() => path.clone(),
             Some(path) => flags.module.with_file_name("").join(path),
             None => flags.module.with_extension("cfg"),
         };
-        let configuration = match route::bundled_configuration(&source).filter(|_| named.is_none() && !path.exists()) {
+        let configuration = match route::bundled_configuration(&source)
+            .filter(|_| named.is_none() && !path.exists())
+        {
             Some(bundled) => bundled,
-            None => config.source(&path).map_err(|e| unreadable(Code::ConfigurationUnreadable, Status::Error, e))?,
+            None => config
+                .source(&path)
+                .map_err(|e| unreadable(Code::ConfigurationUnreadable, Status::Error, e))?,
         };
         let configuration_path = configuration.path.clone();
         out.tool_only(Code::ParserStart, "Starting SANY...");
@@ -254,16 +346,29 @@ impl Run<'_> {
             let path = &sources.file(d.primary.span).path;
             d.code == "configuration" || (*path == configuration_path && !path.ends_with(".tla"))
         };
-        let (in_configuration, in_modules): (Vec<_>, Vec<_>) =
-            diagnostics.iter().filter(|d| d.severity == Severity::Error).partition(is_configuration);
+        let (in_configuration, in_modules): (Vec<_>, Vec<_>) = diagnostics
+            .iter()
+            .filter(|d| d.severity == Severity::Error)
+            .partition(is_configuration);
         if !in_modules.is_empty() {
-            out.line(&format!("Semantic errors:\n\n*** Errors: {}\n", in_modules.len()));
+            out.line(&format!(
+                "Semantic errors:\n\n*** Errors: {}\n",
+                in_modules.len()
+            ));
             for d in &in_modules {
                 // Editors attach an error to the module that was announced last.
-                let file = Some(sources.file(d.primary.span)).filter(|file| Path::new(&file.path).is_file());
-                let module = file.unwrap_or(sources.model()).file_name().trim_end_matches(".tla");
+                let file = Some(sources.file(d.primary.span))
+                    .filter(|file| Path::new(&file.path).is_file());
+                let module = file
+                    .unwrap_or(sources.model())
+                    .file_name()
+                    .trim_end_matches(".tla");
                 out.line(&format!("Semantic processing of module {module}"));
-                out.line(&format!("{}\n\n{}\n\n", location(sources, d.primary.span), messages::describe(d)));
+                out.line(&format!(
+                    "{}\n\n{}\n\n",
+                    location(sources, d.primary.span),
+                    messages::describe(d)
+                ));
             }
         }
         out.tool_only(Code::ParserEnd, "SANY finished.");
@@ -278,14 +383,22 @@ impl Run<'_> {
             return Err(Status::ConfigurationError);
         }
         self.warn(sources, &diagnostics);
-        for class in modules().map(|file| Path::new(&file.path).with_extension("class")).filter(|path| path.is_file()) {
-            out.warning(&format!("The Java overrides in {} are not loaded.", class.display()));
+        for class in modules()
+            .map(|file| Path::new(&file.path).with_extension("class"))
+            .filter(|path| path.is_file())
+        {
+            out.warning(&format!(
+                "The Java overrides in {} are not loaded.",
+                class.display()
+            ));
         }
         Ok(compilation)
     }
 
     fn warn(&self, sources: &Sources, warnings: &[Diagnostic]) {
-        warnings.iter().for_each(|d| self.out.warning(&messages::describe_at(sources, d)));
+        warnings
+            .iter()
+            .for_each(|d| self.out.warning(&messages::describe_at(sources, d)));
     }
 
     fn search_options(&self, compilation: &SpecCompilation) -> Result<SearchOptions, Status> {
@@ -294,21 +407,40 @@ impl Run<'_> {
             // TLC takes the given number of walks on each worker.
             (Some(count), _) => {
                 let count = count.saturating_mul(flags.workers as u64);
-                Strategy::Walks(Walks { seed: flags.seed as u64, depth: flags.depth, count })
+                Strategy::Walks(Walks {
+                    seed: flags.seed as u64,
+                    depth: flags.depth,
+                    count,
+                })
             }
             (None, Some(bound)) => Strategy::DepthFirst(bound),
             (None, None) => Strategy::BreadthFirst,
         };
         let in_directory = |directory: &Path| {
-            directory.join(flags.module.file_name().unwrap_or_default()).with_extension("checkpoint")
+            directory
+                .join(flags.module.file_name().unwrap_or_default())
+                .with_extension("checkpoint")
         };
         let saves_checkpoints = flags.saves_checkpoints && matches!(way, Strategy::BreadthFirst);
-        let directory = flags.metadir.clone().unwrap_or_else(|| if saves_checkpoints { "states" } else { "." }.into());
-        fs::create_dir_all(&directory).map_err(|error| self.fail(&format!("{}: {error}", directory.display())))?;
+        let directory = flags
+            .metadir
+            .clone()
+            .unwrap_or_else(|| if saves_checkpoints { "states" } else { "." }.into());
+        fs::create_dir_all(&directory)
+            .map_err(|error| self.fail(&format!("{}: {error}", directory.display())))?;
         let keep = match &flags.recover {
-            Some(path) if path.is_dir() => Some(Checkpoint { file: in_directory(path), resume: true }),
-            Some(path) => Some(Checkpoint { file: path.clone(), resume: true }),
-            None => saves_checkpoints.then(|| Checkpoint { file: in_directory(&directory), resume: false }),
+            Some(path) if path.is_dir() => Some(Checkpoint {
+                file: in_directory(path),
+                resume: true,
+            }),
+            Some(path) => Some(Checkpoint {
+                file: path.clone(),
+                resume: true,
+            }),
+            None => saves_checkpoints.then(|| Checkpoint {
+                file: in_directory(&directory),
+                resume: false,
+            }),
         };
         let limits = Limits {
             time: flags.stop_after.map(limits::time_left),
@@ -328,12 +460,17 @@ impl Run<'_> {
     }
 
     /// Creates the system, which checks the assumptions.
-    fn set_up(&self, compilation: &SpecCompilation, search: &SearchOptions) -> Result<Specification, Status> {
+    fn set_up(
+        &self,
+        compilation: &SpecCompilation,
+        search: &SearchOptions,
+    ) -> Result<Specification, Status> {
         let Self { flags, out } = *self;
-        let mut host =
-            ProcessHost::new(MessageFormat::Human, flags.allows_commands).describing(search, flags.is_generating);
+        let mut host = ProcessHost::new(MessageFormat::Human, flags.allows_commands)
+            .describing(search, flags.is_generating);
         if let Some(path) = &flags.user_file {
-            let file = File::create(destinations::stage(path)).map_err(|error| self.fail_to_write(path, error))?;
+            let file = File::create(destinations::stage(path))
+                .map_err(|error| self.fail_to_write(path, error))?;
             host.print_file = Some(file);
         }
         let mut options = SpecificationOptions::default();
@@ -351,19 +488,32 @@ impl Run<'_> {
         Specification::new(compilation, options).map_err(|error| {
             let (code, text, status) = match error {
                 SetupError::FalseAssumption(span, _) => {
-                    let text = format!("Assumption {} is false.", location(compilation.sources(), span));
+                    let text = format!(
+                        "Assumption {} is false.",
+                        location(compilation.sources(), span)
+                    );
                     (Code::AssumptionFalse, text, Status::Assumption)
                 }
-                SetupError::Assumption(cause) => {
-                    (Code::AssumptionFailed, format!("Evaluating assumption failed.\n{cause}"), Status::Assumption)
-                }
+                SetupError::Assumption(cause) => (
+                    Code::AssumptionFailed,
+                    format!("Evaluating assumption failed.\n{cause}"),
+                    Status::Assumption,
+                ),
                 SetupError::Tautology(cause) => {
-                    let text = format!("Temporal formula is a tautology (its negation is unsatisfiable).\n{cause}");
+                    let text = format!(
+                        "Temporal formula is a tautology (its negation is unsatisfiable).\n{cause}"
+                    );
                     (Code::Tautology, text, Status::LivenessEvaluation)
                 }
-                SetupError::Configuration(cause) => (Code::General, cause, Status::ConfigurationError),
-                SetupError::Initial(cause) => (Code::General, cause, error_status::of_initial_state(flags)),
-                other if limits::is_interrupted() => (Code::General, other.to_string(), Status::Interrupted),
+                SetupError::Configuration(cause) => {
+                    (Code::General, cause, Status::ConfigurationError)
+                }
+                SetupError::Initial(cause) => {
+                    (Code::General, cause, error_status::of_initial_state(flags))
+                }
+                other if limits::is_interrupted() => {
+                    (Code::General, other.to_string(), Status::Interrupted)
+                }
                 other => (Code::General, other.to_string(), Status::Error),
             };
             out.error(code, &text);
@@ -374,34 +524,60 @@ impl Run<'_> {
     /// Writes every requested file, even if another one fails.
     fn write_files(&self, outcome: &Outcome<'_>) -> Result<(), Status> {
         let traces = self.write_traces(outcome.system, &outcome.report.verdict);
-        traces.and(self.write_exploration(outcome)).and(self.write_graph(outcome))
+        traces
+            .and(self.write_exploration(outcome))
+            .and(self.write_graph(outcome))
     }
 
     fn write_graph(&self, outcome: &Outcome<'_>) -> Result<(), Status> {
-        let Some((path, style)) = &self.flags.dot else { return Ok(()) };
-        let extent = Extent { state_count: outcome.report.distinct, expanded_count: u64::MAX };
-        dump::graph(outcome.system, extent, path, *style).map_err(|cause| self.fail_to_write(path, cause))?;
+        let Some((path, style)) = &self.flags.dot else {
+            return Ok(());
+        };
+        let extent = Extent {
+            state_count: outcome.report.distinct,
+            expanded_count: u64::MAX,
+        };
+        dump::graph(outcome.system, extent, path, *style)
+            .map_err(|cause| self.fail_to_write(path, cause))?;
 
-        let Some(snapshot) = self.flags.snapshot() else { return Ok(()) };
+        let Some(snapshot) = self.flags.snapshot() else {
+            return Ok(());
+        };
         let copied = destinations::check(&snapshot).and_then(|()| fs::copy(path, &snapshot));
-        copied.map(drop).map_err(|error| self.fail_to_write(&snapshot, error))
+        copied
+            .map(drop)
+            .map_err(|error| self.fail_to_write(&snapshot, error))
     }
 
     fn write_traces(&self, system: &Specification, verdict: &Verdict) -> Result<(), Status> {
         for (path, format) in &self.flags.traces {
-            let Some(content) = dump::trace(system, verdict, *format) else { break };
-            self.write(path, &content.map_err(|cause| self.fail_to_write(path, cause))?)?;
-            self.out.line(&format!("\"CounterExample written: {}\"", path.display()));
+            let Some(content) = dump::trace(system, verdict, *format) else {
+                break;
+            };
+            self.write(
+                path,
+                &content.map_err(|cause| self.fail_to_write(path, cause))?,
+            )?;
+            self.out
+                .line(&format!("\"CounterExample written: {}\"", path.display()));
         }
         Ok(())
     }
 
     fn write_exploration(&self, outcome: &Outcome<'_>) -> Result<(), Status> {
         let path = exploration::path(self.flags);
-        if let Some(text) = self.flags.generates_exploration().then(|| exploration::module(outcome, &path)).flatten() {
+        if let Some(text) = self
+            .flags
+            .generates_exploration()
+            .then(|| exploration::module(outcome, &path))
+            .flatten()
+        {
             let text = text.map_err(|cause| self.fail_to_write(&path, cause))?;
             self.write(&path, text.as_bytes())?;
-            self.out.info(Code::ExplorationWritten, &format!("Trace exploration spec path: {}", path.display()));
+            self.out.info(
+                Code::ExplorationWritten,
+                &format!("Trace exploration spec path: {}", path.display()),
+            );
         }
         Ok(())
     }
@@ -409,7 +585,9 @@ impl Run<'_> {
     /// Writes a file, and creates its directory if necessary.
     fn write(&self, path: &Path, content: &[u8]) -> Result<(), Status> {
         let created = fs::create_dir_all(super::files::directory(path));
-        created.and_then(|()| destinations::write(path, content)).map_err(|error| self.fail_to_write(path, error))
+        created
+            .and_then(|()| destinations::write(path, content))
+            .map_err(|error| self.fail_to_write(path, error))
     }
 
     fn fail_to_write(&self, path: &Path, cause: impl std::fmt::Display) -> Status {
@@ -425,7 +603,11 @@ impl Run<'_> {
         let file = requested.or_else(|| Some(search.spill.as_ref()?.emergency_checkpoint()));
         match file.filter(|file| file.exists()) {
             Some(file) if report.incomplete && matches!(report.verdict, Verdict::Holds) => {
-                let text = format!("Checkpointing completed at ({}). Resume with -recover {}", now(), file.display());
+                let text = format!(
+                    "Checkpointing completed at ({}). Resume with -recover {}",
+                    now(),
+                    file.display()
+                );
                 self.out.info(Code::CheckpointEnd, &text);
             }
             // A leftover checkpoint does no harm.

@@ -23,11 +23,20 @@ pub(super) struct GeneratedCrate {
 impl GeneratedCrate {
     /// Creates or reuses the crate in which `command` builds a model. `files` holds the paths of the model and of its
     /// TLC configuration. Each combination of these has a crate of its own.
-    pub(super) fn new(command: &str, files: [&Path; 2], origin: &Origin) -> Result<Self, PathError> {
+    pub(super) fn new(
+        command: &str,
+        files: [&Path; 2],
+        origin: &Origin,
+    ) -> Result<Self, PathError> {
         let target = origin.target_directory()?;
-        let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(files.map(|file| file.canonicalize().ok()));
+        let hash = BuildHasherDefault::<DefaultHasher>::default()
+            .hash_one(files.map(|file| file.canonicalize().ok()));
         let name = format!("{command}-{hash:016x}");
-        let krate = Self { directory: target.join(command).join(&name), name, target };
+        let krate = Self {
+            directory: target.join(command).join(&name),
+            name,
+            target,
+        };
         // The lock file pins versions that cargo has usually downloaded already, so it needs no network.
         if let Some(lock) = origin.lock_file() {
             krate.write("Cargo.lock", &lock)?;
@@ -41,7 +50,10 @@ impl GeneratedCrate {
         if fs::read_to_string(&file).is_ok_and(|old| old == text) {
             return Ok(());
         }
-        let written = file.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(&file, text));
+        let written = file
+            .parent()
+            .map_or(Ok(()), fs::create_dir_all)
+            .and_then(|()| fs::write(&file, text));
         written.map_err(|error| path_error(&file, error.to_string()))
     }
 
@@ -58,7 +70,11 @@ pub(super) fn build_command(manifest: &Path, format: MessageFormat) -> Command {
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     cargo.args(["build", "--message-format", "json-render-diagnostics"]);
     cargo.args((format == MessageFormat::Json).then_some("--quiet"));
-    cargo.arg("--manifest-path").arg(manifest).stdin(Stdio::null()).stderr(Stdio::inherit());
+    cargo
+        .arg("--manifest-path")
+        .arg(manifest)
+        .stdin(Stdio::null())
+        .stderr(Stdio::inherit());
     cargo
 }
 
@@ -67,13 +83,19 @@ pub(super) fn build_command(manifest: &Path, format: MessageFormat) -> Command {
 /// `feature` names the command or flag that needs cargo, for the error message.
 pub(super) fn executables(cargo: &mut Command, feature: &str) -> Result<Vec<PathBuf>, PathError> {
     let built = cargo.output();
-    let built = built
-        .map_err(|error| path_error(Path::new(cargo.get_program()), format!("`{feature}` needs cargo: {error}")))?;
+    let built = built.map_err(|error| {
+        path_error(
+            Path::new(cargo.get_program()),
+            format!("`{feature}` needs cargo: {error}"),
+        )
+    })?;
     if !built.status.success() {
         return Ok(Vec::new());
     }
     // A procedural macro may print other lines.
     let lines = built.stdout.split(|byte| *byte == b'\n');
     let messages = lines.filter_map(|line| serde_json::from_slice::<serde_json::Value>(line).ok());
-    Ok(messages.filter_map(|message| message["executable"].as_str().map(PathBuf::from)).collect())
+    Ok(messages
+        .filter_map(|message| message["executable"].as_str().map(PathBuf::from))
+        .collect())
 }

@@ -55,7 +55,11 @@ impl Check {
     }
 
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        self.files.iter().filter_map(|file| self.check(file, config, format).err()).max().unwrap_or(Exit::Success)
+        self.files
+            .iter()
+            .filter_map(|file| self.check(file, config, format).err())
+            .max()
+            .unwrap_or(Exit::Success)
     }
 
     fn check(&self, file: &Path, config: &Config, format: MessageFormat) -> Result<(), Exit> {
@@ -77,7 +81,11 @@ impl Check {
             return Ok(());
         }
         let configuration = config.configuration_of(file).map_err(unreadable)?;
-        route::show_new(&config.spec_compilation(source, configuration, false), &shown, format)
+        route::show_new(
+            &config.spec_compilation(source, configuration, false),
+            &shown,
+            format,
+        )
     }
 
     /// Runs the selected back ends, and returns `true` if they all produce output.
@@ -99,7 +107,9 @@ fn check_properties(
     config: &Config,
     format: MessageFormat,
 ) -> Result<(), Exit> {
-    let configuration = config.configuration_of(file).map_err(|error| report::file_error(format, &error))?;
+    let configuration = config
+        .configuration_of(file)
+        .map_err(|error| report::file_error(format, &error))?;
     if configuration.is_none() || compilation.checkable_model().is_some() {
         return Ok(());
     }

@@ -41,8 +41,17 @@ pub(super) fn build(
     krate.write("src/main.rs", MAIN)?;
     krate.write("src/model.rs", rust)?;
     let mut build = krate.build_command(format);
-    let built = cargo::executables(build.arg("--release").env("MPCAL_MODEL", "model.rs"), "--compiled")?.pop();
-    built.ok_or_else(|| path_error(&krate.directory, "cargo failed to build the generated crate for `--compiled`"))
+    let built = cargo::executables(
+        build.arg("--release").env("MPCAL_MODEL", "model.rs"),
+        "--compiled",
+    )?
+    .pop();
+    built.ok_or_else(|| {
+        path_error(
+            &krate.directory,
+            "cargo failed to build the generated crate for `--compiled`",
+        )
+    })
 }
 
 /// Runs `program` with the arguments of the current process. On Unix, it replaces the current process.
@@ -51,10 +60,13 @@ pub(super) fn exec(program: &Path) -> Result<Exit, PathError> {
     command.args(env::args_os().skip(1));
     // `exec` keeps the process id, so the new program receives the signals that are meant for the search.
     #[cfg(unix)]
-    let status = Err::<std::process::ExitStatus, _>(std::os::unix::process::CommandExt::exec(&mut command));
+    let status =
+        Err::<std::process::ExitStatus, _>(std::os::unix::process::CommandExt::exec(&mut command));
     #[cfg(not(unix))]
     let status = command.status();
-    let code = status.map_err(|error| path_error(program, error.to_string()))?.code();
+    let code = status
+        .map_err(|error| path_error(program, error.to_string()))?
+        .code();
     Ok([Exit::Success, Exit::Failure, Exit::Interrupted]
         .into_iter()
         .find(|exit| Some(*exit as i32) == code)
@@ -62,8 +74,13 @@ pub(super) fn exec(program: &Path) -> Result<Exit, PathError> {
 }
 
 fn manifest(name: &str, origin: &Origin) -> String {
-    let [build, check, compiler, runtime] =
-        ["mpcal-build", "mpcal-check", "mpcal-compiler", "mpcal-runtime"].map(|name| origin.exact_dependency(name));
+    let [build, check, compiler, runtime] = [
+        "mpcal-build",
+        "mpcal-check",
+        "mpcal-compiler",
+        "mpcal-runtime",
+    ]
+    .map(|name| origin.exact_dependency(name));
     format!(
         r#"[package]
 name = "{name}"

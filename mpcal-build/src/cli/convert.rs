@@ -32,17 +32,42 @@ pub(super) struct Convert {
 
 impl Convert {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        let failures = self.files.iter().filter_map(|file| self.convert_file(file, config, format).err());
+        let failures = self
+            .files
+            .iter()
+            .filter_map(|file| self.convert_file(file, config, format).err());
         failures.max().unwrap_or(Exit::Success)
     }
 
-    fn convert_file(&self, path: &Path, config: &Config, format: MessageFormat) -> Result<(), Exit> {
-        let sources = Sources::new(config.source(path).map_err(|e| report::file_error(format, &e))?);
+    fn convert_file(
+        &self,
+        path: &Path,
+        config: &Config,
+        format: MessageFormat,
+    ) -> Result<(), Exit> {
+        let sources = Sources::new(
+            config
+                .source(path)
+                .map_err(|e| report::file_error(format, &e))?,
+        );
         let new = mpcal_compiler::convert(sources.model()).map_err(|problems| {
             report::show(&sources, &problems, format);
             Exit::Failure
         })?;
-        let mode = if self.stdout { UpdateMode::Show } else { UpdateMode::Replace };
-        apply_update(&FileUpdate { path, old: sources.model(), new: &new, diff_label: "converted" }, mode, format)
+        let mode = if self.stdout {
+            UpdateMode::Show
+        } else {
+            UpdateMode::Replace
+        };
+        apply_update(
+            &FileUpdate {
+                path,
+                old: sources.model(),
+                new: &new,
+                diff_label: "converted",
+            },
+            mode,
+            format,
+        )
     }
 }

@@ -77,7 +77,11 @@ struct Verdict {
 
 impl Diff {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        let format = if self.json { MessageFormat::Json } else { format };
+        let format = if self.json {
+            MessageFormat::Json
+        } else {
+            format
+        };
         let verdict = match self.verdict(config, format) {
             Ok(verdict) => verdict,
             Err(exit) => return exit,
@@ -86,28 +90,59 @@ impl Diff {
             MessageFormat::Human => verdict.text(),
             MessageFormat::Json => format!("{}\n", verdict.json()),
         };
-        print(&text, format).err().unwrap_or(if verdict.is_safe() { Exit::Success } else { Exit::Failure })
+        print(&text, format).err().unwrap_or(if verdict.is_safe() {
+            Exit::Success
+        } else {
+            Exit::Failure
+        })
     }
 
     fn verdict(&self, config: &Config, format: MessageFormat) -> Result<Verdict, Exit> {
-        let (old, new) =
-            (compile(config, &self.old, &self.new, format)?, compile(config, &self.new, &self.old, format)?);
+        let (old, new) = (
+            compile(config, &self.old, &self.new, format)?,
+            compile(config, &self.new, &self.old, format)?,
+        );
         let compare = |scope: &Scope| compare(&old, &new, scope).ok_or(Exit::Usage);
         let unknown = |option: &str, name: &str, known: Vec<&str>| {
-            let help = format!("the names that `--{option}` accepts are: {}", known.join(", "));
-            report::error(format, None, &format!("`--{option} {name}` matches nothing in either version"), Some(&help))
+            let help = format!(
+                "the names that `--{option}` accepts are: {}",
+                known.join(", ")
+            );
+            report::error(
+                format,
+                None,
+                &format!("`--{option} {name}` matches nothing in either version"),
+                Some(&help),
+            )
         };
-        let archetypes = [&old, &new].into_iter().filter_map(Compilation::model).flat_map(|model| &model.archetypes);
+        let archetypes = [&old, &new]
+            .into_iter()
+            .filter_map(Compilation::model)
+            .flat_map(|model| &model.archetypes);
         let archetypes = distinct(archetypes.map(|archetype| &*archetype.name));
-        if let Some(name) = self.durable.iter().find(|name| !archetypes.contains(&name.as_str())) {
+        if let Some(name) = self
+            .durable
+            .iter()
+            .find(|name| !archetypes.contains(&name.as_str()))
+        {
             return Err(unknown("durable", name, archetypes));
         }
         let mut scope = Scope::default();
         scope.durable.clone_from(&self.durable);
         let mut comparison = compare(&scope)?;
         let named = comparison.findings.iter().map(|finding| &*finding.subject);
-        let names = distinct(comparison.subjects.iter().map(|subject| &*subject.name).chain(named));
-        if let Some(name) = self.ignore.iter().find(|name| !names.contains(&name.as_str())) {
+        let names = distinct(
+            comparison
+                .subjects
+                .iter()
+                .map(|subject| &*subject.name)
+                .chain(named),
+        );
+        if let Some(name) = self
+            .ignore
+            .iter()
+            .find(|name| !names.contains(&name.as_str()))
+        {
             return Err(unknown("ignore", name, names));
         }
         let areas = match self.only {
@@ -115,27 +150,48 @@ impl Diff {
             Some(Only::Wire) => vec![Area::Wire],
             Some(Only::Storage) => vec![Area::Storage],
         };
-        comparison.findings.retain(|finding| areas.contains(&finding.area) && !self.ignore.contains(&finding.subject));
-        comparison.subjects.retain(|subject| areas.contains(&subject.area) && !self.ignore.contains(&subject.name));
-        Ok(Verdict { old, new, comparison, areas })
+        comparison.findings.retain(|finding| {
+            areas.contains(&finding.area) && !self.ignore.contains(&finding.subject)
+        });
+        comparison.subjects.retain(|subject| {
+            areas.contains(&subject.area) && !self.ignore.contains(&subject.name)
+        });
+        Ok(Verdict {
+            old,
+            new,
+            comparison,
+            areas,
+        })
     }
 }
 
 /// Compiles the version at `path`, and reports its errors. `other` is the path of the other version.
-fn compile(config: &Config, path: &Path, other: &Path, format: MessageFormat) -> Result<Compilation, Exit> {
+fn compile(
+    config: &Config,
+    path: &Path,
+    other: &Path,
+    format: MessageFormat,
+) -> Result<Compilation, Exit> {
     let (mut config, borrowed) = (config.clone(), other.with_extension("cfg"));
     // Constants affect the inferred types, so a missing configuration would show as an edit.
     if matches!(config.configuration_of(path), Ok(None)) && borrowed.is_file() {
         config.configuration(borrowed);
     }
-    let compilation = config.compilation(path).map_err(|error| report::file_error(format, &error))?;
+    let compilation = config
+        .compilation(path)
+        .map_err(|error| report::file_error(format, &error))?;
     if compilation.typed().is_some() && !compilation.has_errors() {
         return Ok(compilation);
     }
     let mut errors = compilation.diagnostics();
     errors.retain(|diagnostic| diagnostic.severity == Severity::Error);
     report::show(compilation.sources(), &errors, format);
-    Err(report::error(format, Some(path), "the model has errors, so the versions cannot be compared", None))
+    Err(report::error(
+        format,
+        Some(path),
+        "the model has errors, so the versions cannot be compared",
+        None,
+    ))
 }
 
 /// Returns `names` without repetitions, in their original order.
@@ -167,12 +223,25 @@ impl Verdict {
 
     /// Returns the file, line and column of a finding, and the text of that line.
     fn location(&self, finding: &Finding) -> (&str, usize, usize, &str) {
-        let compilation = if finding.version == Version::Old { &self.old } else { &self.new };
+        let compilation = if finding.version == Version::Old {
+            &self.old
+        } else {
+            &self.new
+        };
         let source = compilation.sources().file(finding.span);
         let span = source.origin(finding.span);
         let ((line, column), offset) = (source.line_column(span.start), source.range(span).start);
         let start = source.text[..offset].rfind('\n').map_or(0, |end| end + 1);
-        (&source.path, line, column, source.text[start..].lines().next().unwrap_or_default().trim())
+        (
+            &source.path,
+            line,
+            column,
+            source.text[start..]
+                .lines()
+                .next()
+                .unwrap_or_default()
+                .trim(),
+        )
     }
 
     fn subjects(&self, area: Area, is_declared: bool) -> Vec<&str> {
@@ -185,7 +254,10 @@ impl Verdict {
 
     /// Returns the statements that the comparison has assumed, because the models do not say them.
     fn assumptions(&self) -> Vec<String> {
-        let (sent, stored) = (self.subjects(Area::Wire, false), self.subjects(Area::Storage, false));
+        let (sent, stored) = (
+            self.subjects(Area::Wire, false),
+            self.subjects(Area::Storage, false),
+        );
         let mut all = Vec::new();
         if !sent.is_empty() {
             all.push(format!(
@@ -204,7 +276,11 @@ impl Verdict {
                 "An archetype's labels and local variables count as stored only with `--durable ARCHETYPE`.".to_owned(),
             );
         }
-        let dynamic = self.comparison.subjects.iter().filter(|subject| subject.has_dynamic_part);
+        let dynamic = self
+            .comparison
+            .subjects
+            .iter()
+            .filter(|subject| subject.has_dynamic_part);
         let dynamic = distinct(dynamic.map(|subject| &*subject.name));
         if !dynamic.is_empty() {
             let names = dynamic.join(", ");
@@ -218,11 +294,32 @@ impl Verdict {
     fn text(&self) -> String {
         let mut text = String::new();
         for finding in &self.comparison.findings {
-            let Finding { area, impact, path, message, help, .. } = finding;
+            let Finding {
+                area,
+                impact,
+                path,
+                message,
+                help,
+                ..
+            } = finding;
             let (file, line, column, code) = self.location(finding);
-            let _ = writeln!(text, "{}[{}]: {message}", impact_name(*impact), area_name(*area));
-            let _ = writeln!(text, "  --> {file}:{line}:{column}\n   | {code}\n   = at: {path}");
-            let _ = writeln!(text, "{}", help.as_ref().map(|help| format!("   = help: {help}\n")).unwrap_or_default());
+            let _ = writeln!(
+                text,
+                "{}[{}]: {message}",
+                impact_name(*impact),
+                area_name(*area)
+            );
+            let _ = writeln!(
+                text,
+                "  --> {file}:{line}:{column}\n   | {code}\n   = at: {path}"
+            );
+            let _ = writeln!(
+                text,
+                "{}",
+                help.as_ref()
+                    .map(|help| format!("   = help: {help}\n"))
+                    .unwrap_or_default()
+            );
         }
         for area in &self.areas {
             let verdict = match (*area == Area::Wire, self.comparison.is_safe(*area)) {
@@ -232,21 +329,47 @@ impl Verdict {
                 (false, false) => "NOT SAFE for the data of the old version",
             };
             let findings = self.comparison.findings.iter();
-            let faults = findings.filter(|finding| finding.area == *area && finding.impact != Impact::Safe);
+            let faults =
+                findings.filter(|finding| finding.area == *area && finding.impact != Impact::Safe);
             let faulty = distinct(faults.map(|finding| &*finding.subject));
-            let shown = if faulty.is_empty() { self.subjects(*area, true) } else { faulty };
-            let names = if shown.is_empty() { String::new() } else { format!(" ({})", shown.join(", ")) };
+            let shown = if faulty.is_empty() {
+                self.subjects(*area, true)
+            } else {
+                faulty
+            };
+            let names = if shown.is_empty() {
+                String::new()
+            } else {
+                format!(" ({})", shown.join(", "))
+            };
             let _ = writeln!(text, "{}: {verdict}{names}", area_name(*area));
         }
-        let notes: Vec<_> = self.assumptions().into_iter().chain([CAVEAT.to_owned()]).collect();
+        let notes: Vec<_> = self
+            .assumptions()
+            .into_iter()
+            .chain([CAVEAT.to_owned()])
+            .collect();
         format!("{text}\n{}\n", notes.join("\n"))
     }
 
     fn json(&self) -> serde_json::Value {
         let finding = |finding: &Finding| {
-            let Finding { area, impact, subject, path, message, help, version, .. } = finding;
+            let Finding {
+                area,
+                impact,
+                subject,
+                path,
+                message,
+                help,
+                version,
+                ..
+            } = finding;
             let (file, line, column, _) = self.location(finding);
-            let version = if *version == Version::Old { "old" } else { "new" };
+            let version = if *version == Version::Old {
+                "old"
+            } else {
+                "new"
+            };
             json!({
                 "area": area_name(*area), "impact": impact_name(*impact), "subject": subject, "at": path,
                 "message": message, "help": help, "version": version, "path": file, "line": line, "column": column,

@@ -22,7 +22,10 @@ pub(super) struct Explain {
 impl Explain {
     pub(super) fn run(self, format: MessageFormat) -> Exit {
         let text = match &self.code {
-            None => EXPLANATIONS.iter().map(|e| format!("{}\n", e.code)).collect(),
+            None => EXPLANATIONS
+                .iter()
+                .map(|e| format!("{}\n", e.code))
+                .collect(),
             Some(code) => match explain(code) {
                 Some(text) => format!("{text}\n"),
                 None => return report_unknown_code(code, format),
@@ -38,5 +41,10 @@ pub(super) fn report_unknown_code(code: &str, format: MessageFormat) -> Exit {
         Some(near) => format!("did you mean `{near}`?"),
         None => "run `mpcal-build explain` to list the codes".to_owned(),
     };
-    report::error(format, None, &format!("there is no diagnostic code `{code}`"), Some(&help))
+    report::error(
+        format,
+        None,
+        &format!("there is no diagnostic code `{code}`"),
+        Some(&help),
+    )
 }

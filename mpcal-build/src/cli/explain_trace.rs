@@ -34,11 +34,18 @@ impl ExplainTrace {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
         let mut output = Vec::new();
         if let Err(error) = std::io::stdin().take(MAX_BYTES).read_to_end(&mut output) {
-            return report::error(format, Some(Path::new("standard input")), &error.to_string(), None);
+            return report::error(
+                format,
+                Some(Path::new("standard input")),
+                &error.to_string(),
+                None,
+            );
         }
         let output = String::from_utf8_lossy(&output);
         let exit = explain(&self.file, &output, config, format).and_then(|exit| {
-            self.html.iter().try_for_each(|path| page::tlc::write(path, &self.file, &output, config, format))?;
+            self.html
+                .iter()
+                .try_for_each(|path| page::tlc::write(path, &self.file, &output, config, format))?;
             Ok(exit)
         });
         exit.unwrap_or_else(|e| e)
@@ -46,7 +53,12 @@ impl ExplainTrace {
 }
 
 /// Prints the verdict in TLC's `output`, with any counterexample mapped back to the source of the model in `file`.
-pub(super) fn explain(file: &Path, output: &str, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
+pub(super) fn explain(
+    file: &Path,
+    output: &str,
+    config: &Config,
+    format: MessageFormat,
+) -> Result<Exit, Exit> {
     let compilation = report::compile(config, file, format, |c| c.origins().is_some())?;
     let origins = compilation.origins().ok_or(Exit::Failure)?;
     let standard_input = Some(Path::new("standard input"));
@@ -61,12 +73,22 @@ pub(super) fn explain(file: &Path, output: &str, config: &Config, format: Messag
         }
         Verdict::Unfinished => {
             let help = "let TLC finish, and pass its complete output to this command";
-            Err(report::error(format, standard_input, "TLC's output ends before its verdict", Some(help)))
+            Err(report::error(
+                format,
+                standard_input,
+                "TLC's output ends before its verdict",
+                Some(help),
+            ))
         }
         Verdict::Foreign => {
             let help =
                 "run `java -cp tla2tools.jar tlc2.TLC MODEL.tla > tlc.out`, then add `< tlc.out` to this command";
-            Err(report::error(format, standard_input, "the input is not TLC output", Some(help)))
+            Err(report::error(
+                format,
+                standard_input,
+                "the input is not TLC output",
+                Some(help),
+            ))
         }
     }
 }

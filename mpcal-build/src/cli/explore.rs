@@ -54,18 +54,41 @@ impl Explore {
     }
 
     fn serve(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
-        let engine = if self.as_tla { Engine::Plain } else { Engine::Automatic };
-        let mut session = Session::new(Loader { file: &self.file, config, engine, seed: self.seed, format })?;
+        let engine = if self.as_tla {
+            Engine::Plain
+        } else {
+            Engine::Automatic
+        };
+        let mut session = Session::new(Loader {
+            file: &self.file,
+            config,
+            engine,
+            seed: self.seed,
+            format,
+        })?;
         let port = self.port.unwrap_or(0);
         let server = Server::start(port).map_err(|error| {
             let help = self.port.map(|_| "omit `--port` to use any free port");
-            report::error(format, None, &format!("cannot listen on 127.0.0.1:{port}: {error}"), help)
+            report::error(
+                format,
+                None,
+                &format!("cannot listen on 127.0.0.1:{port}: {error}"),
+                help,
+            )
         })?;
         match format {
-            MessageFormat::Human => print(&format!("open {}\npress Ctrl-C to stop\n", server.url()), format)?,
+            MessageFormat::Human => print(
+                &format!("open {}\npress Ctrl-C to stop\n", server.url()),
+                format,
+            )?,
             MessageFormat::Json => print(&format!("{}\n", json!({ "url": server.url() })), format)?,
         }
         server.answer(|request| session.answer(request));
-        Err(report::error(format, None, "internal error: the HTTP server has stopped", None))
+        Err(report::error(
+            format,
+            None,
+            "internal error: the HTTP server has stopped",
+            None,
+        ))
     }
 }

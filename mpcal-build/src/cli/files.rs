@@ -47,7 +47,13 @@ impl Rewrite {
         format: MessageFormat,
         rewrite: impl Fn(&Path) -> Result<(), Exit>,
     ) -> Exit {
-        let all = || files.iter().filter_map(|file| rewrite(file).err()).max().unwrap_or(Exit::Success);
+        let all = || {
+            files
+                .iter()
+                .filter_map(|file| rewrite(file).err())
+                .max()
+                .unwrap_or(Exit::Success)
+        };
         if self.watch {
             watch::on_each_save(files, config, format, all)
         } else {
@@ -77,7 +83,11 @@ pub(super) struct FileUpdate<'t> {
 /// Writes, diffs or prints the new contents of a file, according to `mode`.
 ///
 /// Fails instead of overwriting a file that has been modified since it was read.
-pub(super) fn apply_update(update: &FileUpdate<'_>, mode: UpdateMode, format: MessageFormat) -> Result<(), Exit> {
+pub(super) fn apply_update(
+    update: &FileUpdate<'_>,
+    mode: UpdateMode,
+    format: MessageFormat,
+) -> Result<(), Exit> {
     let (old, new) = (update.old.bytes(), update.old.encode(update.new));
     match mode {
         UpdateMode::Show => print_bytes(&new, format),
@@ -87,15 +97,23 @@ pub(super) fn apply_update(update: &FileUpdate<'_>, mode: UpdateMode, format: Me
             let new = Source::decode(&name, &new)
                 .map_err(|e| report::error(format, Some(update.path), &e.to_string(), None))?;
             let diff = TextDiff::from_lines(&update.old.text, &new.text);
-            print(&diff.unified_diff().header(&name, &format!("{name} ({})", update.diff_label)).to_string(), format)?;
+            print(
+                &diff
+                    .unified_diff()
+                    .header(&name, &format!("{name} ({})", update.diff_label))
+                    .to_string(),
+                format,
+            )?;
             Err(Exit::Failure)
         }
-        UpdateMode::Replace if fs::read(update.path).is_ok_and(|now| now != old) => Err(report::error(
-            format,
-            Some(update.path),
-            "the file was modified while the command ran, so it was not overwritten",
-            None,
-        )),
+        UpdateMode::Replace if fs::read(update.path).is_ok_and(|now| now != old) => {
+            Err(report::error(
+                format,
+                Some(update.path),
+                "the file was modified while the command ran, so it was not overwritten",
+                None,
+            ))
+        }
         UpdateMode::Replace => write(update.path, &new, format),
     }
 }
@@ -103,14 +121,17 @@ pub(super) fn apply_update(update: &FileUpdate<'_>, mode: UpdateMode, format: Me
 /// Registers the files of a command's output flags. Fails if one of them would replace an input.
 pub(super) fn add_outputs(paths: &[&Option<PathBuf>], format: MessageFormat) -> Result<(), Exit> {
     paths.iter().copied().flatten().try_for_each(|path| {
-        destinations::add_output(path).map_err(|error| report::error(format, Some(path), &error.to_string(), None))
+        destinations::add_output(path)
+            .map_err(|error| report::error(format, Some(path), &error.to_string(), None))
     })
 }
 
 /// Completes the outputs of a command that would end with `exit`, and returns its final status.
 pub(super) fn conclude(exit: Exit, format: MessageFormat) -> Exit {
     match destinations::finish() {
-        Err(message) if exit != Exit::Usage => exit.max(report::error(format, None, &message, None)),
+        Err(message) if exit != Exit::Usage => {
+            exit.max(report::error(format, None, &message, None))
+        }
         Ok(()) | Err(_) => exit,
     }
 }
@@ -123,20 +144,32 @@ pub(super) fn print(text: &str, format: MessageFormat) -> Result<(), Exit> {
 fn print_bytes(bytes: &[u8], format: MessageFormat) -> Result<(), Exit> {
     let mut out = io::stdout();
     match out.write_all(bytes).and_then(|()| out.flush()) {
-        Err(e) if e.kind() != io::ErrorKind::BrokenPipe => {
-            Err(report::error(format, Some(Path::new("standard output")), &e.to_string(), None))
-        }
+        Err(e) if e.kind() != io::ErrorKind::BrokenPipe => Err(report::error(
+            format,
+            Some(Path::new("standard output")),
+            &e.to_string(),
+            None,
+        )),
         _ => Ok(()),
     }
 }
 
 /// Writes a file atomically, following symbolic links. Fails if the file is read-only.
-pub(super) fn write(path: &Path, text: impl AsRef<[u8]>, format: MessageFormat) -> Result<(), Exit> {
+pub(super) fn write(
+    path: &Path,
+    text: impl AsRef<[u8]>,
+    format: MessageFormat,
+) -> Result<(), Exit> {
     let text = text.as_ref();
     let written = resolve_links(path).and_then(|file| match fs::metadata(&file) {
         Ok(old) if is_read_only(&file, &old)? => {
             let help = format!("make {} writable, or write elsewhere", file.display());
-            Ok(Err(report::error(format, Some(path), "the file is read-only, so it was not overwritten", Some(&help))))
+            Ok(Err(report::error(
+                format,
+                Some(path),
+                "the file is read-only, so it was not overwritten",
+                Some(&help),
+            )))
         }
         Ok(old) => replace(&file, &old, text).map(Ok),
         Err(e) if e.kind() == io::ErrorKind::NotFound => create(&file, text).map(Ok),
@@ -163,7 +196,14 @@ fn resolve_links(path: &Path) -> io::Result<PathBuf> {
 fn is_read_only(path: &Path, old: &Metadata) -> io::Result<bool> {
     match OpenOptions::new().write(true).open(path) {
         Ok(_) => Ok(old.permissions().readonly()),
-        Err(e) if matches!(e.kind(), io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem) => Ok(true),
+        Err(e)
+            if matches!(
+                e.kind(),
+                io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem
+            ) =>
+        {
+            Ok(true)
+        }
         Err(e) => Err(e),
     }
 }
@@ -189,7 +229,11 @@ fn create(path: &Path, text: &[u8]) -> io::Result<()> {
 
 /// Completes an atomic write of `path`: writes `text` to the temporary `file`, fsyncs that file and renames it to
 /// `path`.
-fn write_and_persist(mut file: tempfile::NamedTempFile, path: &Path, text: &[u8]) -> io::Result<()> {
+fn write_and_persist(
+    mut file: tempfile::NamedTempFile,
+    path: &Path,
+    text: &[u8],
+) -> io::Result<()> {
     file.write_all(text)?;
     file.as_file().sync_all()?;
     file.persist(path).map_err(|e| e.error)?;
@@ -198,5 +242,7 @@ fn write_and_persist(mut file: tempfile::NamedTempFile, path: &Path, text: &[u8]
 
 /// Returns the directory that contains `path`, which is `.` for a bare file name.
 pub(super) fn directory(path: &Path) -> &Path {
-    path.parent().filter(|d| !d.as_os_str().is_empty()).unwrap_or(Path::new("."))
+    path.parent()
+        .filter(|d| !d.as_os_str().is_empty())
+        .unwrap_or(Path::new("."))
 }

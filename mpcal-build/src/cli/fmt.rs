@@ -32,16 +32,28 @@ pub(super) struct Fmt {
 
 impl Fmt {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        self.rewrite.for_each_file(&self.files, config, format, |file| self.format_file(file, config, format))
+        self.rewrite
+            .for_each_file(&self.files, config, format, |file| {
+                self.format_file(file, config, format)
+            })
     }
 
     fn format_file(&self, path: &Path, config: &Config, format: MessageFormat) -> Result<(), Exit> {
-        let sources = Sources::new(config.source(path).map_err(|e| report::file_error(format, &e))?);
+        let sources = Sources::new(
+            config
+                .source(path)
+                .map_err(|e| report::file_error(format, &e))?,
+        );
         let new = mpcal_compiler::format(sources.model()).map_err(|problems| {
             report::show(&sources, &problems, format);
             Exit::Failure
         })?;
-        let text = FileUpdate { path, old: sources.model(), new: &new, diff_label: "formatted" };
+        let text = FileUpdate {
+            path,
+            old: sources.model(),
+            new: &new,
+            diff_label: "formatted",
+        };
         apply_update(&text, self.rewrite.mode(), format)
     }
 }

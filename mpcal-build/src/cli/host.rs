@@ -30,7 +30,12 @@ pub(super) struct ProcessHost {
 
 impl ProcessHost {
     pub(super) fn new(format: MessageFormat, allows_commands: bool) -> Self {
-        Self { format, allows_commands, print_file: None, settings: Vec::new() }
+        Self {
+            format,
+            allows_commands,
+            print_file: None,
+            settings: Vec::new(),
+        }
     }
 
     /// Makes `TLCGet("config")` describe `search`. With `is_generating`, random walks report the mode of TLC's
@@ -40,8 +45,19 @@ impl ProcessHost {
         if let Strategy::Walks(Walks { depth, count, .. }) = search.way {
             // TLC reports an unlimited number as -1.
             let number = |number: u64| Value::Int(i32::try_from(number).unwrap_or(-1).into());
-            let mode = Value::Str(if is_generating { "generate" } else { "simulate" }.into());
-            self.settings.extend([("mode", mode), ("depth", number(depth)), ("traces", number(count))]);
+            let mode = Value::Str(
+                if is_generating {
+                    "generate"
+                } else {
+                    "simulate"
+                }
+                .into(),
+            );
+            self.settings.extend([
+                ("mode", mode),
+                ("depth", number(depth)),
+                ("traces", number(count)),
+            ]);
         }
         self
     }
@@ -65,7 +81,9 @@ impl Host for ProcessHost {
             .and_then(|()| File::open(path))
             .and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes));
         match read {
-            Ok(len) if len as u64 > MAX_FILE_BYTES => Err(format!("cannot read {path}: it is larger than 1 GiB")),
+            Ok(len) if len as u64 > MAX_FILE_BYTES => {
+                Err(format!("cannot read {path}: it is larger than 1 GiB"))
+            }
             Ok(_) => Ok(bytes),
             Err(error) => Err(format!("cannot read {path}: {error}")),
         }
@@ -78,21 +96,33 @@ impl Host for ProcessHost {
     fn write_file(&self, path: &str, bytes: &[u8], append: bool) -> Result<(), String> {
         // `JsonSerialize` creates missing directories. If that fails, so does opening the file.
         let _ = Path::new(path).parent().map(fs::create_dir_all);
-        let file = OpenOptions::new().create(true).write(true).append(append).truncate(!append).open(path);
-        file.and_then(|mut file| file.write_all(bytes)).map_err(|error| format!("cannot write {path}: {error}"))
+        let file = OpenOptions::new()
+            .create(true)
+            .write(true)
+            .append(append)
+            .truncate(!append)
+            .open(path);
+        file.and_then(|mut file| file.write_all(bytes))
+            .map_err(|error| format!("cannot write {path}: {error}"))
     }
 
     fn environment(&self) -> Vec<(String, String)> {
         let text = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
         let variables = std::env::vars_os().filter(|(name, _)| name != SUPERVISOR);
-        variables.map(|(name, value)| (text(name), text(value))).collect()
+        variables
+            .map(|(name, value)| (text(name), text(value)))
+            .collect()
     }
 
     fn settings(&self) -> Vec<(&'static str, Value)> {
         self.settings.clone()
     }
 
-    fn run(&self, command: &[String], environment: &[(String, String)]) -> Result<(i32, String, String), String> {
+    fn run(
+        &self,
+        command: &[String],
+        environment: &[(String, String)],
+    ) -> Result<(i32, String, String), String> {
         let (program, arguments) = command.split_first().ok_or("cannot run an empty command")?;
         if !self.allows_commands {
             return Err(format!(
@@ -108,6 +138,10 @@ impl Host for ProcessHost {
         let output = output.map_err(|error| format!("cannot run {program}: {error}"))?;
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         // A command that a signal has ended has no exit code.
-        Ok((output.status.code().unwrap_or(-1), text(&output.stdout), text(&output.stderr)))
+        Ok((
+            output.status.code().unwrap_or(-1),
+            text(&output.stdout),
+            text(&output.stderr),
+        ))
     }
 }

@@ -57,11 +57,17 @@ impl Init {
         let name = crate_name(&self.directory)?;
         let origin = Origin::find(self.mpcal.as_deref())?;
         if self.directory.symlink_metadata().is_ok() {
-            return Err(path_error(&self.directory, "the path already exists; choose another directory"));
+            return Err(path_error(
+                &self.directory,
+                "the path already exists; choose another directory",
+            ));
         }
         for (file, text) in self.template.files(name, &origin) {
             let path = self.directory.join(file);
-            let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(&path, text));
+            let written = path
+                .parent()
+                .map_or(Ok(()), fs::create_dir_all)
+                .and_then(|()| fs::write(&path, text));
             written.map_err(|e| path_error(&path, e.to_string()))?;
         }
         Ok(())
@@ -92,9 +98,14 @@ fn crate_name(directory: &Path) -> Result<&str, PathError> {
         "mpcal-values",
         "mpcal-view",
     ];
-    let name = directory.file_name().and_then(|n| n.to_str()).unwrap_or_default();
+    let name = directory
+        .file_name()
+        .and_then(|n| n.to_str())
+        .unwrap_or_default();
     let is_valid = name.starts_with(|c: char| c.is_ascii_alphabetic())
-        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
+        && name
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
     if !is_valid {
         let message = "the name of a crate must start with a letter and contain only letters, digits, `-` and `_`";
         return Err(path_error(directory, message));
@@ -114,7 +125,16 @@ mod tests {
     #[test]
     fn only_valid_crate_names_are_accepted() {
         assert!(crate_name(Path::new("some/counter-2")).is_ok());
-        for bad in ["", ".", "..", "2nd", "a b", "build", "x/deps", "mpcal-build"] {
+        for bad in [
+            "",
+            ".",
+            "..",
+            "2nd",
+            "a b",
+            "build",
+            "x/deps",
+            "mpcal-build",
+        ] {
             assert!(crate_name(Path::new(bad)).is_err(), "{bad}");
         }
     }

@@ -33,7 +33,11 @@ pub(super) fn trace(file: &str, report: &Report) -> Option<Json> {
 
 /// Returns a sequence of states as an ITF trace. `file`, `status` and `description` go into its metadata.
 pub(super) fn behaviour(file: &str, status: &str, description: &str, states: &[State]) -> Json {
-    let names = states.first().into_iter().flat_map(|state| &state.components).map(|component| &component.name);
+    let names = states
+        .first()
+        .into_iter()
+        .flat_map(|state| &state.components)
+        .map(|component| &component.name);
     json!({
         "#meta": {
             "format": "ITF",
@@ -54,8 +58,15 @@ fn state_to_json(n: usize, state: &State) -> Json {
         let value_json = match &component.value {
             ComponentValue::Value(value) => values::to_json(value, false),
             ComponentValue::Process(label, variables) => {
-                let locals = variables.iter().map(|(name, value)| (name.clone(), values::to_json(value, false)));
-                Json::Object([("pc".to_owned(), json!(label))].into_iter().chain(locals).collect())
+                let locals = variables
+                    .iter()
+                    .map(|(name, value)| (name.clone(), values::to_json(value, false)));
+                Json::Object(
+                    [("pc".to_owned(), json!(label))]
+                        .into_iter()
+                        .chain(locals)
+                        .collect(),
+                )
             }
         };
         fields.insert(component.name.clone(), value_json);

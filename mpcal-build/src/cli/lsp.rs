@@ -18,8 +18,18 @@ pub(super) struct Lsp {
 
 impl Lsp {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        let Config { include, configuration, deny, .. } = config.clone();
-        match mpcal_lsp::run(Settings { include, configuration, rules: config.rules(), deny }) {
+        let Config {
+            include,
+            configuration,
+            deny,
+            ..
+        } = config.clone();
+        match mpcal_lsp::run(Settings {
+            include,
+            configuration,
+            rules: config.rules(),
+            deny,
+        }) {
             Ok(()) => Exit::Success,
             Err(error) => {
                 report::error(format, None, &error.to_string(), None);

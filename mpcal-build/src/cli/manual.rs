@@ -22,7 +22,9 @@ pub(super) struct Completions {
 
 /// Write a man page for each command.
 #[derive(clap::Args)]
-#[command(after_help = "Example:\n  mpcal-build man ~/.local/share/man/man1 && man mpcal-build-verify")]
+#[command(
+    after_help = "Example:\n  mpcal-build man ~/.local/share/man/man1 && man mpcal-build-verify"
+)]
 pub(super) struct Man {
     /// The directory to write the pages to. It is created if it does not exist.
     directory: PathBuf,
@@ -32,7 +34,9 @@ impl Completions {
     pub(super) fn run(self, format: MessageFormat) -> Exit {
         let mut script = Vec::new();
         clap_complete::generate(self.shell, &mut Cli::command(), "mpcal-build", &mut script);
-        print(&String::from_utf8_lossy(&script), format).err().unwrap_or(Exit::Success)
+        print(&String::from_utf8_lossy(&script), format)
+            .err()
+            .unwrap_or(Exit::Success)
     }
 }
 

@@ -36,25 +36,36 @@ impl Origin {
     pub(super) fn find(flag: Option<&Path>) -> Result<Self, PathError> {
         match (flag, variable(VARIABLE)) {
             (Some(source), _) => Self::parse(source),
-            (None, Some(source)) => Self::parse(Path::new(&source))
-                .map_err(|error| PathError { message: format!("{} (from {VARIABLE})", error.message), ..error }),
+            (None, Some(source)) => Self::parse(Path::new(&source)).map_err(|error| PathError {
+                message: format!("{} (from {VARIABLE})", error.message),
+                ..error
+            }),
             (None, None) => Installation::current().origin(),
         }
     }
 
     /// Parses a directory, a `URL#REV` or a version. An existing directory takes precedence.
     fn parse(source: &Path) -> Result<Self, PathError> {
-        let text = source.to_str().filter(|_| !source.is_dir()).unwrap_or_default();
+        let text = source
+            .to_str()
+            .filter(|_| !source.is_dir())
+            .unwrap_or_default();
         if text.contains("://") {
             return match text.trim_start_matches("git+").rsplit_once('#') {
-                Some((url, revision)) if !revision.is_empty() => {
-                    Ok(Self::Git { url: url.to_owned(), revision: revision.to_owned() })
-                }
+                Some((url, revision)) if !revision.is_empty() => Ok(Self::Git {
+                    url: url.to_owned(),
+                    revision: revision.to_owned(),
+                }),
                 Some(_) | None => Err(path_error(source, "the git repository has no revision")
                     .with_help("append `#` and a commit or a tag to the URL")),
             };
         }
-        let numbers: Vec<_> = text.split(['-', '+']).next().unwrap_or_default().split('.').collect();
+        let numbers: Vec<_> = text
+            .split(['-', '+'])
+            .next()
+            .unwrap_or_default()
+            .split('.')
+            .collect();
         if numbers.len() == 3 && numbers.iter().all(|number| number.parse::<u64>().is_ok()) {
             return Ok(Self::Version(text.to_owned()));
         }
@@ -62,23 +73,37 @@ impl Origin {
     }
 
     fn checkout(root: &Path) -> Result<Self, PathError> {
-        if let Some(missing) = CRATES.into_iter().find(|name| !root.join(name).join("Cargo.toml").is_file()) {
+        if let Some(missing) = CRATES
+            .into_iter()
+            .find(|name| !root.join(name).join("Cargo.toml").is_file())
+        {
             return Err(path_error(root, format!("there is no crate `{missing}` in this directory")).with_help(
                 "pass the root of an mpcal checkout, a git revision as `URL#REV`, or a version such as `0.1.0`",
             ));
         }
-        let root = root.canonicalize().map_err(|e| path_error(root, e.to_string()))?;
+        let root = root
+            .canonicalize()
+            .map_err(|e| path_error(root, e.to_string()))?;
         match root.to_str() {
             Some(_) => Ok(Self::Checkout(root)),
-            None => Err(path_error(&root, "Cargo.toml cannot contain a path that is not UTF-8; move the checkout")),
+            None => Err(path_error(
+                &root,
+                "Cargo.toml cannot contain a path that is not UTF-8; move the checkout",
+            )),
         }
     }
 
     /// Returns the keys of a dependency on the crate `name`, for an inline table in `Cargo.toml`.
     pub(super) fn dependency(&self, name: &str) -> String {
         match self {
-            Self::Checkout(root) => format!("path = {}", toml_string(&root.join(name).to_string_lossy())),
-            Self::Git { url, revision } => format!("git = {}, rev = {}", toml_string(url), toml_string(revision)),
+            Self::Checkout(root) => {
+                format!("path = {}", toml_string(&root.join(name).to_string_lossy()))
+            }
+            Self::Git { url, revision } => format!(
+                "git = {}, rev = {}",
+                toml_string(url),
+                toml_string(revision)
+            ),
             Self::Version(version) => format!("version = {}", toml_string(version)),
         }
     }
@@ -97,7 +122,11 @@ impl Origin {
             Self::Checkout(root) => root.clone(),
             Self::Git { .. } | Self::Version(_) => {
                 let installation = Installation::current();
-                installation.origin().ok().filter(|origin| origin == self).map(|_| installation.root())?
+                installation
+                    .origin()
+                    .ok()
+                    .filter(|origin| origin == self)
+                    .map(|_| installation.root())?
             }
         };
         fs::read_to_string(directory.join("Cargo.lock")).ok()
@@ -111,8 +140,13 @@ impl Origin {
         if let Self::Checkout(root) = self {
             return Ok(root.join("target"));
         }
-        let mut caches = ["XDG_CACHE_HOME", "LOCALAPPDATA"].into_iter().filter_map(variable).map(PathBuf::from);
-        let cache = caches.find(|path| path.is_absolute()).or_else(|| Some(env::home_dir()?.join(".cache")));
+        let mut caches = ["XDG_CACHE_HOME", "LOCALAPPDATA"]
+            .into_iter()
+            .filter_map(variable)
+            .map(PathBuf::from);
+        let cache = caches
+            .find(|path| path.is_absolute())
+            .or_else(|| Some(env::home_dir()?.join(".cache")));
         cache.map(|cache| cache.join("mpcal")).ok_or_else(|| {
             path_error(Path::new("~/.cache"), "the home directory is unknown")
                 .with_help("set CARGO_TARGET_DIR to a directory for the build")
@@ -142,14 +176,23 @@ mod tests {
     use super::Origin;
 
     fn dependency(source: &str) -> String {
-        Origin::parse(Path::new(source)).map_or_else(|error| error.message, |origin| origin.dependency("mpcal-runtime"))
+        Origin::parse(Path::new(source)).map_or_else(
+            |error| error.message,
+            |origin| origin.dependency("mpcal-runtime"),
+        )
     }
 
     #[test]
     fn a_source_is_a_version_a_revision_or_a_checkout() {
         assert_eq!(dependency("1.2.3-rc.1"), r#"version = "1.2.3-rc.1""#);
-        assert_eq!(dependency("git+https://example.org/m#v1"), r#"git = "https://example.org/m", rev = "v1""#);
-        assert_eq!(dependency("file:///a\"b#c"), r#"git = "file:///a\"b", rev = "c""#);
+        assert_eq!(
+            dependency("git+https://example.org/m#v1"),
+            r#"git = "https://example.org/m", rev = "v1""#
+        );
+        assert_eq!(
+            dependency("file:///a\"b#c"),
+            r#"git = "file:///a\"b", rev = "c""#
+        );
         assert!(dependency(concat!(env!("CARGO_MANIFEST_DIR"), "/..")).starts_with("path = "));
     }
 
@@ -158,11 +201,17 @@ mod tests {
         for url in ["https://example.org/m", "https://example.org/m#"] {
             assert_eq!(dependency(url), "the git repository has no revision");
         }
-        assert_eq!(dependency("1.2"), "there is no crate `mpcal-runtime` in this directory");
+        assert_eq!(
+            dependency("1.2"),
+            "there is no crate `mpcal-runtime` in this directory"
+        );
     }
 
     #[test]
     fn generated_crates_pin_the_version() {
-        assert_eq!(Origin::Version("1.2.3".to_owned()).exact_dependency("mpcal-runtime"), r#"version = "=1.2.3""#);
+        assert_eq!(
+            Origin::Version("1.2.3".to_owned()).exact_dependency("mpcal-runtime"),
+            r#"version = "=1.2.3""#
+        );
     }
 }

@@ -52,19 +52,38 @@ pub(super) struct Page<'m> {
 impl<'m> Page<'m> {
     /// Starts the page of the module `file`. Call it inside [`mpcal_compiler::with_stack`].
     pub(super) fn new(file: &Path, origin: Origin, sources: &'m Sources, model: Model<'m>) -> Self {
-        let mut run = Run::new(&file.file_name().unwrap_or_default().to_string_lossy(), origin);
+        let mut run = Run::new(
+            &file.file_name().unwrap_or_default().to_string_lossy(),
+            origin,
+        );
         let listing = Listing::new(sources, &mut run);
         let narrator = match model {
             Model::Archetypes(program) => Narrator::Processes(Box::new(Processes::new(program))),
-            Model::Plain(system) => Narrator::Actions(Box::new(Actions::new(Some(system), Some(system.spec())))),
+            Model::Plain(system) => {
+                Narrator::Actions(Box::new(Actions::new(Some(system), Some(system.spec()))))
+            }
             Model::Printed(spec) => Narrator::Actions(Box::new(Actions::new(None, spec))),
         };
-        Self { run, listing, narrator, state: Vec::new() }
+        Self {
+            run,
+            listing,
+            narrator,
+            state: Vec::new(),
+        }
     }
 
     /// Describes the step from the last state to `next`, without taking it. `logged` has its accesses in a step log.
-    pub(super) fn describe(&mut self, next: &State, logged: Option<&[mpcal_values::steps::Access]>) -> Step {
-        let Self { run, listing, state, .. } = self;
+    pub(super) fn describe(
+        &mut self,
+        next: &State,
+        logged: Option<&[mpcal_values::steps::Access]>,
+    ) -> Step {
+        let Self {
+            run,
+            listing,
+            state,
+            ..
+        } = self;
         match &mut self.narrator {
             Narrator::Processes(processes) => processes.describe(run, listing, state, next, logged),
             Narrator::Actions(actions) => actions.describe(run, listing, state, next),
@@ -99,7 +118,9 @@ impl<'m> Page<'m> {
     /// Returns a step of the process `name` at `label` that changes nothing, such as one that the model rejects.
     pub(super) fn untaken_step(&mut self, name: &str, label: &str) -> Step {
         match &self.narrator {
-            Narrator::Processes(processes) => processes.untaken_step(&mut self.run, &self.listing, name, label),
+            Narrator::Processes(processes) => {
+                processes.untaken_step(&mut self.run, &self.listing, name, label)
+            }
             Narrator::Actions(_) => Step::default(),
         }
     }
@@ -109,13 +130,20 @@ impl<'m> Page<'m> {
     #[cfg(feature = "explore")]
     pub(super) fn variables(&self) -> Vec<(String, mpcal_values::Value)> {
         let value = |component: &Component| match &component.value {
-            mpcal_check::ComponentValue::Value(value) => Some((component.name.clone(), value.clone())),
+            mpcal_check::ComponentValue::Value(value) => {
+                Some((component.name.clone(), value.clone()))
+            }
             mpcal_check::ComponentValue::Process(..) => None,
         };
         match &self.narrator {
             Narrator::Processes(processes) => {
-                let translated = processes.program.translated(&processes.state(&self.state).view(), true);
-                translated.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+                let translated = processes
+                    .program
+                    .translated(&processes.state(&self.state).view(), true);
+                translated
+                    .into_iter()
+                    .map(|(name, value)| (name.to_owned(), value))
+                    .collect()
             }
             Narrator::Actions(_) => self.state.iter().filter_map(value).collect(),
         }
@@ -131,11 +159,19 @@ impl<'m> Page<'m> {
 pub(super) fn check_destination(path: Option<&Path>, format: MessageFormat) -> Result<(), Exit> {
     let Some(path) = path else { return Ok(()) };
     // In `trace show --html *.steps`, the first log takes the place of the page.
-    let is_input = path.extension().is_some_and(|own| ["tla", "cfg", "steps"].iter().any(|input| own == *input));
+    let is_input = path
+        .extension()
+        .is_some_and(|own| ["tla", "cfg", "steps"].iter().any(|input| own == *input));
     let (problem, help) = if is_input {
-        ("the page must not replace a model or a step log", Some("name a file for the page, as in `--html run.html`"))
+        (
+            "the page must not replace a model or a step log",
+            Some("name a file for the page, as in `--html run.html`"),
+        )
     } else if path.is_dir() {
-        ("this is a directory", Some("name a file for the page, as in `--html run.html`"))
+        (
+            "this is a directory",
+            Some("name a file for the page, as in `--html run.html`"),
+        )
     } else if !super::files::directory(path).is_dir() {
         ("the directory of this file does not exist", None)
     } else {

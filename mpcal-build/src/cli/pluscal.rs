@@ -38,13 +38,26 @@ pub(super) struct Pluscal {
 impl Pluscal {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
         let config = &self.crashes.apply(config);
-        self.rewrite.for_each_file(&self.files, config, format, |file| self.translate_file(file, config, format))
+        self.rewrite
+            .for_each_file(&self.files, config, format, |file| {
+                self.translate_file(file, config, format)
+            })
     }
 
-    fn translate_file(&self, path: &Path, config: &Config, format: MessageFormat) -> Result<(), Exit> {
+    fn translate_file(
+        &self,
+        path: &Path,
+        config: &Config,
+        format: MessageFormat,
+    ) -> Result<(), Exit> {
         let compilation = report::compile(config, path, format, |c| c.rewritten().is_some())?;
         let new = compilation.rewritten().ok_or(Exit::Failure)?;
-        let text = FileUpdate { path, old: compilation.sources().model(), new, diff_label: "translated" };
+        let text = FileUpdate {
+            path,
+            old: compilation.sources().model(),
+            new,
+            diff_label: "translated",
+        };
         apply_update(&text, self.rewrite.mode(), format)
     }
 }

@@ -12,7 +12,11 @@ use mpcal_check::{Component, Failure, Report, State, Verdict};
 /// # Errors
 /// Fails if the counterexample violates a liveness property, which a finite replay cannot show, or if it changes
 /// one of the `environment` variables, which generated code lacks.
-pub(super) fn test(file: &Path, report: &Report, environment: &[String]) -> Result<Option<String>, String> {
+pub(super) fn test(
+    file: &Path,
+    report: &Report,
+    environment: &[String],
+) -> Result<Option<String>, String> {
     // `passing` is a pattern for the replay results with which the test passes. `Missed` means that the code cannot
     // take the steps. For a deadlock or a failing step, the steps may stay possible if the bad outcome does not follow.
     let (description, passing) = match &report.verdict {
@@ -21,17 +25,27 @@ pub(super) fn test(file: &Path, report: &Report, environment: &[String]) -> Resu
             return Err(format!("`--test` supports only safety violations, but {name} is a liveness property; use `--itf` to save its counterexample"));
         }
         Verdict::Violated(None, _) => ("deadlock".to_owned(), "Missed(_) | Replayed::Goes"),
-        Verdict::Violated(Some(Failure::Step(description)), _) => {
-            (description.to_string(), "Missed(_) | Replayed::Goes | Replayed::Stuck")
-        }
+        Verdict::Violated(Some(Failure::Step(description)), _) => (
+            description.to_string(),
+            "Missed(_) | Replayed::Goes | Replayed::Stuck",
+        ),
         Verdict::Violated(Some(failure), _) => (failure.to_string(), "Missed(_)"),
     };
     let description = comment(description.lines().next().unwrap_or_default());
     let model = file.file_stem().unwrap_or_default().to_string_lossy();
-    let word = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '_' };
+    let word = |c: char| {
+        if c.is_ascii_alphanumeric() {
+            c.to_ascii_lowercase()
+        } else {
+            '_'
+        }
+    };
     let name: String = model.chars().map(word).collect();
     let states = without_environment(report.verdict.states(), environment)?;
-    let behaviour = literal(&format!("\n{}", Verdict::Violated(None, states).behaviour()));
+    let behaviour = literal(&format!(
+        "\n{}",
+        Verdict::Violated(None, states).behaviour()
+    ));
     Ok(Some(format!(
         "\
 //! {description}
@@ -70,8 +84,16 @@ fn without_environment(states: &[State], environment: &[String]) -> Result<Vec<S
     }
 
     let strip = |state: &State| {
-        let components = state.components.iter().filter(|component| !is_added(component)).cloned().collect();
-        State { step: state.step.clone(), components }
+        let components = state
+            .components
+            .iter()
+            .filter(|component| !is_added(component))
+            .cloned()
+            .collect();
+        State {
+            step: state.step.clone(),
+            components,
+        }
     };
     Ok(states.iter().map(strip).collect())
 }
@@ -83,7 +105,15 @@ fn needs_escape(c: char) -> bool {
 
 /// Escapes text so that it is safe inside a one-line Rust comment.
 fn comment(text: &str) -> String {
-    text.chars().map(|c| if needs_escape(c) { c.escape_default().to_string() } else { c.to_string() }).collect()
+    text.chars()
+        .map(|c| {
+            if needs_escape(c) {
+                c.escape_default().to_string()
+            } else {
+                c.to_string()
+            }
+        })
+        .collect()
 }
 
 /// Formats text as a Rust string literal. Uses a raw literal, which is easier to read, unless a character needs
@@ -93,7 +123,10 @@ fn literal(text: &str) -> String {
         return format!("{text:?}");
     }
     // The delimiter needs more `#` characters than follow any quote in the text.
-    let longest = text.split('"').map(|rest| rest.len() - rest.trim_start_matches('#').len()).max();
+    let longest = text
+        .split('"')
+        .map(|rest| rest.len() - rest.trim_start_matches('#').len())
+        .max();
     let hashes = "#".repeat(1 + longest.unwrap_or(0));
     format!("r{hashes}\"{text}\"{hashes}")
 }

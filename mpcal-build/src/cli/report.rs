@@ -21,17 +21,29 @@ pub(super) struct PathError {
 
 impl PathError {
     pub(super) fn with_help(self, help: impl Into<String>) -> Self {
-        Self { help: Some(help.into()), ..self }
+        Self {
+            help: Some(help.into()),
+            ..self
+        }
     }
 
     /// Reports the failure, and returns `Exit::Usage`.
     pub(super) fn report(&self, format: MessageFormat) -> Exit {
-        error(format, Some(&self.path), &self.message, self.help.as_deref())
+        error(
+            format,
+            Some(&self.path),
+            &self.message,
+            self.help.as_deref(),
+        )
     }
 }
 
 pub(super) fn path_error(path: &Path, message: impl Into<String>) -> PathError {
-    PathError { path: path.to_owned(), message: message.into(), help: None }
+    PathError {
+        path: path.to_owned(),
+        message: message.into(),
+        help: None,
+    }
 }
 
 /// Compiles the model at `path` as far as a command needs, and prints the diagnostics.
@@ -44,7 +56,9 @@ pub(super) fn compile(
     format: MessageFormat,
     query: impl FnOnce(&Compilation) -> bool,
 ) -> Result<Compilation, Exit> {
-    let compilation = config.compilation(path).map_err(|e| file_error(format, &e))?;
+    let compilation = config
+        .compilation(path)
+        .map_err(|e| file_error(format, &e))?;
     let has_result = query(&compilation);
     show(compilation.sources(), &compilation.diagnostics(), format);
     if has_result && !compilation.has_errors() {
@@ -65,20 +79,35 @@ pub(super) fn file_error(format: MessageFormat, failure: &Error) -> Exit {
 /// Reports why a model cannot be explored, and returns `Exit::Failure`. Strips the `error: ` prefix that the checker's
 /// messages may have.
 pub(super) fn model_error(format: MessageFormat, model: &Path, report: &str) -> Exit {
-    error(format, Some(model), report.trim_start_matches("error: "), None);
+    error(
+        format,
+        Some(model),
+        report.trim_start_matches("error: "),
+        None,
+    );
     Exit::Failure
 }
 
 /// Reports an error that has no source location, such as a usage or IO error, and returns `Exit::Usage`.
-pub(super) fn error(format: MessageFormat, path: Option<&Path>, message: &str, help: Option<&str>) -> Exit {
+pub(super) fn error(
+    format: MessageFormat,
+    path: Option<&Path>,
+    message: &str,
+    help: Option<&str>,
+) -> Exit {
     match format {
         MessageFormat::Human => {
             let is_located = |path: &&Path| {
                 let rest = message.strip_prefix(&format!("{}:", path.display()));
                 rest.is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()))
             };
-            let prefix = path.filter(|p| !is_located(p)).map(|p| format!("{}: ", p.display())).unwrap_or_default();
-            let help = help.map(|h| format!("\n  = help: {}", h.replace('\n', "\n          "))).unwrap_or_default();
+            let prefix = path
+                .filter(|p| !is_located(p))
+                .map(|p| format!("{}: ", p.display()))
+                .unwrap_or_default();
+            let help = help
+                .map(|h| format!("\n  = help: {}", h.replace('\n', "\n          ")))
+                .unwrap_or_default();
             eprintln!("error: {prefix}{message}{help}");
         }
         MessageFormat::Json => eprintln!(
@@ -94,7 +123,10 @@ pub(super) fn error(format: MessageFormat, path: Option<&Path>, message: &str, h
 
 /// Turns the warnings that `--deny` names into errors.
 pub(super) fn apply_deny(config: &Config, mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
-    for diagnostic in diagnostics.iter_mut().filter(|d| config.deny.iter().any(|code| code == d.code)) {
+    for diagnostic in diagnostics
+        .iter_mut()
+        .filter(|d| config.deny.iter().any(|code| code == d.code))
+    {
         diagnostic.severity = Severity::Error;
     }
     diagnostics
@@ -119,7 +151,9 @@ pub(super) fn show(sources: &Sources, diagnostics: &[Diagnostic], format: Messag
             let styled = std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none();
             eprintln!("{}", render(sources, diagnostics, styled));
         }
-        MessageFormat::Json => diagnostics.iter().for_each(|d| eprintln!("{}", as_json(sources, d))),
+        MessageFormat::Json => diagnostics
+            .iter()
+            .for_each(|d| eprintln!("{}", as_json(sources, d))),
     }
 }
 

@@ -63,12 +63,21 @@ impl Run {
 
     fn start(self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
         // Report a mistake in the cluster file before the slow build.
-        let file = self.cluster.as_deref().map(cluster::File::read).transpose().map_err(|e| e.report(format))?;
+        let file = self
+            .cluster
+            .as_deref()
+            .map(cluster::File::read)
+            .transpose()
+            .map_err(|e| e.report(format))?;
         let program = match self.program {
             // A bare file name means a file in the current directory, if there is one, and not a command on the `PATH`.
             Some(program) if program.is_file() => PathBuf::from(".").join(program),
             Some(program) => program,
-            None => self.build.program(&self.file.expect("clap requires a model or a program"), config, format)?,
+            None => self.build.program(
+                &self.file.expect("clap requires a model or a program"),
+                config,
+                format,
+            )?,
         };
         let cluster = Cluster::prepare(program, file, self.data).map_err(|e| e.report(format))?;
         Ok(supervisor::run(&cluster, self.grace, format))

@@ -45,7 +45,8 @@ impl Rust {
         self.invariant.iter().for_each(|name| {
             config.invariant(name);
         });
-        let compilation = match report::compile(&config, &self.file, format, |c| c.rust().is_some()) {
+        let compilation = match report::compile(&config, &self.file, format, |c| c.rust().is_some())
+        {
             Ok(compilation) => compilation,
             Err(exit) => return exit,
         };

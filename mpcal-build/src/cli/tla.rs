@@ -44,27 +44,55 @@ pub(super) struct Tla {
 impl Tla {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
         if self.separate.is_some() && self.files.len() > 1 {
-            return report::error(format, None, "`--separate` takes a single model", Some("pass only one file"));
+            return report::error(
+                format,
+                None,
+                "`--separate` takes a single model",
+                Some("pass only one file"),
+            );
         }
         let config = &self.crashes.apply(config);
-        self.rewrite.for_each_file(&self.files, config, format, |file| self.translate_file(file, config, format))
+        self.rewrite
+            .for_each_file(&self.files, config, format, |file| {
+                self.translate_file(file, config, format)
+            })
     }
 
-    fn translate_file(&self, path: &Path, config: &Config, format: MessageFormat) -> Result<(), Exit> {
+    fn translate_file(
+        &self,
+        path: &Path,
+        config: &Config,
+        format: MessageFormat,
+    ) -> Result<(), Exit> {
         let mode = self.rewrite.mode();
         if let Some(module) = &self.separate {
-            let compilation = report::compile(config, path, format, |c| c.separate_tla(module).is_some())?;
+            let compilation =
+                report::compile(config, path, format, |c| c.separate_tla(module).is_some())?;
             let new = &compilation.separate_tla(module).ok_or(Exit::Failure)?;
             let path = separate_path(path, module).map_err(|e| report::file_error(format, &e))?;
-            let old =
-                inputs::read_if_present(&path).map_err(|e| report::error(format, Some(&path), &e.to_string(), None))?;
+            let old = inputs::read_if_present(&path)
+                .map_err(|e| report::error(format, Some(&path), &e.to_string(), None))?;
             let old = old.unwrap_or_else(|| Source::new("", ""));
-            return apply_update(&FileUpdate { path: &path, old: &old, new, diff_label: "translated" }, mode, format);
+            return apply_update(
+                &FileUpdate {
+                    path: &path,
+                    old: &old,
+                    new,
+                    diff_label: "translated",
+                },
+                mode,
+                format,
+            );
         }
         let compilation = report::compile(config, path, format, |c| c.rewritten_tla().is_some())?;
         let new = compilation.rewritten_tla().ok_or(Exit::Failure)?;
         apply_update(
-            &FileUpdate { path, old: compilation.sources().model(), new, diff_label: "translated" },
+            &FileUpdate {
+                path,
+                old: compilation.sources().model(),
+                new,
+                diff_label: "translated",
+            },
             mode,
             format,
         )

@@ -9,7 +9,9 @@ use std::process::{Command, Stdio};
 
 use mpcal_compiler::counterexample::starts_error;
 use mpcal_compiler::diagnostic::Severity;
-use mpcal_compiler::{has_plain_algorithm, mentions_mpcal_block, without_deadlock, Compilation, Source, Sources};
+use mpcal_compiler::{
+    has_plain_algorithm, mentions_mpcal_block, without_deadlock, Compilation, Source, Sources,
+};
 
 use super::crashes::CrashFlag;
 use super::files::{apply_update, directory, print, FileUpdate, UpdateMode};
@@ -60,7 +62,12 @@ impl Tlc {
 
     fn check(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
         let Some(name) = self.file.file_name().and_then(|n| n.to_str()) else {
-            return Err(report::error(format, Some(&self.file), "not a valid file name", None));
+            return Err(report::error(
+                format,
+                Some(&self.file),
+                "not a valid file name",
+                None,
+            ));
         };
         page::check_destination(self.html.as_deref(), format)?;
         super::files::add_outputs(&[&self.html], format)?;
@@ -70,15 +77,22 @@ impl Tlc {
         let mut config = self.crashes.apply(config);
         if let Some([_, named]) = self.arguments.windows(2).find(|pair| pair[0] == "-config") {
             // TLC runs in the model's directory, and adds the extension if it is missing.
-            let named = self.file.with_file_name(format!("{}.cfg", named.trim_end_matches(".cfg")));
-            config.configuration = Some(named).filter(|path| path.is_file()).or(config.configuration);
+            let named = self
+                .file
+                .with_file_name(format!("{}.cfg", named.trim_end_matches(".cfg")));
+            config.configuration = Some(named)
+                .filter(|path| path.is_file())
+                .or(config.configuration);
         }
         let unreadable = |error| report::file_error(format, &error);
         let root = config.compilation(&self.file).map_err(unreadable)?;
         // The root module's configuration decides, even if the model has another beside it.
         config.scenario.crashes = root.crash_count();
         let config = &config;
-        let configuration = config.configuration.clone().unwrap_or_else(|| self.file.with_extension("cfg"));
+        let configuration = config
+            .configuration
+            .clone()
+            .unwrap_or_else(|| self.file.with_extension("cfg"));
         check_configuration_syntax(&root, &configuration, format)?;
         let model = root.sources().model();
         let is_own_algorithm = has_plain_algorithm(model) && Path::new(&model.path) == self.file;
@@ -89,7 +103,8 @@ impl Tlc {
         }
         let mut arguments = self.arguments.clone();
         if !arguments.iter().any(|a| a == "-config") {
-            arguments.extend(self.configuration_arguments(config.configuration.as_deref(), &tools)?);
+            arguments
+                .extend(self.configuration_arguments(config.configuration.as_deref(), &tools)?);
         }
         let tools = if is_model {
             tools.with_built_in_modules(root.sources())?
@@ -99,13 +114,20 @@ impl Tlc {
         };
         let output = tools.check(directory(&self.file), name, &arguments, !is_model)?;
         let exit = if output.has_error && is_model {
-            explain_trace::explain(Path::new(&root.sources().model().path), &output.text, config, format)?
+            explain_trace::explain(
+                Path::new(&root.sources().model().path),
+                &output.text,
+                config,
+                format,
+            )?
         } else if output.success && !output.has_error {
             Exit::Success
         } else {
             Exit::Failure
         };
-        self.html.iter().try_for_each(|path| page::tlc::write(path, &self.file, &output.text, config, format))?;
+        self.html.iter().try_for_each(|path| {
+            page::tlc::write(path, &self.file, &output.text, config, format)
+        })?;
         Ok(exit)
     }
 
@@ -122,11 +144,17 @@ impl Tlc {
     ) -> Result<(), Exit> {
         let model = root.sources().model();
         // Compile the model alone: its translation must not depend on which module extends it.
-        let compile =
-            |query: &dyn Fn(&Compilation) -> bool| report::compile(config, Path::new(&model.path), format, query);
+        let compile = |query: &dyn Fn(&Compilation) -> bool| {
+            report::compile(config, Path::new(&model.path), format, query)
+        };
         let put = |file: &Source, new: &str| {
             apply_update(
-                &FileUpdate { path: Path::new(&file.path), old: file, new, diff_label: "translated" },
+                &FileUpdate {
+                    path: Path::new(&file.path),
+                    old: file,
+                    new,
+                    diff_label: "translated",
+                },
                 UpdateMode::Replace,
                 format,
             )
@@ -143,17 +171,29 @@ impl Tlc {
             let module = file.file_name().trim_end_matches(".tla");
             return put(
                 file,
-                &compile(&|c| c.separate_tla(module).is_some())?.separate_tla(module).ok_or(Exit::Failure)?,
+                &compile(&|c| c.separate_tla(module).is_some())?
+                    .separate_tla(module)
+                    .ok_or(Exit::Failure)?,
             );
         }
         if !self.pluscal {
-            return put(model, compile(&|c| c.rewritten_tla().is_some())?.rewritten_tla().ok_or(Exit::Failure)?);
+            return put(
+                model,
+                compile(&|c| c.rewritten_tla().is_some())?
+                    .rewritten_tla()
+                    .ok_or(Exit::Failure)?,
+            );
         }
         let compilation = compile(&|c| c.rewritten().is_some())?;
         let new = compilation.rewritten().ok_or(Exit::Failure)?;
         put(model, new)?;
-        let written = config.source(Path::new(&model.path)).map_err(|error| report::file_error(format, &error))?;
-        put(&written, &tools.translate(model.file_name(), &written.text)?)
+        let written = config
+            .source(Path::new(&model.path))
+            .map_err(|error| report::file_error(format, &error))?;
+        put(
+            &written,
+            &tools.translate(model.file_name(), &written.text)?,
+        )
     }
 
     /// Returns the TLC arguments that select the configuration file.
@@ -161,13 +201,26 @@ impl Tlc {
     /// TLC versions before 2.16 reject a `CHECK_DEADLOCK` entry in the file. TLC is therefore given a copy of the file
     /// without that entry. If the entry was `FALSE`, the arguments include `-deadlock`, which turns deadlock checking
     /// off.
-    fn configuration_arguments(&self, named: Option<&Path>, tools: &TlaTools) -> Result<Vec<String>, Exit> {
+    fn configuration_arguments(
+        &self,
+        named: Option<&Path>,
+        tools: &TlaTools,
+    ) -> Result<Vec<String>, Exit> {
         let path = named.map_or_else(|| self.file.with_extension("cfg"), Path::to_owned);
-        let failed = |path: &Path, e: io::Error| report::error(tools.format, Some(path), &e.to_string(), None);
-        let read = if named.is_some() { inputs::read(&path).map(Some) } else { inputs::read_if_present(&path) };
-        let Some(source) = read.map_err(|e| failed(&path, e))? else { return Ok(Vec::new()) };
+        let failed = |path: &Path, e: io::Error| {
+            report::error(tools.format, Some(path), &e.to_string(), None)
+        };
+        let read = if named.is_some() {
+            inputs::read(&path).map(Some)
+        } else {
+            inputs::read_if_present(&path)
+        };
+        let Some(source) = read.map_err(|e| failed(&path, e))? else {
+            return Ok(Vec::new());
+        };
         // TLC rejects a byte order mark, so it gets a decoded copy of any file that is not plain UTF-8.
-        let decoded = || (source.bytes() != source.text.as_bytes()).then(|| (source.text.clone(), true));
+        let decoded =
+            || (source.bytes() != source.text.as_bytes()).then(|| (source.text.clone(), true));
         // The path must be absolute, because TLC runs in the model's directory.
         let name = |path: PathBuf| vec!["-config".to_owned(), path.display().to_string()];
         let Some((rest, checks_deadlock)) = without_deadlock(&source.text).or_else(decoded) else {
@@ -188,7 +241,11 @@ fn lacks_translation(module: &Source) -> bool {
 
 /// Reports the syntax errors in a TLC configuration file, and fails if there are any. TLC cannot be relied on for this:
 /// after some syntax errors, it silently ignores the rest of the file.
-fn check_configuration_syntax(root: &Compilation, configuration: &Path, format: MessageFormat) -> Result<(), Exit> {
+fn check_configuration_syntax(
+    root: &Compilation,
+    configuration: &Path,
+    format: MessageFormat,
+) -> Result<(), Exit> {
     let mut errors = root.diagnostics();
     errors.retain(|problem| {
         problem.severity == Severity::Error
@@ -227,26 +284,56 @@ struct TlaTools {
 }
 
 impl TlaTools {
-    fn find(named: Option<&Path>, include: &[PathBuf], format: MessageFormat) -> Result<Self, Exit> {
-        let named = named.map(Path::to_owned).or_else(|| std::env::var_os("TLA2TOOLS_JAR").map(PathBuf::from));
+    fn find(
+        named: Option<&Path>,
+        include: &[PathBuf],
+        format: MessageFormat,
+    ) -> Result<Self, Exit> {
+        let named = named
+            .map(Path::to_owned)
+            .or_else(|| std::env::var_os("TLA2TOOLS_JAR").map(PathBuf::from));
         let Some(jar) = named else {
             let help = "download tla2tools.jar from the releases of github.com/tlaplus/tlaplus,\nthen pass \
                         `--tlc-jar tla2tools.jar` or set TLA2TOOLS_JAR";
-            return Err(report::error(format, None, "cannot find tla2tools.jar", Some(help)));
+            return Err(report::error(
+                format,
+                None,
+                "cannot find tla2tools.jar",
+                Some(help),
+            ));
         };
-        let jar = jar.canonicalize().map_err(|e| report::error(format, Some(&jar), &e.to_string(), None))?;
-        let temporary = tempfile::tempdir()
-            .map_err(|e| report::error(format, None, &format!("cannot create a temporary directory: {e}"), None))?;
-        let library =
-            library_option(include).map_err(|e| report::error(format, None, &format!("--include: {e}"), None))?;
-        Ok(Self { jar, library, temporary, format })
+        let jar = jar
+            .canonicalize()
+            .map_err(|e| report::error(format, Some(&jar), &e.to_string(), None))?;
+        let temporary = tempfile::tempdir().map_err(|e| {
+            report::error(
+                format,
+                None,
+                &format!("cannot create a temporary directory: {e}"),
+                None,
+            )
+        })?;
+        let library = library_option(include)
+            .map_err(|e| report::error(format, None, &format!("--include: {e}"), None))?;
+        Ok(Self {
+            jar,
+            library,
+            temporary,
+            format,
+        })
     }
 
     fn java(&self, directory: &Path) -> Command {
         let mut java = Command::new("java");
-        java.arg(format!("-Djava.io.tmpdir={}", self.temporary.path().display()));
+        java.arg(format!(
+            "-Djava.io.tmpdir={}",
+            self.temporary.path().display()
+        ));
         java.args(&self.library);
-        java.arg("-XX:+UseParallelGC").arg("-cp").arg(&self.jar).current_dir(directory);
+        java.arg("-XX:+UseParallelGC")
+            .arg("-cp")
+            .arg(&self.jar)
+            .current_dir(directory);
         java
     }
 
@@ -256,14 +343,20 @@ impl TlaTools {
     /// class path last.
     fn with_built_in_modules(mut self, sources: &Sources) -> Result<Self, Exit> {
         let directory = self.temporary.path().join("modules");
-        let failed = |e: io::Error| report::error(self.format, Some(&directory), &e.to_string(), None);
-        let mut modules = sources.files().filter(|f| f.path.starts_with("CommunityModules/")).peekable();
+        let failed =
+            |e: io::Error| report::error(self.format, Some(&directory), &e.to_string(), None);
+        let mut modules = sources
+            .files()
+            .filter(|f| f.path.starts_with("CommunityModules/"))
+            .peekable();
         if modules.peek().is_some() {
             fs::create_dir(&directory).map_err(failed)?;
             modules
                 .try_for_each(|module| fs::write(directory.join(module.file_name()), &module.text))
                 .map_err(failed)?;
-            self.jar = std::env::join_paths([&self.jar, &directory]).map_err(|e| failed(io::Error::other(e)))?.into();
+            self.jar = std::env::join_paths([&self.jar, &directory])
+                .map_err(|e| failed(io::Error::other(e)))?
+                .into();
         }
         Ok(self)
     }
@@ -276,7 +369,10 @@ impl TlaTools {
         let copy = self.temporary.path().join(name);
         let failed = |e: io::Error| report::error(self.format, Some(&copy), &e.to_string(), None);
         fs::write(&copy, text).map_err(failed)?;
-        let translator = self.java(self.temporary.path()).args(["pcal.trans", "-nocfg", name]).output();
+        let translator = self
+            .java(self.temporary.path())
+            .args(["pcal.trans", "-nocfg", name])
+            .output();
         let translated = translator.map_err(|e| self.java_error(&e))?;
         let stdout = String::from_utf8_lossy(&translated.stdout);
         if !stdout.contains("Translation completed") {
@@ -303,7 +399,9 @@ impl TlaTools {
         prints_errors: bool,
     ) -> Result<TlcOutput, Exit> {
         let mut tlc = self.java(directory);
-        tlc.arg("tlc2.TLC").arg("-metadir").arg(self.temporary.path().join("states"));
+        tlc.arg("tlc2.TLC")
+            .arg("-metadir")
+            .arg(self.temporary.path().join("states"));
         if self.generates_trace_modules(directory)? {
             tlc.arg("-noGenerateSpecTE");
         }
@@ -311,7 +409,10 @@ impl TlaTools {
         let mut child = child.map_err(|e| self.java_error(&e))?;
         let (mut text, mut has_error) = (String::new(), false);
         let output = child.stdout.take().map(BufReader::new);
-        for bytes in output.into_iter().flat_map(|output| output.split(b'\n').map_while(Result::ok)) {
+        for bytes in output
+            .into_iter()
+            .flat_map(|output| output.split(b'\n').map_while(Result::ok))
+        {
             // Java prints in the encoding of the platform.
             let line = String::from_utf8_lossy(bytes.strip_suffix(b"\r").unwrap_or(&bytes));
             has_error |= starts_error(&line);
@@ -322,22 +423,38 @@ impl TlaTools {
             text.push('\n');
         }
         let status = child.wait().map_err(|e| self.java_error(&e))?;
-        Ok(TlcOutput { text, has_error, success: status.success() })
+        Ok(TlcOutput {
+            text,
+            has_error,
+            success: status.success(),
+        })
     }
 
     /// Returns `true` if this version of TLC accepts the flag `-noGenerateSpecTE`. Unless it is given that flag, such a
     /// version writes each counterexample as a TLA+ module next to the model.
     fn generates_trace_modules(&self, directory: &Path) -> Result<bool, Exit> {
-        let help = self.java(directory).args(["tlc2.TLC", "-h"]).output().map_err(|e| self.java_error(&e))?;
+        let help = self
+            .java(directory)
+            .args(["tlc2.TLC", "-h"])
+            .output()
+            .map_err(|e| self.java_error(&e))?;
         Ok(String::from_utf8_lossy(&help.stdout).contains("-noGenerateSpecTE"))
     }
 
     fn java_error(&self, error: &io::Error) -> Exit {
         match error.kind() {
-            ErrorKind::NotFound => {
-                report::error(self.format, None, "cannot find `java` on the PATH", Some("install Java 11 or later"))
-            }
-            _ => report::error(self.format, None, &format!("cannot run `java`: {error}"), None),
+            ErrorKind::NotFound => report::error(
+                self.format,
+                None,
+                "cannot find `java` on the PATH",
+                Some("install Java 11 or later"),
+            ),
+            _ => report::error(
+                self.format,
+                None,
+                &format!("cannot run `java`: {error}"),
+                None,
+            ),
         }
     }
 }
@@ -348,7 +465,10 @@ fn library_option(include: &[PathBuf]) -> io::Result<Option<OsString>> {
     if include.is_empty() {
         return Ok(None);
     }
-    let directories = include.iter().map(std::path::absolute).collect::<io::Result<Vec<_>>>()?;
+    let directories = include
+        .iter()
+        .map(std::path::absolute)
+        .collect::<io::Result<Vec<_>>>()?;
     let mut option = OsString::from("-DTLA-Library=");
     option.push(std::env::join_paths(directories).map_err(io::Error::other)?);
     Ok(Some(option))

@@ -149,16 +149,24 @@ impl Check {
         super::page::check_destination(self.html.as_deref(), format)?;
         super::files::add_outputs(&[&self.html, &self.itf], format)?;
         let recording = self.logs.read(format)?;
-        let compilation = report::compile(config, &self.file, format, |c| c.checkable_model().is_some())?;
+        let compilation = report::compile(config, &self.file, format, |c| {
+            c.checkable_model().is_some()
+        })?;
         let most = self.max_states.unwrap_or(100_000 + 4 * recording.len());
         let validation = mpcal_compiler::with_stack(|| {
             let model = Interpreted::new(&compilation)?;
-            let question =
-                ValidationOptions { open: &self.open, most, behaviour: self.itf.is_some() || self.html.is_some() };
+            let question = ValidationOptions {
+                open: &self.open,
+                most,
+                behaviour: self.itf.is_some() || self.html.is_some(),
+            };
             let mut meter = progress::Meter::new(format);
-            validate_run(&model, &recording, &question, &mut |progress| meter.show(progress))
+            validate_run(&model, &recording, &question, &mut |progress| {
+                meter.show(progress)
+            })
         });
-        let validation = validation.map_err(|message| report::model_error(format, &self.file, &message))?;
+        let validation =
+            validation.map_err(|message| report::model_error(format, &self.file, &message))?;
         let verdict = &validation.verdict;
         let text = match format {
             MessageFormat::Human => as_text(verdict),
@@ -169,21 +177,33 @@ impl Check {
             let (status, behaviour) = match verdict {
                 Verdict::Explained { behaviour, .. } => ("explained", behaviour),
                 Verdict::Wrong { behaviour, .. } => ("violation", behaviour),
-                Verdict::Unexplained(frontier) | Verdict::Open(frontier) => ("unexplained", &frontier.behaviour),
+                Verdict::Unexplained(frontier) | Verdict::Open(frontier) => {
+                    ("unexplained", &frontier.behaviour)
+                }
             };
-            let trace = itf::behaviour(&self.file.display().to_string(), status, "what was recorded", behaviour);
+            let trace = itf::behaviour(
+                &self.file.display().to_string(),
+                status,
+                "what was recorded",
+                behaviour,
+            );
             fs::write(path, format!("{trace}\n"))
                 .map_err(|e| report::error(format, Some(path), &e.to_string(), None))?;
         }
         let is_valid = matches!(verdict, Verdict::Explained { .. });
         if let Some(path) = self.html.as_ref().filter(|_| !is_valid) {
             let summary = as_text(verdict);
-            let build = || page::of_validation(&self.file, &compilation, &recording, &validation, &summary);
-            let document =
-                mpcal_compiler::with_stack(build).map_err(|why| report::model_error(format, &self.file, &why))?;
+            let build =
+                || page::of_validation(&self.file, &compilation, &recording, &validation, &summary);
+            let document = mpcal_compiler::with_stack(build)
+                .map_err(|why| report::model_error(format, &self.file, &why))?;
             super::page::write(path, &document, format)?;
         }
-        Ok(if is_valid { Exit::Success } else { Exit::Failure })
+        Ok(if is_valid {
+            Exit::Success
+        } else {
+            Exit::Failure
+        })
     }
 }
 
@@ -191,17 +211,23 @@ impl Show {
     fn run(&self, format: MessageFormat) -> Result<Exit, Exit> {
         let recording = self.logs.read(format)?;
         if let Some(path) = &self.html {
-            return super::page::write(path, &page::of_recording(&recording), format).map(|()| Exit::Success);
+            return super::page::write(path, &page::of_recording(&recording), format)
+                .map(|()| Exit::Success);
         }
         if self.shiviz {
             print(&shiviz::text(&recording), format)?;
             return Ok(Exit::Success);
         }
-        let steps = recording
-            .processes
+        let steps = recording.processes.iter().flat_map(|process| {
+            process
+                .steps
+                .iter()
+                .map(|step| (step, &process.archetype, &process.id, 0))
+        });
+        let refusals = recording
+            .refusals
             .iter()
-            .flat_map(|process| process.steps.iter().map(|step| (step, &process.archetype, &process.id, 0)));
-        let refusals = recording.refusals.iter().map(|r| (&r.step, &r.archetype, &r.id, r.times));
+            .map(|r| (&r.step, &r.archetype, &r.id, r.times));
         let mut all: Vec<_> = steps.chain(refusals).collect();
         all.sort_by_key(|(step, ..)| step.time);
         let first = all.first().map_or(0, |(step, ..)| step.time);
@@ -218,8 +244,15 @@ impl Show {
                         1 => " blocked".to_owned(),
                         times => format!(" blocked {times} times"),
                     };
-                    let accesses: String = step.accesses().iter().map(|access| format!("; {access}")).collect();
-                    format!("{time:>12} {archetype}({id}) {}{refused}{accesses}\n", step.label)
+                    let accesses: String = step
+                        .accesses()
+                        .iter()
+                        .map(|access| format!("; {access}"))
+                        .collect();
+                    format!(
+                        "{time:>12} {archetype}({id}) {}{refused}{accesses}\n",
+                        step.label
+                    )
                 }
                 MessageFormat::Json if refused > 0 => {
                     lines::format_step(archetype, id, step, &json!({ "refused": refused }))
@@ -244,7 +277,10 @@ impl LogArguments {
         for ignored in &self.without {
             let is_other = |archetype: &str| archetype != ignored;
             let processes = recording.processes.iter().map(|process| &process.archetype);
-            if processes.chain(recording.refusals.iter().map(|refusal| &refusal.archetype)).all(|a| is_other(a)) {
+            if processes
+                .chain(recording.refusals.iter().map(|refusal| &refusal.archetype))
+                .all(|a| is_other(a))
+            {
                 return Err(report::error(
                     format,
                     None,
@@ -252,12 +288,21 @@ impl LogArguments {
                     None,
                 ));
             }
-            recording.processes.retain(|process| is_other(&process.archetype));
-            recording.refusals.retain(|refusal| is_other(&refusal.archetype));
+            recording
+                .processes
+                .retain(|process| is_other(&process.archetype));
+            recording
+                .refusals
+                .retain(|refusal| is_other(&refusal.archetype));
         }
         if recording.is_empty() && recording.refusals.is_empty() {
             let help = "run the system with MPCAL_STEP_LOG set to a directory";
-            return Err(report::error(format, None, "the logs contain no steps", Some(help)));
+            return Err(report::error(
+                format,
+                None,
+                "the logs contain no steps",
+                Some(help),
+            ));
         }
         Ok(recording)
     }
@@ -265,13 +310,17 @@ impl LogArguments {
 
 /// Reads step logs and JSON Lines histories into one recording. A directory stands for the `.steps` files in it.
 fn read(paths: &[PathBuf], format: MessageFormat) -> Result<Recording, Exit> {
-    let failed = |path: &Path, error: &io::Error| report::error(format, Some(path), &error.to_string(), None);
+    let failed = |path: &Path, error: &io::Error| {
+        report::error(format, Some(path), &error.to_string(), None)
+    };
     let mut files = Vec::new();
     for path in paths {
         if path.is_dir() {
             let entries = fs::read_dir(path).map_err(|e| failed(path, &e))?;
             let inside = entries.filter_map(|entry| Some(entry.ok()?.path()));
-            let mut inside: Vec<_> = inside.filter(|path| path.extension().is_some_and(|e| e == "steps")).collect();
+            let mut inside: Vec<_> = inside
+                .filter(|path| path.extension().is_some_and(|e| e == "steps"))
+                .collect();
             inside.sort();
             files.extend(inside);
         } else {
@@ -309,7 +358,10 @@ enum Input {
 fn open(path: &Path) -> io::Result<Input> {
     crate::destinations::add_input(path)?;
 
-    let (mut file, mut bytes) = (BufReader::with_capacity(1 << 16, File::open(path)?), Vec::new());
+    let (mut file, mut bytes) = (
+        BufReader::with_capacity(1 << 16, File::open(path)?),
+        Vec::new(),
+    );
     if file.fill_buf()?.starts_with(b"mpcal") {
         return Ok(Input::Log(Box::new(file)));
     }
@@ -319,14 +371,27 @@ fn open(path: &Path) -> io::Result<Input> {
         bytes.drain(..'\u{feff}'.len_utf8());
     }
     let is_history = bytes.trim_ascii_start().starts_with(b"{");
-    Ok(if is_history { Input::History(bytes) } else { Input::Log(Box::new(io::Cursor::new(bytes))) })
+    Ok(if is_history {
+        Input::History(bytes)
+    } else {
+        Input::Log(Box::new(io::Cursor::new(bytes)))
+    })
 }
 
 /// Returns the human-readable form of a trace validation verdict.
 fn as_text(verdict: &Verdict) -> String {
     match verdict {
-        Verdict::Explained { steps, others, undone, .. } => {
-            let steps = if *steps == 1 { "the only step".to_owned() } else { format!("all {steps} steps") };
+        Verdict::Explained {
+            steps,
+            others,
+            undone,
+            ..
+        } => {
+            let steps = if *steps == 1 {
+                "the only step".to_owned()
+            } else {
+                format!("all {steps} steps")
+            };
             let mut text = format!("the trace is valid: the model matches {steps}");
             if *others > 0 {
                 text += &format!(", with {others} unrecorded in between");
@@ -346,7 +411,10 @@ fn as_text(verdict: &Verdict) -> String {
             )
         }
         Verdict::Open(frontier) => {
-            format!("trace validation is inconclusive: the search reached a limit\n{}", divergence_text(frontier))
+            format!(
+                "trace validation is inconclusive: the search reached a limit\n{}",
+                divergence_text(frontier)
+            )
         }
     }
 }
@@ -356,15 +424,31 @@ const MAX_COMPONENT: usize = 500;
 
 /// Describes where the trace diverges from the model: the next recorded step of each process, and the model's state.
 fn divergence_text(frontier: &Divergence) -> String {
-    let Divergence { explained, all, next, state, .. } = frontier;
+    let Divergence {
+        explained,
+        all,
+        next,
+        state,
+        ..
+    } = frontier;
     let mut text = format!("matched {explained} of {all} steps; stuck at\n");
     for blocked in next {
-        text += &format!("  step {} of {}, {}: {}\n", blocked.number, blocked.process, blocked.label, blocked.why);
+        text += &format!(
+            "  step {} of {}, {}: {}\n",
+            blocked.number, blocked.process, blocked.label, blocked.why
+        );
     }
     text += "in this state of the model:\n";
     for component in state {
-        let end = component.char_indices().nth(MAX_COMPONENT).map(|(end, _)| end);
-        text += &format!("    {}{}\n", &component[..end.unwrap_or(component.len())], end.map_or("", |_| "…"));
+        let end = component
+            .char_indices()
+            .nth(MAX_COMPONENT)
+            .map(|(end, _)| end);
+        text += &format!(
+            "    {}{}\n",
+            &component[..end.unwrap_or(component.len())],
+            end.map_or("", |_| "…")
+        );
     }
     text
 }
@@ -381,7 +465,12 @@ fn as_json(verdict: &Verdict) -> serde_json::Value {
         })
     };
     match verdict {
-        Verdict::Explained { steps, others, undone, .. } => {
+        Verdict::Explained {
+            steps,
+            others,
+            undone,
+            ..
+        } => {
             json!({ "verdict": "explained", "steps": steps, "others": others, "undone": undone })
         }
         Verdict::Wrong { steps, failure, .. } => {

@@ -27,22 +27,29 @@ pub(super) struct Types {
 
 /// Returns the number of records and enums that a model's Rust module defines.
 fn type_count(compilation: &Compilation) -> usize {
-    compilation.typed().map_or(0, |typed| typed.types.records.len() + typed.types.enums.len())
+    compilation.typed().map_or(0, |typed| {
+        typed.types.records.len() + typed.types.enums.len()
+    })
 }
 
 impl Types {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        let print_types = |f: &PathBuf| match report::compile(config, f, format, |c| c.typed().is_some()) {
-            Ok(compilation) => {
-                let listing = compilation.types().unwrap_or_default();
-                let shared_count = type_count(&compilation);
-                if type_count(&compilation.with_specialized_operators(true)) > shared_count {
-                    report::note(format, MERGED_TYPES);
+        let print_types =
+            |f: &PathBuf| match report::compile(config, f, format, |c| c.typed().is_some()) {
+                Ok(compilation) => {
+                    let listing = compilation.types().unwrap_or_default();
+                    let shared_count = type_count(&compilation);
+                    if type_count(&compilation.with_specialized_operators(true)) > shared_count {
+                        report::note(format, MERGED_TYPES);
+                    }
+                    print(&listing, format).err().unwrap_or(Exit::Success)
                 }
-                print(&listing, format).err().unwrap_or(Exit::Success)
-            }
-            Err(exit) => exit,
-        };
-        self.files.iter().map(print_types).max().unwrap_or(Exit::Success)
+                Err(exit) => exit,
+            };
+        self.files
+            .iter()
+            .map(print_types)
+            .max()
+            .unwrap_or(Exit::Success)
     }
 }

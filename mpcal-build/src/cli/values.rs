@@ -20,7 +20,9 @@ pub(super) fn to_json(value: &Value, tag_model_values: bool) -> Json {
         Value::Function(function) => {
             let field = |(key, value): (Value, &Value)| match key {
                 // Keys that start with `#` are reserved for the format's own tags, such as `#set`.
-                Value::Str(name) if !name.as_str().starts_with('#') => Some((name.as_str().to_owned(), inner(value))),
+                Value::Str(name) if !name.as_str().starts_with('#') => {
+                    Some((name.as_str().to_owned(), inner(value)))
+                }
                 _ => None,
             };
             match function.iter().map(field).collect::<Option<Map<_, _>>>() {
@@ -48,24 +50,41 @@ pub(super) fn from_json(json: &Json) -> Result<Value, String> {
         Json::String(text) => Ok(Value::Str(Str::from(text.as_str()))),
         Json::Array(items) => Ok(Value::Seq(all(items)?.into_iter().collect())),
         Json::Object(fields) => {
-            let tagged = if fields.len() == 1 { fields.iter().next() } else { None };
+            let tagged = if fields.len() == 1 {
+                fields.iter().next()
+            } else {
+                None
+            };
             match tagged.map(|(tag, of)| (tag.as_str(), of)) {
-                Some(("#bigint", Json::String(n))) => n.parse().map(Value::Int).map_err(|_| invalid()),
+                Some(("#bigint", Json::String(n))) => {
+                    n.parse().map(Value::Int).map_err(|_| invalid())
+                }
                 Some(("#model", Json::String(name))) => Ok(Value::Model(Str::from(name.as_str()))),
-                Some(("#tup", Json::Array(items))) => Ok(Value::Seq(all(items)?.into_iter().collect())),
-                Some(("#set", Json::Array(items))) => Ok(Value::Set(all(items)?.into_iter().collect())),
+                Some(("#tup", Json::Array(items))) => {
+                    Ok(Value::Seq(all(items)?.into_iter().collect()))
+                }
+                Some(("#set", Json::Array(items))) => {
+                    Ok(Value::Set(all(items)?.into_iter().collect()))
+                }
                 Some(("#map", Json::Array(pairs))) => {
                     let pair = |pair: &Json| match pair.as_array().map(|pair| &pair[..]) {
                         Some([key, value]) => Ok((from_json(key)?, from_json(value)?)),
                         _ => Err(invalid()),
                     };
-                    Ok(Value::function(pairs.iter().map(pair).collect::<Result<_, _>>()?))
+                    Ok(Value::function(
+                        pairs.iter().map(pair).collect::<Result<_, _>>()?,
+                    ))
                 }
                 Some((tag, _)) if tag.starts_with('#') => Err(invalid()),
                 _ => {
-                    let field =
-                        |(name, value): (&String, &Json)| Ok((Value::Str(Str::from(name.as_str())), from_json(value)?));
-                    Ok(Value::function(fields.iter().map(field).collect::<Result<_, String>>()?))
+                    let field = |(name, value): (&String, &Json)| {
+                        Ok((Value::Str(Str::from(name.as_str())), from_json(value)?))
+                    };
+                    Ok(Value::function(fields.iter().map(field).collect::<Result<
+                        _,
+                        String,
+                    >>(
+                    )?))
                 }
             }
         }

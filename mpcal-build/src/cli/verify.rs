@@ -180,10 +180,20 @@ pub(super) struct Verify {
     #[arg(long)]
     simulate: bool,
     /// The number of random walks for `--simulate`.
-    #[arg(long, value_name = "N", default_value_t = 10_000, requires = "simulate")]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value_t = 10_000,
+        requires = "simulate"
+    )]
     walks: u64,
     /// The maximum number of steps in each random walk.
-    #[arg(long, value_name = "STEPS", default_value_t = 100, requires = "simulate")]
+    #[arg(
+        long,
+        value_name = "STEPS",
+        default_value_t = 100,
+        requires = "simulate"
+    )]
     depth: u64,
     /// The random seed for `--simulate` and for operators such as `RandomElement`. The same seed gives the same run.
     #[arg(long, value_name = "N", default_value_t = 0)]
@@ -193,8 +203,20 @@ pub(super) struct Verify {
 }
 
 impl Verify {
-    pub(super) fn run(self, config: &Config, linked: Option<&Linked>, format: MessageFormat) -> Exit {
-        let outputs = [&self.checkpoint, &self.dump, &self.itf, &self.html, &self.test, &self.graph];
+    pub(super) fn run(
+        self,
+        config: &Config,
+        linked: Option<&Linked>,
+        format: MessageFormat,
+    ) -> Exit {
+        let outputs = [
+            &self.checkpoint,
+            &self.dump,
+            &self.itf,
+            &self.html,
+            &self.test,
+            &self.graph,
+        ];
         if let Err(exit) = super::files::add_outputs(&outputs, format) {
             return exit;
         }
@@ -214,11 +236,14 @@ impl Verify {
         }
 
         #[cfg(feature = "cluster")]
-        let _configuration =
-            match self.cluster_file.as_ref().map(|path| placement::apply(path, &self.file, config, format)) {
-                Some(Err(exit)) => return exit,
-                applied => applied,
-            };
+        let _configuration = match self
+            .cluster_file
+            .as_ref()
+            .map(|path| placement::apply(path, &self.file, config, format))
+        {
+            Some(Err(exit)) => return exit,
+            applied => applied,
+        };
 
         if !self.compiled {
             return self.verify(config, None, format);
@@ -228,7 +253,9 @@ impl Verify {
             Err(exit) => return exit,
         };
         match linked {
-            Some(linked) if linked.rust == rust => return self.verify(config, Some(linked), format),
+            Some(linked) if linked.rust == rust => {
+                return self.verify(config, Some(linked), format)
+            }
             Some(_) => {
                 let message =
                     "the compiled code is outdated: the model has changed while it was being compiled, or the checkout has changed since this tool was installed";
@@ -237,9 +264,14 @@ impl Verify {
             }
             None => {}
         }
-        let files = [&*self.file, config.configuration.as_deref().unwrap_or(&self.file)];
+        let files = [
+            &*self.file,
+            config.configuration.as_deref().unwrap_or(&self.file),
+        ];
         let program = compiled::build(&rust, files, self.mpcal.as_deref(), format);
-        program.and_then(|program| compiled::exec(&program)).unwrap_or_else(|error| error.report(format))
+        program
+            .and_then(|program| compiled::exec(&program))
+            .unwrap_or_else(|error| error.report(format))
     }
 
     /// Returns the model's generated Rust for `--compiled`.
@@ -249,14 +281,20 @@ impl Verify {
     fn generate_rust(&self, config: &Config, format: MessageFormat) -> Result<String, Exit> {
         let mut config = config.clone();
         config.closed = true;
-        let compilation = config.compilation(&self.file).map_err(|error| report::file_error(format, &error))?;
+        let compilation = config
+            .compilation(&self.file)
+            .map_err(|error| report::file_error(format, &error))?;
         route::require_algorithm(&compilation, "--compiled", format)?;
-        let Some(rust) = compilation.checkable_model().and(compilation.rust()).filter(|_| !compilation.has_errors())
+        let Some(rust) = compilation
+            .checkable_model()
+            .and(compilation.rust())
+            .filter(|_| !compilation.has_errors())
         else {
             report::show(compilation.sources(), &compilation.diagnostics(), format);
             return Err(Exit::Failure);
         };
-        let explorable = mpcal_compiler::with_stack(|| Interpreted::new(&compilation)?.check_compilable());
+        let explorable =
+            mpcal_compiler::with_stack(|| Interpreted::new(&compilation)?.check_compilable());
         explorable.map_err(|message| report::model_error(format, &self.file, &message))?;
         Ok(rust.to_owned())
     }
@@ -264,8 +302,13 @@ impl Verify {
     /// Runs the search, prints its report and writes the requested files. The steps are executed by `linked` if it is
     /// given, and by the interpreter otherwise.
     fn verify(&self, config: &Config, linked: Option<&Linked>, format: MessageFormat) -> Exit {
-        let html = self.html.as_deref().filter(|_| !self.cluster.is_secondary());
-        let prepared = self.cluster.prepare(self.checkpoint.as_deref().filter(|_| self.resume), format);
+        let html = self
+            .html
+            .as_deref()
+            .filter(|_| !self.cluster.is_secondary());
+        let prepared = self
+            .cluster
+            .prepare(self.checkpoint.as_deref().filter(|_| self.resume), format);
         let prepared = prepared.and_then(|()| self.check_checkpoint(format));
         if let Err(exit) = prepared.and_then(|()| page::check_destination(html, format)) {
             return exit;
@@ -284,27 +327,43 @@ impl Verify {
             config,
             engine,
             format,
-            |compilation| run.watch.observe(|| run.archetypes(compilation, engine, linked)),
+            |compilation| {
+                run.watch
+                    .observe(|| run.archetypes(compilation, engine, linked))
+            },
             |compilation, refusal| run.watch.observe(|| run.plain(compilation, refusal)),
         )
     }
 
     /// Returns a given flag that only the archetype engine supports.
     fn archetype_flag(&self) -> Option<&'static str> {
-        let flags = [(self.compiled, "--compiled"), (self.branches, "--branches"), (self.test.is_some(), "--test")];
-        flags.into_iter().find_map(|(is_given, flag)| is_given.then_some(flag))
+        let flags = [
+            (self.compiled, "--compiled"),
+            (self.branches, "--branches"),
+            (self.test.is_some(), "--test"),
+        ];
+        flags
+            .into_iter()
+            .find_map(|(is_given, flag)| is_given.then_some(flag))
     }
 
     /// Fails if a new search would overwrite the checkpoint, and tells the user if the checkpoint is too old to resume.
     fn check_checkpoint(&self, format: MessageFormat) -> Result<(), Exit> {
-        let Some(file) = &self.checkpoint else { return Ok(()) };
+        let Some(file) = &self.checkpoint else {
+            return Ok(());
+        };
         let name = file.display();
         if !self.resume && file.exists() {
             let message =
                 format!("the checkpoint {name} already exists: add `--resume` to continue from it, or remove it");
             return Err(report::error(format, Some(&self.file), &message, None));
         }
-        if (Checkpoint { file: file.clone(), resume: self.resume }).is_outdated() {
+        if (Checkpoint {
+            file: file.clone(),
+            resume: self.resume,
+        })
+        .is_outdated()
+        {
             let notice =
                 format!("the checkpoint {name} is from an earlier version: searching again from the initial states");
             report::note(format, &notice);
@@ -319,18 +378,34 @@ impl Verify {
 
     /// Returns the directory for spill files: that of the checkpoint, or else the current directory.
     fn spill_directory(&self) -> PathBuf {
-        let beside =
-            self.checkpoint.as_ref().and_then(|file| file.parent()).filter(|path| !path.as_os_str().is_empty());
+        let beside = self
+            .checkpoint
+            .as_ref()
+            .and_then(|file| file.parent())
+            .filter(|path| !path.as_os_str().is_empty());
         beside.unwrap_or(Path::new(".")).to_owned()
     }
 
     /// Returns the search options that the flags select. `check_deadlock` is the setting in the configuration.
     fn search_options(&self, check_deadlock: Option<bool>) -> SearchOptions {
         let share_count = self.cluster.local_count();
-        let processors = || std::thread::available_parallelism().map_or(1, usize::from) / usize::from(share_count);
-        let walks = Walks { seed: self.seed, depth: self.depth, count: self.walks };
-        let divisor = if self.memory.is_some() { 1 } else { u64::from(share_count) };
-        let divide = |spill: Spill| Spill { memory: spill.memory / divisor, ..spill };
+        let processors = || {
+            std::thread::available_parallelism().map_or(1, usize::from) / usize::from(share_count)
+        };
+        let walks = Walks {
+            seed: self.seed,
+            depth: self.depth,
+            count: self.walks,
+        };
+        let divisor = if self.memory.is_some() {
+            1
+        } else {
+            u64::from(share_count)
+        };
+        let divide = |spill: Spill| Spill {
+            memory: spill.memory / divisor,
+            ..spill
+        };
         SearchOptions {
             threads: self.threads.unwrap_or_else(|| processors().max(1)),
             limits: Limits {
@@ -339,9 +414,16 @@ impl Verify {
                 deadlock: check_deadlock != Some(false) && !self.allow_deadlock,
                 interrupt: Some(&limits::INTERRUPTED),
             },
-            spill: limits::spill(self.memory.map(|memory| memory.as_u64()), self.spill_directory()).map(divide),
+            spill: limits::spill(
+                self.memory.map(|memory| memory.as_u64()),
+                self.spill_directory(),
+            )
+            .map(divide),
             dump: self.dump.as_deref().map(crate::destinations::stage),
-            keep: self.checkpoint.clone().map(|file| Checkpoint { file, resume: self.resume }),
+            keep: self.checkpoint.clone().map(|file| Checkpoint {
+                file,
+                resume: self.resume,
+            }),
             way: match self.depth_first {
                 Some(bound) => Strategy::DepthFirst(bound),
                 None if self.simulate => Strategy::Walks(walks),
@@ -353,5 +435,7 @@ impl Verify {
 
 /// Parses the value of `--max-time`: a number of seconds, or a duration with a unit.
 fn parse_duration(text: &str) -> Result<Duration, humantime::DurationError> {
-    text.parse().map(Duration::from_secs).or_else(|_| humantime::parse_duration(text))
+    text.parse()
+        .map(Duration::from_secs)
+        .or_else(|_| humantime::parse_duration(text))
 }

@@ -4,7 +4,10 @@ use std::io::{self, BufRead, IsTerminal};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use mpcal_check::{End, Explanation, InteractiveStepper, Specification, SpecificationOptions, State, System, Worker};
+use mpcal_check::{
+    End, Explanation, InteractiveStepper, Specification, SpecificationOptions, State, System,
+    Worker,
+};
 use mpcal_compiler::diagnostic::{Diagnostic, Severity};
 use mpcal_compiler::eval::Program;
 use mpcal_compiler::{Compilation, Sources, SpecCompilation};
@@ -48,59 +51,98 @@ pub(super) struct Walk {
     html: Option<PathBuf>,
 }
 
-const HELP: &str = "enter the number of a step, `b` to go back, `s` to show the whole state, or `q` to quit\n";
+const HELP: &str =
+    "enter the number of a step, `b` to go back, `s` to show the whole state, or `q` to quit\n";
 
 impl Walk {
     pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Exit {
         if let Err(exit) = page::check_destination(self.html.as_deref(), format) {
             return exit;
         }
-        let engine = if self.as_tla { Engine::Plain } else { Engine::Automatic };
+        let engine = if self.as_tla {
+            Engine::Plain
+        } else {
+            Engine::Automatic
+        };
         route::route(
             &self.file,
             config,
             engine,
             format,
             |compilation| self.archetypes(compilation, config, format),
-            |compilation, _| self.plain(compilation, config, format).unwrap_or_else(|exit| exit),
+            |compilation, _| {
+                self.plain(compilation, config, format)
+                    .unwrap_or_else(|exit| exit)
+            },
         )
     }
 
-    fn archetypes(&self, compilation: &Compilation, config: &Config, format: MessageFormat) -> Result<Exit, Refusal> {
+    fn archetypes(
+        &self,
+        compilation: &Compilation,
+        config: &Config,
+        format: MessageFormat,
+    ) -> Result<Exit, Refusal> {
         let fail = |message: String| Ok(report::model_error(format, &self.file, &message));
         let system = match Engine::Automatic.interpreted(compilation, None)? {
             Ok(system) => system,
             Err(message) => return fail(message),
         };
-        let (mut walk, program) = match start(&system)
-            .and_then(|walk| Ok((walk, Program::of(compilation)?.with_environment(compilation)?)))
-        {
+        let (mut walk, program) = match start(&system).and_then(|walk| {
+            Ok((
+                walk,
+                Program::of(compilation)?.with_environment(compilation)?,
+            ))
+        }) {
             Ok(started) => started,
             Err(message) => return fail(message),
         };
         let warnings = || report::apply_deny(config, system.warnings());
-        let exit = interact(&mut walk, true, compilation.sources(), warnings, format).and_then(|exit| {
-            let explain = |name: &str, state: &[u32]| system.explain(name, state);
-            self.write_page(&walk, compilation.sources(), Model::Archetypes(&program), &explain, format).map(|()| exit)
-        });
+        let exit =
+            interact(&mut walk, true, compilation.sources(), warnings, format).and_then(|exit| {
+                let explain = |name: &str, state: &[u32]| system.explain(name, state);
+                self.write_page(
+                    &walk,
+                    compilation.sources(),
+                    Model::Archetypes(&program),
+                    &explain,
+                    format,
+                )
+                .map(|()| exit)
+            });
         Ok(exit.unwrap_or_else(|exit| exit))
     }
 
-    fn plain(&self, compilation: &SpecCompilation, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
+    fn plain(
+        &self,
+        compilation: &SpecCompilation,
+        config: &Config,
+        format: MessageFormat,
+    ) -> Result<Exit, Exit> {
         let fail = |message: String| report::model_error(format, &self.file, &message);
         let mut options = SpecificationOptions::default();
         options.seed = self.seed;
         options.memory = limits::value_budget();
         options.host = Some(Arc::new(ProcessHost::new(format, self.allow_commands)));
-        let system = Specification::new(compilation, options).map_err(|error| fail(error.to_string()))?;
+        let system =
+            Specification::new(compilation, options).map_err(|error| fail(error.to_string()))?;
         if !system.has_behaviour() {
-            return Err(fail("there are no steps to take: the configuration has no `SPECIFICATION`".to_owned()));
+            return Err(fail(
+                "there are no steps to take: the configuration has no `SPECIFICATION`".to_owned(),
+            ));
         }
         let warnings = || report::apply_deny(config, system.warnings());
         let mut walk = start(&system).map_err(fail)?;
         let exit = interact(&mut walk, false, compilation.sources(), warnings, format)?;
         let explain = |name: &str, state: &[u32]| system.explain(name, state);
-        self.write_page(&walk, compilation.sources(), Model::Plain(&system), &explain, format).map(|()| exit)
+        self.write_page(
+            &walk,
+            compilation.sources(),
+            Model::Plain(&system),
+            &explain,
+            format,
+        )
+        .map(|()| exit)
     }
 
     fn write_page<W: Worker>(
@@ -111,7 +153,9 @@ impl Walk {
         explain: &dyn Fn(&str, &[u32]) -> Option<Explanation>,
         format: MessageFormat,
     ) -> Result<(), Exit> {
-        let Some(path) = &self.html else { return Ok(()) };
+        let Some(path) = &self.html else {
+            return Ok(());
+        };
         let mut page = Page::new(&self.file, Origin::Walk, sources, model);
         page.extend(&walk.behaviour());
         let outcome = page.walk_outcome(walk, explain);
@@ -136,7 +180,10 @@ fn interact<W: Worker>(
     warnings: impl Fn() -> Vec<Diagnostic>,
     format: MessageFormat,
 ) -> Result<Exit, Exit> {
-    let (mut lines, prompt) = (io::stdin().lock().lines(), if io::stdin().is_terminal() { "> " } else { "" });
+    let (mut lines, prompt) = (
+        io::stdin().lock().lines(),
+        if io::stdin().is_terminal() { "> " } else { "" },
+    );
     let mut text = describe(walk, None, has_processes);
     let mut warned = Vec::new();
     loop {
@@ -144,12 +191,22 @@ fn interact<W: Worker>(
         warnings.retain(|warning| !warned.contains(warning));
         report::show(sources, &warnings, format);
         warned.extend(warnings);
-        let exit = if warned.iter().any(|d| d.severity == Severity::Error) { Exit::Failure } else { Exit::Success };
+        let exit = if warned.iter().any(|d| d.severity == Severity::Error) {
+            Exit::Failure
+        } else {
+            Exit::Success
+        };
         print(&format!("{text}{prompt}"), format)?;
-        let Some(Ok(line)) = lines.next() else { return Ok(exit) };
+        let Some(Ok(line)) = lines.next() else {
+            return Ok(exit);
+        };
         let before = walk.state();
         let changes = |walk: &InteractiveStepper<W>| describe(walk, before.as_ref(), has_processes);
-        let choice = line.trim().parse::<usize>().ok().and_then(|n| n.checked_sub(1));
+        let choice = line
+            .trim()
+            .parse::<usize>()
+            .ok()
+            .and_then(|n| n.checked_sub(1));
         text = match line.trim() {
             "q" => return Ok(exit),
             "s" => describe(walk, None, has_processes),
@@ -163,10 +220,16 @@ fn interact<W: Worker>(
 
 /// Describes the current state and lists the enabled steps. If `before` is given, shows only the changes since that
 /// state.
-fn describe<W: Worker>(walk: &InteractiveStepper<W>, before: Option<&State>, has_processes: bool) -> String {
+fn describe<W: Worker>(
+    walk: &InteractiveStepper<W>,
+    before: Option<&State>,
+    has_processes: bool,
+) -> String {
     let (state, choices) = (walk.state(), walk.choices());
-    let mut text =
-        state.as_ref().map_or_else(|| "choose an initial state:\n".to_owned(), |state| state.since(before).to_string());
+    let mut text = state.as_ref().map_or_else(
+        || "choose an initial state:\n".to_owned(),
+        |state| state.since(before).to_string(),
+    );
     if let Some(failure) = walk.failure() {
         text += &format!("{failure}\n");
     }
@@ -184,7 +247,12 @@ fn describe<W: Worker>(walk: &InteractiveStepper<W>, before: Option<&State>, has
         };
         text += &format!("{number:3}  {}\n", report::step(step));
         // If one process and label have several successors, show their changes so that the user can tell them apart.
-        if choices.iter().filter(|other| other.step == choice.step).count() > 1 {
+        if choices
+            .iter()
+            .filter(|other| other.step == choice.step)
+            .count()
+            > 1
+        {
             text += &choice.since(state.as_ref()).to_string();
         }
     }

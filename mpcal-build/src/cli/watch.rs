@@ -28,24 +28,37 @@ const INTERVAL: Duration = Duration::from_millis(200);
 
 impl Watch {
     pub(super) fn run(self, config: &Config, format: MessageFormat) -> Exit {
-        on_each_save(&self.files, config, format, || Check::all_back_ends(self.files.clone()).run(config, format))
+        on_each_save(&self.files, config, format, || {
+            Check::all_back_ends(self.files.clone()).run(config, format)
+        })
     }
 }
 
 /// Calls `run` now, and again whenever a `.tla` or `.cfg` file is saved in a watched directory. The watched directories
 /// are those of `files`, that of the TLC configuration, and the include directories.
-pub(super) fn on_each_save(files: &[PathBuf], config: &Config, format: MessageFormat, run: impl Fn() -> Exit) -> Exit {
+pub(super) fn on_each_save(
+    files: &[PathBuf],
+    config: &Config,
+    format: MessageFormat,
+    run: impl Fn() -> Exit,
+) -> Exit {
     let directories = directories(files, config);
     loop {
         let before = file_stamps(&directories);
-        let outcome = if run() == Exit::Success { "no errors" } else { "there are errors" };
+        let outcome = if run() == Exit::Success {
+            "no errors"
+        } else {
+            "there are errors"
+        };
         // A file was saved during the run, perhaps by the command itself, so the outcome may be stale.
         if file_stamps(&directories) != before {
             std::thread::sleep(INTERVAL);
             continue;
         }
-        if let (MessageFormat::Human, Err(exit)) = (format, print(&format!("{outcome}; waiting for changes\n"), format))
-        {
+        if let (MessageFormat::Human, Err(exit)) = (
+            format,
+            print(&format!("{outcome}; waiting for changes\n"), format),
+        ) {
             return exit;
         }
         while file_stamps(&directories) == before {
@@ -56,7 +69,10 @@ pub(super) fn on_each_save(files: &[PathBuf], config: &Config, format: MessageFo
 
 /// Returns the directories of `files` and of the TLC configuration, and the include directories.
 pub(super) fn directories(files: &[PathBuf], config: &Config) -> Vec<PathBuf> {
-    let beside = files.iter().chain(&config.configuration).map(|file| directory(file).to_owned());
+    let beside = files
+        .iter()
+        .chain(&config.configuration)
+        .map(|file| directory(file).to_owned());
     beside.chain(config.include.iter().cloned()).collect()
 }
 
@@ -65,7 +81,19 @@ pub(super) type Stamps = BTreeMap<PathBuf, (Option<SystemTime>, u64)>;
 
 /// Returns the stamps of the `.tla` and `.cfg` files in `directories`.
 pub(super) fn file_stamps(directories: &[PathBuf]) -> Stamps {
-    let entries = directories.iter().flat_map(|d| fs::read_dir(d).into_iter().flatten().flatten());
-    let sources = entries.filter(|e| e.path().extension().is_some_and(|x| x == "tla" || x == "cfg"));
-    sources.filter_map(|e| e.metadata().ok().map(|m| (e.path(), (m.modified().ok(), m.len())))).collect()
+    let entries = directories
+        .iter()
+        .flat_map(|d| fs::read_dir(d).into_iter().flatten().flatten());
+    let sources = entries.filter(|e| {
+        e.path()
+            .extension()
+            .is_some_and(|x| x == "tla" || x == "cfg")
+    });
+    sources
+        .filter_map(|e| {
+            e.metadata()
+                .ok()
+                .map(|m| (e.path(), (m.modified().ok(), m.len())))
+        })
+        .collect()
 }

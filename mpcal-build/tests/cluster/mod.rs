@@ -25,12 +25,31 @@ impl Session {
     fn start(directory: &Path, arguments: &str) -> Self {
         let (reader, writer) = io::pipe().unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-        command.arg("run").args(arguments.split(' ').map(|word| word.replace("NODE", NODE))).current_dir(directory);
-        command.env("TMPDIR", directory).env("CARGO", directory.join("cargo")).env("CARGO_TARGET_DIR", directory);
-        let child = command.stdin(Stdio::piped()).stdout(writer.try_clone().unwrap()).stderr(writer).spawn().unwrap();
+        command
+            .arg("run")
+            .args(arguments.split(' ').map(|word| word.replace("NODE", NODE)))
+            .current_dir(directory);
+        command
+            .env("TMPDIR", directory)
+            .env("CARGO", directory.join("cargo"))
+            .env("CARGO_TARGET_DIR", directory);
+        let child = command
+            .stdin(Stdio::piped())
+            .stdout(writer.try_clone().unwrap())
+            .stderr(writer)
+            .spawn()
+            .unwrap();
         let (sender, lines) = mpsc::channel();
-        thread::spawn(move || BufReader::new(reader).lines().try_for_each(|line| sender.send(line.unwrap())));
-        Self { child, lines, seen: String::new() }
+        thread::spawn(move || {
+            BufReader::new(reader)
+                .lines()
+                .try_for_each(|line| sender.send(line.unwrap()))
+        });
+        Self {
+            child,
+            lines,
+            seen: String::new(),
+        }
     }
 
     fn input(&mut self, lines: &str) -> &mut Self {
@@ -52,7 +71,11 @@ impl Session {
 
     fn signal(&self, name: &str) {
         let script = format!("kill -s {name} {}", self.child.id());
-        assert!(Command::new("sh").args(["-c", &script]).status().unwrap().success());
+        assert!(Command::new("sh")
+            .args(["-c", &script])
+            .status()
+            .unwrap()
+            .success());
     }
 
     /// Waits for the command to end by itself with `code`, and returns all its output.
@@ -62,7 +85,12 @@ impl Session {
             self.seen += &format!("{line}\n");
         }
         wait_until(|| self.child.try_wait().unwrap().is_some());
-        assert_eq!(self.child.wait().unwrap().code(), Some(code), "{}", self.seen);
+        assert_eq!(
+            self.child.wait().unwrap().code(),
+            Some(code),
+            "{}",
+            self.seen
+        );
         self.seen.clone()
     }
 }
@@ -110,21 +138,32 @@ fn a_node_keeps_its_data_across_kill_and_restart() {
     }
     run.expect("b   | got {\"k\": 1}");
     let output = run.input("quit").ends_with(0);
-    assert!(output.contains("a is already running") && output.contains("a   | start 3"), "{output}");
+    assert!(
+        output.contains("a is already running") && output.contains("a   | start 3"),
+        "{output}"
+    );
     assert_eq!(output.matches("| draining").count(), 4, "{output}");
-    assert_eq!(fs::read_to_string(Path::new(&data).join("b/starts")).unwrap(), "\n\n");
+    assert_eq!(
+        fs::read_to_string(Path::new(&data).join("b/starts")).unwrap(),
+        "\n\n"
+    );
 }
 
 #[test]
 fn the_run_ends_with_its_last_node_and_reports_a_failure() {
-    for (request, code, report) in
-        [("finish", 0, "all nodes have finished"), ("fail", 1, "a has failed: exit status: 3")]
-    {
+    for (request, code, report) in [
+        ("finish", 0, "all nodes have finished"),
+        ("fail", 1, "a has failed: exit status: 3"),
+    ] {
         let directory = directory(&[]);
         let mut run = Session::start(directory.path(), "--program NODE");
-        run.input(&format!("send a \"{request}\"")).expect("run | a has ");
+        run.input(&format!("send a \"{request}\""))
+            .expect("run | a has ");
         let output = run.input("send b \"finish\"").ends_with(code);
-        assert!(output.contains(report) && output.contains("b   | last words\nrun | b has finished"), "{output}");
+        assert!(
+            output.contains(report) && output.contains("b   | last words\nrun | b has finished"),
+            "{output}"
+        );
     }
 }
 
@@ -143,7 +182,11 @@ fn the_cluster_outlives_its_input_and_drains_on_a_signal() {
 #[cfg(target_os = "linux")]
 #[test]
 fn no_process_survives_the_supervisor() {
-    for (grace, signals) in [("100ms", &["TERM"][..]), ("1h", &["INT", "INT"]), ("1h", &["KILL"])] {
+    for (grace, signals) in [
+        ("100ms", &["TERM"][..]),
+        ("1h", &["INT", "INT"]),
+        ("1h", &["KILL"]),
+    ] {
         let directory = directory(&[]);
         let mut run = Session::start(directory.path(), &format!("--program NODE --grace {grace}"));
         let ids = run.input("send a \"hang\"").expect("hanging ");
@@ -156,7 +199,10 @@ fn no_process_survives_the_supervisor() {
             assert!(run.ends_with(0).contains("a was killed"));
         }
         // In a container, no process may reap a zombie.
-        let has_ended = |id| fs::read_to_string(format!("/proc/{id}/stat")).map_or(true, |stat| stat.contains(") Z "));
+        let has_ended = |id| {
+            fs::read_to_string(format!("/proc/{id}/stat"))
+                .map_or(true, |stat| stat.contains(") Z "))
+        };
         wait_until(|| ids.split(' ').all(has_ended));
     }
 }
@@ -165,37 +211,61 @@ fn no_process_survives_the_supervisor() {
 fn a_failed_start_stops_the_cluster() {
     let directory = directory(&[("c.toml", "[[node]]\nname = 'a'\n[[node]]\nname = 'broken'")]);
     let output = Session::start(directory.path(), "--program NODE --cluster c.toml").ends_with(1);
-    assert!(output.contains("broken | address already in use") && !output.contains("is up"), "{output}");
-    let output = Session::start(directory.path(), "--program ./missing --cluster c.toml").ends_with(1);
-    assert!(output.contains("a has failed: cannot start ./missing"), "{output}");
+    assert!(
+        output.contains("broken | address already in use") && !output.contains("is up"),
+        "{output}"
+    );
+    let output =
+        Session::start(directory.path(), "--program ./missing --cluster c.toml").ends_with(1);
+    assert!(
+        output.contains("a has failed: cannot start ./missing"),
+        "{output}"
+    );
 }
 
 #[test]
 fn the_flag_overrides_the_data_directory_of_the_cluster_file() {
-    let directory = directory(&[("c.toml", "[[node]]\nname = 'a'\ndata = 'own-a'\n[[node]]\nname = '../b'")]);
-    Session::start(directory.path(), "--program NODE --cluster c.toml --data d").input("quit").ends_with(0);
+    let directory = directory(&[(
+        "c.toml",
+        "[[node]]\nname = 'a'\ndata = 'own-a'\n[[node]]\nname = '../b'",
+    )]);
+    Session::start(directory.path(), "--program NODE --cluster c.toml --data d")
+        .input("quit")
+        .ends_with(0);
     let exists = |path| directory.path().join(path).exists();
     assert!(exists("d/a/starts") && exists("d/%2E%2E%2Fb/starts") && !exists("own-a"));
-    Session::start(directory.path(), "--program NODE --cluster c.toml").input("quit").ends_with(0);
+    Session::start(directory.path(), "--program NODE --cluster c.toml")
+        .input("quit")
+        .ends_with(0);
     assert!(exists("own-a/starts"));
 }
 
 #[test]
 fn mistakes_are_reported_before_any_node_starts() {
     let twice = "[[node]]\nname = 'a'\n[[node]]\nname = 'a'";
-    let directory =
-        directory(&[("twice.toml", twice), ("empty.toml", ""), ("bad.toml", "[[node]\n"), ("m.tla", MODEL)]);
+    let directory = directory(&[
+        ("twice.toml", twice),
+        ("empty.toml", ""),
+        ("bad.toml", "[[node]\n"),
+        ("m.tla", MODEL),
+    ]);
     let mut first = Session::start(directory.path(), "--program NODE --data used");
     first.expect("the cluster is up");
     for (arguments, message) in [
-        ("m.tla --cluster twice.toml", "twice.toml: two nodes have the name `a`"),
+        (
+            "m.tla --cluster twice.toml",
+            "twice.toml: two nodes have the name `a`",
+        ),
         ("m.tla --cluster empty.toml", "no `[[node]]` table"),
         ("m.tla --cluster bad.toml", "line 1"),
         ("m.tla --bin x", "`--bin` needs a crate"),
         ("m.tla", "`run` needs cargo"),
         ("gone.tla", "gone.tla: No such file"),
         ("--program true", "must call `model::deployment().main()`"),
-        ("--program NODE --data used", "another `mpcal-build run` is using this directory"),
+        (
+            "--program NODE --data used",
+            "another `mpcal-build run` is using this directory",
+        ),
     ] {
         let output = Session::start(directory.path(), arguments).ends_with(2);
         assert!(output.contains(message), "{arguments}: {output}");
@@ -209,10 +279,16 @@ fn the_models_own_crate_is_built_if_it_has_a_deployment() {
         (own, "own/m.tla", "/own/Cargo.toml"),
         (own, "own/m.tla --standalone", "/run/run-"),
         ("fn main() {}", "own/m.tla", "/run/run-"),
-        ("fn main() {}", "own/m.tla --bin x", "/own/Cargo.toml --bin=x"),
+        (
+            "fn main() {}",
+            "own/m.tla --bin x",
+            "/own/Cargo.toml --bin=x",
+        ),
     ] {
-        let cargo =
-            format!("#!/bin/sh\necho \"building $*\" >&2\necho '{}'\n", serde_json::json!({ "executable": NODE }));
+        let cargo = format!(
+            "#!/bin/sh\necho \"building $*\" >&2\necho '{}'\n",
+            serde_json::json!({ "executable": NODE })
+        );
         let package = "[package]\nname = 'own'";
         let directory = directory(&[
             ("cargo", &cargo),
@@ -220,7 +296,11 @@ fn the_models_own_crate_is_built_if_it_has_a_deployment() {
             ("own/src/main.rs", main),
             ("own/m.tla", MODEL),
         ]);
-        fs::set_permissions(directory.path().join("cargo"), fs::Permissions::from_mode(0o755)).unwrap();
+        fs::set_permissions(
+            directory.path().join("cargo"),
+            fs::Permissions::from_mode(0o755),
+        )
+        .unwrap();
         let mut run = Session::start(directory.path(), arguments);
         let built = run.expect("building ");
         assert!(built.contains(manifest), "{arguments}: {built}");

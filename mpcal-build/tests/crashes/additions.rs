@@ -32,19 +32,31 @@ fn hand_written_formulas_need_not_mention_added_variables() {
     own.expect("verify --crashes 1 m.tla", 0, PASSED);
 
     // The environment can still hold a failure.
-    Project::new(&[("m.tla", MODEL), ("m.cfg", "INIT Start NEXT Steps")]).expect("verify m.tla", 1, "deadlock");
+    Project::new(&[("m.tla", MODEL), ("m.cfg", "INIT Start NEXT Steps")]).expect(
+        "verify m.tla",
+        1,
+        "deadlock",
+    );
 }
 
 #[test]
 fn an_instance_need_not_substitute_added_variables() {
     let outer = "---- MODULE outer ----\nVARIABLES calls, failures, poked, pc\nINSTANCE m\n====";
     let project = Project::new(&[("m.tla", MODEL), ("outer.tla", outer)]);
-    project.expect("verify --as-tla outer.tla", 0, "declare `VARIABLE faultsEnded`");
+    project.expect(
+        "verify --as-tla outer.tla",
+        0,
+        "declare `VARIABLE faultsEnded`",
+    );
 }
 
 #[test]
 fn a_property_that_mentions_crashes_does_not_check_them() {
-    project(MODEL, "INIT Init NEXT a PROPERTY Refines").expect("verify --crashes 1 m.tla", 1, "has no crashes");
+    project(MODEL, "INIT Init NEXT a PROPERTY Refines").expect(
+        "verify --crashes 1 m.tla",
+        1,
+        "has no crashes",
+    );
 }
 
 #[test]

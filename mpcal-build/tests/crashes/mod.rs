@@ -15,7 +15,10 @@ const STUCK: &str = include_str!("stuck.tla");
 const PASSED: &str = "no error was found";
 
 fn project(model: &str, configuration: &str) -> Project {
-    Project::new(&[("m.tla", model), ("m.cfg", &format!("CHECK_DEADLOCK FALSE\n{configuration}"))])
+    Project::new(&[
+        ("m.tla", model),
+        ("m.cfg", &format!("CHECK_DEADLOCK FALSE\n{configuration}")),
+    ])
 }
 
 #[track_caller]
@@ -50,7 +53,11 @@ fn each_link_loses_what_its_mailboxes_lose() {
 
     let reliable = MESSAGES.replace("LossyLink(ref losses)", "ReliableLink");
     broken_by("{1}", &reliable, "INVARIANT KeepsLast");
-    project(&reliable, "INVARIANT KeepsFirst").expect("verify --crashes 1 m.tla", 0, "link-across-crash");
+    project(&reliable, "INVARIANT KeepsFirst").expect(
+        "verify --crashes 1 m.tla",
+        0,
+        "link-across-crash",
+    );
 
     let durable = MESSAGES.replace("LossyLink(ref losses)", "DurableLink");
     survives_a_crash(&durable, "INVARIANT KeepsFirst KeepsLast Ordered");
@@ -58,7 +65,9 @@ fn each_link_loses_what_its_mailboxes_lose() {
 
 #[test]
 fn a_computed_inbox_is_on_the_node_of_its_only_reader() {
-    let computed = MESSAGES.replace("net[self]", "net[2 + 0 * Len(received)]").replace("receiver = 2", "receiver = 3");
+    let computed = MESSAGES
+        .replace("net[self]", "net[2 + 0 * Len(received)]")
+        .replace("receiver = 2", "receiver = 3");
     broken_by("{3}", &computed, "INVARIANT KeepsFirst");
 }
 
@@ -93,7 +102,9 @@ fn a_property_may_read_a_constant_pc() {
 
 #[test]
 fn a_mapping_clause_with_a_renamed_label_gets_a_warning() {
-    let model = RESOURCES.replace("ask:", "start:").replace("faults, FALSE", "faults, pc[1] = \"start\"");
+    let model = RESOURCES
+        .replace("ask:", "start:")
+        .replace("faults, FALSE", "faults, pc[1] = \"start\"");
     project(&model, "").expect("verify m.tla", 0, "`pc` of `holder` is never \"start\"");
 }
 
@@ -106,9 +117,16 @@ fn a_held_answer_is_lost() {
 fn a_crash_is_not_forced_and_hides_no_deadlock() {
     // The deadlock is also reachable after an early crash, so the counterexample must have none.
     let (code, output) = Project::new(&[("m.tla", STUCK)]).run("verify --crashes 1 m.tla");
-    assert!(code == Some(1) && output.contains("deadlock") && !output.contains("NodeCrash"), "{output}");
+    assert!(
+        code == Some(1) && output.contains("deadlock") && !output.contains("NodeCrash"),
+        "{output}"
+    );
 
-    project(STUCK, "PROPERTY Recovers").expect("verify --crashes 1 m.tla", 1, "Recovers is violated");
+    project(STUCK, "PROPERTY Recovers").expect(
+        "verify --crashes 1 m.tla",
+        1,
+        "Recovers is violated",
+    );
 }
 
 #[test]
@@ -117,7 +135,11 @@ fn a_configuration_cannot_hide_crashes() {
     viewed.expect("verify --crashes 1 m.tla", 1, "RunsOnce is violated");
     viewed.expect("tla --crashes 1 m.tla", 0, "this view can hide the crashes");
 
-    project(MEMORY, "INIT Init NEXT reader").expect("verify --crashes 1 m.tla", 1, "has no crashes");
+    project(MEMORY, "INIT Init NEXT reader").expect(
+        "verify --crashes 1 m.tla",
+        1,
+        "has no crashes",
+    );
 }
 
 #[test]
@@ -140,17 +162,25 @@ fn the_crashes_of_a_pluscal_translation_are_replaced_with_it() {
     project.expect("pluscal --check --crashes 1 m.tla", 0, "");
     project.expect("verify --as-tla m.tla", 0, PASSED);
 
-    assert!(!project.expect("pluscal --stdout m.tla", 0, "").contains("NodeCrash"));
+    assert!(!project
+        .expect("pluscal --stdout m.tla", 0, "")
+        .contains("NodeCrash"));
 }
 
 #[test]
 fn the_scheduler_needs_no_crash_branch() {
     let model = include_str!("../../../tests/deployment/models/sched.tla");
     let configuration = include_str!("../../../tests/deployment/models/sched.cfg");
-    let smaller = configuration.replace("MaxJobs = 2", "MaxJobs = 1").replace("NumWorkers = 2", "NumWorkers = 1");
+    let smaller = configuration
+        .replace("MaxJobs = 2", "MaxJobs = 1")
+        .replace("NumWorkers = 2", "NumWorkers = 1");
     let verify = "verify --deny unchecked-crash m.tla";
     Project::new(&[("m.tla", model), ("m.cfg", &smaller)]).expect(verify, 0, PASSED);
 
     let forgetful = model.replace("\\* @durable\n    queue", "queue");
-    Project::new(&[("m.tla", &forgetful), ("m.cfg", &smaller)]).expect(verify, 1, "NoJobLost is violated");
+    Project::new(&[("m.tla", &forgetful), ("m.cfg", &smaller)]).expect(
+        verify,
+        1,
+        "NoJobLost is violated",
+    );
 }

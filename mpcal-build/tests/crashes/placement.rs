@@ -25,15 +25,24 @@ CONSTANTS Peers, MaxLosses
 
 /// Adds a cluster file with the given `settings`, and a node for each list of processes.
 fn deployed(project: Project, nodes: &[&str], settings: &str) -> Project {
-    let node = |(n, processes)| format!("{{ name = 'n{n}', address = '127.0.0.1:0', processes = [{processes}] }}");
+    let node = |(n, processes)| {
+        format!("{{ name = 'n{n}', address = '127.0.0.1:0', processes = [{processes}] }}")
+    };
     let nodes: Vec<_> = nodes.iter().enumerate().map(node).collect();
 
-    std::fs::write(project.path("cluster.toml"), format!("node = [{}]\n{settings}", nodes.join(", "))).unwrap();
+    std::fs::write(
+        project.path("cluster.toml"),
+        format!("node = [{}]\n{settings}", nodes.join(", ")),
+    )
+    .unwrap();
     project
 }
 
 fn exchange(model: &str) -> Project {
-    Project::new(&[("m.tla", model), ("m.cfg", "CONSTANTS Peers = {a, b} MaxLosses = 0")])
+    Project::new(&[
+        ("m.tla", model),
+        ("m.cfg", "CONSTANTS Peers = {a, b} MaxLosses = 0"),
+    ])
 }
 
 #[test]
@@ -50,8 +59,16 @@ fn a_file_that_a_node_refuses_is_refused() {
     for (nodes, settings, reason) in [
         (&["1, 2", "3"][..], "", "share the variable `entries`"),
         (&["1, 2, 3, 4"], "", "the model has no process 4"),
-        (&["1, 2, 3"], "constants.N = 1", "`N` is not a constant that production uses"),
-        (&["1, 2, 3"], "resources.tick.capacity = 1", "`tick` is not a resource"),
+        (
+            &["1, 2, 3"],
+            "constants.N = 1",
+            "`N` is not a constant that production uses",
+        ),
+        (
+            &["1, 2, 3"],
+            "resources.tick.capacity = 1",
+            "`tick` is not a resource",
+        ),
         (&["1, 2, 3"], "dta = 'logs'", "cluster.toml:2:1"),
     ] {
         deployed(project(MEMORY, ""), nodes, settings).expect(VERIFY, 2, reason);
@@ -61,27 +78,55 @@ fn a_file_that_a_node_refuses_is_refused() {
 #[test]
 fn the_constants_are_those_of_the_cluster() {
     let settings = "constants.Peers = ['east', 'west']\nmailboxes.secret_file = 'absent'";
-    let project = deployed(exchange(&EXCHANGE.replace("\\* @durable", "")), &["'east', 'west'"], settings);
+    let project = deployed(
+        exchange(&EXCHANGE.replace("\\* @durable", "")),
+        &["'east', 'west'"],
+        settings,
+    );
     project.expect(VERIFY, 0, "Peers = {east, west}");
-    project.expect(&format!("{VERIFY} --crashes 1"), 1, "NodeCrash({east, west})");
+    project.expect(
+        &format!("{VERIFY} --crashes 1"),
+        1,
+        "NodeCrash({east, west})",
+    );
 
-    deployed(exchange(EXCHANGE), &["'p'"], "constants.Peers = 2").expect(VERIFY, 2, "needs a value like {a, b}");
+    deployed(exchange(EXCHANGE), &["'p'"], "constants.Peers = 2").expect(
+        VERIFY,
+        2,
+        "needs a value like {a, b}",
+    );
 }
 
 #[test]
 fn a_full_link_blocks_or_loses() {
-    let single =
-        EXCHANGE.replace(r"all := [peer \in Peers \ {self} |-> 2]", r"with (to \in Peers \ {self}) { net[to] := 2; }");
+    let single = EXCHANGE.replace(
+        r"all := [peer \in Peers \ {self} |-> 2]",
+        r"with (to \in Peers \ {self}) { net[to] := 2; }",
+    );
     let lossy = EXCHANGE
         .replace("via DurableLink", "via LossyLink(ref losses)")
         .replace("via Broadcast", "via LossyBroadcast(ref losses)");
 
     for model in [EXCHANGE, &single, &lossy] {
-        deployed(exchange(model), &["'a'", "'b'"], "resources.net.capacity = 1").expect(VERIFY, 1, "deadlock");
-        deployed(exchange(model), &["'a'", "'b'"], "resources.net.capacity = 2").expect(VERIFY, 0, PASSED);
+        deployed(
+            exchange(model),
+            &["'a'", "'b'"],
+            "resources.net.capacity = 1",
+        )
+        .expect(VERIFY, 1, "deadlock");
+        deployed(
+            exchange(model),
+            &["'a'", "'b'"],
+            "resources.net.capacity = 2",
+        )
+        .expect(VERIFY, 0, PASSED);
     }
 
-    let overflowing = deployed(project(MESSAGES, "INVARIANT KeepsLast"), &["1", "2"], "mailboxes.inbox_capacity = 1");
+    let overflowing = deployed(
+        project(MESSAGES, "INVARIANT KeepsLast"),
+        &["1", "2"],
+        "mailboxes.inbox_capacity = 1",
+    );
     overflowing.expect(VERIFY, 1, "KeepsLast is violated");
 }
 
@@ -89,5 +134,7 @@ fn a_full_link_blocks_or_loses() {
 fn only_a_default_capacity_is_assumed() {
     let with = |settings| deployed(exchange(EXCHANGE), &["'a'", "'b'"], settings);
     with("").expect(VERIFY, 0, "no queue");
-    assert!(!with("resources.net.capacity = 2").expect(VERIFY, 0, PASSED).contains("no queue"));
+    assert!(!with("resources.net.capacity = 2")
+        .expect(VERIFY, 0, PASSED)
+        .contains("no queue"));
 }

@@ -28,23 +28,42 @@ fn no_output_replaces_an_input() {
 
     for input in ["M.tla", "./settings", "link", "data.json"] {
         for flag in ["--dump", "--itf", "--graph", "--html"] {
-            project.expect(&format!("verify --config settings {flag} {input} M.tla"), 2, "must not replace");
+            project.expect(
+                &format!("verify --config settings {flag} {input} M.tla"),
+                2,
+                "must not replace",
+            );
         }
         for flag in ["-userFile", "-dumpTrace json"] {
-            project.expect(&format!("--config settings as-tlc {flag} {input} M"), 255, "must not replace");
+            project.expect(
+                &format!("--config settings as-tlc {flag} {input} M"),
+                255,
+                "must not replace",
+            );
         }
     }
     project.expect("as-tlc -dump data M", 255, "must not replace");
-    project.expect("as-tlc -inv x=0 -teSpecOutDir Base.tla M", 12, "must not replace");
+    project.expect(
+        "as-tlc -inv x=0 -teSpecOutDir Base.tla M",
+        12,
+        "must not replace",
+    );
     project.expect("rust --output A.mpcal A.mpcal", 2, "must not replace");
     project.expect("verify --test A.mpcal A.mpcal", 2, "must not replace");
-    project.expect("trace check --itf data.json A.mpcal data.json", 2, "must not replace");
+    project.expect(
+        "trace check --itf data.json A.mpcal data.json",
+        2,
+        "must not replace",
+    );
     project.expect("verify --dump out --itf ./out M.tla", 2, "two flags");
 
     for (name, text) in FILES {
         assert_eq!(fs::read_to_string(project.path(name)).unwrap(), text);
     }
-    assert_eq!(fs::read_dir(project.path("")).unwrap().count(), FILES.len() + 1);
+    assert_eq!(
+        fs::read_dir(project.path("")).unwrap().count(),
+        FILES.len() + 1
+    );
 }
 
 #[test]
@@ -63,13 +82,25 @@ fn an_output_replaces_an_earlier_output() {
 fn a_failed_write_is_not_a_success() {
     let project = Project::new(&FILES);
     project.expect("as-tlc -userFile /dev/full M", 255, "No space left");
-    project.expect("as-tlc -continue -inv x=0 -dumpTrace tlc /dev/full M", 255, "No space left");
+    project.expect(
+        "as-tlc -continue -inv x=0 -dumpTrace tlc /dev/full M",
+        255,
+        "No space left",
+    );
     project.expect("verify --dump /dev/full M.tla", 2, "No space left");
 
     for (arguments, code) in [("as-tlc M", 255), ("verify M.tla", 2), ("--help", 2)] {
-        let full = fs::OpenOptions::new().write(true).open("/dev/full").unwrap();
+        let full = fs::OpenOptions::new()
+            .write(true)
+            .open("/dev/full")
+            .unwrap();
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_mpcal-build"));
-        let output = command.args(arguments.split(' ')).current_dir(project.path("")).stdout(full).output().unwrap();
+        let output = command
+            .args(arguments.split(' '))
+            .current_dir(project.path(""))
+            .stdout(full)
+            .output()
+            .unwrap();
         assert_eq!(output.status.code(), Some(code), "{arguments}");
     }
 }
@@ -84,10 +115,18 @@ Init == x = Wide(Wide(Wide(0)))
 Next == UNCHANGED x
 ====";
 
-    for (flags, code) in [("verify --dump", 2), ("verify --graph", 2), ("as-tlc -dump", 255), ("as-tlc -dump dot", 255)]
-    {
+    for (flags, code) in [
+        ("verify --dump", 2),
+        ("verify --graph", 2),
+        ("as-tlc -dump", 255),
+        ("as-tlc -dump dot", 255),
+    ] {
         let project = Project::new(&[("M.tla", module), ("M.cfg", "INIT Init NEXT Next")]);
-        project.expect(&format!("{flags} out M.tla"), code, "the value of x is too large to export");
+        project.expect(
+            &format!("{flags} out M.tla"),
+            code,
+            "the value of x is too large to export",
+        );
     }
 }
 
@@ -102,7 +141,10 @@ Init == x = 0 /\ TLCSet(1, TLCGet(1) + 1)
 Next == x' = 1 - x
 Inv == TLCGet(1) = 1 /\ (x = 1 => IOExec(<<"cp", "g_snapshot.dot", "seen">>).exitValue = 0)
 ===="#;
-    let project = Project::new(&[("M.tla", module), ("M.cfg", "INIT Init NEXT Next INVARIANT Inv")]);
+    let project = Project::new(&[
+        ("M.tla", module),
+        ("M.cfg", "INIT Init NEXT Next INVARIANT Inv"),
+    ]);
     project.expect("as-tlc --allow-commands -dump dot,snapshot g.dot M", 0, "");
 
     let seen = fs::read_to_string(project.path("seen")).unwrap();

@@ -8,7 +8,11 @@ use crate::project::Project;
 /// Returns a project whose specification counts `x` from 1 to 3. `units` may define any of `Inv`, `Guard`, `Fair`,
 /// `Prop` and a further action `Other`.
 fn counter(units: &str) -> Project {
-    let property = if units.contains("Fair ==") { "<>(x = 3)" } else { "[](x > 0)" };
+    let property = if units.contains("Fair ==") {
+        "<>(x = 3)"
+    } else {
+        "[](x > 0)"
+    };
     let defaults = [
         ("Inv ==", "x > 0"),
         ("Guard ==", "x > 0"),
@@ -17,7 +21,9 @@ fn counter(units: &str) -> Project {
         ("Other ==", "FALSE"),
     ];
     let missing = defaults.iter().filter(|(head, _)| !units.contains(head));
-    let definitions: String = missing.flat_map(|(head, body)| [head, " ", body, "\n"]).collect();
+    let definitions: String = missing
+        .flat_map(|(head, body)| [head, " ", body, "\n"])
+        .collect();
 
     let body = format!(
         r"CONSTANT Nil
@@ -27,12 +33,21 @@ VARIABLES x, r, s
 Step == x < 3 /\ x' = x + 1 /\ UNCHANGED <<r, s>>
 Spec == x = 1 /\ r = [a |-> {{1, 2, 3}}] /\ s = <<{{1}}>> /\ [][(Guard /\ Step) \/ Other]_<<x, r, s>> /\ WF_x(Step) /\ Fair"
     );
-    project("TLC", &body, "SPECIFICATION Spec INVARIANT Inv PROPERTY Prop CONSTANT Nil = Nil")
+    project(
+        "TLC",
+        &body,
+        "SPECIFICATION Spec INVARIANT Inv PROPERTY Prop CONSTANT Nil = Nil",
+    )
 }
 
 fn project(modules: &str, body: &str, configuration: &str) -> Project {
-    let module = format!("---- MODULE M ----\nEXTENDS Integers, Sequences, FiniteSets, {modules}\n{body}\n====\n");
-    Project::new(&[("M.tla", &module), ("M.cfg", &format!("{configuration} CHECK_DEADLOCK FALSE"))])
+    let module = format!(
+        "---- MODULE M ----\nEXTENDS Integers, Sequences, FiniteSets, {modules}\n{body}\n====\n"
+    );
+    Project::new(&[
+        ("M.tla", &module),
+        ("M.cfg", &format!("{configuration} CHECK_DEADLOCK FALSE")),
+    ])
 }
 
 /// Runs `as-tlc`, and describes the result in the notation of `cases.txt`. After a warning, that is the outcome which
@@ -53,7 +68,11 @@ fn outcome(project: &Project) -> String {
         "error" if output.contains("TLC may not report") => return "success, warned".to_owned(),
         _ => {}
     }
-    match output.lines().filter(|line| line.starts_with("\"out\"")).count() {
+    match output
+        .lines()
+        .filter(|line| line.starts_with("\"out\""))
+        .count()
+    {
         0 => verdict.to_owned(),
         count => format!("{verdict}, {count} printed"),
     }
@@ -61,7 +80,9 @@ fn outcome(project: &Project) -> String {
 
 #[test]
 fn each_case_has_the_outcome_that_tlc_gave() {
-    let cases = include_str!("cases.txt").lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let cases = include_str!("cases.txt")
+        .lines()
+        .filter(|line| !line.is_empty() && !line.starts_with('#'));
     let mismatch = |case: &str| {
         let (expected, units) = case.split_once(": ").unwrap();
         let found = outcome(&counter(units));
@@ -77,7 +98,11 @@ fn a_property_over_an_empty_set_is_refused() {
     let project = counter(r"Prop == \A k \in {} : <>(x = k)");
 
     project.expect("as-tlc M", 77, "Temporal formula is a tautology");
-    project.expect("verify M.tla", 1, "the property Prop quantifies over an empty set");
+    project.expect(
+        "verify M.tla",
+        1,
+        "the property Prop quantifies over an empty set",
+    );
 }
 
 #[test]
@@ -87,7 +112,11 @@ Init == x = 0 /\ n = 0
 Next == x' = [k \in 1..100 |-> x] /\ n' = n + 1
 Inv == n < 3
 Post == JsonSerialize("out.tla", CounterExample)"#;
-    let project = project("TLCExt, Json", body, "INIT Init NEXT Next INVARIANT Inv POSTCONDITION Post");
+    let project = project(
+        "TLCExt, Json",
+        body,
+        "INIT Init NEXT Next INVARIANT Inv POSTCONDITION Post",
+    );
 
     for (command, code) in [
         ("as-tlc -dumpTrace json out.tla M", 12),
@@ -95,7 +124,11 @@ Post == JsonSerialize("out.tla", CounterExample)"#;
         ("as-tlc -teSpecOutDir out.tla M", 12),
         ("verify --itf out.tla M.tla", 2),
     ] {
-        project.expect(command, code, "out.tla: the value of x is too large to export");
+        project.expect(
+            command,
+            code,
+            "out.tla: the value of x is too large to export",
+        );
         assert!(!project.path("out.tla").exists(), "{command}");
     }
 }
@@ -115,10 +148,20 @@ Prop == <>(x = 2)"#;
         &["--threads 2"][..],
         &["--processes 2"],
         &["--depth-first 9"],
-        &["--checkpoint saved --max-states 1", "--checkpoint saved --resume"],
+        &[
+            "--checkpoint saved --max-states 1",
+            "--checkpoint saved --resume",
+        ],
     ] {
-        let project = project("CSV", body, "SPECIFICATION Spec INVARIANT Inv PROPERTY Prop");
-        let outputs: Vec<_> = route.iter().map(|flags| project.run(&format!("verify {flags} M.tla"))).collect();
+        let project = project(
+            "CSV",
+            body,
+            "SPECIFICATION Spec INVARIANT Inv PROPERTY Prop",
+        );
+        let outputs: Vec<_> = route
+            .iter()
+            .map(|flags| project.run(&format!("verify {flags} M.tla")))
+            .collect();
 
         let written = fs::read_to_string(project.path("rows")).unwrap();
         let mut rows: Vec<_> = written.lines().collect();
@@ -138,7 +181,10 @@ Inv == x[1] < 2"#;
     let project = project("TLC, IOUtils", body, "INIT Init NEXT Next INVARIANT Inv");
 
     project.expect("verify --allow-commands M.tla", 1, "Inv is violated");
-    assert_eq!(fs::read_to_string(project.path("log")).unwrap(), "-1\n0\n1\n");
+    assert_eq!(
+        fs::read_to_string(project.path("log")).unwrap(),
+        "-1\n0\n1\n"
+    );
 }
 
 #[test]
@@ -168,14 +214,39 @@ Inv == x = <<>> \/ x \in Kept";
 
     for (initial, next, state_count) in [
         (r"\E i \in 1..4000 : Keep(i) /\ x = Row(i)", "FALSE", 4),
-        ("x = <<>>", r"x = <<>> /\ \E i \in 1..4000 : Keep(i) /\ x' = Row(i)", 5),
-        (r"x \in {Row(i) : i \in {i \in 1..4000 : Keep(i)}}", "FALSE", 4),
-        (r"x \in {IF Keep(i) THEN Row(i) ELSE <<>> : i \in 1..4000}", "FALSE", 5),
-        (r"x \in {Row(p[1]) : p \in TLCEval({p \in (1..4000) \X (1..17) : p[2] = 1 /\ Keep(p[1])})}", "FALSE", 4),
-        ("x = FoldSet(LAMBDA i, row : [row EXCEPT ![4001] = @ + 1], Row(0), 1..4000)", "FALSE", 1),
-        ("x = FoldLeft(LAMBDA row, i : [row EXCEPT ![4001] = @ + 1], Row(0), Base)", "FALSE", 1),
+        (
+            "x = <<>>",
+            r"x = <<>> /\ \E i \in 1..4000 : Keep(i) /\ x' = Row(i)",
+            5,
+        ),
+        (
+            r"x \in {Row(i) : i \in {i \in 1..4000 : Keep(i)}}",
+            "FALSE",
+            4,
+        ),
+        (
+            r"x \in {IF Keep(i) THEN Row(i) ELSE <<>> : i \in 1..4000}",
+            "FALSE",
+            5,
+        ),
+        (
+            r"x \in {Row(p[1]) : p \in TLCEval({p \in (1..4000) \X (1..17) : p[2] = 1 /\ Keep(p[1])})}",
+            "FALSE",
+            4,
+        ),
+        (
+            "x = FoldSet(LAMBDA i, row : [row EXCEPT ![4001] = @ + 1], Row(0), 1..4000)",
+            "FALSE",
+            1,
+        ),
+        (
+            "x = FoldLeft(LAMBDA row, i : [row EXCEPT ![4001] = @ + 1], Row(0), Base)",
+            "FALSE",
+            1,
+        ),
     ] {
-        let module = format!("---- MODULE M ----\n{definitions}\nInit == {initial}\nNext == {next}\n====");
+        let module =
+            format!("---- MODULE M ----\n{definitions}\nInit == {initial}\nNext == {next}\n====");
         let mut sources = SpecOptions::default();
         sources.configuration = Some(Source::new("M.cfg", "INIT Init NEXT Next INVARIANT Inv"));
         let mut options = SpecificationOptions::default();
@@ -184,10 +255,18 @@ Inv == x = <<>> \/ x \in Kept";
         search.limits.deadlock = false;
 
         let report = with_stack(|| {
-            let compilation = SpecCompilation::new(Source::new("M.tla", module), &|_| Ok(None), sources);
-            Specification::new(&compilation, options).unwrap().check(&search, &|_| {}).unwrap()
+            let compilation =
+                SpecCompilation::new(Source::new("M.tla", module), &|_| Ok(None), sources);
+            Specification::new(&compilation, options)
+                .unwrap()
+                .check(&search, &|_| {})
+                .unwrap()
         });
         report.expect_no_violation();
-        assert_eq!((report.distinct, report.incomplete), (state_count, false), "{initial}, {next}");
+        assert_eq!(
+            (report.distinct, report.incomplete),
+            (state_count, false),
+            "{initial}, {next}"
+        );
     }
 }

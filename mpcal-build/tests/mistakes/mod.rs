@@ -34,14 +34,24 @@ fn annotated(comments: &[(&str, &str)]) -> String {
     for (place, comment) in comments {
         text = text.replace(&format!("<{place}>"), &format!("\\* {comment}"));
     }
-    for place in ["header", "constant", "archetype", "label", "trailing", "variable"] {
+    for place in [
+        "header",
+        "constant",
+        "archetype",
+        "label",
+        "trailing",
+        "variable",
+    ] {
         text = text.replace(&format!("<{place}>"), "");
     }
     text
 }
 
 fn warnings(text: &str) -> String {
-    Config::new().compile_text("m.tla", text, None).unwrap().warnings
+    Config::new()
+        .compile_text("m.tla", text, None)
+        .unwrap()
+        .warnings
 }
 
 #[test]
@@ -66,7 +76,11 @@ fn an_ignored_annotation_is_reported_once() {
         ("header", "@carshes: 1;"),
     ] {
         let report = warnings(&annotated(&[comment]));
-        assert_eq!(report.matches("warning[ignored-annotation]").count(), 1, "{comment:?}\n{report}");
+        assert_eq!(
+            report.matches("warning[ignored-annotation]").count(),
+            1,
+            "{comment:?}\n{report}"
+        );
     }
 }
 
@@ -74,7 +88,10 @@ fn an_ignored_annotation_is_reported_once() {
 fn prose_and_correct_annotations_are_not_reported() {
     for comment in [
         ("header", "@author: me@rust.example, @todo, @mutable"),
-        ("header", "Variables marked @durable survive, and @type comments give their types."),
+        (
+            "header",
+            "Variables marked @durable survive, and @type comments give their types.",
+        ),
         ("header", "@typeAlias: id = Int;"),
         ("header", "@specialize"),
         ("constant", "The size. @type: Int;"),
@@ -83,7 +100,10 @@ fn prose_and_correct_annotations_are_not_reported() {
         ("label", "Write `@durable` to keep it."),
     ] {
         let report = warnings(&annotated(&[comment, ("variable", "@type: Int; @durable")]));
-        assert!(!report.contains("ignored-annotation"), "{comment:?}\n{report}");
+        assert!(
+            !report.contains("ignored-annotation"),
+            "{comment:?}\n{report}"
+        );
     }
 }
 
@@ -98,13 +118,19 @@ fn an_unknown_invariant_fails_check_but_not_a_build() {
     misspelt.expect("check m.tla", 1, "did you mean `Safe`?");
     misspelt.expect("rust m.tla", 0, "warning[unknown-property]");
     misspelt.expect("rust --deny strict m.tla", 1, "error[unknown-property]");
-    assert!(!misspelt.expect("verify m.tla", 1, "error[configuration]").contains("unknown-property"));
+    assert!(!misspelt
+        .expect("verify m.tla", 1, "error[configuration]")
+        .contains("unknown-property"));
 
     project("Above").expect("check m.tla", 1, "error[unknown-property]");
     assert_eq!(project("Safe Moves").expect("check m.tla", 0, ""), "");
 
     let wrong_body = project("Safe");
-    fs::write(wrong_body.path("m.tla"), annotated(&[]).replace("Safe == x", "Safe == xx")).unwrap();
+    fs::write(
+        wrong_body.path("m.tla"),
+        annotated(&[]).replace("Safe == x", "Safe == xx"),
+    )
+    .unwrap();
     wrong_body.expect("check m.tla", 1, "error[unknown-name]");
 }
 
@@ -134,30 +160,55 @@ fn a_plain_process_is_reported_only_if_an_instance_depends_on_it() {
               {fairness} process (b = 2) {{ act: {statement}; }}
             }}"
         ));
-        assert_eq!(report.contains("undeployed-process"), is_reported, "{fairness} {statement}\n{report}");
+        assert_eq!(
+            report.contains("undeployed-process"),
+            is_reported,
+            "{fairness} {statement}\n{report}"
+        );
     }
 }
 
 #[test]
 fn a_read_in_an_initial_value_gets_advice() {
     let model = annotated(&[]).replace("A(ref x) {", "A(ref x) variables seen = x; {");
-    let error = Config::new().compile_text("m.tla", &model, None).unwrap_err().to_string();
-    assert!(error.contains("cannot read `x`") && error.contains("at the first label"), "{error}");
+    let error = Config::new()
+        .compile_text("m.tla", &model, None)
+        .unwrap_err()
+        .to_string();
+    assert!(
+        error.contains("cannot read `x`") && error.contains("at the first label"),
+        "{error}"
+    );
 }
 
 #[test]
 fn a_misspelt_denied_code_is_reported() {
-    let compiled = Config::new().deny("strict").deny("untypd").compile_text("m.tla", &annotated(&[]), None).unwrap();
-    assert_eq!(compiled.warnings.matches("no diagnostic code").count(), 1, "{}", compiled.warnings);
+    let compiled = Config::new()
+        .deny("strict")
+        .deny("untypd")
+        .compile_text("m.tla", &annotated(&[]), None)
+        .unwrap();
+    assert_eq!(
+        compiled.warnings.matches("no diagnostic code").count(),
+        1,
+        "{}",
+        compiled.warnings
+    );
     assert!(compiled.warnings.contains("did you mean `untyped`?"));
 }
 
 #[cfg(unix)]
 #[test]
 fn models_with_one_file_stem_get_separate_modules() {
-    let model = |name: &str| format!("--mpcal M {{ variables {name} = 0; process (p = 1) {{ a: {name} := 1; }} }}");
+    let model = |name: &str| {
+        format!("--mpcal M {{ variables {name} = 0; process (p = 1) {{ a: {name} := 1; }} }}")
+    };
     for [first, second] in [["v1/m.tla", "v2/m.tla"], ["m.v1.tla", "m.v2.tla"]] {
-        let project = Project::new(&[(first, &model("apples")), (second, &model("pears")), ("out/empty", "")]);
+        let project = Project::new(&[
+            (first, &model("apples")),
+            (second, &model("pears")),
+            ("out/empty", ""),
+        ]);
         let module = |file: &str| {
             let path = project.path(file).with_extension("rs");
             fs::read_to_string(project.path("out").join(path.strip_prefix("/").unwrap())).unwrap()
@@ -169,8 +220,16 @@ fn models_with_one_file_stem_get_separate_modules() {
         config.compile(project.path(second)).unwrap();
         assert!(module(first).contains("apples") && module(second).contains("pears"));
 
-        let error = config.deny("strict").compile(project.path(second)).unwrap_err();
-        assert!(error.to_string().contains("several models have the file stem `m`"), "{error}");
+        let error = config
+            .deny("strict")
+            .compile(project.path(second))
+            .unwrap_err();
+        assert!(
+            error
+                .to_string()
+                .contains("several models have the file stem `m`"),
+            "{error}"
+        );
         assert!(module(first).contains("apples") && module(second).contains("compile_error!"));
     }
 }

@@ -31,7 +31,10 @@ impl Project {
             .stdin(File::open(self.path("stdin")).map_or(Stdio::null(), Stdio::from))
             .output()
             .unwrap();
-        (output.status.code(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+        (
+            output.status.code(),
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
+        )
     }
 
     /// Runs `mpcal-build`, asserts that it exits with `code` and that its output contains `part`, and returns the whole

@@ -4,7 +4,8 @@ use std::fs;
 
 use super::counter;
 
-const CSV: &str = r#"CSVRead(<<"k", "v">>, ",", "data") = <<[k |-> "a", v |-> "1"], [k |-> "b", v |-> "2"]>>"#;
+const CSV: &str =
+    r#"CSVRead(<<"k", "v">>, ",", "data") = <<[k |-> "a", v |-> "1"], [k |-> "b", v |-> "2"]>>"#;
 
 #[track_caller]
 fn assume(formula: &str, content: impl AsRef<[u8]>, code: i32, part: &str) {
@@ -16,9 +17,24 @@ fn assume(formula: &str, content: impl AsRef<[u8]>, code: i32, part: &str) {
 #[test]
 fn line_endings_and_byte_order_marks_do_not_matter() {
     for (mark, end) in [("", "\r"), ("\u{feff}", "\r\n")] {
-        assume(&format!(r#"{CSV} /\ CSVRecords("data") = 2"#), format!("{mark}a,1{end}b,2{end}"), 0, "");
-        assume(r#"JsonDeserialize("data") = <<1, 2>>"#, format!("{mark}[1,{end}2]"), 0, "");
-        assume(r#"ndJsonDeserialize("data") = <<1, 2>>"#, format!("{mark}1{end}{end}{mark}2"), 0, "");
+        assume(
+            &format!(r#"{CSV} /\ CSVRecords("data") = 2"#),
+            format!("{mark}a,1{end}b,2{end}"),
+            0,
+            "",
+        );
+        assume(
+            r#"JsonDeserialize("data") = <<1, 2>>"#,
+            format!("{mark}[1,{end}2]"),
+            0,
+            "",
+        );
+        assume(
+            r#"ndJsonDeserialize("data") = <<1, 2>>"#,
+            format!("{mark}1{end}{end}{mark}2"),
+            0,
+            "",
+        );
     }
 }
 
@@ -27,16 +43,31 @@ fn a_refusal_names_the_cause() {
     assume(CSV, b"a,1\r\xe9,2", 1, "line 2 is not valid UTF-8");
     assume(CSV, b"a\0,\x001\0", 1, "UTF-16");
     assume(CSV, "a,1\n\nb,2", 1, "data:2: the line is blank");
-    assume(r#"JsonDeserialize("data") = 1"#, "[1,\rNaN]", 1, "data:2:1: expected value, at `NaN]`");
+    assume(
+        r#"JsonDeserialize("data") = 1"#,
+        "[1,\rNaN]",
+        1,
+        "data:2:1: expected value, at `NaN]`",
+    );
     assume(CSV, "a;1", 1, "fewer than 2 cells");
     assume(CSV, "\"a,b\",1", 1, "is not closed");
-    assume(r#"JsonDeserialize("data") = 1"#, b"\xff\xfe1\0", 1, "UTF-16");
+    assume(
+        r#"JsonDeserialize("data") = 1"#,
+        b"\xff\xfe1\0",
+        1,
+        "UTF-16",
+    );
 }
 
 #[test]
 fn a_delimiter_can_be_escaped_as_for_tlc() {
     assume(&CSV.replace(r#"",","#, r#""\\|","#), "a|1\nb|2", 0, "");
-    assume(&CSV.replace(r#"",","#, r#""[,;]","#), "a,1\nb;2", 1, "regular expression");
+    assume(
+        &CSV.replace(r#"",","#, r#""[,;]","#),
+        "a,1\nb;2",
+        1,
+        "regular expression",
+    );
 }
 
 #[test]

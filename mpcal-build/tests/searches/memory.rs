@@ -2,24 +2,42 @@
 
 use super::{counter, expect_script, specification};
 
-const LIMITS: [&str; 2] = ["ulimit -c 0; ulimit -v 700000", "ulimit -c 0; ulimit -d 400000"];
+const LIMITS: [&str; 2] = [
+    "ulimit -c 0; ulimit -v 700000",
+    "ulimit -c 0; ulimit -d 400000",
+];
 
 #[test]
 fn growing_values_end_in_a_checkpoint_that_resumes() {
     let body = r"VARIABLE x Init == x = <<>> Next == x' = Append(x, 1)";
-    let script = format!(r#"{}; "$0" verify --threads 1 --checkpoint saved M.tla"#, LIMITS[0]);
+    let script = format!(
+        r#"{}; "$0" verify --threads 1 --checkpoint saved M.tla"#,
+        LIMITS[0]
+    );
 
     let project = specification(body, "");
     expect_script(&project, &script, 2, "saved a checkpoint");
-    project.expect("verify --checkpoint saved --resume --max-states 1 M.tla", 0, "no error was found so far");
+    project.expect(
+        "verify --checkpoint saved --resume --max-states 1 M.tla",
+        0,
+        "no error was found so far",
+    );
 }
 
 #[test]
 fn a_failed_allocation_ends_with_counts_and_advice() {
     // The text has 4 GiB, and one operator builds it.
-    let project = counter("", "LET long == zeroPadN(x, 1048576) IN Len(ToString([n \\in 1..4096 |-> long]))");
+    let project = counter(
+        "",
+        "LET long == zeroPadN(x, 1048576) IN Len(ToString([n \\in 1..4096 |-> long]))",
+    );
     for limit in LIMITS {
-        expect_script(&project, &format!(r#"{limit}; "$0" verify M.tla"#), 2, "1 distinct, depth 0; bound the model");
+        expect_script(
+            &project,
+            &format!(r#"{limit}; "$0" verify M.tla"#),
+            2,
+            "1 distinct, depth 0; bound the model",
+        );
     }
 }
 

@@ -10,8 +10,16 @@ use crate::project::Project;
 
 /// Creates a project whose module `M` has this `body`, and whose configuration has these further `entries`.
 fn specification(body: &str, entries: &str) -> Project {
-    let module = format!("---- MODULE M ----\nEXTENDS Integers, Sequences, TLC, Json, CSV, IOUtils\n{body}\n====\n");
-    Project::new(&[("M.tla", &module), ("M.cfg", &format!("INIT Init NEXT Next CHECK_DEADLOCK FALSE {entries}"))])
+    let module = format!(
+        "---- MODULE M ----\nEXTENDS Integers, Sequences, TLC, Json, CSV, IOUtils\n{body}\n====\n"
+    );
+    Project::new(&[
+        ("M.tla", &module),
+        (
+            "M.cfg",
+            &format!("INIT Init NEXT Next CHECK_DEADLOCK FALSE {entries}"),
+        ),
+    ])
 }
 
 /// Creates a project that counts to 20, and has the invariant `x # forbidden`.
@@ -26,9 +34,16 @@ fn counter(definitions: &str, forbidden: &str) -> Project {
 #[track_caller]
 fn expect_script(project: &Project, script: &str, code: i32, part: &str) {
     let mut shell = std::process::Command::new("sh");
-    let output =
-        shell.args(["-c", script, env!("CARGO_BIN_EXE_mpcal-build")]).current_dir(project.path("")).output().unwrap();
+    let output = shell
+        .args(["-c", script, env!("CARGO_BIN_EXE_mpcal-build")])
+        .current_dir(project.path(""))
+        .output()
+        .unwrap();
 
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    assert!(output.status.code() == Some(code) && text.contains(part), "`{script}`: {}\n{text}", output.status);
+    assert!(
+        output.status.code() == Some(code) && text.contains(part),
+        "`{script}`: {}\n{text}",
+        output.status
+    );
 }

@@ -34,8 +34,10 @@ fn assert_on_every_route(cases: &[(&str, i32, &str)]) {
         let entries = format!("CONSTANTS a = a b = b {entries}");
         let plain = specification(&format!("{PLAIN}{DEFINITIONS}"), &entries);
         let configuration = format!("SPECIFICATION Spec CHECK_DEADLOCK FALSE {entries}");
-        let archetypes =
-            Project::new(&[("M.tla", &format!("{ARCHETYPES}{DEFINITIONS}====\n")), ("M.cfg", &configuration)]);
+        let archetypes = Project::new(&[
+            ("M.tla", &format!("{ARCHETYPES}{DEFINITIONS}====\n")),
+            ("M.cfg", &configuration),
+        ]);
 
         for flags in ["--threads 1", "--depth-first 10", "--processes 2"] {
             plain.expect(&format!("verify {flags} M.tla"), *code, part);
@@ -47,7 +49,11 @@ fn assert_on_every_route(cases: &[(&str, i32, &str)]) {
 #[test]
 fn an_excluded_state_hides_no_allowed_state() {
     assert_on_every_route(&[
-        ("VIEW Visible CONSTRAINT IsOne INVARIANT Short", 1, "Short is violated"),
+        (
+            "VIEW Visible CONSTRAINT IsOne INVARIANT Short",
+            1,
+            "Short is violated",
+        ),
         ("SYMMETRY Swaps CONSTRAINT IsSecond", 0, " 6 distinct"),
         ("SYMMETRY Swaps VIEW Visible", 0, " 3 distinct"),
     ]);
@@ -56,8 +62,16 @@ fn an_excluded_state_hides_no_allowed_state() {
 #[test]
 fn an_allowed_state_hides_no_violation_in_an_excluded_state() {
     assert_on_every_route(&[
-        ("VIEW Visible CONSTRAINT Small INVARIANT Small", 1, "hidden = 2"),
-        ("VIEW Visible ACTION_CONSTRAINT BecomesOne INVARIANT Small", 1, "hidden = 2"),
+        (
+            "VIEW Visible CONSTRAINT Small INVARIANT Small",
+            1,
+            "hidden = 2",
+        ),
+        (
+            "VIEW Visible ACTION_CONSTRAINT BecomesOne INVARIANT Small",
+            1,
+            "hidden = 2",
+        ),
     ]);
 }
 
@@ -66,14 +80,26 @@ fn views_and_action_constraints_are_evaluated_exactly_in_allowed_states() {
     assert_on_every_route(&[
         ("VIEW FailsAtFirst", 1, "VIEW has no value"),
         ("VIEW FailsLater", 1, "VIEW has no value"),
-        ("VIEW FailsAtFirst CONSTRAINT IsOne ACTION_CONSTRAINT FailsOutside", 0, " 3 distinct"),
+        (
+            "VIEW FailsAtFirst CONSTRAINT IsOne ACTION_CONSTRAINT FailsOutside",
+            0,
+            " 3 distinct",
+        ),
     ]);
 }
 
 #[test]
 fn a_trace_starts_in_a_state_that_a_stateful_constraint_no_longer_allows() {
-    let body = format!("{PLAIN}{DEFINITIONS}Early == x > 0 \\/ (IsOne /\\ TLCGet(\"distinct\") < 3)");
-    let project = specification(&body, "CONSTANTS a = a b = b VIEW Visible CONSTRAINT Early INVARIANT Short");
-    project.expect("verify --checkpoint saved --max-states 1 M.tla", 0, "saved a checkpoint");
+    let body =
+        format!("{PLAIN}{DEFINITIONS}Early == x > 0 \\/ (IsOne /\\ TLCGet(\"distinct\") < 3)");
+    let project = specification(
+        &body,
+        "CONSTANTS a = a b = b VIEW Visible CONSTRAINT Early INVARIANT Short",
+    );
+    project.expect(
+        "verify --checkpoint saved --max-states 1 M.tla",
+        0,
+        "saved a checkpoint",
+    );
     project.expect("verify --checkpoint saved --resume M.tla", 1, "x = 2");
 }

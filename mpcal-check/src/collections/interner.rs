@@ -36,7 +36,11 @@ fn spread(hash: u32) -> u64 {
 
 impl<T> Default for Interner<T> {
     fn default() -> Self {
-        Self { shards: Default::default(), values: SharedList::new(), hasher: FixedState::default() }
+        Self {
+            shards: Default::default(),
+            values: SharedList::new(),
+            hasher: FixedState::default(),
+        }
     }
 }
 
@@ -45,15 +49,22 @@ impl<T: Eq + Hash + Clone> Interner<T> {
     pub(crate) fn number(&self, value: &T) -> u32 {
         let whole = self.hasher.hash_one(value);
         let (shard, hash) = (&self.shards[(whole >> 32) as usize % SHARDS], whole as u32);
-        let is_match = |entry: &ShardEntry| entry.hash == hash && self.values[entry.number as usize] == *value;
+        let is_match =
+            |entry: &ShardEntry| entry.hash == hash && self.values[entry.number as usize] == *value;
         if let Some(entry) = shard.read().find(spread(hash), is_match) {
             return entry.number;
         }
         let new = || {
-            let number = u32::try_from(self.values.push(value.clone())).expect("there are fewer than 2^32 values");
+            let number = u32::try_from(self.values.push(value.clone()))
+                .expect("there are fewer than 2^32 values");
             ShardEntry { hash, number }
         };
-        shard.write().entry(spread(hash), is_match, |entry| spread(entry.hash)).or_insert_with(new).get().number
+        shard
+            .write()
+            .entry(spread(hash), is_match, |entry| spread(entry.hash))
+            .or_insert_with(new)
+            .get()
+            .number
     }
 
     /// Returns all values in the order of their ids.
@@ -81,13 +92,18 @@ pub(crate) trait PersistentInterner {
 }
 
 #[cfg(all(feature = "runtime", feature = "interpret"))]
-impl<T: Eq + Hash + Clone + serde::Serialize + serde::de::DeserializeOwned> PersistentInterner for Interner<T> {
+impl<T: Eq + Hash + Clone + serde::Serialize + serde::de::DeserializeOwned> PersistentInterner
+    for Interner<T>
+{
     fn save(&self) -> Option<Vec<u8>> {
         postcard::to_allocvec(&self.all().collect::<Vec<_>>()).ok()
     }
 
     fn restore(&self, saved: &[u8]) -> Option<usize> {
         let values: Vec<T> = postcard::from_bytes(saved).ok()?;
-        (0..).zip(&values).all(|(number, value)| self.number(value) == number).then_some(values.len())
+        (0..)
+            .zip(&values)
+            .all(|(number, value)| self.number(value) == number)
+            .then_some(values.len())
     }
 }

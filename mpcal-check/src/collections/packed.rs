@@ -19,11 +19,22 @@ pub(crate) struct Column {
 impl Column {
     /// Appends a column with `numbers` to `out`.
     pub(crate) fn write(numbers: impl Iterator<Item = u32> + Clone, out: &mut Vec<u8>) {
-        let (len, base, max) =
-            numbers.clone().fold((0, u32::MAX, 0), |(len, min, max), n| (len + 1, n.min(min), n.max(max)));
+        let (len, base, max) = numbers
+            .clone()
+            .fold((0, u32::MAX, 0), |(len, min, max), n| {
+                (len + 1, n.min(min), n.max(max))
+            });
         let bits = u32::BITS - max.saturating_sub(base).leading_zeros();
-        [len, base, bits].iter().for_each(|field| out.extend_from_slice(&field.to_le_bytes()));
-        let end = Self { data: out.len(), len, base, bits }.end();
+        [len, base, bits]
+            .iter()
+            .for_each(|field| out.extend_from_slice(&field.to_le_bytes()));
+        let end = Self {
+            data: out.len(),
+            len,
+            base,
+            bits,
+        }
+        .end();
         let (mut buffer, mut filled) = (0_u64, 0);
         for number in numbers {
             buffer |= u64::from(number - base) << filled;
@@ -41,8 +52,15 @@ impl Column {
     #[inline(always)]
     pub(crate) fn at(bytes: &[u8], start: usize) -> Option<Self> {
         let header = bytes.get(start..)?.first_chunk::<HEADER_BYTES>()?;
-        let field = |at: usize| u32::from_le_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]]);
-        let own = Self { data: start + HEADER_BYTES, len: field(0), base: field(4), bits: field(8) };
+        let field = |at: usize| {
+            u32::from_le_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]])
+        };
+        let own = Self {
+            data: start + HEADER_BYTES,
+            len: field(0),
+            base: field(4),
+            bits: field(8),
+        };
         (own.bits <= u32::BITS && own.end() <= bytes.len()).then_some(own)
     }
 
@@ -59,14 +77,21 @@ impl Column {
     #[inline(always)]
     pub(crate) fn get(self, bytes: &[u8], index: u32) -> u32 {
         let bit = index as usize * self.bits as usize;
-        let word = bytes[self.data + bit / 8..].first_chunk().expect("a column is padded");
-        self.base.wrapping_add((u64::from_le_bytes(*word) >> (bit % 8) & ((1 << self.bits) - 1)) as u32)
+        let word = bytes[self.data + bit / 8..]
+            .first_chunk()
+            .expect("a column is padded");
+        self.base
+            .wrapping_add((u64::from_le_bytes(*word) >> (bit % 8) & ((1 << self.bits) - 1)) as u32)
     }
 
     /// Returns the range with this `index`, in a column that holds the ends of consecutive ranges.
     #[inline(always)]
     pub(crate) fn range(self, bytes: &[u8], index: u32) -> std::ops::Range<u32> {
-        (if index == 0 { 0 } else { self.get(bytes, index - 1) })..self.get(bytes, index)
+        (if index == 0 {
+            0
+        } else {
+            self.get(bytes, index - 1)
+        })..self.get(bytes, index)
     }
 
     pub(crate) fn iter(self, bytes: &[u8]) -> impl Iterator<Item = u32> + '_ {

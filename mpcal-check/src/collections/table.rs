@@ -59,7 +59,11 @@ struct Bucket([u128; SLOTS]);
 
 impl<const SHARED_BITS: u32> Default for Table<SHARED_BITS> {
     fn default() -> Self {
-        Self { chunks: vec![vec![Bucket::default()]], buckets: 1, len: 0 }
+        Self {
+            chunks: vec![vec![Bucket::default()]],
+            buckets: 1,
+            len: 0,
+        }
     }
 }
 
@@ -101,7 +105,8 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
             chunk.reserve_exact(len - chunk.len());
             chunk.resize(len, Bucket::default());
         }
-        let (mut filled, mut entries, mut waiting) = (vec![0_u8; count], [0; BATCH * SLOTS], Vec::new());
+        let (mut filled, mut entries, mut waiting) =
+            (vec![0_u8; count], [0; BATCH * SLOTS], Vec::new());
         for start in (0..old).step_by(BATCH).rev() {
             // Collects the entries without a branch, because which slots are free is unpredictable.
             let mut len = 0;
@@ -187,15 +192,26 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     }
 
     pub(crate) fn entries(&self) -> impl Iterator<Item = u128> + '_ {
-        self.chunks.iter().flatten().flat_map(|bucket| bucket.0).filter(|entry| *entry != 0)
+        self.chunks
+            .iter()
+            .flatten()
+            .flat_map(|bucket| bucket.0)
+            .filter(|entry| *entry != 0)
     }
 
     /// Returns the entries that lie in `range`. Each entry is compared as one 128-bit integer, including both its key
     /// and its payload.
     pub(crate) fn within(&self, range: RangeInclusive<u128>) -> impl Iterator<Item = u128> + '_ {
-        let (first, last, count) = (self.home(*range.start()), self.home(*range.end()), self.buckets);
-        let is_reached = move |at: &usize| *at <= last || self.bucket((at - 1) % count).0[SLOTS - 1] != 0;
-        let entries = (first..first + count).take_while(is_reached).flat_map(move |at| self.bucket(at % count).0);
+        let (first, last, count) = (
+            self.home(*range.start()),
+            self.home(*range.end()),
+            self.buckets,
+        );
+        let is_reached =
+            move |at: &usize| *at <= last || self.bucket((at - 1) % count).0[SLOTS - 1] != 0;
+        let entries = (first..first + count)
+            .take_while(is_reached)
+            .flat_map(move |at| self.bucket(at % count).0);
         entries.filter(move |entry| *entry != 0 && range.contains(entry))
     }
 
@@ -209,12 +225,20 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
             let slots = &self.bucket(at).0;
             // Different keys rarely share their high 64 bits, and comparing all slots without branches is faster than
             // exiting early.
-            let may_be = |entry: &u128| u32::from(entry >> 64 == key >> 64) | u32::from(entry & OCCUPIED == 0);
-            let candidates = slots.iter().rev().fold(0, |bits, entry| bits << 1 | may_be(entry)) & !skipped;
+            let may_be = |entry: &u128| {
+                u32::from(entry >> 64 == key >> 64) | u32::from(entry & OCCUPIED == 0)
+            };
+            let candidates = slots
+                .iter()
+                .rev()
+                .fold(0, |bits, entry| bits << 1 | may_be(entry))
+                & !skipped;
             let slot = candidates.trailing_zeros() as usize;
             match slots.get(slot) {
                 None => (at, skipped) = (self.after(at), 0),
-                Some(entry) if ((entry ^ key) as u64 >> PAYLOAD_BITS) * (entry & OCCUPIED) as u64 == 0 => {
+                Some(entry)
+                    if ((entry ^ key) as u64 >> PAYLOAD_BITS) * (entry & OCCUPIED) as u64 == 0 =>
+                {
                     return (at, slot)
                 }
                 Some(_) => skipped |= 1 << slot,
@@ -258,16 +282,26 @@ mod tests {
 
     #[test]
     fn table_matches_a_map_when_keys_collide_and_wrap_around() {
-        let (mut random, mut table, mut map) = (fastrand::Rng::with_seed(1), <Table>::default(), BTreeMap::new());
+        let (mut random, mut table, mut map) = (
+            fastrand::Rng::with_seed(1),
+            <Table>::default(),
+            BTreeMap::new(),
+        );
         for payload in 0..3000 {
             let start = u128::from(u64::MAX / 255 * random.u64(..=255)) << 64;
             let key = start | random.u128(..9) << PAYLOAD_BITS;
             assert_eq!(table.get(key), map.get(&key).copied().unwrap_or(0));
             table.grow_to(table.bytes_for(1));
-            assert_eq!(table.insert(key | payload << 1 | OCCUPIED), !map.contains_key(&key));
+            assert_eq!(
+                table.insert(key | payload << 1 | OCCUPIED),
+                !map.contains_key(&key)
+            );
             map.entry(key).or_insert(key | payload << 1 | OCCUPIED);
             let alike = start..=start | u128::from(u64::MAX);
-            assert_eq!(table.within(alike.clone()).count(), map.range(alike).count());
+            assert_eq!(
+                table.within(alike.clone()).count(),
+                map.range(alike).count()
+            );
         }
         assert_eq!((table.len, table.entries().count()), (map.len(), map.len()));
     }
@@ -276,10 +310,14 @@ mod tests {
     fn growth_keeps_entries_with_long_probe_sequences() {
         // The home bucket of the second start value is the last bucket of a batch.
         for start in [0, 63 << 55, u64::MAX] {
-            let entries: Vec<_> = (0..1000).map(|n| u128::from(start) << 64 | n << PAYLOAD_BITS | OCCUPIED).collect();
+            let entries: Vec<_> = (0..1000)
+                .map(|n| u128::from(start) << 64 | n << PAYLOAD_BITS | OCCUPIED)
+                .collect();
             let mut table = <Table>::default();
             table.grow_to(table.bytes_for(entries.len()));
-            entries.iter().for_each(|entry| assert!(table.insert(*entry)));
+            entries
+                .iter()
+                .for_each(|entry| assert!(table.insert(*entry)));
             for more in [1, 1, 30, 200] {
                 table.grow_to(table.bytes() + more * size_of::<Bucket>());
                 assert!(entries.iter().all(|entry| table.get(*entry) == *entry));
@@ -291,7 +329,9 @@ mod tests {
     #[test]
     fn growth_over_several_chunks_keeps_all_entries() {
         let (mut random, mut table) = (fastrand::Rng::with_seed(2), <Table>::default());
-        let entries: Vec<_> = (0..LARGE * LOAD * 2).map(|_| random.u128(..) | OCCUPIED).collect();
+        let entries: Vec<_> = (0..LARGE * LOAD * 2)
+            .map(|_| random.u128(..) | OCCUPIED)
+            .collect();
         for entry in &entries {
             table.grow_to(table.bytes_for(1));
             assert!(table.insert(*entry));

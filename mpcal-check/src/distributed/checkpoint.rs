@@ -56,7 +56,9 @@ struct Manifest {
 }
 
 pub(super) fn is_manifest(file: &Path) -> bool {
-    BlockReader::open(file).and_then(|mut input| input.block()).is_ok_and(|block| block == MAGIC)
+    BlockReader::open(file)
+        .and_then(|mut input| input.block())
+        .is_ok_and(|block| block == MAGIC)
 }
 
 fn with_suffix(file: &Path, suffix: &str) -> PathBuf {
@@ -71,17 +73,28 @@ fn part_path(file: &Path, stamp: u64, part: usize) -> PathBuf {
 
 /// Makes the name of `file` durable. Only Unix can open a directory.
 fn sync_name(file: &Path) -> io::Result<()> {
-    let directory = file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let directory = file
+        .parent()
+        .filter(|parent| !parent.as_os_str().is_empty())
+        .unwrap_or(Path::new("."));
     File::open(directory).map_or(Ok(()), |directory| directory.sync_all())
 }
 
 /// Deletes the parts with a stamp for which `is_obsolete` is `true`. A part that stays only wastes space.
 fn remove_parts(file: &Path, is_obsolete: impl Fn(u64) -> bool) {
-    for entry in fs::read_dir(with_suffix(file, ".parts")).into_iter().flatten().flatten() {
+    for entry in fs::read_dir(with_suffix(file, ".parts"))
+        .into_iter()
+        .flatten()
+        .flatten()
+    {
         let name = entry.file_name();
         let stamp = name.to_str().and_then(|name| name.split_once('-'));
-        let stamp = stamp.filter(|(stamp, part)| stamp.len() == 16 && part.parse::<usize>().is_ok());
-        if stamp.and_then(|(stamp, _)| u64::from_str_radix(stamp, 16).ok()).is_some_and(&is_obsolete) {
+        let stamp =
+            stamp.filter(|(stamp, part)| stamp.len() == 16 && part.parse::<usize>().is_ok());
+        if stamp
+            .and_then(|(stamp, _)| u64::from_str_radix(stamp, 16).ok())
+            .is_some_and(&is_obsolete)
+        {
             let _ = fs::remove_file(entry.path());
         }
     }
@@ -89,9 +102,14 @@ fn remove_parts(file: &Path, is_obsolete: impl Fn(u64) -> bool) {
 
 impl Manifest {
     fn write(&self, file: &Path) -> io::Result<()> {
-        let (new, body) = (with_suffix(file, ".new"), postcard::to_allocvec(self).map_err(io::Error::other)?);
+        let (new, body) = (
+            with_suffix(file, ".new"),
+            postcard::to_allocvec(self).map_err(io::Error::other)?,
+        );
         let mut out = File::create(&new)?;
-        [MAGIC, version().as_bytes(), &body].into_iter().try_for_each(|block| write(block, &mut out))?;
+        [MAGIC, version().as_bytes(), &body]
+            .into_iter()
+            .try_for_each(|block| write(block, &mut out))?;
         out.sync_all()?;
         fs::rename(new, file)?;
         sync_name(file)
@@ -104,20 +122,31 @@ impl Manifest {
                 "the checkpoint is not that of a distributed search: resume it on one process",
             ));
         }
-        let (theirs, ours) = (String::from_utf8_lossy(&input.block()?).into_owned(), version());
+        let (theirs, ours) = (
+            String::from_utf8_lossy(&input.block()?).into_owned(),
+            version(),
+        );
         if theirs != ours {
             let message = format!(
                 "the checkpoint has version `{theirs}`, this program reads `{ours}`: use the program that wrote it"
             );
             return Err(io::Error::other(message));
         }
-        let manifest = postcard::from_bytes::<Self>(&input.block()?).ok().filter(|own| own.part_count <= MAX_PROCESSES);
+        let manifest = postcard::from_bytes::<Self>(&input.block()?)
+            .ok()
+            .filter(|own| own.part_count <= MAX_PROCESSES);
         let manifest = manifest.ok_or_else(corrupt)?;
         if manifest.model != model {
-            return Err(io::Error::other("the checkpoint belongs to another model or another configuration"));
+            return Err(io::Error::other(
+                "the checkpoint belongs to another model or another configuration",
+            ));
         }
         if manifest.checks_deadlock != checks_deadlock {
-            let setting = if manifest.checks_deadlock { "enabled" } else { "disabled" };
+            let setting = if manifest.checks_deadlock {
+                "enabled"
+            } else {
+                "disabled"
+            };
             let message =
                 format!("the checkpoint was written with deadlock checking {setting}: resume with the same setting");
             return Err(io::Error::other(message));
@@ -143,11 +172,18 @@ where
     /// previous checkpoint stays valid and the search goes on.
     pub(super) fn save(&mut self, file: &Path) -> Result<(), Error> {
         let (start, process) = (self.deadline.elapsed(), self.exchange.process);
-        self.visited.resolve_pending().map_err(|error| self.spill_error(error))?;
-        let (summary, stamp) = (self.summarize()?, self.exchange.gather(&fastrand::u64(..))?[0]);
+        self.visited
+            .resolve_pending()
+            .map_err(|error| self.spill_error(error))?;
+        let (summary, stamp) = (
+            self.summarize()?,
+            self.exchange.gather(&fastrand::u64(..))?[0],
+        );
         let path = part_path(file, stamp, process);
-        let failure =
-            self.write_part(&path).err().map(|error| format!("process {process}: {}: {error}", path.display()));
+        let failure = self
+            .write_part(&path)
+            .err()
+            .map(|error| format!("process {process}: {}: {error}", path.display()));
         self.unsaved = self.exchange.gather(&failure)?.into_iter().flatten().next();
         if self.unsaved.is_some() {
             remove_parts(file, |other| other == stamp);
@@ -174,65 +210,120 @@ where
 
     fn write_part(&mut self, path: &Path) -> io::Result<()> {
         let directory = path.parent().expect("a part is in a directory");
-        fs::create_dir(directory).or_else(|error| if directory.is_dir() { Ok(()) } else { Err(error) })?;
+        fs::create_dir(directory).or_else(|error| {
+            if directory.is_dir() {
+                Ok(())
+            } else {
+                Err(error)
+            }
+        })?;
         let mut out = BufWriter::new(File::create(path)?);
         let mut append = |kind: Kind, mut bytes: Vec<u8>| {
-            bytes.extend(KINDS.iter().position(|known| *known == kind).map(|at| at as u8));
+            bytes.extend(
+                KINDS
+                    .iter()
+                    .position(|known| *known == kind)
+                    .map(|at| at as u8),
+            );
             write(&bytes, &mut out)
         };
         self.visited.for_each_batch(|entries| {
             // The entries are nearly sorted, and a run of neighbours would pile up in one region of a growing table.
             let stride = entries.len().div_ceil(BLOCK_ENTRIES);
-            let block = |first: usize| wire::entry_batch(entries[first..].iter().step_by(stride).copied());
+            let block =
+                |first: usize| wire::entry_batch(entries[first..].iter().step_by(stride).copied());
             (0..stride).try_for_each(|first| append(Kind::Visited, block(first)))
         })?;
         let (system, width, mut rows) = (self.system, self.system.width(), Vec::new());
         let (mut sent, mut outbox) = (SentValues::new(1), Outbox::new(width));
-        let levels = self.frontiers.iter_mut().zip([Kind::Level, Kind::Next]).zip(self.visited.duplicates());
+        let levels = self
+            .frontiers
+            .iter_mut()
+            .zip([Kind::Level, Kind::Next])
+            .zip(self.visited.duplicates());
         for ((frontier, kind), duplicates) in levels {
-            let mut duplicates: HashMap<_, _> = duplicates.into_iter().map(|n| (n >> PAYLOAD_BITS, n as u32)).collect();
+            let mut duplicates: HashMap<_, _> = duplicates
+                .into_iter()
+                .map(|n| (n >> PAYLOAD_BITS, n as u32))
+                .collect();
             for block in frontier.blocks()? {
                 block.unpack(width, &mut rows)?;
                 for state in rows.chunks_exact(width) {
-                    let key = (!duplicates.is_empty()).then(|| self.lanes[0].key(system, state).bits() >> PAYLOAD_BITS);
+                    let key = (!duplicates.is_empty())
+                        .then(|| self.lanes[0].key(system, state).bits() >> PAYLOAD_BITS);
                     match key.and_then(|key| duplicates.get_mut(&key)) {
                         Some(left @ 1..) => *left -= 1,
                         _ => drop(outbox.push(system, &sent, state, None)),
                     }
                 }
                 let packets = sent.flush(system, &mut *self.codec, [&mut outbox].into_iter(), kind);
-                packets.into_iter().try_for_each(|(kind, bytes)| append(kind, bytes))?;
+                packets
+                    .into_iter()
+                    .try_for_each(|(kind, bytes)| append(kind, bytes))?;
                 sent.trim();
             }
         }
         write(&[], &mut out)?;
-        out.into_inner().map_err(io::IntoInnerError::into_error)?.sync_all()?;
+        out.into_inner()
+            .map_err(io::IntoInnerError::into_error)?
+            .sync_all()?;
         sync_name(path).and_then(|()| sync_name(directory))
     }
 
     /// Loads the checkpoint in `file`, and takes each entry to its present owner. All processes must call this.
     pub(super) fn restore(&mut self, file: &Path) -> Result<(), Error> {
-        let failed = |file: &Path, error| Error::from(search::Error::Resume { file: file.to_owned(), error });
+        let failed = |file: &Path, error| {
+            Error::from(search::Error::Resume {
+                file: file.to_owned(),
+                error,
+            })
+        };
         let (process, count) = (self.exchange.process, self.exchange.process_count());
-        let manifest = (process == 0).then(|| Manifest::read(file, self.model, self.options.limits.deadlock));
+        let manifest =
+            (process == 0).then(|| Manifest::read(file, self.model, self.options.limits.deadlock));
         let manifest = manifest.transpose().map_err(|error| failed(file, error))?;
-        let manifest = self.exchange.gather(&manifest)?.swap_remove(0).ok_or_else(|| self.exchange.invalid(0))?;
-        self.system.resume_inputs(&manifest.inputs).map_err(|cause| failed(file, io::Error::other(cause)))?;
+        let manifest = self
+            .exchange
+            .gather(&manifest)?
+            .swap_remove(0)
+            .ok_or_else(|| self.exchange.invalid(0))?;
+        self.system
+            .resume_inputs(&manifest.inputs)
+            .map_err(|cause| failed(file, io::Error::other(cause)))?;
 
-        let paths: Vec<_> = (0..manifest.part_count).map(|part| part_path(file, manifest.stamp, part)).collect();
-        let visible = self.exchange.gather(&paths.iter().map(|path| path.is_file()).collect::<Vec<_>>())?;
+        let paths: Vec<_> = (0..manifest.part_count)
+            .map(|part| part_path(file, manifest.stamp, part))
+            .collect();
+        let visible = self
+            .exchange
+            .gather(&paths.iter().map(|path| path.is_file()).collect::<Vec<_>>())?;
         let mut parts = Vec::new();
         for (part, path) in paths.into_iter().enumerate() {
-            let reader = (part..part + count).map(|n| n % count).find(|n| visible[*n].get(part) == Some(&true));
-            let missing = || failed(file, io::Error::other(format!("no process has the file {}", path.display())));
+            let reader = (part..part + count)
+                .map(|n| n % count)
+                .find(|n| visible[*n].get(part) == Some(&true));
+            let missing = || {
+                failed(
+                    file,
+                    io::Error::other(format!("no process has the file {}", path.display())),
+                )
+            };
             if reader.ok_or_else(missing)? == process {
-                parts.push(PartReader { path, input: None, dictionary: Dictionary::default(), block_count: 0 });
+                parts.push(PartReader {
+                    path,
+                    input: None,
+                    dictionary: Dictionary::default(),
+                    block_count: 0,
+                });
             }
         }
         loop {
             let mut size = 0;
             while let Some(part) = parts.last_mut().filter(|_| size < ROUND_BYTES) {
-                match self.read_block(part, manifest.part_count != count).map_err(|error| failed(&part.path, error))? {
+                match self
+                    .read_block(part, manifest.part_count != count)
+                    .map_err(|error| failed(&part.path, error))?
+                {
                     0 => drop(parts.pop()),
                     len => size += len,
                 }
@@ -243,15 +334,25 @@ where
                 break;
             }
         }
-        self.visited.resolve_pending().map_err(|error| self.spill_error(error))?;
-        let Manifest { position, summary, .. } = manifest;
+        self.visited
+            .resolve_pending()
+            .map_err(|error| self.spill_error(error))?;
+        let Manifest {
+            position, summary, ..
+        } = manifest;
         let visited: u64 = self.exchange.gather(&self.visited.len())?.into_iter().sum();
-        if visited != summary.counts.visited || self.system.merge_findings(&summary.findings).is_none() {
+        if visited != summary.counts.visited
+            || self.system.merge_findings(&summary.findings).is_none()
+        {
             return Err(failed(file, corrupt()));
         }
         self.total.counts = summary.counts;
         if process == 0 {
-            self.own = Summary { counts: summary.counts, taken: summary.taken, ..Summary::default() };
+            self.own = Summary {
+                counts: summary.counts,
+                taken: summary.taken,
+                ..Summary::default()
+            };
         }
         (self.position, self.checkpoint_due) = (position, self.deadline.elapsed() + MIN_INTERVAL);
         self.exchange.begin_level(position.level);
@@ -266,23 +367,49 @@ where
             none => none.insert(BlockReader::open(&part.path)?),
         };
         let (block, system, count) = (input.block()?, self.system, self.exchange.process_count());
-        let Some((kind, bytes)) = block.split_last() else { return Ok(0) };
-        let (kind, mut entries) = (*KINDS.get(usize::from(*kind)).ok_or_else(corrupt)?, Vec::new());
+        let Some((kind, bytes)) = block.split_last() else {
+            return Ok(0);
+        };
+        let (kind, mut entries) = (
+            *KINDS.get(usize::from(*kind)).ok_or_else(corrupt)?,
+            Vec::new(),
+        );
         if kind == Kind::Definitions {
-            return part.dictionary.define(system, &mut *self.codec, bytes).map(|()| block.len()).ok_or_else(corrupt);
+            return part
+                .dictionary
+                .define(system, &mut *self.codec, bytes)
+                .map(|()| block.len())
+                .ok_or_else(corrupt);
         }
-        let (rows, mut states) = (wire::read_entries(bytes, &mut entries).ok_or_else(corrupt)?, Vec::new());
-        part.dictionary.read_states(system, rows, |_| true, &mut states).ok_or_else(corrupt)?;
+        let (rows, mut states) = (
+            wire::read_entries(bytes, &mut entries).ok_or_else(corrupt)?,
+            Vec::new(),
+        );
+        part.dictionary
+            .read_states(system, rows, |_| true, &mut states)
+            .ok_or_else(corrupt)?;
         let mut shares: Vec<Vec<VisitedEntry>> = vec![Vec::new(); count];
-        entries.into_iter().for_each(|entry| shares[wire::owner(entry, count)].push(entry));
-        for (to, share) in shares.into_iter().enumerate().filter(|(_, share)| !share.is_empty()) {
-            self.exchange.send(to, Kind::Visited, wire::entry_batch(share.into_iter()));
+        entries
+            .into_iter()
+            .for_each(|entry| shares[wire::owner(entry, count)].push(entry));
+        for (to, share) in shares
+            .into_iter()
+            .enumerate()
+            .filter(|(_, share)| !share.is_empty())
+        {
+            self.exchange
+                .send(to, Kind::Visited, wire::entry_batch(share.into_iter()));
         }
         part.block_count += usize::from(!states.is_empty());
-        let to = if deals_states { (self.exchange.process + part.block_count) % count } else { self.exchange.process };
+        let to = if deals_states {
+            (self.exchange.process + part.block_count) % count
+        } else {
+            self.exchange.process
+        };
         for state in states.chunks_exact(system.width().max(1)) {
             if to == self.exchange.process {
-                self.frontiers[usize::from(kind == Kind::Next)].push(state, ComponentChanges::default())?;
+                self.frontiers[usize::from(kind == Kind::Next)]
+                    .push(state, ComponentChanges::default())?;
             } else {
                 self.lanes[0].router.outboxes[to].push(system, &self.sent[to], state, None);
             }

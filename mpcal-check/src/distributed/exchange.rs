@@ -107,17 +107,29 @@ pub(super) struct Exchange {
 impl Exchange {
     /// Starts the dataflow on `sockets`, which has a connection to each other process.
     pub(super) fn new(cluster: &Cluster, sockets: Vec<Option<TcpStream>>) -> Result<Self, Error> {
-        let failed = |error: io::Error| Error::Setup(format!("cannot start the threads for the network: {error}"));
-        let names: Vec<_> = (0..sockets.len()).map(|process| cluster.name(process)).collect();
+        let failed = |error: io::Error| {
+            Error::Setup(format!("cannot start the threads for the network: {error}"))
+        };
+        let names: Vec<_> = (0..sockets.len())
+            .map(|process| cluster.name(process))
+            .collect();
         let (health, hooks) = (Health::new(), Hooks::default());
         let link = |(socket, name): (Option<TcpStream>, &String)| {
-            socket.map(|socket| Link::new(name.clone(), socket, cluster.peer_timeout, &health)).transpose()
+            socket
+                .map(|socket| Link::new(name.clone(), socket, cluster.peer_timeout, &health))
+                .transpose()
         };
-        let streams = sockets.into_iter().zip(&names).map(link).collect::<Result<Vec<_>, _>>().map_err(failed)?;
+        let streams = sockets
+            .into_iter()
+            .zip(&names)
+            .map(link)
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(failed)?;
         let links = streams.iter().flatten().map(Link::handle).collect();
         let local = ProcessBuilder::new_typed_vector(1, hooks.refill.clone(), None);
         let (mut builders, threads) =
-            initialize_networking_from_sockets(local, streams, cluster.process, 1, hooks).map_err(failed)?;
+            initialize_networking_from_sockets(local, streams, cluster.process, 1, hooks)
+                .map_err(failed)?;
         // Dropping the guard would join the network threads, and the one that reads from a lost peer never ends.
         std::mem::forget(threads);
         let allocator = Allocator::Tcp(builders.pop().expect("there is one worker").build());
@@ -128,10 +140,29 @@ impl Exchange {
         let (input, probe) = worker.dataflow::<u128, _, _>(|scope| {
             let (input, packets) = scope.new_input::<Vec<Packet>>();
             let routed = packets.exchange(|packet| packet.to as u64);
-            (input, routed.map(move |packet| arrived.borrow_mut().push(packet)).probe().0)
+            (
+                input,
+                routed
+                    .map(move |packet| arrived.borrow_mut().push(packet))
+                    .probe()
+                    .0,
+            )
         });
-        let dataflow = Some(Dataflow { input, probe, worker });
-        Ok(Self { process: cluster.process, names, round: 0, level: 0, dataflow, inbox, links, health })
+        let dataflow = Some(Dataflow {
+            input,
+            probe,
+            worker,
+        });
+        Ok(Self {
+            process: cluster.process,
+            names,
+            round: 0,
+            level: 0,
+            dataflow,
+            inbox,
+            links,
+            health,
+        })
     }
 
     pub(super) fn process_count(&self) -> usize {
@@ -158,13 +189,25 @@ impl Exchange {
     pub(super) fn begin_level(&mut self, level: u64) {
         self.level = level;
         let time = self.time();
-        self.dataflow.iter_mut().for_each(|dataflow| dataflow.input.advance_to(time));
+        self.dataflow
+            .iter_mut()
+            .for_each(|dataflow| dataflow.input.advance_to(time));
     }
 
     /// Queues a packet for the process `to`, which gets it at the end of the current round.
     pub(super) fn send(&mut self, to: usize, kind: Kind, bytes: Vec<u8>) {
-        let packet = Packet { from: self.process, to, round: self.round, kind, body: Body(bytes) };
-        self.dataflow.as_mut().expect("the exchange is open").input.send(packet);
+        let packet = Packet {
+            from: self.process,
+            to,
+            round: self.round,
+            kind,
+            body: Body(bytes),
+        };
+        self.dataflow
+            .as_mut()
+            .expect("the exchange is open")
+            .input
+            .send(packet);
     }
 
     /// Sends `own` to all processes, and waits for the end of the round. Returns what each process has passed to this
@@ -176,7 +219,11 @@ impl Exchange {
         let bytes = postcard::to_allocvec(own).expect("serializing to memory cannot fail");
         (0..self.process_count()).for_each(|to| self.send(to, Kind::Broadcast, bytes.clone()));
         let (time, round) = (self.time(), self.round);
-        let Dataflow { input, probe, worker } = self.dataflow.as_mut().expect("the exchange is open");
+        let Dataflow {
+            input,
+            probe,
+            worker,
+        } = self.dataflow.as_mut().expect("the exchange is open");
         input.advance_to(time + 1);
         while probe.less_equal(&time) {
             if let Some(loss) = self.health.loss.get() {
@@ -187,23 +234,43 @@ impl Exchange {
         // The peers may still lack this worker's last progress updates, and its next step may be far away.
         worker.step();
         self.round += 1;
-        let arrived: Vec<_> = self.inbox.borrow_mut().extract_if(.., |packet| packet.round == round).collect();
-        let (broadcasts, packets): (Vec<_>, Vec<_>) = arrived.into_iter().partition(|p| p.kind == Kind::Broadcast);
+        let arrived: Vec<_> = self
+            .inbox
+            .borrow_mut()
+            .extract_if(.., |packet| packet.round == round)
+            .collect();
+        let (broadcasts, packets): (Vec<_>, Vec<_>) =
+            arrived.into_iter().partition(|p| p.kind == Kind::Broadcast);
         let decode = |from: usize| {
             let packet = broadcasts.iter().find(|packet| packet.from == from);
-            packet.and_then(|packet| postcard::from_bytes(&packet.body.0).ok()).ok_or_else(|| self.invalid(from))
+            packet
+                .and_then(|packet| postcard::from_bytes(&packet.body.0).ok())
+                .ok_or_else(|| self.invalid(from))
         };
-        Ok(((0..self.process_count()).map(decode).collect::<Result<_, _>>()?, packets))
+        Ok((
+            (0..self.process_count())
+                .map(decode)
+                .collect::<Result<_, _>>()?,
+            packets,
+        ))
     }
 
     /// Broadcasts `own` in a round of its own, and returns the value of each process.
-    pub(super) fn gather<T: Serialize + DeserializeOwned>(&mut self, own: &T) -> Result<Vec<T>, Error> {
+    pub(super) fn gather<T: Serialize + DeserializeOwned>(
+        &mut self,
+        own: &T,
+    ) -> Result<Vec<T>, Error> {
         self.end_round(own).map(|(all, _)| all)
     }
 
     /// Ends the dataflow after the last round. A peer that is lost now has already delivered its results.
     pub(super) fn close(&mut self) {
-        let Some(Dataflow { input, mut worker, .. }) = self.dataflow.take() else { return };
+        let Some(Dataflow {
+            input, mut worker, ..
+        }) = self.dataflow.take()
+        else {
+            return;
+        };
         input.close();
         while worker.has_dataflows() {
             if self.health.loss.get().is_some() {
@@ -213,7 +280,8 @@ impl Exchange {
             worker.step_or_park(Some(POLL_INTERVAL));
         }
         drop(worker);
-        while self.health.open_count.load(Ordering::Acquire) > 0 && self.health.loss.get().is_none() {
+        while self.health.open_count.load(Ordering::Acquire) > 0 && self.health.loss.get().is_none()
+        {
             std::thread::park_timeout(POLL_INTERVAL);
         }
     }
@@ -227,7 +295,9 @@ impl Exchange {
     }
 
     fn give_up(&mut self, reason: &str) {
-        let Some(dataflow) = self.dataflow.take() else { return };
+        let Some(dataflow) = self.dataflow.take() else {
+            return;
+        };
         // Dropping the input would tell the peers that this process has finished all rounds.
         std::mem::forget(dataflow);
         self.links.iter().for_each(|link| link.abort(reason));

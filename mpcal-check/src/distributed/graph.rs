@@ -55,7 +55,12 @@ fn read_key(bytes: &mut &[u8]) -> Option<Fingerprint> {
 
 impl GraphWriter {
     pub(super) fn new(width: usize) -> Self {
-        Self { targets: Vec::new(), successors: Vec::new(), notes: Vec::new(), outbox: Outbox::new(width) }
+        Self {
+            targets: Vec::new(),
+            successors: Vec::new(),
+            notes: Vec::new(),
+            outbox: Outbox::new(width),
+        }
     }
 
     /// Adds the states of `expansion`, each with its portable fingerprint, and returns the size of their records. `sent`
@@ -72,7 +77,8 @@ impl GraphWriter {
         for ((state, key), (status, count)) in states.zip(&expansion.statuses) {
             write_key(key, &mut self.notes);
             let is_expanded = matches!(status, Ok(status) if *status != StateStatus::Excluded);
-            self.notes.push((u8::from(is_initial) * INITIAL) | (u8::from(is_expanded) * EXPANDED));
+            self.notes
+                .push((u8::from(is_initial) * INITIAL) | (u8::from(is_expanded) * EXPANDED));
             write_varint(*count as u32, &mut self.notes);
             size += self.outbox.push(system, sent, state, None);
             end += count;
@@ -82,9 +88,15 @@ impl GraphWriter {
                     worker.fair(state, expansion.actions[at], &mut fair);
                 }
                 write_varint(fair.len() as u32, &mut self.notes);
-                fair.drain(..).for_each(|condition| write_varint(condition.into(), &mut self.notes));
+                fair.drain(..)
+                    .for_each(|condition| write_varint(condition.into(), &mut self.notes));
                 if format.keeps_successors {
-                    size += self.outbox.push(system, sent, &self.successors[at * state.len()..][..state.len()], None);
+                    size += self.outbox.push(
+                        system,
+                        sent,
+                        &self.successors[at * state.len()..][..state.len()],
+                        None,
+                    );
                 }
             }
         }
@@ -121,8 +133,14 @@ pub(super) fn record(
 ) -> Option<io::Result<()>> {
     let len = read_varint(&mut packet)? as usize;
     let (mut notes, mut rows) = (packet.split_off(..len)?, Vec::new());
-    dictionary.read_states(system, wire::read_entries(packet, &mut Vec::new())?, |_| true, &mut rows)?;
-    let (mut rows, mut fair, mut changes) = (rows.chunks_exact(system.width()), Vec::new(), Vec::new());
+    dictionary.read_states(
+        system,
+        wire::read_entries(packet, &mut Vec::new())?,
+        |_| true,
+        &mut rows,
+    )?;
+    let (mut rows, mut fair, mut changes) =
+        (rows.chunks_exact(system.width()), Vec::new(), Vec::new());
     while let Some(state) = rows.next() {
         let (key, flags) = (read_key(&mut notes)?, *notes.split_off_first()?);
         for _ in 0..read_varint(&mut notes)? {
@@ -138,7 +156,9 @@ pub(super) fn record(
             }
             recorder.push_edge(target, &fair, &changes);
         }
-        if let Err(error) = recorder.push_state(key, state, flags & INITIAL != 0, flags & EXPANDED != 0) {
+        if let Err(error) =
+            recorder.push_state(key, state, flags & INITIAL != 0, flags & EXPANDED != 0)
+        {
             return Some(Err(error));
         }
     }

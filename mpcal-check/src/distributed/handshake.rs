@@ -29,8 +29,16 @@ const MAX_PAUSE: Duration = Duration::from_millis(100);
 /// Returns the version that all processes and their checkpoints must share. It includes that of ordinary checkpoints,
 /// which changes with the meaning of models, and the properties of the machine on which hashes depend.
 pub(super) fn version() -> String {
-    let order = if cfg!(target_endian = "little") { "little" } else { "big" };
-    format!("{}.{FORMAT} ({}-bit, {order}-endian)", checkpoint::VERSION, usize::BITS)
+    let order = if cfg!(target_endian = "little") {
+        "little"
+    } else {
+        "big"
+    };
+    format!(
+        "{}.{FORMAT} ({}-bit, {order}-endian)",
+        checkpoint::VERSION,
+        usize::BITS
+    )
 }
 
 /// A process's description of itself and of its search.
@@ -44,12 +52,30 @@ pub(super) struct Hello {
     settings: [bool; 3],
 }
 
-const SETTINGS: [&str; 3] = ["checks for deadlock", "saves checkpoints", "resumes from a checkpoint"];
+const SETTINGS: [&str; 3] = [
+    "checks for deadlock",
+    "saves checkpoints",
+    "resumes from a checkpoint",
+];
 
 impl Hello {
-    pub(super) fn new(cluster: &Cluster, model: u128, SearchOptions { limits, keep, .. }: &SearchOptions) -> Self {
-        let settings = [limits.deadlock, keep.is_some(), keep.as_ref().is_some_and(|keep| keep.resume)];
-        Self { version: version(), process: cluster.process, process_count: cluster.addresses.len(), model, settings }
+    pub(super) fn new(
+        cluster: &Cluster,
+        model: u128,
+        SearchOptions { limits, keep, .. }: &SearchOptions,
+    ) -> Self {
+        let settings = [
+            limits.deadlock,
+            keep.is_some(),
+            keep.as_ref().is_some_and(|keep| keep.resume),
+        ];
+        Self {
+            version: version(),
+            process: cluster.process,
+            process_count: cluster.addresses.len(),
+            model,
+            settings,
+        }
     }
 
     fn write(&self, mut socket: &TcpStream) -> io::Result<()> {
@@ -59,7 +85,12 @@ impl Hello {
 
     /// Reads a greeting. Every version begins its greeting with the version and the index of the process.
     fn read(&self, mut socket: &TcpStream) -> io::Result<Self> {
-        let invalid = || io::Error::new(ErrorKind::InvalidData, "the program at that address is not a model checker");
+        let invalid = || {
+            io::Error::new(
+                ErrorKind::InvalidData,
+                "the program at that address is not a model checker",
+            )
+        };
         let mut head = [0; MAGIC.len() + 2];
         socket.read_exact(&mut head)?;
         let [magic @ .., low, high] = head;
@@ -68,9 +99,14 @@ impl Hello {
         }
         let mut body = vec![0; u16::from_le_bytes([low, high]).into()];
         socket.read_exact(&mut body)?;
-        let ((version, process), _) = postcard::take_from_bytes::<(String, usize)>(&body).map_err(|_| invalid())?;
+        let ((version, process), _) =
+            postcard::take_from_bytes::<(String, usize)>(&body).map_err(|_| invalid())?;
         if version != self.version {
-            return Ok(Self { version, process, ..self.clone() });
+            return Ok(Self {
+                version,
+                process,
+                ..self.clone()
+            });
         }
         postcard::from_bytes(&body).map_err(|_| invalid())
     }
@@ -86,12 +122,19 @@ impl Hello {
             let (theirs, ours) = (peer.process_count, self.process_count);
             format!("it expects {theirs} processes, and this one expects {ours}: use the same list of hosts everywhere")
         } else if peer.model != self.model {
-            "it has another model, configuration or seed: use the same files and flags everywhere".to_owned()
+            "it has another model, configuration or seed: use the same files and flags everywhere"
+                .to_owned()
         } else {
             let at = (0..SETTINGS.len()).find(|at| peer.settings[*at] != self.settings[*at])?;
-            format!("only one of the two {}: use the same flags everywhere", SETTINGS[at])
+            format!(
+                "only one of the two {}: use the same flags everywhere",
+                SETTINGS[at]
+            )
         };
-        Some(format!("process {} refuses process {}: {difference}", self.process, peer.process))
+        Some(format!(
+            "process {} refuses process {}: {difference}",
+            self.process, peer.process
+        ))
     }
 }
 
@@ -113,15 +156,30 @@ pub(super) fn connect(
 ) -> Result<Vec<Option<TcpStream>>, Error> {
     let (process, count) = (cluster.process, cluster.addresses.len());
     if count > MAX_PROCESSES {
-        return Err(Error::Setup(format!("a search can have at most {MAX_PROCESSES} processes, not {count}")));
+        return Err(Error::Setup(format!(
+            "a search can have at most {MAX_PROCESSES} processes, not {count}"
+        )));
     }
     if process >= count {
-        return Err(Error::Setup(format!("there is no process {process} among {count}: the first has the index 0")));
+        return Err(Error::Setup(format!(
+            "there is no process {process} among {count}: the first has the index 0"
+        )));
     }
     let sockets = (0..count).map(|_| None).collect();
-    let mut handshake = Handshake { cluster, own, interrupt, start: Instant::now(), sockets, mismatch: None };
+    let mut handshake = Handshake {
+        cluster,
+        own,
+        interrupt,
+        start: Instant::now(),
+        sockets,
+        mismatch: None,
+    };
     let result = handshake.run();
-    handshake.mismatch.map_or(result, Err).map(|()| handshake.sockets).map_err(Error::Setup)
+    handshake
+        .mismatch
+        .map_or(result, Err)
+        .map(|()| handshake.sockets)
+        .map_err(Error::Setup)
 }
 
 impl Handshake<'_> {
@@ -131,17 +189,24 @@ impl Handshake<'_> {
         let listener = (cluster.process > 0).then(|| self.listen()).transpose()?;
         let higher = cluster.process + 1..cluster.addresses.len();
         for peer in higher.clone() {
-            let socket =
-                self.dial(peer).map_err(|error| format!("cannot connect to {}: {error}", cluster.name(peer)))?;
+            let socket = self
+                .dial(peer)
+                .map_err(|error| format!("cannot connect to {}: {error}", cluster.name(peer)))?;
             self.sockets[peer] = Some(socket);
         }
-        listener.iter().try_for_each(|listener| self.accept_lower(listener))?;
+        listener
+            .iter()
+            .try_for_each(|listener| self.accept_lower(listener))?;
         for peer in higher {
-            let hello = self.answer(peer).map_err(|error| format!("{} did not join: {error}", cluster.name(peer)))?;
+            let hello = self
+                .answer(peer)
+                .map_err(|error| format!("{} did not join: {error}", cluster.name(peer)))?;
             self.mismatch = self.mismatch.take().or_else(|| self.own.mismatch(&hello));
             if hello.process != peer {
                 let (address, other) = (&cluster.addresses[peer], hello.process);
-                return Err(format!("{address} should be process {peer}, but it was started as process {other}"));
+                return Err(format!(
+                    "{address} should be process {peer}, but it was started as process {other}"
+                ));
             }
         }
         Ok(())
@@ -159,12 +224,22 @@ impl Handshake<'_> {
                 Err(error) if !is_final(&error) => error,
                 result => return result,
             };
-            if self.interrupt.is_some_and(|flag| flag.load(Ordering::Relaxed)) {
+            if self
+                .interrupt
+                .is_some_and(|flag| flag.load(Ordering::Relaxed))
+            {
                 return Err(io::Error::other("the wait was interrupted"));
             }
             if self.start.elapsed() >= self.cluster.connect_timeout {
-                let cause = if is_waiting(&error) { String::new() } else { format!(" ({error})") };
-                return Err(io::Error::other(format!("gave up after {:?}{cause}", self.cluster.connect_timeout)));
+                let cause = if is_waiting(&error) {
+                    String::new()
+                } else {
+                    format!(" ({error})")
+                };
+                return Err(io::Error::other(format!(
+                    "gave up after {:?}{cause}",
+                    self.cluster.connect_timeout
+                )));
             }
             std::thread::sleep(pause);
             pause = MAX_PAUSE.min(pause + pause / 4);
@@ -180,8 +255,14 @@ impl Handshake<'_> {
                 .retry(is_malformed, || address.to_socket_addrs())
                 .and_then(|addresses| TcpListener::bind(addresses.as_slice())),
         };
-        let listener = listener.and_then(|listener| listener.set_nonblocking(true).map(|()| listener));
-        listener.map_err(|error| format!("process {} cannot listen on {address}: {error}", self.cluster.process))
+        let listener =
+            listener.and_then(|listener| listener.set_nonblocking(true).map(|()| listener));
+        listener.map_err(|error| {
+            format!(
+                "process {} cannot listen on {address}: {error}",
+                self.cluster.process
+            )
+        })
     }
 
     fn dial(&self, peer: usize) -> io::Result<TcpStream> {
@@ -196,14 +277,19 @@ impl Handshake<'_> {
                 false => Ok(socket),
             })
         };
-        let socket = self.retry(|error| self.cluster.listener.is_some() || is_malformed(error), attempt)?;
+        let socket = self.retry(
+            |error| self.cluster.listener.is_some() || is_malformed(error),
+            attempt,
+        )?;
         self.own.write(&socket)?;
         Ok(socket)
     }
 
     /// Accepts the processes with lower indices. A connection without a greeting, such as a port scan, is dropped.
     fn accept_lower(&mut self, listener: &TcpListener) -> Result<(), String> {
-        while let Some(missing) = (0..self.cluster.process).find(|peer| self.sockets[*peer].is_none()) {
+        while let Some(missing) =
+            (0..self.cluster.process).find(|peer| self.sockets[*peer].is_none())
+        {
             let attempt = || {
                 let (socket, _) = listener.accept()?;
                 socket.set_nonblocking(false)?;
@@ -213,12 +299,19 @@ impl Handshake<'_> {
                 Ok((socket, hello))
             };
             let accepted = self.retry(|_| false, attempt);
-            let (socket, hello) =
-                accepted.map_err(|error| format!("{} did not join: {error}", self.cluster.name(missing)))?;
+            let (socket, hello) = accepted
+                .map_err(|error| format!("{} did not join: {error}", self.cluster.name(missing)))?;
             self.mismatch = self.mismatch.take().or_else(|| self.own.mismatch(&hello));
             match self.sockets[..self.cluster.process].get_mut(hello.process) {
-                Some(slot @ None) if hello.process_count == self.own.process_count => *slot = Some(socket),
-                _ => return Err(format!("process {} was started twice, or with another list of hosts", hello.process)),
+                Some(slot @ None) if hello.process_count == self.own.process_count => {
+                    *slot = Some(socket)
+                }
+                _ => {
+                    return Err(format!(
+                        "process {} was started twice, or with another list of hosts",
+                        hello.process
+                    ))
+                }
             }
         }
         Ok(())
@@ -226,7 +319,9 @@ impl Handshake<'_> {
 
     /// Waits for the greeting of a process with a higher index.
     fn answer(&self, peer: usize) -> io::Result<Hello> {
-        let socket = self.sockets[peer].as_ref().expect("every higher process has been dialled");
+        let socket = self.sockets[peer]
+            .as_ref()
+            .expect("every higher process has been dialled");
         socket.set_read_timeout(Some(MAX_PAUSE))?;
         self.retry(|error| !is_waiting(error), || socket.peek(&mut [0]))?;
         socket.set_read_timeout(Some(ATTEMPT_TIMEOUT))?;
@@ -238,7 +333,10 @@ impl Handshake<'_> {
 }
 
 fn is_waiting(error: &io::Error) -> bool {
-    matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut | ErrorKind::Interrupted)
+    matches!(
+        error.kind(),
+        ErrorKind::WouldBlock | ErrorKind::TimedOut | ErrorKind::Interrupted
+    )
 }
 
 fn is_malformed(error: &io::Error) -> bool {

@@ -100,13 +100,20 @@ impl<W: Worker> Lane<W> {
             scratch: InsertScratch::default(),
             rows: Vec::new(),
         };
-        Self { worker, expansion: Expansion::default(), router }
+        Self {
+            worker,
+            expansion: Expansion::default(),
+            router,
+        }
     }
 
     /// Returns the portable fingerprint of `state`.
     pub(super) fn key(&mut self, system: &impl Distributable, state: &StateVector) -> Fingerprint {
         match system.has_local_keys() {
-            true => self.router.hashes.fingerprint(state, |at, id| system.component_hash(at, id)),
+            true => self
+                .router
+                .hashes
+                .fingerprint(state, |at, id| system.component_hash(at, id)),
             false => self.worker.key(state),
         }
     }
@@ -143,17 +150,28 @@ impl<W: Worker> Lane<W> {
                     (rest, is_over) = (later, self.router.is_over(round));
                 }
             }
-            rest.iter().try_for_each(|state| level.lock().push(state, ComponentChanges::default()))?;
+            rest.iter()
+                .try_for_each(|state| level.lock().push(state, ComponentChanges::default()))?;
         }
         Ok(())
     }
 
     /// Adds `states`, which have just been routed, to the records for the behaviour graph.
     fn record<S: Distributable>(&mut self, round: &Round<'_, S>, states: &[&StateVector]) {
-        let Router { tally, graph, keys, .. } = &mut self.router;
-        let Some(format) = round.graph.filter(|_| !round.is_last_level && tally.violation.is_none()) else { return };
+        let Router {
+            tally, graph, keys, ..
+        } = &mut self.router;
+        let Some(format) = round
+            .graph
+            .filter(|_| !round.is_last_level && tally.violation.is_none())
+        else {
+            return;
+        };
         let states = states.iter().copied().zip(keys.iter().copied());
-        let (receiver, format) = ((round.system, &round.sent[0]), (format, round.is_first_level));
+        let (receiver, format) = (
+            (round.system, &round.sent[0]),
+            (format, round.is_first_level),
+        );
         tally.sent_bytes += graph.push(receiver, format, states, &self.expansion, &self.worker);
     }
 }
@@ -179,7 +197,8 @@ impl Router {
         self.tally.generated += 1;
         self.tally.successor_count += 1;
         self.tally.sent_states += 1;
-        self.tally.sent_bytes += self.outboxes[owner].push(round.system, &round.sent[owner], state, Some(entry));
+        self.tally.sent_bytes +=
+            self.outboxes[owner].push(round.system, &round.sent[owner], state, Some(entry));
     }
 
     /// Counts the expansion of `states`, and takes the successors that may be new to their owners.
@@ -194,7 +213,10 @@ impl Router {
         self.keys.clone_from(&expansion.keys);
         if system.has_local_keys() {
             let hash = |at, id| system.component_hash(at, id);
-            self.keys.iter_mut().zip(states).for_each(|(key, state)| *key = self.hashes.fingerprint(state, hash));
+            self.keys
+                .iter_mut()
+                .zip(states)
+                .for_each(|(key, state)| *key = self.hashes.fingerprint(state, hash));
         }
         self.count(expansion, round.checks_deadlock);
         if round.is_last_level || self.tally.violation.is_some() {
@@ -208,9 +230,15 @@ impl Router {
         let mut own_count = 0;
         for n in 0..self.candidates.len() {
             let at = self.candidates[n] as usize;
-            let (state, from) = (states[steps[at].from as usize], self.keys[steps[at].from as usize]);
+            let (state, from) = (
+                states[steps[at].from as usize],
+                self.keys[steps[at].from as usize],
+            );
             let changes = deltas.changes(steps[at].delta);
-            let entry = VisitedEntry::new(self.successor_key(system, states, deltas, steps[at]), Some(from));
+            let entry = VisitedEntry::new(
+                self.successor_key(system, states, deltas, steps[at]),
+                Some(from),
+            );
             let owner = wire::owner(entry, round.sent.len());
             if owner == round.process {
                 (self.entries[at], self.candidates[own_count]) = (entry, at as u32);
@@ -219,11 +247,14 @@ impl Router {
                 state.clone_into(&mut self.rows);
                 changes.apply(&mut self.rows);
                 self.tally.sent_states += 1;
-                self.tally.sent_bytes += self.outboxes[owner].push(system, &round.sent[owner], &self.rows, Some(entry));
+                self.tally.sent_bytes +=
+                    self.outboxes[owner].push(system, &round.sent[owner], &self.rows, Some(entry));
             }
         }
         self.candidates.truncate(own_count);
-        round.visited.add(&self.entries, &mut self.candidates, &mut self.scratch);
+        round
+            .visited
+            .add(&self.entries, &mut self.candidates, &mut self.scratch);
         let mut new = self.candidates.iter().map(|at| steps[*at as usize]);
         new.try_for_each(|step| next.push(states[step.from as usize], deltas.changes(step.delta)))
     }
@@ -242,10 +273,13 @@ impl Router {
             return from.changed(deltas.fingerprint_delta(step.delta));
         }
         let hash = |at, id| system.component_hash(at, id);
-        deltas.changes(step.delta).pairs().fold(from, |key, (at, id)| {
-            let old = self.hashes.get(at, state[at], hash);
-            key.changed(old.distance_to(self.hashes.get(at, id, hash)))
-        })
+        deltas
+            .changes(step.delta)
+            .pairs()
+            .fold(from, |key, (at, id)| {
+                let old = self.hashes.get(at, state[at], hash);
+                key.changed(old.distance_to(self.hashes.get(at, id, hash)))
+            })
     }
 
     /// Copies the successors of `states` for [`Lane::record`], which needs the worker that the view borrows.
@@ -259,11 +293,18 @@ impl Router {
         self.graph.targets.clear();
         self.graph.successors.clear();
         for step in expansion.steps.as_slice() {
-            let (key, start) = (self.successor_key(system, states, deltas, *step), self.graph.successors.len());
+            let (key, start) = (
+                self.successor_key(system, states, deltas, *step),
+                self.graph.successors.len(),
+            );
             self.graph.targets.push(key);
             if format.keeps_successors {
-                self.graph.successors.extend_from_slice(states[step.from as usize]);
-                deltas.changes(step.delta).apply(&mut self.graph.successors[start..]);
+                self.graph
+                    .successors
+                    .extend_from_slice(states[step.from as usize]);
+                deltas
+                    .changes(step.delta)
+                    .apply(&mut self.graph.successors[start..]);
             }
         }
     }
@@ -294,14 +335,17 @@ impl Router {
         steps.iter().for_each(|step| deltas.prefetch(step.delta));
         self.entries.resize(steps.len(), VisitedEntry::default());
         self.flags.resize(steps.len(), false);
-        for ((step, entry), may_be_new) in steps.iter().zip(&mut self.entries).zip(&mut self.flags) {
+        for ((step, entry), may_be_new) in steps.iter().zip(&mut self.entries).zip(&mut self.flags)
+        {
             let from = expansion.keys[step.from as usize];
             let to = from.changed(deltas.fingerprint_delta(step.delta));
             (*entry, *may_be_new) = (VisitedEntry::new(to, None), to != from);
             prefetch_index(&*recent, entry.high_bits() as usize % RECENT);
         }
         for (entry, may_be_new) in self.entries.iter().zip(&mut self.flags) {
-            *may_be_new &= std::mem::replace(&mut recent[entry.high_bits() as usize % RECENT], *entry) != *entry;
+            *may_be_new &=
+                std::mem::replace(&mut recent[entry.high_bits() as usize % RECENT], *entry)
+                    != *entry;
         }
         select(self.flags.iter().copied(), &mut self.candidates);
     }

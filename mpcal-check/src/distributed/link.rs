@@ -44,7 +44,12 @@ impl Health {
     /// Creates the record for links that the calling thread waits for.
     pub(super) fn new() -> Arc<Self> {
         let (sent_bytes, open_count) = (AtomicU64::new(0), AtomicUsize::new(0));
-        Arc::new(Self { loss: OnceLock::new(), sent_bytes, open_count, waiter: thread::current() })
+        Arc::new(Self {
+            loss: OnceLock::new(),
+            sent_bytes,
+            open_count,
+            waiter: thread::current(),
+        })
     }
 
     fn count_end(&self) {
@@ -67,11 +72,15 @@ impl Connection {
     /// Sends a frame, and returns `false` if the connection is closed. The reading thread reports the reason.
     fn send(&self, header: u32, bytes: &[u8]) -> bool {
         let mut outgoing = self.outgoing.lock();
-        let Some(frame) = &mut *outgoing else { return false };
+        let Some(frame) = &mut *outgoing else {
+            return false;
+        };
         frame.clear();
         frame.extend(header.to_le_bytes());
         frame.extend_from_slice(bytes);
-        self.health.sent_bytes.fetch_add(frame.len() as u64, Ordering::Relaxed);
+        self.health
+            .sent_bytes
+            .fetch_add(frame.len() as u64, Ordering::Relaxed);
         if (&self.socket).write_all(frame).is_err() || header == END {
             *outgoing = None;
         }
@@ -90,25 +99,49 @@ pub(super) struct Link {
 
 impl Link {
     /// Takes over `socket` and starts the heartbeats. `peer` is the name of the other process.
-    pub(super) fn new(peer: String, socket: TcpStream, timeout: Duration, health: &Arc<Health>) -> io::Result<Self> {
+    pub(super) fn new(
+        peer: String,
+        socket: TcpStream,
+        timeout: Duration,
+        health: &Arc<Health>,
+    ) -> io::Result<Self> {
         socket.set_nodelay(true)?;
         socket.set_read_timeout(Some(timeout.max(Duration::from_millis(1))))?;
         socket.set_write_timeout(None)?;
         health.open_count.fetch_add(2, Ordering::AcqRel);
         let outgoing = Mutex::new(Some(Vec::new()));
-        let connection = Arc::new(Connection { peer, socket, timeout, outgoing, health: health.clone() });
+        let connection = Arc::new(Connection {
+            peer,
+            socket,
+            timeout,
+            outgoing,
+            health: health.clone(),
+        });
         let beating = Arc::downgrade(&connection);
-        thread::Builder::new().name("heartbeat".to_owned()).spawn(move || {
-            while beating.upgrade().is_some_and(|connection| connection.send(HEARTBEAT, &[])) {
-                thread::sleep(HEARTBEAT_INTERVAL.min(timeout / 4));
-            }
-        })?;
-        Ok(Self { connection, incoming: None, left: 0 })
+        thread::Builder::new()
+            .name("heartbeat".to_owned())
+            .spawn(move || {
+                while beating
+                    .upgrade()
+                    .is_some_and(|connection| connection.send(HEARTBEAT, &[]))
+                {
+                    thread::sleep(HEARTBEAT_INTERVAL.min(timeout / 4));
+                }
+            })?;
+        Ok(Self {
+            connection,
+            incoming: None,
+            left: 0,
+        })
     }
 
     /// Returns another handle to the same connection.
     pub(super) fn handle(&self) -> Self {
-        Self { connection: self.connection.clone(), incoming: None, left: 0 }
+        Self {
+            connection: self.connection.clone(),
+            incoming: None,
+            left: 0,
+        }
     }
 
     /// Tells the peer that this side is complete.
@@ -119,8 +152,14 @@ impl Link {
 
     /// Tries to tell the peer why this process gives up, and closes the connection.
     pub(super) fn abort(&self, reason: &str) {
-        let Connection { socket, outgoing, .. } = &*self.connection;
-        if outgoing.try_lock_for(ABORT_TIMEOUT).and_then(|mut outgoing| outgoing.take()).is_some() {
+        let Connection {
+            socket, outgoing, ..
+        } = &*self.connection;
+        if outgoing
+            .try_lock_for(ABORT_TIMEOUT)
+            .and_then(|mut outgoing| outgoing.take())
+            .is_some()
+        {
             // A peer that does not get the reason still sees the connection close.
             let _ = socket.set_write_timeout(Some(ABORT_TIMEOUT));
             let _ = (&*socket).write_all(&[&ABORT.to_le_bytes(), reason.as_bytes()].concat());
@@ -130,15 +169,26 @@ impl Link {
 
     /// Reads bytes of the next frames. An error is the message for the user.
     fn receive(&mut self, buffer: &mut [u8]) -> Result<usize, String> {
-        let Connection { peer, socket, timeout, health, .. } = &*self.connection;
+        let Connection {
+            peer,
+            socket,
+            timeout,
+            health,
+            ..
+        } = &*self.connection;
         let lost = |error: io::Error| match error.kind() {
-            ErrorKind::WouldBlock | ErrorKind::TimedOut => format!("lost {peer}: it has been silent for {timeout:?}"),
+            ErrorKind::WouldBlock | ErrorKind::TimedOut => {
+                format!("lost {peer}: it has been silent for {timeout:?}")
+            }
             ErrorKind::UnexpectedEof => format!("lost {peer}: its connection was closed"),
             _ => format!("lost {peer}: {error}"),
         };
         let incoming = match &mut self.incoming {
             Some(incoming) => incoming,
-            none => none.insert(BufReader::with_capacity(MAX_FRAME_BYTES, socket.try_clone().map_err(lost)?)),
+            none => none.insert(BufReader::with_capacity(
+                MAX_FRAME_BYTES,
+                socket.try_clone().map_err(lost)?,
+            )),
         };
         while self.left == 0 {
             let mut header = [0; 4];
@@ -153,9 +203,15 @@ impl Link {
                     // A reset can follow the reason.
                     let _ = incoming.take(MAX_REASON_BYTES).read_to_end(&mut reason);
                     let reason = String::from_utf8_lossy(&reason).into_owned();
-                    return Err(if reason.is_empty() { lost(ErrorKind::UnexpectedEof.into()) } else { reason });
+                    return Err(if reason.is_empty() {
+                        lost(ErrorKind::UnexpectedEof.into())
+                    } else {
+                        reason
+                    });
                 }
-                len if len as usize > MAX_FRAME_BYTES => return Err(format!("lost {peer}: it sent an invalid frame")),
+                len if len as usize > MAX_FRAME_BYTES => {
+                    return Err(format!("lost {peer}: it sent an invalid frame"))
+                }
                 len => self.left = len as usize,
             }
         }

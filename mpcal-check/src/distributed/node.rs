@@ -53,7 +53,12 @@ enum Ending {
 }
 
 /// A round's shared state, followed by its lanes, frontiers and thread pool.
-type RoundParts<'r, S> = (Round<'r, S>, &'r mut [Lane<<S as System>::Worker>], &'r mut [Frontier; 2], &'r WorkerPool);
+type RoundParts<'r, S> = (
+    Round<'r, S>,
+    &'r mut [Lane<<S as System>::Worker>],
+    &'r mut [Frontier; 2],
+    &'r WorkerPool,
+);
 
 /// One process of a search.
 pub(super) struct Node<'n, 'm, S: Distributable> {
@@ -104,11 +109,17 @@ where
         on_progress: &'n (dyn Fn(Progress) + Sync),
     ) -> Result<Self, Error> {
         let (width, count) = (system.width(), exchange.process_count());
-        let lane = |_| system.worker().map(|worker| Lane::new(worker, width, count));
+        let lane = |_| {
+            system
+                .worker()
+                .map(|worker| Lane::new(worker, width, count))
+        };
         let lanes: Result<Vec<_>, _> = (0..options.thread_count()).map(lane).collect();
         let lanes = lanes.map_err(search::Error::from)?;
-        let (memory, directory) =
-            options.spill.as_ref().map_or((u64::MAX, Path::new("")), |s| (s.memory, &s.directory));
+        let (memory, directory) = options
+            .spill
+            .as_ref()
+            .map_or((u64::MAX, Path::new("")), |s| (s.memory, &s.directory));
         let budget = MemoryBudget::new(memory / 4, directory);
         Ok(Self {
             system,
@@ -143,38 +154,66 @@ where
         mut self,
         liveness: Option<&'n mut LivenessMonitor<'m, S>>,
     ) -> Result<Option<(SearchResult, Usage)>, Error> {
-        if let Some(monitor) = liveness.filter(|_| !self.options.keep.as_ref().is_some_and(|keep| keep.resume)) {
+        if let Some(monitor) =
+            liveness.filter(|_| !self.options.keep.as_ref().is_some_and(|keep| keep.resume))
+        {
             let (recorder, keeps_successors) = (monitor.recorder(), monitor.keeps_successors());
-            self.graph_format = Some(EdgeFormat { has_fairness: recorder.wants_actions(), keeps_successors });
+            self.graph_format = Some(EdgeFormat {
+                has_fairness: recorder.wants_actions(),
+                keeps_successors,
+            });
             self.graph = (self.exchange.process == 0).then_some((monitor, recorder));
         }
         let ending = self.explore()?;
         if let (Ending::Exhausted, Some((monitor, recorder))) = (&ending, &mut self.graph) {
-            monitor.finish(&mut [recorder]).map_err(|error| self.spill_error(error))?;
+            monitor
+                .finish(&mut [recorder])
+                .map_err(|error| self.spill_error(error))?;
         }
-        self.visited.resolve_pending().map_err(|error| self.spill_error(error))?;
+        self.visited
+            .resolve_pending()
+            .map_err(|error| self.spill_error(error))?;
         let ancestors = match &ending {
             Ending::Violated(violation) => self.ancestors(violation)?,
             Ending::Exhausted | Ending::Stopped(_) => Vec::new(),
         };
-        let Summary { counts, taken, sent_states, sent_bytes, visited_bytes, .. } = self.summarize()?;
+        let Summary {
+            counts,
+            taken,
+            sent_states,
+            sent_bytes,
+            visited_bytes,
+            ..
+        } = self.summarize()?;
         let (process_count, round_count) = (self.exchange.process_count(), self.exchange.round);
         self.exchange.close();
         if self.exchange.process != 0 {
             return Ok(None);
         }
-        let (generated, distinct, depth) = (counts.generated, counts.distinct(), self.position.depth);
+        let (generated, distinct, depth) =
+            (counts.generated, counts.distinct(), self.position.depth);
         let unkept = self.unsaved.take();
-        let mut result = SearchResult { generated, distinct, depth, failure: None, incomplete: false, taken, unkept };
+        let mut result = SearchResult {
+            generated,
+            distinct,
+            depth,
+            failure: None,
+            incomplete: false,
+            taken,
+            unkept,
+        };
         match ending {
             Ending::Exhausted | Ending::Stopped(Stop::Liveness) => {}
             Ending::Stopped(stop) => {
                 result.incomplete = true;
                 match stop {
                     Stop::Reason(reason) => drop(self.deadline.reason.set(reason)),
-                    Stop::Interrupt => {
-                        self.options.limits.interrupt.iter().for_each(|f| f.store(true, Ordering::Relaxed))
-                    }
+                    Stop::Interrupt => self
+                        .options
+                        .limits
+                        .interrupt
+                        .iter()
+                        .for_each(|f| f.store(true, Ordering::Relaxed)),
                     Stop::Limit | Stop::Liveness => {}
                 }
             }
@@ -187,7 +226,16 @@ where
                 result.failure = Some(found);
             }
         }
-        Ok(Some((result, Usage { process_count, round_count, sent_states, sent_bytes, visited_bytes })))
+        Ok(Some((
+            result,
+            Usage {
+                process_count,
+                round_count,
+                sent_states,
+                sent_bytes,
+                visited_bytes,
+            },
+        )))
     }
 
     fn explore(&mut self) -> Result<Ending, Error> {
@@ -203,7 +251,9 @@ where
             if let Some(ending) = ending {
                 return Ok(ending);
             }
-            let has_outcome = self.check_liveness_if_due().map_err(|error| self.spill_error(error))?;
+            let has_outcome = self
+                .check_liveness_if_due()
+                .map_err(|error| self.spill_error(error))?;
             self.expand().map_err(|error| self.spill_error(error))?;
             ending = self.end_round(false, has_outcome.then_some(Stop::Liveness))?;
         }
@@ -212,9 +262,17 @@ where
     /// Runs a periodic liveness check if one is due. Returns `true` if it has found a violation or failed.
     fn check_liveness_if_due(&mut self) -> io::Result<bool> {
         let counts = self.progress();
-        let Some((monitor, recorder)) = &mut self.graph else { return Ok(false) };
+        let Some((monitor, recorder)) = &mut self.graph else {
+            return Ok(false);
+        };
         if counts.distinct >= monitor.due() && self.total.violation.is_none() {
-            monitor.check_partial(&mut [recorder], &self.pool, counts, self.deadline, self.on_progress)?;
+            monitor.check_partial(
+                &mut [recorder],
+                &self.pool,
+                counts,
+                self.deadline,
+                self.on_progress,
+            )?;
         }
         Ok(monitor.has_outcome())
     }
@@ -225,7 +283,11 @@ where
 
     /// Starts a round that expands states until `end`.
     fn begin_round(&mut self, end: Instant) -> RoundParts<'_, S> {
-        let room = self.options.limits.states.saturating_sub(self.total.counts.distinct());
+        let room = self
+            .options
+            .limits
+            .states
+            .saturating_sub(self.total.counts.distinct());
         let round = Round {
             system: self.system,
             process: self.exchange.process,
@@ -238,7 +300,8 @@ where
             is_first_level: self.position.level == 1,
             graph: self.graph_format,
             end,
-            max_successors: (room / (2 * self.sent.len() * self.lanes.len()) as u64).max(BLOCK as u64),
+            max_successors: (room / (2 * self.sent.len() * self.lanes.len()) as u64)
+                .max(BLOCK as u64),
         };
         (round, &mut self.lanes, &mut self.frontiers, &self.pool)
     }
@@ -250,7 +313,10 @@ where
             let (round, lanes, ..) = self.begin_round(end);
             let lane = &mut lanes[0];
             let key = lane.key(system, state);
-            let failure = system.checks_states_on_discovery().then(|| lane.worker.check_state(state).err()).flatten();
+            let failure = system
+                .checks_states_on_discovery()
+                .then(|| lane.worker.check_state(state).err())
+                .flatten();
             if round.deadline.is_abandoned(system) {
                 return ControlFlow::Break(());
             }
@@ -278,24 +344,43 @@ where
     /// Expands states of the current level on all threads, for one round.
     fn expand(&mut self) -> io::Result<()> {
         let (round, lanes, [level, next], pool) = self.begin_round(Instant::now() + ROUND_TIME);
-        let mut parts: Vec<_> = lanes.iter().take(level.len().div_ceil(BLOCK)).skip(1).map(|_| next.part()).collect();
+        let mut parts: Vec<_> = lanes
+            .iter()
+            .take(level.len().div_ceil(BLOCK))
+            .skip(1)
+            .map(|_| next.part())
+            .collect();
         let level = Mutex::new(level);
-        let shares = lanes.iter_mut().zip([&mut *next].into_iter().chain(&mut parts)).enumerate();
-        let results = pool.map(shares, |(thread, (lane, next))| lane.expand(&round, &level, thread, next));
-        (1..).zip(parts).try_for_each(|(thread, part)| next.append(thread, part))?;
+        let shares = lanes
+            .iter_mut()
+            .zip([&mut *next].into_iter().chain(&mut parts))
+            .enumerate();
+        let results = pool.map(shares, |(thread, (lane, next))| {
+            lane.expand(&round, &level, thread, next)
+        });
+        (1..)
+            .zip(parts)
+            .try_for_each(|(thread, part)| next.append(thread, part))?;
         results.into_iter().collect()
     }
 
     /// Sends the states in the outboxes as packets of this `kind`, with the definitions that they need.
     pub(super) fn flush(&mut self, kind: Kind) {
         for (to, sent) in self.sent.iter_mut().enumerate() {
-            let outboxes = self.lanes.iter_mut().map(|lane| &mut lane.router.outboxes[to]);
+            let outboxes = self
+                .lanes
+                .iter_mut()
+                .map(|lane| &mut lane.router.outboxes[to]);
             for (kind, bytes) in sent.flush(self.system, &mut *self.codec, outboxes, kind) {
                 self.exchange.send(to, kind, bytes);
             }
         }
         for lane in &mut self.lanes {
-            for (kind, bytes) in lane.router.graph.flush(self.system, &mut *self.codec, &mut self.sent[0]) {
+            for (kind, bytes) in
+                lane.router
+                    .graph
+                    .flush(self.system, &mut *self.codec, &mut self.sent[0])
+            {
                 self.exchange.send(0, kind, bytes);
             }
         }
@@ -303,20 +388,33 @@ where
 
     /// Returns the memory of the behaviour graph, which reduces the budget of the visited set.
     fn graph_bytes(&self) -> u64 {
-        self.graph.as_ref().map_or(0, |(monitor, _)| monitor.graph.bytes())
+        self.graph
+            .as_ref()
+            .map_or(0, |(monitor, _)| monitor.graph.bytes())
     }
 
     /// Returns this process's reason to end the search, if it has one.
     fn stop(&self) -> Option<Stop> {
         let budgeted_bytes = self.visited.bytes() + self.graph_bytes();
-        self.deadline.memory.iter().for_each(|memory| memory.set_budgeted_bytes(budgeted_bytes));
-        let is_interrupted = self.options.limits.interrupt.is_some_and(|flag| flag.load(Ordering::Relaxed));
+        self.deadline
+            .memory
+            .iter()
+            .for_each(|memory| memory.set_budgeted_bytes(budgeted_bytes));
+        let is_interrupted = self
+            .options
+            .limits
+            .interrupt
+            .is_some_and(|flag| flag.load(Ordering::Relaxed));
         let is_beyond_limit = self.total.counts.distinct() > self.options.limits.states;
-        (self.deadline.stops(self.system) || is_beyond_limit).then(|| match self.deadline.reason.get() {
-            _ if is_interrupted => Stop::Interrupt,
-            Some(reason) if self.exchange.process == 0 => Stop::Reason(reason.clone()),
-            Some(reason) => Stop::Reason(format!("on process {}, {reason}", self.exchange.process)),
-            None => Stop::Limit,
+        (self.deadline.stops(self.system) || is_beyond_limit).then(|| {
+            match self.deadline.reason.get() {
+                _ if is_interrupted => Stop::Interrupt,
+                Some(reason) if self.exchange.process == 0 => Stop::Reason(reason.clone()),
+                Some(reason) => {
+                    Stop::Reason(format!("on process {}, {reason}", self.exchange.process))
+                }
+                None => Stop::Limit,
+            }
         })
     }
 
@@ -327,10 +425,15 @@ where
             queued: self.frontiers[1].len() as u64,
             violation: self.total.violation.clone(),
             stop: stop.max(self.stop()),
-            is_checkpoint_due: self.exchange.process == 0 && self.deadline.elapsed() >= self.checkpoint_due,
+            is_checkpoint_due: self.exchange.process == 0
+                && self.deadline.elapsed() >= self.checkpoint_due,
             ..Status::default()
         };
-        for tally in self.lanes.iter_mut().map(|lane| std::mem::take(&mut lane.router.tally)) {
+        for tally in self
+            .lanes
+            .iter_mut()
+            .map(|lane| std::mem::take(&mut lane.router.tally))
+        {
             self.own.counts.generated += tally.generated;
             self.own.counts.excluded += tally.excluded;
             self.own.sent_states += tally.sent_states;
@@ -338,7 +441,13 @@ where
             status.has_admitted |= tally.has_admitted;
             status.violation = Violation::least(status.violation, tally.violation);
         }
-        Status { counts: Counts { visited: self.visited.len(), ..self.own.counts }, ..status }
+        Status {
+            counts: Counts {
+                visited: self.visited.len(),
+                ..self.own.counts
+            },
+            ..status
+        }
     }
 
     /// Exchanges the states of this round, and takes the decisions that all processes take.
@@ -347,12 +456,16 @@ where
         // An exact count costs a pass over the spill files, and matters only near the limit.
         let before = self.total.counts.distinct();
         if before.saturating_add(LIMIT_MARGIN * self.max_growth) >= self.options.limits.states {
-            self.visited.resolve_pending().map_err(|error| self.spill_error(error))?;
+            self.visited
+                .resolve_pending()
+                .map_err(|error| self.spill_error(error))?;
         }
         let own = self.status(is_listing, stop);
         let (all, packets) = self.exchange.end_round(&own)?;
         self.total = all.into_iter().fold(Status::default(), Status::plus);
-        self.max_growth = self.max_growth.max(self.total.counts.distinct().saturating_sub(before));
+        self.max_growth = self
+            .max_growth
+            .max(self.total.counts.distinct().saturating_sub(before));
         self.receive(packets)?;
         self.report_progress();
         let (is_level_done, stop) = (self.total.left == 0, self.total.stop.take());
@@ -362,7 +475,9 @@ where
         }
         if let Some(violation) = &self.total.violation {
             self.deadline.watch.set();
-            return Ok((is_level_done || stop.is_some()).then(|| Ending::Violated(violation.clone())));
+            return Ok(
+                (is_level_done || stop.is_some()).then(|| Ending::Violated(violation.clone()))
+            );
         }
         if is_level_done && self.total.queued == 0 {
             return Ok(Some(Ending::Exhausted));
@@ -370,8 +485,15 @@ where
         if is_level_done {
             self.advance()?;
         }
-        let is_due = stop.as_ref().map_or(self.total.is_checkpoint_due, |stop| *stop != Stop::Liveness);
-        if let Some(keep) = self.options.keep.as_ref().filter(|_| is_due && self.position.level > 0) {
+        let is_due = stop
+            .as_ref()
+            .map_or(self.total.is_checkpoint_due, |stop| *stop != Stop::Liveness);
+        if let Some(keep) = self
+            .options
+            .keep
+            .as_ref()
+            .filter(|_| is_due && self.position.level > 0)
+        {
             self.save(&keep.file)?;
         }
         Ok(stop.map(Ending::Stopped))
@@ -379,7 +501,9 @@ where
 
     /// Begins the next level.
     fn advance(&mut self) -> Result<(), Error> {
-        self.visited.resolve_pending().map_err(|error| self.spill_error(error))?;
+        self.visited
+            .resolve_pending()
+            .map_err(|error| self.spill_error(error))?;
         self.visited.advance();
         self.frontiers[0] = self.frontiers[1].next_level();
         self.frontiers.swap(0, 1);
@@ -390,7 +514,9 @@ where
 
     /// Takes in the packets of a round: first all definitions, and then the batches, on all threads.
     pub(super) fn receive(&mut self, mut packets: Vec<Packet>) -> Result<(), Error> {
-        for Packet { from, body, .. } in packets.extract_if(.., |packet| packet.kind == Kind::Definitions) {
+        for Packet { from, body, .. } in
+            packets.extract_if(.., |packet| packet.kind == Kind::Definitions)
+        {
             let defined = self.dictionaries[from].define(self.system, &mut *self.codec, &body.0);
             defined.ok_or_else(|| self.exchange.invalid(from))?;
         }
@@ -398,7 +524,11 @@ where
         self.record(packets.extract_if(.., |packet| packet.kind == Kind::Graph))?;
         let (system, visited, dictionaries) = (self.system, &self.visited, &self.dictionaries);
         let (width, cursor) = (system.width().max(1), AtomicUsize::new(0));
-        let thread_count = packets.iter().map(|packet| packet.body.0.len()).sum::<usize>().div_ceil(1 << 15);
+        let thread_count = packets
+            .iter()
+            .map(|packet| packet.body.0.len())
+            .sum::<usize>()
+            .div_ceil(1 << 15);
         let mut parts: Vec<_> = self
             .lanes
             .iter()
@@ -406,18 +536,31 @@ where
             .skip(1)
             .map(|_| self.frontiers.each_ref().map(Frontier::part))
             .collect();
-        let shares = self.lanes.iter_mut().zip([&mut self.frontiers].into_iter().chain(&mut parts));
+        let shares = self
+            .lanes
+            .iter_mut()
+            .zip([&mut self.frontiers].into_iter().chain(&mut parts));
         // Each thread returns the sender of an invalid batch, if it finds one.
-        let results = self.pool.map(shares, |(lane, frontiers)| -> io::Result<Option<usize>> {
-            while let Some(Packet { from, kind, body, .. }) = packets.get(cursor.fetch_add(1, Ordering::Relaxed)) {
-                let Some(states) = lane.router.receive(system, &dictionaries[*from], &body.0, visited) else {
-                    return Ok(Some(*from));
-                };
-                let frontier = &mut frontiers[usize::from(*kind != Kind::Level)];
-                states.chunks_exact(width).try_for_each(|state| frontier.push(state, ComponentChanges::default()))?;
-            }
-            Ok(None)
-        });
+        let results = self
+            .pool
+            .map(shares, |(lane, frontiers)| -> io::Result<Option<usize>> {
+                while let Some(Packet {
+                    from, kind, body, ..
+                }) = packets.get(cursor.fetch_add(1, Ordering::Relaxed))
+                {
+                    let Some(states) =
+                        lane.router
+                            .receive(system, &dictionaries[*from], &body.0, visited)
+                    else {
+                        return Ok(Some(*from));
+                    };
+                    let frontier = &mut frontiers[usize::from(*kind != Kind::Level)];
+                    states
+                        .chunks_exact(width)
+                        .try_for_each(|state| frontier.push(state, ComponentChanges::default()))?;
+                }
+                Ok(None)
+            });
         for result in results {
             if let Some(from) = result.map_err(|error| self.spill_error(error))? {
                 return Err(self.exchange.invalid(from));
@@ -428,22 +571,40 @@ where
 
     /// Adds the records in `packets` to the behaviour graph.
     fn record(&mut self, packets: impl Iterator<Item = Packet>) -> Result<(), Error> {
-        let (Some(format), Some((monitor, recorder))) = (self.graph_format, &mut self.graph) else { return Ok(()) };
+        let (Some(format), Some((monitor, recorder))) = (self.graph_format, &mut self.graph) else {
+            return Ok(());
+        };
         let mut stored = Ok(());
         for Packet { from, body, .. } in packets {
-            let recorded = graph::record(self.system, &self.dictionaries[from], format, &body.0, recorder);
+            let recorded = graph::record(
+                self.system,
+                &self.dictionaries[from],
+                format,
+                &body.0,
+                recorder,
+            );
             stored = stored.and(recorded.ok_or_else(|| self.exchange.invalid(from))?);
         }
-        stored.and_then(|()| monitor.collect(&mut [recorder], &self.pool)).map_err(|error| self.spill_error(error))
+        stored
+            .and_then(|()| monitor.collect(&mut [recorder], &self.pool))
+            .map_err(|error| self.spill_error(error))
     }
 
     /// Adds the frontiers of the other threads to this process's, and spills the visited set if it is nearly full.
     fn store(&mut self, parts: Vec<[Frontier; 2]>) -> io::Result<()> {
         for (thread, parts) in (1..).zip(parts) {
-            self.frontiers.iter_mut().zip(parts).try_for_each(|(frontier, part)| frontier.append(thread, part))?;
+            self.frontiers
+                .iter_mut()
+                .zip(parts)
+                .try_for_each(|(frontier, part)| frontier.append(thread, part))?;
         }
-        let memory = self.options.spill.as_ref().map_or(u64::MAX, |spill| spill.memory);
-        self.visited.set_max_bytes(memory / 4 * 3 - self.graph_bytes().min(memory / 4 * 2));
+        let memory = self
+            .options
+            .spill
+            .as_ref()
+            .map_or(u64::MAX, |spill| spill.memory);
+        self.visited
+            .set_max_bytes(memory / 4 * 3 - self.graph_bytes().min(memory / 4 * 2));
         if self.visited.is_nearly_full() {
             self.visited.resolve_pending()?;
         }
@@ -457,7 +618,9 @@ where
     fn compare_inputs(&mut self) -> Result<(), Error> {
         for inputs in self.exchange.gather(&self.system.inputs())? {
             self.system.merge_inputs(&inputs).map_err(|input| {
-                Error::Setup(format!("{input} differs between the processes: use the same data everywhere"))
+                Error::Setup(format!(
+                    "{input} differs between the processes: use the same data everywhere"
+                ))
             })?;
         }
         Ok(())
@@ -467,9 +630,16 @@ where
     pub(super) fn summarize(&mut self) -> Result<Summary, Error> {
         self.compare_inputs()?;
 
-        let taken = self.lanes.iter().map(|lane| lane.worker.taken()).chain([self.own.taken.clone()]);
+        let taken = self
+            .lanes
+            .iter()
+            .map(|lane| lane.worker.taken())
+            .chain([self.own.taken.clone()]);
         let own = Summary {
-            counts: Counts { visited: self.visited.len(), ..self.own.counts },
+            counts: Counts {
+                visited: self.visited.len(),
+                ..self.own.counts
+            },
             taken: merge_coverage(taken),
             findings: self.system.findings(),
             sent_states: self.own.sent_states,
@@ -478,18 +648,29 @@ where
         };
         let (all, mut total) = (self.exchange.gather(&own)?, Summary::default());
         for (process, summary) in all.iter().enumerate() {
-            self.system.merge_findings(&summary.findings).ok_or_else(|| self.exchange.invalid(process))?;
+            self.system
+                .merge_findings(&summary.findings)
+                .ok_or_else(|| self.exchange.invalid(process))?;
             total.counts = total.counts.plus(summary.counts);
             total.sent_states += summary.sent_states;
             total.sent_bytes += summary.sent_bytes;
             total.visited_bytes += summary.visited_bytes;
         }
         let taken = merge_coverage(all.into_iter().map(|summary| summary.taken));
-        Ok(Summary { taken, findings: self.system.findings(), ..total })
+        Ok(Summary {
+            taken,
+            findings: self.system.findings(),
+            ..total
+        })
     }
 
     fn progress(&self) -> Progress {
-        let Status { counts, left, queued, .. } = self.total;
+        let Status {
+            counts,
+            left,
+            queued,
+            ..
+        } = self.total;
         Progress {
             phase: Phase::States,
             generated: counts.generated,
@@ -501,7 +682,9 @@ where
     }
 
     fn report_progress(&mut self) {
-        if self.exchange.process == 0 && self.deadline.elapsed() >= self.last_report + PROGRESS_INTERVAL {
+        if self.exchange.process == 0
+            && self.deadline.elapsed() >= self.last_report + PROGRESS_INTERVAL
+        {
             self.last_report = self.deadline.elapsed();
             (self.on_progress)(self.progress());
         }

@@ -51,7 +51,11 @@ impl Violation {
             None => 3,
             Some(Failure::Property(..)) => 4,
         };
-        Self { rank, message: failure.map(Failure::to_string), entry: VisitedEntry::new(key, None).0 }
+        Self {
+            rank,
+            message: failure.map(Failure::to_string),
+            entry: VisitedEntry::new(key, None).0,
+        }
     }
 
     pub(super) fn least(one: Option<Self>, other: Option<Self>) -> Option<Self> {

@@ -35,17 +35,32 @@ where
     /// Returns the layers from the violation back to the initial states. All processes must call this.
     pub(super) fn ancestors(&mut self, violation: &Violation) -> Result<Vec<Layer>, Error> {
         let last = VisitedEntry(violation.entry);
-        let (mut layers, mut ranges) = (Vec::new(), BTreeSet::from([(last.high_bits(), last.high_bits())]));
+        let (mut layers, mut ranges) = (
+            Vec::new(),
+            BTreeSet::from([(last.high_bits(), last.high_bits())]),
+        );
         for _ in 0..self.position.level.max(1) {
             let mut own = Vec::new();
             for range in ranges {
-                let found = self.visited.within(range).map_err(|error| self.spill_error(error))?;
-                let found = found.into_iter().filter(|entry| !layers.is_empty() || entry.is_same_state(last));
+                let found = self
+                    .visited
+                    .within(range)
+                    .map_err(|error| self.spill_error(error))?;
+                let found = found
+                    .into_iter()
+                    .filter(|entry| !layers.is_empty() || entry.is_same_state(last));
                 own.extend(found.map(|VisitedEntry(bits)| bits));
             }
             let all = self.exchange.gather(&own)?;
-            let layer: Layer = all.into_iter().flatten().map(VisitedEntry::from_checkpoint).collect();
-            ranges = layer.iter().filter_map(|entry| entry.parent_range()).collect();
+            let layer: Layer = all
+                .into_iter()
+                .flatten()
+                .map(VisitedEntry::from_checkpoint)
+                .collect();
+            ranges = layer
+                .iter()
+                .filter_map(|entry| entry.parent_range())
+                .collect();
             layers.push(layer);
         }
         Ok(layers)
@@ -58,46 +73,91 @@ where
         violation: &Violation,
         layers: Vec<Layer>,
     ) -> Result<Counterexample, Error> {
-        let reported = violation.message.as_deref().map(|message| Failure::Step(message.into()));
+        let reported = violation
+            .message
+            .as_deref()
+            .map(|message| Failure::Step(message.into()));
         let (first, mut steps) = match self.replay(layers) {
             Ok(Some(trace)) => trace,
             _ if self.deadline.is_abandoned(self.system) => {
-                return Ok(Counterexample { failure: reported, first: Vec::new(), steps: Vec::new() });
+                return Ok(Counterexample {
+                    failure: reported,
+                    first: Vec::new(),
+                    steps: Vec::new(),
+                });
             }
             other => return Err(other.err().unwrap_or(search::Error::Lost).into()),
         };
         // A failure can refer to a step, so this process finds it again with its own ids.
-        let (last, worker) = (steps.last().map_or(&first, |(_, state)| state), &mut self.lanes[0].worker);
-        let (checked, mut successors) =
-            (if self.position.level == 0 { worker.check_state(last) } else { Ok(()) }, Vec::new());
-        let found =
-            checked.and_then(|()| worker.steps(last, &mut |action, next| successors.push((action, next.to_vec()))));
+        let (last, worker) = (
+            steps.last().map_or(&first, |(_, state)| state),
+            &mut self.lanes[0].worker,
+        );
+        let (checked, mut successors) = (
+            if self.position.level == 0 {
+                worker.check_state(last)
+            } else {
+                Ok(())
+            },
+            Vec::new(),
+        );
+        let found = checked.and_then(|()| {
+            worker.steps(last, &mut |action, next| {
+                successors.push((action, next.to_vec()))
+            })
+        });
         // A checker that checks states on discovery stops at an invalid successor before it gets to the failure.
-        let mut successors = successors.into_iter().filter(|_| self.system.checks_states_on_discovery());
+        let mut successors = successors
+            .into_iter()
+            .filter(|_| self.system.checks_states_on_discovery());
         let invalid = successors.find_map(|step| Some((worker.check_state(&step.1).err()?, step)));
         if self.deadline.is_abandoned(self.system) {
-            return Ok(Counterexample { failure: reported, first, steps });
+            return Ok(Counterexample {
+                failure: reported,
+                first,
+                steps,
+            });
         }
         if let Some((failure, step)) = invalid {
             steps.push(step);
-            return Ok(Counterexample { failure: Some(failure), first, steps });
+            return Ok(Counterexample {
+                failure: Some(failure),
+                first,
+                steps,
+            });
         }
         let failure = found.err().filter(|_| reported.is_some()).or(reported);
-        let violating = failure.as_ref().and_then(|failure| failure.step(worker, last));
+        let violating = failure
+            .as_ref()
+            .and_then(|failure| failure.step(worker, last));
         steps.extend(violating);
-        Ok(Counterexample { failure, first, steps })
+        Ok(Counterexample {
+            failure,
+            first,
+            steps,
+        })
     }
 
     /// Returns an initial state and steps that pass through all `layers`, or `None` if there are none.
-    #[allow(clippy::type_complexity, reason = "these are the two fields of a counterexample")]
-    fn replay(&mut self, mut layers: Vec<Layer>) -> Result<Option<(Vec<u32>, Vec<(Action, Vec<u32>)>)>, search::Error> {
+    #[allow(
+        clippy::type_complexity,
+        reason = "these are the two fields of a counterexample"
+    )]
+    fn replay(
+        &mut self,
+        mut layers: Vec<Layer>,
+    ) -> Result<Option<(Vec<u32>, Vec<(Action, Vec<u32>)>)>, search::Error> {
         let (system, lane, mut reached) = (self.system, &mut self.lanes[0], Vec::new());
         let mut initial = layers.pop().unwrap_or_default();
         initial.retain(|entry| entry.parent_range().is_none());
         system.each_initial(&mut |state| {
             let key = lane.key(system, state);
             if initial.remove(&VisitedEntry::new(key, None)) {
-                reached.push(ReplayNode { key, state: state.to_vec(), from: None });
+                reached.push(ReplayNode {
+                    key,
+                    state: state.to_vec(),
+                    from: None,
+                });
             }
             match initial.is_empty() {
                 true => ControlFlow::Break(()),
@@ -111,16 +171,24 @@ where
                 // A failure in a state does not invalidate the successors that were visited before it.
                 let _ = lane
                     .worker
-                    .steps(&reached[from].state, &mut |action, next| successors.push((action, next.to_vec())));
+                    .steps(&reached[from].state, &mut |action, next| {
+                        successors.push((action, next.to_vec()))
+                    });
                 for (action, state) in successors {
                     let key = lane.key(system, &state);
                     if layer.remove(&VisitedEntry::new(key, Some(reached[from].key))) {
-                        reached.push(ReplayNode { key, state, from: Some((from, action)) });
+                        reached.push(ReplayNode {
+                            key,
+                            state,
+                            from: Some((from, action)),
+                        });
                     }
                 }
             }
         }
-        let Some(mut at) = reached.get(start) else { return Ok(None) };
+        let Some(mut at) = reached.get(start) else {
+            return Ok(None);
+        };
         let mut steps = Vec::new();
         while let Some((from, action)) = at.from {
             steps.push((action, at.state.clone()));

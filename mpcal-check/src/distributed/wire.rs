@@ -64,11 +64,19 @@ pub(super) fn entry_batch(entries: impl ExactSizeIterator<Item = VisitedEntry>) 
 }
 
 /// Replaces `entries` by those of `batch`, and returns its encoded states. Returns `None` if the batch is invalid.
-pub(super) fn read_entries<'b>(mut batch: &'b [u8], entries: &mut Vec<VisitedEntry>) -> Option<&'b [u8]> {
+pub(super) fn read_entries<'b>(
+    mut batch: &'b [u8],
+    entries: &mut Vec<VisitedEntry>,
+) -> Option<&'b [u8]> {
     let count = read_varint(&mut batch)? as usize;
     let (own, rows) = batch.split_at_checked(count.checked_mul(ENTRY_BYTES)?)?;
     entries.clear();
-    entries.extend(own.as_chunks().0.iter().map(|bytes| VisitedEntry::from_checkpoint(u128::from_le_bytes(*bytes))));
+    entries.extend(
+        own.as_chunks()
+            .0
+            .iter()
+            .map(|bytes| VisitedEntry::from_checkpoint(u128::from_le_bytes(*bytes))),
+    );
     Some(rows)
 }
 
@@ -85,7 +93,13 @@ pub(super) struct Outbox {
 impl Outbox {
     pub(super) fn new(width: usize) -> Self {
         let last = vec![NO_ID; width];
-        Self { last, entries: Vec::new(), rows: Vec::new(), batches: Vec::new(), undefined: Vec::new() }
+        Self {
+            last,
+            entries: Vec::new(),
+            rows: Vec::new(),
+            batches: Vec::new(),
+            undefined: Vec::new(),
+        }
     }
 
     /// Adds a state, and returns the size of its encoding. Either all states of an outbox have an entry, or none has.
@@ -102,7 +116,10 @@ impl Outbox {
             write_varint((1 + at - next) as u32, &mut self.rows);
             write_varint(state[at] ^ self.last[at], &mut self.rows);
             next = at + 1;
-            if system.value_key(at, state[at]).is_some_and(|key| !sent.keys.contains(&key)) {
+            if system
+                .value_key(at, state[at])
+                .is_some_and(|key| !sent.keys.contains(&key))
+            {
                 self.undefined.push((at, state[at]));
             }
         });
@@ -136,7 +153,11 @@ pub(super) struct SentValues {
 
 impl SentValues {
     pub(super) fn new(receiver_count: usize) -> Self {
-        Self { keys: HashSet::default(), max_count: MAX_DEFINED / receiver_count, is_reset: false }
+        Self {
+            keys: HashSet::default(),
+            max_count: MAX_DEFINED / receiver_count,
+            is_reset: false,
+        }
     }
 
     /// Empties all `outboxes` for this receiver. Returns the packets to send: the definitions, if any are needed, and
@@ -152,7 +173,10 @@ impl SentValues {
         for outbox in outboxes {
             outbox.end_batch();
             packets.extend(outbox.batches.drain(..).map(|batch| (kind, batch)));
-            outbox.undefined.drain(..).for_each(|(at, id)| self.define(system, codec, at, id, &mut definitions));
+            outbox
+                .undefined
+                .drain(..)
+                .for_each(|(at, id)| self.define(system, codec, at, id, &mut definitions));
         }
         if definitions.len() > 1 {
             packets.insert(0, (Kind::Definitions, definitions));
@@ -179,14 +203,23 @@ impl SentValues {
         id: u32,
         out: &mut Vec<u8>,
     ) {
-        if !system.value_key(component, id).is_some_and(|key| self.keys.insert(key)) {
+        if !system
+            .value_key(component, id)
+            .is_some_and(|key| self.keys.insert(key))
+        {
             return;
         }
         let (mut parts, mut bytes, mut last) = (Vec::new(), Vec::new(), 0);
         codec.encode(component, id, &mut parts, &mut bytes);
-        parts.iter().for_each(|part| self.define(system, codec, component, *part, out));
-        [component as u32, id, parts.len() as u32].into_iter().for_each(|number| write_varint(number, out));
-        parts.into_iter().for_each(|part| write_varint(part ^ std::mem::replace(&mut last, part), out));
+        parts
+            .iter()
+            .for_each(|part| self.define(system, codec, component, *part, out));
+        [component as u32, id, parts.len() as u32]
+            .into_iter()
+            .for_each(|number| write_varint(number, out));
+        parts
+            .into_iter()
+            .for_each(|part| write_varint(part ^ std::mem::replace(&mut last, part), out));
         write_varint(bytes.len() as u32, out);
         out.append(&mut bytes);
     }
@@ -199,7 +232,9 @@ pub(super) struct Dictionary(HashMap<u64, u32>);
 impl Dictionary {
     #[inline]
     fn translate(&self, system: &impl Distributable, component: usize, id: u32) -> Option<u32> {
-        system.value_key(component, id).map_or(Some(id), |key| self.0.get(&key).copied())
+        system
+            .value_key(component, id)
+            .map_or(Some(id), |key| self.0.get(&key).copied())
     }
 
     /// Interns the values in `definitions`. Returns `None` if they are invalid.
@@ -215,7 +250,8 @@ impl Dictionary {
         }
         let mut parts = Vec::new();
         while !rest.is_empty() {
-            let (component, id, mut part) = (read_varint(&mut rest)? as usize, read_varint(&mut rest)?, 0);
+            let (component, id, mut part) =
+                (read_varint(&mut rest)? as usize, read_varint(&mut rest)?, 0);
             parts.clear();
             for _ in 0..read_varint(&mut rest)? {
                 part ^= read_varint(&mut rest)?;
@@ -223,7 +259,10 @@ impl Dictionary {
             }
             let len = read_varint(&mut rest)? as usize;
             let bytes = rest.split_off(..len)?;
-            self.0.insert(system.value_key(component, id)?, codec.decode(component, &parts, bytes)?);
+            self.0.insert(
+                system.value_key(component, id)?,
+                codec.decode(component, &parts, bytes)?,
+            );
         }
         Some(())
     }
@@ -248,9 +287,11 @@ impl Dictionary {
             }
             is_valid &= count > 0 || !row.contains(&NO_ID);
             if is_wanted(count) {
-                each_difference(&translated, &row, |at| match self.translate(system, at, row[at]) {
-                    Some(id) => local[at] = id,
-                    None => is_valid = false,
+                each_difference(&translated, &row, |at| {
+                    match self.translate(system, at, row[at]) {
+                        Some(id) => local[at] = id,
+                        None => is_valid = false,
+                    }
                 });
                 translated.copy_from_slice(&row);
                 states.extend_from_slice(&local);

@@ -77,7 +77,11 @@ pub struct Checker<M: Model> {
 impl<M: Model> Checker<M> {
     /// Adds an invariant: a predicate that must be true in every reachable state.
     #[must_use]
-    pub fn invariant(self, name: &str, holds: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static) -> Self {
+    pub fn invariant(
+        self,
+        name: &str,
+        holds: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static,
+    ) -> Self {
         self.try_invariant(name, move |snapshot| Ok(holds(snapshot)))
     }
 
@@ -98,21 +102,33 @@ impl<M: Model> Checker<M> {
     /// are checked after all states have been explored without a safety violation, and periodically in a large search.
     /// That check keeps the whole state graph in memory.
     #[must_use]
-    pub fn eventually(self, name: &str, p: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static) -> Self {
+    pub fn eventually(
+        self,
+        name: &str,
+        p: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static,
+    ) -> Self {
         self.property(name, [Box::new(p)], |[p]| p.eventually())
     }
 
     /// Adds the liveness property `[]<>P`: in every behaviour, `p` is true infinitely often. See
     /// [`eventually`](Self::eventually) for fairness and memory use.
     #[must_use]
-    pub fn always_eventually(self, name: &str, p: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static) -> Self {
+    pub fn always_eventually(
+        self,
+        name: &str,
+        p: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static,
+    ) -> Self {
         self.property(name, [Box::new(p)], |[p]| p.eventually().always())
     }
 
     /// Adds the liveness property `<>[]P`: in every behaviour, `p` eventually becomes true and stays true. See
     /// [`eventually`](Self::eventually) for fairness and memory use.
     #[must_use]
-    pub fn eventually_always(self, name: &str, p: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static) -> Self {
+    pub fn eventually_always(
+        self,
+        name: &str,
+        p: impl Fn(&M::Snapshot) -> bool + Send + Sync + 'static,
+    ) -> Self {
         self.property(name, [Box::new(p)], |[p]| p.always().eventually())
     }
 
@@ -134,10 +150,18 @@ impl<M: Model> Checker<M> {
         predicates: [InfalliblePredicate<M>; N],
         formula: impl Fn([Formula; N]) -> Formula,
     ) -> Self {
-        let (name, numbers) = (Arc::<str>::from(name), std::array::from_fn(|n| self.predicates.len() + n));
+        let (name, numbers) = (
+            Arc::<str>::from(name),
+            std::array::from_fn(|n| self.predicates.len() + n),
+        );
         let own = name.clone();
-        self.predicates.extend(predicates.map(|p| -> Predicate<_> { (own.clone(), Box::new(move |v| Ok(p(v)))) }));
-        self.properties.push(Property { name, formula: formula(numbers.map(Formula::Holds)) });
+        self.predicates.extend(
+            predicates.map(|p| -> Predicate<_> { (own.clone(), Box::new(move |v| Ok(p(v)))) }),
+        );
+        self.properties.push(Property {
+            name,
+            formula: formula(numbers.map(Formula::Holds)),
+        });
         self
     }
 
@@ -171,7 +195,10 @@ impl<M: Model> Checker<M> {
     /// limit. With a limit, the search also [stops](Report::stop_reason) if the process is about to run out of memory.
     #[must_use]
     pub fn memory(mut self, bytes: u64, directory: impl Into<PathBuf>) -> Self {
-        self.search.spill = Some(Spill { memory: bytes, directory: directory.into() });
+        self.search.spill = Some(Spill {
+            memory: bytes,
+            directory: directory.into(),
+        });
         self
     }
 
@@ -210,7 +237,19 @@ impl<M: Model> Checker<M> {
     ///
     /// Returns `Err` if an initial value cannot be evaluated, or if spilled states cannot be written or read.
     pub fn run(self) -> Result<Report, Error> {
-        let Self { constants, invariants, predicates, properties, search, on_progress } = self;
-        check(&Compiled::<M>::new(constants, invariants, predicates)?, &properties, &search, &*on_progress)
+        let Self {
+            constants,
+            invariants,
+            predicates,
+            properties,
+            search,
+            on_progress,
+        } = self;
+        check(
+            &Compiled::<M>::new(constants, invariants, predicates)?,
+            &properties,
+            &search,
+            &*on_progress,
+        )
     }
 }

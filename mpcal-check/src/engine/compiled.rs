@@ -22,7 +22,10 @@ use crate::model::system::{
 };
 
 /// A named predicate on a snapshot of the model's variables.
-pub(crate) type Predicate<S> = (Arc<str>, Box<dyn Fn(&S) -> Result<bool, EvalError> + Send + Sync>);
+pub(crate) type Predicate<S> = (
+    Arc<str>,
+    Box<dyn Fn(&S) -> Result<bool, EvalError> + Send + Sync>,
+);
 
 /// A [`System`] that computes successors by running the code generated for the model `M`.
 pub struct Compiled<M: Model> {
@@ -51,7 +54,15 @@ impl<M: Model> Compiled<M> {
         let components = Components::new(&M::new(&constants)?, &constants, &tables)?;
         let (width, fairness) = (components.width(), components.fairness());
         let (invariants, predicates) = (Arc::new(invariants), Arc::new(predicates));
-        Ok(Self { constants, invariants, predicates, fairness, tables, memo: Arc::default(), width })
+        Ok(Self {
+            constants,
+            invariants,
+            predicates,
+            fairness,
+            tables,
+            memo: Arc::default(),
+            width,
+        })
     }
 }
 
@@ -69,7 +80,8 @@ impl<M: Model> System for Compiled<M> {
     fn worker(&self) -> Result<Sections<M>, EvalError> {
         let model = M::new(&self.constants)?;
         let components = Components::new(&model, &self.constants, &self.tables)?;
-        let memo_client = MemoClient::new(components.variables.len()..components.width(), &self.memo);
+        let memo_client =
+            MemoClient::new(components.variables.len()..components.width(), &self.memo);
         Ok(Sections {
             model,
             components,
@@ -107,24 +119,35 @@ impl<M: Model> Worker for Sections<M> {
         visit: &mut impl FnMut(Action, &StateVector),
     ) -> Result<StateStatus, Failure> {
         self.check(state)?;
-        let status = self.memo_client.steps(state, None, &mut self.components, |_, action, next| {
-            visit(action, next);
-            Ok(())
-        })?;
+        let status =
+            self.memo_client
+                .steps(state, None, &mut self.components, |_, action, next| {
+                    visit(action, next);
+                    Ok(())
+                })?;
         Ok(self.components.status(status))
     }
 
-    fn expand<'e>(&'e mut self, states: &[&StateVector], scratch: &'e mut Expansion) -> ExpansionView<'e> {
+    fn expand<'e>(
+        &'e mut self,
+        states: &[&StateVector],
+        scratch: &'e mut Expansion,
+    ) -> ExpansionView<'e> {
         self.memo_client.prepare(states, scratch);
         for state in states {
             scratch.push(|from, steps| {
                 self.check(state)?;
-                let status = self.memo_client.list(from, state, &mut self.components, steps)?;
+                let status = self
+                    .memo_client
+                    .list(from, state, &mut self.components, steps)?;
                 Ok(self.components.status(status))
             });
             self.memo_client.list_actions(state, scratch);
         }
-        ExpansionView { expansion: scratch, deltas: self.memo_client.deltas() }
+        ExpansionView {
+            expansion: scratch,
+            deltas: self.memo_client.deltas(),
+        }
     }
 
     fn holds(&mut self, state: &StateVector, predicate: usize) -> Result<bool, Failure> {
@@ -149,7 +172,12 @@ impl<M: Model> Worker for Sections<M> {
     fn describe(&self, state: &StateVector, action: Action) -> (String, String) {
         let n = action.process as usize;
         let process = &self.components.processes[n];
-        (process.name(), process.label_of(state[self.components.variables.len() + n]).to_owned())
+        (
+            process.name(),
+            process
+                .label_of(state[self.components.variables.len() + n])
+                .to_owned(),
+        )
     }
 
     fn components(&self, state: &StateVector) -> Vec<Component> {
@@ -159,9 +187,20 @@ impl<M: Model> Worker for Sections<M> {
     fn taken(&self) -> Vec<(String, String, u64)> {
         let mut found = Vec::new();
         for (n, process) in self.components.processes.iter().enumerate() {
-            found.extend(process.labels().iter().map(|label| (process.archetype(), (*label).to_owned(), 0)));
+            found.extend(
+                process
+                    .labels()
+                    .iter()
+                    .map(|label| (process.archetype(), (*label).to_owned(), 0)),
+            );
             let taken = self.memo_client.taken(n);
-            found.extend(taken.map(|(state, count)| (process.archetype(), process.label_of(state).to_owned(), count)));
+            found.extend(taken.map(|(state, count)| {
+                (
+                    process.archetype(),
+                    process.label_of(state).to_owned(),
+                    count,
+                )
+            }));
         }
         found
     }
@@ -188,7 +227,10 @@ impl<M: Model> Sections<M> {
 
 impl Components {
     fn fairness(&self) -> Vec<Fairness> {
-        fairness_of(self.processes.iter().map(|process| process.name()), self.is_fair)
+        fairness_of(
+            self.processes.iter().map(|process| process.name()),
+            self.is_fair,
+        )
     }
 }
 
@@ -198,17 +240,28 @@ impl SectionRunner for Components {
         let variables = self.variables.len();
         self.processes[n].load(state[variables + n]);
         let process = &mut self.processes[n];
-        let mut outcomes = Outcomes { transitions: Vec::new(), failure: None, is_done: process.is_done() };
+        let mut outcomes = Outcomes {
+            transitions: Vec::new(),
+            failure: None,
+            is_done: process.is_done(),
+        };
         let (mut touched, mut path) = (Vec::new(), Vec::new());
         loop {
             let outcome = process.explore(&path);
             let section = process.section();
             let from = touched.len();
-            touched.extend(section.touched().filter_map(|cell| self.by_cell.get(&cell).copied()));
+            touched.extend(
+                section
+                    .touched()
+                    .filter_map(|cell| self.by_cell.get(&cell).copied()),
+            );
             match outcome {
                 Outcome::Taken => {
                     let all = touched[from..].iter().filter_map(|variable| {
-                        Some([u32::from(*variable), self.variables[*variable as usize].change(section)?])
+                        Some([
+                            u32::from(*variable),
+                            self.variables[*variable as usize].change(section)?,
+                        ])
                     });
                     let mut changes: Vec<_> = all.collect();
                     changes.push([(variables + n) as u32, process.state_id()]);
@@ -253,7 +306,11 @@ mod tests {
             Ok(Self(Shared::new(true)))
         }
 
-        fn spawn(&self, processes: &mut impl Spawn, is_deadlock: &Arc<bool>) -> Result<(), EvalError> {
+        fn spawn(
+            &self,
+            processes: &mut impl Spawn,
+            is_deadlock: &Arc<bool>,
+        ) -> Result<(), EvalError> {
             if **is_deadlock {
                 processes.end_is_deadlock();
             }
@@ -275,8 +332,12 @@ mod tests {
 
     #[test]
     fn termination_is_a_deadlock_only_if_the_model_says_so() {
-        let verdict =
-            |is_deadlock| checker::<EmptyModel>(is_deadlock).run().expect("the model has an initial state").verdict;
+        let verdict = |is_deadlock| {
+            checker::<EmptyModel>(is_deadlock)
+                .run()
+                .expect("the model has an initial state")
+                .verdict
+        };
         assert!(matches!(verdict(false), Verdict::Holds));
         assert!(matches!(verdict(true), Verdict::Violated(None, _)));
     }

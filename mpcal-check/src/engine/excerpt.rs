@@ -57,7 +57,9 @@ fn one_line(text: &str) -> String {
         }
         match c {
             '\\' if is_in_string => joined.extend([c].into_iter().chain(chars.next())),
-            _ if c.is_whitespace() && !is_in_string => joined.extend((!joined.ends_with(' ')).then_some(' ')),
+            _ if c.is_whitespace() && !is_in_string => {
+                joined.extend((!joined.ends_with(' ')).then_some(' '))
+            }
             _ => {
                 is_in_string ^= c == '"';
                 joined.push(c);
@@ -82,7 +84,10 @@ mod tests {
 
     #[test]
     fn lines_are_joined_and_strings_are_kept() {
-        assert_eq!(one_line("/\\ a  \\* why\n   /\\ b = \"x  \\\"\\* y\""), "/\\ a /\\ b = \"x  \\\"\\* y\"");
+        assert_eq!(
+            one_line("/\\ a  \\* why\n   /\\ b = \"x  \\\"\\* y\""),
+            "/\\ a /\\ b = \"x  \\\"\\* y\""
+        );
         assert_eq!(shortened("äöü".to_owned(), 2), "äö…");
     }
 }

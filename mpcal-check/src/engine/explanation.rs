@@ -49,7 +49,15 @@ impl Explanation {
     #[must_use]
     pub fn new(explanation: mpcal_eval::Explanation, sources: &Sources) -> Self {
         let mut steps = Vec::new();
-        for Reason { kind, location, holds, bindings, operands, .. } in explanation.reasons {
+        for Reason {
+            kind,
+            location,
+            holds,
+            bindings,
+            operands,
+            ..
+        } in explanation.reasons
+        {
             let (kind, number) = match kind {
                 ReasonKind::Definition => ("definition", None),
                 ReasonKind::Conjunct(number) => ("conjunct", Some(number)),
@@ -58,22 +66,60 @@ impl Explanation {
                 ReasonKind::Condition => ("condition", None),
                 _ => ("formula", None),
             };
-            let bindings = bindings.into_iter().map(|(name, value)| (name.to_string(), value)).collect();
-            let (excerpt, mut values) = (Excerpt::at(sources, location), named(operands, &steps, sources));
+            let bindings = bindings
+                .into_iter()
+                .map(|(name, value)| (name.to_string(), value))
+                .collect();
+            let (excerpt, mut values) = (
+                Excerpt::at(sources, location),
+                named(operands, &steps, sources),
+            );
             // A true condition such as `pc[w] = "add"` already shows its operand.
             values.retain(|(name, value)| excerpt.text != format!("{name} = {value}"));
-            steps.push(ExplanationStep { kind, number, excerpt, holds, bindings, values });
+            steps.push(ExplanationStep {
+                kind,
+                number,
+                excerpt,
+                holds,
+                bindings,
+                values,
+            });
         }
-        Self { values: named(explanation.operands, &steps, sources), steps }
+        Self {
+            values: named(explanation.operands, &steps, sources),
+            steps,
+        }
     }
 }
 
 /// Returns the source text and the value of each operand that is neither a literal nor a name that `steps` bind.
-fn named(operands: Vec<Operand>, steps: &[ExplanationStep], sources: &Sources) -> Vec<(String, Value)> {
+fn named(
+    operands: Vec<Operand>,
+    steps: &[ExplanationStep],
+    sources: &Sources,
+) -> Vec<(String, Value)> {
     let mut values = Vec::new();
-    for Operand { location, path, is_element, value, .. } in operands {
-        let part = path.iter().fold(Excerpt::at(sources, location).text, |whole, key| part_name(&whole, key));
-        let entry = (if is_element { format!("an element of {part}") } else { part }, value);
+    for Operand {
+        location,
+        path,
+        is_element,
+        value,
+        ..
+    } in operands
+    {
+        let part = path
+            .iter()
+            .fold(Excerpt::at(sources, location).text, |whole, key| {
+                part_name(&whole, key)
+            });
+        let entry = (
+            if is_element {
+                format!("an element of {part}")
+            } else {
+                part
+            },
+            value,
+        );
         let is_bound = steps.iter().any(|step| step.bindings.contains(&entry));
         if !is_bound && entry.0 != entry.1.to_string() && !values.contains(&entry) {
             values.push(entry);
@@ -84,9 +130,15 @@ fn named(operands: Vec<Operand>, steps: &[ExplanationStep], sources: &Sources) -
 
 impl fmt::Display for ExplanationStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let binding =
-            |(name, value): &(String, Value)| format!("{name} = {}", shortened(value.to_string(), MAX_BINDING_LEN));
-        let bindings = self.bindings.iter().map(binding).collect::<Vec<_>>().join(", ");
+        let binding = |(name, value): &(String, Value)| {
+            format!("{name} = {}", shortened(value.to_string(), MAX_BINDING_LEN))
+        };
+        let bindings = self
+            .bindings
+            .iter()
+            .map(binding)
+            .collect::<Vec<_>>()
+            .join(", ");
         let text = &self.excerpt.text;
         match (self.kind, self.number) {
             (kind, Some(number)) => write!(f, "in {kind} {number}"),
@@ -105,18 +157,26 @@ impl fmt::Display for Explanation {
         for step in &self.steps {
             // A conjunct shares its line with the formula that it consists of.
             match earlier.replace(step) {
-                Some(conjunct) if conjunct.number.is_some() && conjunct.excerpt.span == step.excerpt.span => {
+                Some(conjunct)
+                    if conjunct.number.is_some() && conjunct.excerpt.span == step.excerpt.span =>
+                {
                     write!(f, ", {step}")?;
                 }
                 Some(_) => write!(f, "\n    {}: {step}", step.excerpt)?,
                 None => write!(f, "    {}: {step}", step.excerpt)?,
             }
             for (name, value) in &step.values {
-                write!(f, "\n        {name} = {}", shortened(value.to_string(), MAX_BINDING_LEN))?;
+                write!(
+                    f,
+                    "\n        {name} = {}",
+                    shortened(value.to_string(), MAX_BINDING_LEN)
+                )?;
             }
         }
         writeln!(f)?;
         let text = |value: &Value| shortened(value.to_string(), MAX_OPERAND_LEN);
-        self.values.iter().try_for_each(|(name, value)| writeln!(f, "        {name} = {}", text(value)))
+        self.values
+            .iter()
+            .try_for_each(|(name, value)| writeln!(f, "        {name} = {}", text(value)))
     }
 }

@@ -27,7 +27,9 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use mpcal_compiler::diagnostic::Diagnostic;
-use mpcal_compiler::eval::{self, Fault, Predicate, Process, Program, StateView, Successors, Suspects};
+use mpcal_compiler::eval::{
+    self, Fault, Predicate, Process, Program, StateView, Successors, Suspects,
+};
 use mpcal_compiler::{Compilation, Sources, Span};
 use mpcal_values::{EvalError, Value};
 use parking_lot::Mutex;
@@ -41,7 +43,9 @@ use crate::engine::code::Code;
 use crate::engine::memo::{MemoTable, Outcomes, StateDelta};
 use crate::engine::specification::SetupError;
 use crate::model::report::Report;
-use crate::model::system::{fairness_of, Component, ComponentValue, Failure, Fairness, StateVector, System};
+use crate::model::system::{
+    fairness_of, Component, ComponentValue, Failure, Fairness, StateVector, System,
+};
 use crate::search::limits::Progress;
 use crate::search::liveness::Property;
 use crate::search::{check_continuing, Details, Error, SearchOptions};
@@ -203,7 +207,8 @@ impl Interpreted {
     ///
     /// Fails in the same cases as [`new`](Self::new) and [`with_code`](Self::with_code).
     pub fn with_warnings(compilation: &Compilation, code: Option<Code>) -> Result<Self, String> {
-        let system = Self::of(Program::watching(compilation)?, compilation, code, true)?.without_unsound_liveness()?;
+        let system = Self::of(Program::watching(compilation)?, compilation, code, true)?
+            .without_unsound_liveness()?;
         if system.shared.code.is_some() {
             system.with_checked_code()
         } else {
@@ -220,19 +225,27 @@ impl Interpreted {
     pub fn if_supported(compilation: &Compilation) -> Result<Self, SetupError> {
         let program = Program::watching(compilation).map_err(SetupError::Configuration)?;
         if let Some(limitation) = program.limitation() {
-            return Err(SetupError::Unsupported(describe_fault(compilation.sources(), &limitation)));
+            return Err(SetupError::Unsupported(describe_fault(
+                compilation.sources(),
+                &limitation,
+            )));
         }
-        let system = Self::of(program, compilation, None, true).map_err(SetupError::Configuration)?;
+        let system =
+            Self::of(program, compilation, None, true).map_err(SetupError::Configuration)?;
         // Liveness under `SYMMETRY` or `VIEW` can have a wrong verdict, so the user must ask for that.
         match system.constrained_liveness() {
             Some(reason) => Err(SetupError::Unsupported(reason)),
-            None => system.without_unsound_liveness().map_err(SetupError::Configuration),
+            None => system
+                .without_unsound_liveness()
+                .map_err(SetupError::Configuration),
         }
     }
 
     fn with_checked_code(self) -> Result<Self, String> {
         self.check_compilable()?;
-        Engine::new(&self.shared).and_then(|engine| engine.check_start()).map_err(|why| format!("error: {why}"))?;
+        Engine::new(&self.shared)
+            .and_then(|engine| engine.check_start())
+            .map_err(|why| format!("error: {why}"))?;
         Ok(self)
     }
 
@@ -256,7 +269,10 @@ impl Interpreted {
     /// Returns a message if a property needs procedure state that the generated code does not keep.
     pub fn check_compilable(&self) -> Result<(), String> {
         let program = &self.shared.program;
-        let Some((name, why)) = program.hidden_procedure().filter(|_| program.observes_procedures()) else {
+        let Some((name, why)) = program
+            .hidden_procedure()
+            .filter(|_| program.observes_procedures())
+        else {
             return Ok(());
         };
         Err(format!("error: only the interpreter can check this configuration: it refers to the state of the procedure {name}, which {why}"))
@@ -282,8 +298,12 @@ impl Interpreted {
     #[must_use]
     pub fn property_names(&self) -> Vec<&str> {
         let all = self.shared.predicates.iter().enumerate();
-        let constraints =
-            [&self.shared.constraints[..], &self.shared.action_constraints, self.shared.idle.as_slice()].concat();
+        let constraints = [
+            &self.shared.constraints[..],
+            &self.shared.action_constraints,
+            self.shared.idle.as_slice(),
+        ]
+        .concat();
         let asked = all.filter(|(at, _)| !constraints.contains(at));
         let mut names: Vec<_> = asked.map(|(_, predicate)| &*predicate.name).collect();
         names.dedup();
@@ -301,9 +321,14 @@ impl Interpreted {
     /// # Errors
     ///
     /// Fails in the same cases as [`check`](crate::check).
-    pub fn check(&self, search: &SearchOptions, on_progress: &(dyn Fn(Progress) + Sync)) -> Result<Report, Error> {
+    pub fn check(
+        &self,
+        search: &SearchOptions,
+        on_progress: &(dyn Fn(Progress) + Sync),
+    ) -> Result<Report, Error> {
         *self.warnings_file.lock() = search.keep.as_ref().map(|keep| warnings::path(&keep.file));
-        let (report, details) = check_continuing(self, &self.properties, search, None, on_progress)?;
+        let (report, details) =
+            check_continuing(self, &self.properties, search, None, on_progress)?;
         *self.details.lock() = details;
         Ok(report)
     }
@@ -328,13 +353,27 @@ impl ModelContext {
     /// A state vector starts with the global variables and ends with the processes. Between them, generated code may
     /// have extra components that each hold one part of a process.
     fn component(&self, process: usize) -> usize {
-        self.code.as_ref().map_or(self.globals.len(), |code| code.cell_count) + process
+        self.code
+            .as_ref()
+            .map_or(self.globals.len(), |code| code.cell_count)
+            + process
     }
 
     /// Encodes `state` as a state vector, by replacing each value with the id that the interpreter's interners give it.
     fn row(&self, state: &StateView<'_>) -> Vec<u32> {
-        let globals = self.globals.iter().zip(&state.globals).map(|(values, value)| values.number(value));
-        globals.chain(self.processes.iter().zip(&state.processes).map(|(states, own)| states.number(own))).collect()
+        let globals = self
+            .globals
+            .iter()
+            .zip(&state.globals)
+            .map(|(values, value)| values.number(value));
+        globals
+            .chain(
+                self.processes
+                    .iter()
+                    .zip(&state.processes)
+                    .map(|(states, own)| states.number(own)),
+            )
+            .collect()
     }
 
     /// Decodes the state vector `row` into the values of the global variables and the local states of the processes.
@@ -343,31 +382,56 @@ impl ModelContext {
     fn seen(&self, row: &StateVector) -> StateView<'_> {
         let (globals, processes) = row.split_at(self.globals.len());
         StateView {
-            globals: self.globals.iter().zip(globals).map(|(values, number)| values.value(*number)).collect(),
-            processes: self.processes.iter().zip(processes).map(|(states, number)| states.value(*number)).collect(),
+            globals: self
+                .globals
+                .iter()
+                .zip(globals)
+                .map(|(values, number)| values.value(*number))
+                .collect(),
+            processes: self
+                .processes
+                .iter()
+                .zip(processes)
+                .map(|(states, number)| states.value(*number))
+                .collect(),
             stale: Vec::new(),
         }
     }
 
     /// Returns the values of the global variables in `state`.
     fn values(&self, state: &StateVector) -> Vec<Value> {
-        self.globals.iter().zip(state).map(|(values, number)| values.value(*number).clone()).collect()
+        self.globals
+            .iter()
+            .zip(state)
+            .map(|(values, number)| values.value(*number).clone())
+            .collect()
     }
 
     /// Returns the display name of `process`, such as `Client(1)`, made of the archetype and the process id.
     fn name(&self, process: &Process) -> String {
         let archetype = self.program.archetype(process);
-        process.id().map_or_else(|| archetype.to_owned(), |id| format!("{archetype}({id})"))
+        process
+            .id()
+            .map_or_else(|| archetype.to_owned(), |id| format!("{archetype}({id})"))
     }
 
     /// Converts a state to named components for display.
-    fn components(&self, StateView { globals, processes, .. }: &StateView<'_>) -> Vec<Component> {
+    fn components(
+        &self,
+        StateView {
+            globals, processes, ..
+        }: &StateView<'_>,
+    ) -> Vec<Component> {
         let globals = self.program.globals().zip(globals);
-        let globals = globals
-            .map(|(name, value)| Component { name: name.to_owned(), value: ComponentValue::Value((*value).clone()) });
+        let globals = globals.map(|(name, value)| Component {
+            name: name.to_owned(),
+            value: ComponentValue::Value((*value).clone()),
+        });
         let processes = processes.iter().map(|process| {
             let variables = self.program.variables(process);
-            let variables = variables.map(|(name, value)| (name.to_owned(), value.clone())).collect();
+            let variables = variables
+                .map(|(name, value)| (name.to_owned(), value.clone()))
+                .collect();
             Component {
                 name: self.name(process),
                 value: ComponentValue::Process(process.label().to_owned(), variables),
@@ -397,12 +461,18 @@ impl ModelContext {
         let at = self.globals.len() + n;
         let globals = self.values(state);
         let process = self.processes[n].value(state[at]);
-        let Successors { touched, ways, fault } = self.program.run(&globals, process);
+        let Successors {
+            touched,
+            ways,
+            fault,
+        } = self.program.run(&globals, process);
         let way = |way: eval::Transition| {
-            let globals = way
-                .globals
-                .iter()
-                .map(|(place, value)| [u32::from(*place), self.globals[*place as usize].number(value)]);
+            let globals = way.globals.iter().map(|(place, value)| {
+                [
+                    u32::from(*place),
+                    self.globals[*place as usize].number(value),
+                ]
+            });
             let own = [at as u32, self.processes[n].number(&way.process)];
             StateDelta::new(state, globals.chain([own]).collect())
         };
@@ -410,7 +480,14 @@ impl ModelContext {
             let (name, label) = (self.name(process), process.label());
             Failure::Step(format!("{name} at {label}: {}", self.message(&fault)).into())
         });
-        (touched, Outcomes { transitions: ways.into_iter().map(way).collect(), failure, is_done: process.has_ended() })
+        (
+            touched,
+            Outcomes {
+                transitions: ways.into_iter().map(way).collect(),
+                failure,
+                is_done: process.has_ended(),
+            },
+        )
     }
 }
 
@@ -418,7 +495,9 @@ impl ModelContext {
 fn describe_fault(sources: &Sources, fault: &Fault) -> String {
     let place = |span| file_and_line(sources, span);
     match (fault.at.map(place), fault.used_at.map(place)) {
-        (Some(at), Some(used_at)) if at != used_at => format!("{at}: {}; used at {used_at}", fault.message),
+        (Some(at), Some(used_at)) if at != used_at => {
+            format!("{at}: {}; used at {used_at}", fault.message)
+        }
         (Some(at), _) => format!("{at}: {}", fault.message),
         (None, _) => fault.message.clone(),
     }
@@ -434,7 +513,8 @@ impl System for Interpreted {
     type Worker = Sections;
 
     fn width(&self) -> usize {
-        self.shared.component(self.shared.processes.len()) + usize::from(self.shared.exclusion_component().is_some())
+        self.shared.component(self.shared.processes.len())
+            + usize::from(self.shared.exclusion_component().is_some())
     }
 
     fn worker(&self) -> Result<Sections, EvalError> {
@@ -442,7 +522,11 @@ impl System for Interpreted {
     }
 
     fn fairness(&self) -> Vec<Fairness> {
-        let names = self.shared.first.iter().map(|process| self.shared.name(process));
+        let names = self
+            .shared
+            .first
+            .iter()
+            .map(|process| self.shared.name(process));
         fairness_of(names, self.shared.program.is_fair())
     }
 
@@ -451,13 +535,19 @@ impl System for Interpreted {
     }
 
     fn keep(&self) -> Option<Vec<u8>> {
-        self.warnings_file.lock().iter().for_each(|path| warnings::save(&self.shared, path));
+        self.warnings_file
+            .lock()
+            .iter()
+            .for_each(|path| warnings::save(&self.shared, path));
         self.save_flags(checkpoint::save(&self.shared)?)
     }
 
     fn recall(&self, saved: &[u8], greatest: &StateVector) -> Result<(), String> {
         self.restore_flags(checkpoint::restore(&self.shared, saved, greatest)?);
-        self.warnings_file.lock().iter().for_each(|path| warnings::restore(&self.shared, path));
+        self.warnings_file
+            .lock()
+            .iter()
+            .for_each(|path| warnings::restore(&self.shared, path));
         Ok(())
     }
 

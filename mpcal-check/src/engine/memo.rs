@@ -58,12 +58,20 @@ impl MemoTable {
     /// `processes` is the range of state-vector indices that hold the processes' local states.
     fn current(&self, processes: Range<usize>) -> Arc<MemoGeneration> {
         let mut current = self.0.lock();
-        current.upgrade().filter(|generation| !generation.is_full()).unwrap_or_else(|| {
-            let caches = processes.map(|component| LockedCache(RwLock::new(TransitionCache::new(component)))).collect();
-            let generation = Arc::new(MemoGeneration { caches, ..MemoGeneration::default() });
-            *current = Arc::downgrade(&generation);
-            generation
-        })
+        current
+            .upgrade()
+            .filter(|generation| !generation.is_full())
+            .unwrap_or_else(|| {
+                let caches = processes
+                    .map(|component| LockedCache(RwLock::new(TransitionCache::new(component))))
+                    .collect();
+                let generation = Arc::new(MemoGeneration {
+                    caches,
+                    ..MemoGeneration::default()
+                });
+                *current = Arc::downgrade(&generation);
+                generation
+            })
     }
 }
 
@@ -148,7 +156,9 @@ impl MemoClient {
     /// Returns the coverage counts of process `n`. Each item is the id of one of the process's local states, and the
     /// number of steps taken from that local state. Counts of 0 are omitted.
     pub(crate) fn taken(&self, n: usize) -> impl Iterator<Item = (u32, u64)> + '_ {
-        (0..).zip(self.taken[n].iter().copied()).filter(|(_, count)| *count > 0)
+        (0..)
+            .zip(self.taken[n].iter().copied())
+            .filter(|(_, count)| *count > 0)
     }
 
     /// Calls `visit` for each successor of `state`, and returns a status that says if all processes have terminated.
@@ -177,7 +187,14 @@ impl MemoClient {
             for (way, delta) in (0..).zip(deltas) {
                 state.clone_into(&mut self.next);
                 self.deltas.changes(delta).apply(&mut self.next);
-                visit(runner, Action { process: n as u32, way }, &mut self.next)?;
+                visit(
+                    runner,
+                    Action {
+                        process: n as u32,
+                        way,
+                    },
+                    &mut self.next,
+                )?;
             }
             may_end &= end?;
         }
@@ -193,10 +210,16 @@ impl MemoClient {
         out.clear();
         let Some(first) = states.first() else { return };
         self.rows.clear();
-        states.iter().for_each(|state| self.rows.extend_from_slice(state));
+        states
+            .iter()
+            .for_each(|state| self.rows.extend_from_slice(state));
         fingerprints_of(&self.rows, first.len(), &mut out.keys, &mut self.changed);
-        self.successors.resize(states.len() * self.processes.len(), SuccessorsId::MISSING);
-        let own = self.successors.chunks_exact_mut(states.len()).zip(&mut self.taken);
+        self.successors
+            .resize(states.len() * self.processes.len(), SuccessorsId::MISSING);
+        let own = self
+            .successors
+            .chunks_exact_mut(states.len())
+            .zip(&mut self.taken);
         for (LockedCache(cache), (successors, taken)) in self.generation.caches.iter().zip(own) {
             let cache = cache.read();
             cache.find_all(states, &self.changed, &mut self.lookups, successors);
@@ -222,7 +245,9 @@ impl MemoClient {
             // The fast path handles consecutive processes whose successors are cached inline. The first process that
             // needs more takes the slow path below, and then the loop continues.
             let all = &self.successors[..];
-            let left = self.taken[n..].iter_mut().zip(&state[self.processes.start + n..]);
+            let left = self.taken[n..]
+                .iter_mut()
+                .zip(&state[self.processes.start + n..]);
             let usual = left.map_while(|(taken, process)| {
                 let known = all[n * prepared + from as usize];
                 let (first, count) = known.inline_range()?;
@@ -253,11 +278,21 @@ impl MemoClient {
             let known = match self.successors[n * self.changed.len() + from] {
                 // The remaining processes have no transitions, or have not run because of a failure.
                 _ if out.actions.len() == end => return,
-                SuccessorsId::MISSING => self.buffers[n].find(state[self.processes.start + n], state),
+                SuccessorsId::MISSING => {
+                    self.buffers[n].find(state[self.processes.start + n], state)
+                }
                 known => Some(known),
             };
-            let count = self.generation.overflow.get(known.expect("`list` has cached the successors")).0.count();
-            out.actions.extend((0..count as u32).map(|way| Action { process: n as u32, way }));
+            let count = self
+                .generation
+                .overflow
+                .get(known.expect("`list` has cached the successors"))
+                .0
+                .count();
+            out.actions.extend((0..count as u32).map(|way| Action {
+                process: n as u32,
+                way,
+            }));
         }
     }
 
@@ -282,8 +317,11 @@ impl MemoClient {
         runner: &mut impl SectionRunner,
     ) -> SuccessorsId {
         let process = state[self.processes.start + n];
-        let successors =
-            if successors == SuccessorsId::MISSING { self.buffers[n].find(process, state) } else { Some(successors) };
+        let successors = if successors == SuccessorsId::MISSING {
+            self.buffers[n].find(process, state)
+        } else {
+            Some(successors)
+        };
         let successors = successors.unwrap_or_else(|| {
             let (touched, outcomes) = runner.run(n, state);
             let successors = self.generation.overflow.push(outcomes, &mut self.deltas);
@@ -307,12 +345,18 @@ impl MemoClient {
         for waits in [false, true] {
             let all = self.generation.caches.iter().zip(&mut self.buffers);
             for (LockedCache(cache), buffer) in all.filter(|(_, buffer)| !buffer.is_empty()) {
-                let Some(mut cache) = (if waits { Some(cache.write()) } else { cache.try_write() }) else {
+                let Some(mut cache) = (if waits {
+                    Some(cache.write())
+                } else {
+                    cache.try_write()
+                }) else {
                     continue;
                 };
                 let before = cache.bytes();
                 cache.publish(buffer);
-                self.generation.bytes.fetch_add(cache.bytes() - before, Ordering::Relaxed);
+                self.generation
+                    .bytes
+                    .fetch_add(cache.bytes() - before, Ordering::Relaxed);
                 buffer.clear();
             }
         }

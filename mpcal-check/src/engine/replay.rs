@@ -47,17 +47,26 @@ pub enum Replayed {
 /// Returns a message if the text is not a behaviour of this model, because it starts in a different state or names an
 /// unknown label.
 pub fn replay<M: Model>(constants: M::Constants, behaviour: &str) -> Result<Replayed, String> {
-    let system = Compiled::<M>::new(constants, Vec::new(), Vec::new()).map_err(|error| error.to_string())?;
+    let system =
+        Compiled::<M>::new(constants, Vec::new(), Vec::new()).map_err(|error| error.to_string())?;
     let mut worker = system.worker().map_err(|error| error.to_string())?;
-    let (initial, labels) = (system.initial().map_err(|error| error.to_string())?, worker.taken());
+    let (initial, labels) = (
+        system.initial().map_err(|error| error.to_string())?,
+        worker.taken(),
+    );
     let mut states = states(behaviour).into_iter();
     let Some((_, first)) = states.next() else {
         return Err("the behaviour has no state: expected the line `1: initial state`".to_owned());
     };
     // Several states can have the same text, so all states that match the behaviour so far are tracked.
-    let mut candidates: Vec<_> =
-        initial.chunks(system.width()).map(|row| (row.to_vec(), State::of(&worker, None, row))).collect();
-    let alternatives: BTreeSet<_> = candidates.iter().map(|(_, state)| state.since(None).to_string()).collect();
+    let mut candidates: Vec<_> = initial
+        .chunks(system.width())
+        .map(|row| (row.to_vec(), State::of(&worker, None, row)))
+        .collect();
+    let alternatives: BTreeSet<_> = candidates
+        .iter()
+        .map(|(_, state)| state.since(None).to_string())
+        .collect();
     candidates.retain(|(_, state)| matches_text(state, None, &first));
     if candidates.is_empty() {
         return Err(missed(1, "initial state", &first, &alternatives));
@@ -67,25 +76,41 @@ pub fn replay<M: Model>(constants: M::Constants, behaviour: &str) -> Result<Repl
             step.starts_with(archetype) && step.ends_with(&format!(" takes {label}"))
         };
         if !labels.iter().any(is_label) {
-            return Err(format!("state {number}: `{step}` does not name a label of the model"));
+            return Err(format!(
+                "state {number}: `{step}` does not name a label of the model"
+            ));
         }
         let (mut next, mut alternatives) = (Vec::new(), BTreeSet::new());
         for (row, earlier) in &candidates {
             let mut found = Vec::new();
-            let failed = worker.steps(row, &mut |action, row| found.push((action, row.to_vec()))).err();
+            let failed = worker
+                .steps(row, &mut |action, row| found.push((action, row.to_vec())))
+                .err();
             alternatives.extend(failed.map(|failure| failure.to_string()));
             for (action, to) in found {
                 let state = State::of(&worker, Some((row, action)), &to);
-                let taken = state.step.as_ref().map(|(process, label)| format!("{process} takes {label}"));
+                let taken = state
+                    .step
+                    .as_ref()
+                    .map(|(process, label)| format!("{process} takes {label}"));
                 if taken.as_ref() == Some(&step) && matches_text(&state, Some(earlier), &expected) {
                     next.push((to, state));
                 } else {
-                    alternatives.insert(format!("{}\n{}", taken.unwrap_or_default(), state.since(Some(earlier))));
+                    alternatives.insert(format!(
+                        "{}\n{}",
+                        taken.unwrap_or_default(),
+                        state.since(Some(earlier))
+                    ));
                 }
             }
         }
         if next.is_empty() {
-            return Ok(Replayed::Missed(missed(number, &step, &expected, &alternatives)));
+            return Ok(Replayed::Missed(missed(
+                number,
+                &step,
+                &expected,
+                &alternatives,
+            )));
         }
         candidates = next;
     }
@@ -102,7 +127,10 @@ pub fn replay<M: Model>(constants: M::Constants, behaviour: &str) -> Result<Repl
 }
 
 fn missed(number: usize, step: &str, expected: &str, alternatives: &BTreeSet<String>) -> String {
-    let alternatives: String = alternatives.iter().map(|other| format!("{other}\n")).collect();
+    let alternatives: String = alternatives
+        .iter()
+        .map(|other| format!("{other}\n"))
+        .collect();
     format!(
         "state {number} is not reached: {step}\n{expected}\nThe code can reach these states instead:\n{alternatives}"
     )
@@ -113,7 +141,9 @@ fn missed(number: usize, step: &str, expected: &str, alternatives: &BTreeSet<Str
 fn states(behaviour: &str) -> Vec<(String, String)> {
     let mut states: Vec<(String, String)> = Vec::new();
     for line in behaviour.lines().map(str::trim_end) {
-        let step = line.split_once(": ").filter(|(number, _)| number.parse() == Ok(states.len() + 1));
+        let step = line
+            .split_once(": ")
+            .filter(|(number, _)| number.parse() == Ok(states.len() + 1));
         match (step, states.last_mut()) {
             (Some((_, step)), _) => states.push((step.to_owned(), String::new())),
             (None, Some((_, text))) => *text += &format!("{}\n", line.trim_start()),
@@ -131,7 +161,11 @@ fn states(behaviour: &str) -> Vec<(String, String)> {
 fn matches_text(state: &State, earlier: Option<&State>, expected: &str) -> bool {
     let text = state.since(earlier).to_string();
     let sorted = |lines: &str| {
-        lines.lines().map(|line| line.trim().to_owned()).filter(|line| !line.is_empty()).collect::<BTreeSet<_>>()
+        lines
+            .lines()
+            .map(|line| line.trim().to_owned())
+            .filter(|line| !line.is_empty())
+            .collect::<BTreeSet<_>>()
     };
     sorted(&text) == sorted(expected)
 }

@@ -215,7 +215,9 @@ fn span(Location { start, end }: Location) -> Span {
 
 /// Formats a message with the file, line and column of its location.
 fn located(sources: &Sources, location: Option<Location>, message: &str) -> String {
-    let Some(at) = location.map(span) else { return message.to_owned() };
+    let Some(at) = location.map(span) else {
+        return message.to_owned();
+    };
     let file = sources.file(at);
     let (line, column) = file.line_column(at.start);
     format!("{}:{line}:{column}: {message}", file.path)
@@ -235,7 +237,9 @@ fn is_safety(program: &Program, temporal: &Temporal, is_positive: bool) -> bool 
     match temporal {
         Temporal::Predicate(predicate) => !program.is_step_predicate(*predicate),
         Temporal::Not(inner) => is_safety(program, inner, !is_positive),
-        Temporal::All(parts) => parts.iter().all(|part| is_safety(program, part, is_positive)),
+        Temporal::All(parts) => parts
+            .iter()
+            .all(|part| is_safety(program, part, is_positive)),
         Temporal::Always(inner) => is_positive && is_safety(program, inner, true),
     }
 }
@@ -253,7 +257,11 @@ impl SpecificationContext {
         if error.kind == ErrorKind::Stopped {
             self.stop_reason.get_or_init(|| error.message.clone());
         }
-        self.errors.lock().extend(error.location.map(|at| (located(&self.sources, Some(at), &error.message), at)));
+        self.errors.lock().extend(
+            error
+                .location
+                .map(|at| (located(&self.sources, Some(at), &error.message), at)),
+        );
         located(&self.sources, error.location, &error.message)
     }
 
@@ -271,34 +279,63 @@ impl Specification {
     ///
     /// Fails if `compilation` has errors or no configuration, if an assumption does not hold, or if the configuration
     /// names a formula that cannot be checked.
-    pub fn new(compilation: &SpecCompilation, options: SpecificationOptions) -> Result<Self, SetupError> {
-        let spec = compilation.shared_spec().ok_or_else(|| match compilation.has_errors() {
-            true => SetupError::Configuration(compilation.report(false)),
-            false => SetupError::Configuration("the specification has no configuration".to_owned()),
-        })?;
-        let SpecificationOptions { seed, limits, memory, host, alias, is_simulation, finds_vacuity, .. } = options;
+    pub fn new(
+        compilation: &SpecCompilation,
+        options: SpecificationOptions,
+    ) -> Result<Self, SetupError> {
+        let spec = compilation
+            .shared_spec()
+            .ok_or_else(|| match compilation.has_errors() {
+                true => SetupError::Configuration(compilation.report(false)),
+                false => {
+                    SetupError::Configuration("the specification has no configuration".to_owned())
+                }
+            })?;
+        let SpecificationOptions {
+            seed,
+            limits,
+            memory,
+            host,
+            alias,
+            is_simulation,
+            finds_vacuity,
+            ..
+        } = options;
         let recorder = host.map(|host| Arc::new(RecordingHost::new(host, &spec.names)));
         let host = recorder.clone().map(|host| host as Arc<dyn Host>);
         let mut own = mpcal_eval::Options::default();
         (own.seed, own.memory, own.host, own.is_simulation) = (seed, memory, host, is_simulation);
-        (own.deadline, own.interrupt) =
-            (limits.time.and_then(|time| Instant::now().checked_add(time)), limits.interrupt);
+        (own.deadline, own.interrupt) = (
+            limits
+                .time
+                .and_then(|time| Instant::now().checked_add(time)),
+            limits.interrupt,
+        );
         own.has_probes = finds_vacuity;
         own.mutes_setup = options.mutes_setup;
         let mut named_properties = options.system_properties.clone();
-        named_properties.retain(|key, _| spec.names.iter().any(|name| name.strip_prefix("-D").unwrap_or(name) == key));
+        named_properties.retain(|key, _| {
+            spec.names
+                .iter()
+                .any(|name| name.strip_prefix("-D").unwrap_or(name) == key)
+        });
         own.properties = options.system_properties;
-        own.model_values = compilation.configuration().map(|parsed| parsed.model_values()).unwrap_or_default();
+        own.model_values = compilation
+            .configuration()
+            .map(|parsed| parsed.model_values())
+            .unwrap_or_default();
         let sources = compilation.sources();
         let program = Program::new(&spec, own).map_err(|error| {
-            let convert = |error: mpcal_eval::Error, class: fn(String) -> SetupError| match error.kind {
-                ErrorKind::Stopped => SetupError::Stopped(error.message),
-                _ => class(located(sources, error.location, &error.message)),
-            };
+            let convert =
+                |error: mpcal_eval::Error, class: fn(String) -> SetupError| match error.kind {
+                    ErrorKind::Stopped => SetupError::Stopped(error.message),
+                    _ => class(located(sources, error.location, &error.message)),
+                };
             match error {
-                mpcal_eval::SetupError::FalseAssumption(at) => {
-                    SetupError::FalseAssumption(span(at), located(sources, Some(at), "this assumption is false"))
-                }
+                mpcal_eval::SetupError::FalseAssumption(at) => SetupError::FalseAssumption(
+                    span(at),
+                    located(sources, Some(at), "this assumption is false"),
+                ),
                 mpcal_eval::SetupError::Assumption(error) => convert(error, SetupError::Assumption),
                 mpcal_eval::SetupError::Tautology(error) => convert(error, SetupError::Tautology),
                 mpcal_eval::SetupError::Formula(error) => convert(error, SetupError::Configuration),
@@ -306,22 +343,41 @@ impl Specification {
             }
         })?;
         let program = Arc::new(program);
-        let history = SearchTree::attach(&spec, &program, sources, is_simulation || options.names_actions);
+        let history = SearchTree::attach(
+            &spec,
+            &program,
+            sources,
+            is_simulation || options.names_actions,
+        );
 
         let checks = program.checks();
-        let property = |(name, own): &(Arc<str>, Temporal)| Property { name: name.clone(), formula: formula(own) };
+        let property = |(name, own): &(Arc<str>, Temporal)| Property {
+            name: name.clone(),
+            formula: formula(own),
+        };
         let properties: Vec<Property> = checks.liveness.iter().map(property).collect();
-        let is_constrained = !checks.constraints.is_empty() || !checks.action_constraints.is_empty();
+        let is_constrained =
+            !checks.constraints.is_empty() || !checks.action_constraints.is_empty();
         let marks_excluded = is_constrained && program.identifies_states() && !is_simulation;
         let marks_initial = program.width() == 0
             || marks_excluded
-            || [&checks.initial, &checks.constraints, &checks.possibilities].iter().any(|list| !list.is_empty());
+            || [&checks.initial, &checks.constraints, &checks.possibilities]
+                .iter()
+                .any(|list| !list.is_empty());
         let reads_queue = program.is_stateful() && spec.names.iter().any(|name| &**name == "queue");
         let formulas = properties.iter().map(|property| &property.formula);
-        let queue = reads_queue.then(|| Mutex::new(QueueTracker::new(formulas, |at| program.is_step_predicate(at))));
+        let queue = reads_queue.then(|| {
+            Mutex::new(QueueTracker::new(formulas, |at| {
+                program.is_step_predicate(at)
+            }))
+        });
         let context = SpecificationContext {
             sources: sources.clone(),
-            max_level: if program.is_stateful() { Some(EXCLUDED - 2) } else { marks_initial.then_some(2) },
+            max_level: if program.is_stateful() {
+                Some(EXCLUDED - 2)
+            } else {
+                marks_initial.then_some(2)
+            },
             has_view: spec.view.is_some() && !is_simulation,
             marks_excluded,
             initial_exclusions: Mutex::default(),
@@ -329,14 +385,22 @@ impl Specification {
             is_breadth_first: AtomicBool::new(false),
             mutes_revisits: AtomicBool::new(false),
             expanded: Mutex::default(),
-            witness_counts: checks.possibilities.iter().map(|_| AtomicU64::new(0)).collect(),
+            witness_counts: checks
+                .possibilities
+                .iter()
+                .map(|_| AtomicU64::new(0))
+                .collect(),
             queue,
             stop_reason: OnceLock::new(),
             is_continuing: AtomicBool::new(false),
             violations: ViolationQueue::default(),
             uses_stack: options.uses_stack,
             history,
-            coverage: program.labels().filter(|_| options.counts_actions).map(|_| ActionCounters::default()).collect(),
+            coverage: program
+                .labels()
+                .filter(|_| options.counts_actions)
+                .map(|_| ActionCounters::default())
+                .collect(),
             errors: Mutex::default(),
             program,
         };
@@ -365,7 +429,11 @@ impl Specification {
     /// # Errors
     ///
     /// Fails in the same cases as [`check`](crate::check).
-    pub fn check(&self, search: &SearchOptions, on_progress: &(dyn Fn(Progress) + Sync)) -> Result<Report, Error> {
+    pub fn check(
+        &self,
+        search: &SearchOptions,
+        on_progress: &(dyn Fn(Progress) + Sync),
+    ) -> Result<Report, Error> {
         self.search(search, None, on_progress)
     }
 
@@ -384,8 +452,15 @@ impl Specification {
         on_progress: &(dyn Fn(Progress) + Sync),
         on_violation: &(dyn Fn(&Failure, &[State]) + Sync),
     ) -> Result<Report, Error> {
-        let continuation = Continuation { queue: &self.context.violations, on_violation };
-        self.search(search, matches!(search.way, Strategy::BreadthFirst).then_some(continuation), on_progress)
+        let continuation = Continuation {
+            queue: &self.context.violations,
+            on_violation,
+        };
+        self.search(
+            search,
+            matches!(search.way, Strategy::BreadthFirst).then_some(continuation),
+            on_progress,
+        )
     }
 
     fn search(
@@ -394,17 +469,30 @@ impl Specification {
         continuation: Option<Continuation<'_>>,
         on_progress: &(dyn Fn(Progress) + Sync),
     ) -> Result<Report, Error> {
-        self.context.is_continuing.store(continuation.is_some(), Ordering::Relaxed);
-        let threads = if self.context.program.is_stateful() { 1 } else { search.threads };
-        self.context.is_breadth_first.store(matches!(search.way, Strategy::BreadthFirst), Ordering::Relaxed);
+        self.context
+            .is_continuing
+            .store(continuation.is_some(), Ordering::Relaxed);
+        let threads = if self.context.program.is_stateful() {
+            1
+        } else {
+            search.threads
+        };
+        self.context.is_breadth_first.store(
+            matches!(search.way, Strategy::BreadthFirst),
+            Ordering::Relaxed,
+        );
 
         let has_effects = self.context.program.effective_seed().is_some();
-        self.context
-            .mutes_revisits
-            .store(has_effects && matches!(search.way, Strategy::DepthFirst(_)), Ordering::Relaxed);
+        self.context.mutes_revisits.store(
+            has_effects && matches!(search.way, Strategy::DepthFirst(_)),
+            Ordering::Relaxed,
+        );
         self.context.expanded.lock().clear();
 
-        let search = SearchOptions { threads, ..search.clone() };
+        let search = SearchOptions {
+            threads,
+            ..search.clone()
+        };
         let (report, details) = match self.context.is_stack_search() {
             true => stack::check(self, &search, continuation, on_progress)?,
             false => check_continuing(self, &self.properties, &search, continuation, on_progress)?,
@@ -421,16 +509,30 @@ impl Specification {
     ///
     /// Returns [`Failure::Invariant`] with the name of an entry that does not hold, or the error of its evaluation.
     pub fn check_postconditions(&self, report: &Report) -> Result<(), Failure> {
-        if matches!(report.verdict, Verdict::Violated(Some(Failure::Evaluation(..) | Failure::Step(_)), _)) {
+        if matches!(
+            report.verdict,
+            Verdict::Violated(Some(Failure::Evaluation(..) | Failure::Step(_)), _)
+        ) {
             return Ok(());
         }
 
-        let SpecificationContext { program, witness_counts, .. } = &*self.context;
-        let counts = witness_counts.iter().map(|count| count.load(Ordering::Relaxed));
+        let SpecificationContext {
+            program,
+            witness_counts,
+            ..
+        } = &*self.context;
+        let counts = witness_counts
+            .iter()
+            .map(|count| count.load(Ordering::Relaxed));
         let mut possibilities = program.checks().possibilities.iter().zip(counts);
         if !witness_counts.is_empty() {
-            let entry = |(check, count): (&Check, u64)| (Value::Str((*check.name).into()), Value::Int(count as i64));
-            program.set_register(WITNESS_REGISTER, Value::function(possibilities.clone().map(entry).collect()));
+            let entry = |(check, count): (&Check, u64)| {
+                (Value::Str((*check.name).into()), Value::Int(count as i64))
+            };
+            program.set_register(
+                WITNESS_REGISTER,
+                Value::function(possibilities.clone().map(entry).collect()),
+            );
         }
         program.update_statistics(|statistics| {
             (statistics.generated, statistics.distinct) = (report.generated, report.distinct);
@@ -442,19 +544,30 @@ impl Specification {
 
         let mut evaluator = Evaluator::new(program.clone());
         for check in &program.checks().postconditions {
-            if !evaluator.holds(check.predicate).map_err(|error| self.context.failure(&check.name, &error))? {
+            if !evaluator
+                .holds(check.predicate)
+                .map_err(|error| self.context.failure(&check.name, &error))?
+            {
                 return Err(Failure::Invariant(check.name.clone()));
             }
         }
-        let missing = possibilities.find(|(_, count)| *count == 0 && matches!(report.verdict, Verdict::Holds));
-        missing.map_or(Ok(()), |(check, _)| Err(Failure::Invariant(check.name.clone())))
+        let missing = possibilities
+            .find(|(_, count)| *count == 0 && matches!(report.verdict, Verdict::Holds));
+        missing.map_or(Ok(()), |(check, _)| {
+            Err(Failure::Invariant(check.name.clone()))
+        })
     }
 
     /// Returns the names of the invariants and properties that are checked, each once.
     #[must_use]
     pub fn property_names(&self) -> Vec<&str> {
         let checks = self.context.program.checks();
-        let safety = checks.invariants.iter().chain(&checks.initial).chain(&checks.steps).map(|check| &*check.name);
+        let safety = checks
+            .invariants
+            .iter()
+            .chain(&checks.initial)
+            .chain(&checks.steps)
+            .map(|check| &*check.name);
         let mut names = Vec::new();
         for name in safety.chain(self.spec.properties.iter().map(|property| &*property.name)) {
             names.extend((!names.contains(&name)).then_some(name));
@@ -474,20 +587,30 @@ impl Specification {
     pub fn is_safety_property(&self, name: &str) -> bool {
         let (program, checks) = (&self.context.program, self.context.program.checks());
         let mut conjuncts = checks.liveness.iter().filter(|(own, _)| **own == *name);
-        checks.fairness.is_empty() && conjuncts.all(|(_, conjunct)| is_safety(program, conjunct, true))
+        checks.fairness.is_empty()
+            && conjuncts.all(|(_, conjunct)| is_safety(program, conjunct, true))
     }
 
     /// Returns a warning for each term for which TLC may have another result.
     #[must_use]
     pub fn warnings(&self) -> Vec<Diagnostic> {
-        self.context.program.differences().into_iter().map(mpcal_compiler::eval::difference_warning).collect()
+        self.context
+            .program
+            .differences()
+            .into_iter()
+            .map(mpcal_compiler::eval::difference_warning)
+            .collect()
     }
 
     /// Returns the definition of the action that a counterexample shows as `label`, such as `Send(1)`.
     #[must_use]
     pub fn action_span(&self, label: &str) -> Option<Span> {
         let name = label.split('(').next()?;
-        self.context.program.labels().find(|(known, _)| *known == name).map(|(_, at)| span(at))
+        self.context
+            .program
+            .labels()
+            .find(|(known, _)| *known == name)
+            .map(|(_, at)| span(at))
     }
 
     /// Returns `true` if `failure` comes from an `Assert` whose condition is false.
@@ -513,7 +636,13 @@ impl System for Specification {
     }
 
     fn temporal_assumptions(&self) -> Vec<Formula> {
-        self.context.program.checks().fairness.iter().map(formula).collect()
+        self.context
+            .program
+            .checks()
+            .fairness
+            .iter()
+            .map(formula)
+            .collect()
     }
 
     fn is_step_predicate(&self, predicate: usize) -> bool {
@@ -535,7 +664,10 @@ impl System for Specification {
 
     fn stop_reason(&self) -> Option<String> {
         let exit = || {
-            self.context.program.is_exiting().then(|| "the specification has called TLCSet(\"exit\", TRUE)".to_owned())
+            self.context
+                .program
+                .is_exiting()
+                .then(|| "the specification has called TLCSet(\"exit\", TRUE)".to_owned())
         };
         self.context.stop_reason.get().cloned().or_else(exit)
     }
@@ -548,7 +680,10 @@ impl System for Specification {
         self.restore(saved)
     }
 
-    fn keep_blocks(&self, write: &mut dyn FnMut(&[u32]) -> std::io::Result<()>) -> std::io::Result<()> {
+    fn keep_blocks(
+        &self,
+        write: &mut dyn FnMut(&[u32]) -> std::io::Result<()>,
+    ) -> std::io::Result<()> {
         self.context.program.each_value_block(write)
     }
 
@@ -565,20 +700,33 @@ impl System for Specification {
         Ok(all)
     }
 
-    fn each_initial(&self, visit: &mut dyn FnMut(&StateVector) -> ControlFlow<()>) -> Result<(), EvalError> {
-        let (mut evaluator, mut row, mut count) = (Evaluator::new(self.context.program.clone()), Vec::new(), 0);
+    fn each_initial(
+        &self,
+        visit: &mut dyn FnMut(&StateVector) -> ControlFlow<()>,
+    ) -> Result<(), EvalError> {
+        let (mut evaluator, mut row, mut count) =
+            (Evaluator::new(self.context.program.clone()), Vec::new(), 0);
         evaluator.mute(self.has_started.swap(true, Ordering::Relaxed));
 
         let is_reduced = self.context.marks_excluded || self.context.has_view;
         let mut classifier = is_reduced.then(|| Evaluator::new(self.context.program.clone()));
-        classifier.iter_mut().for_each(|classifier| classifier.mute(evaluator.is_muted()));
+        classifier
+            .iter_mut()
+            .for_each(|classifier| classifier.mute(evaluator.is_muted()));
         let mut classified = Ok(());
 
         let result = evaluator.each_initial(&mut |state| {
             row.clear();
-            row.extend(state.iter().copied().chain(self.context.max_level.map(|_| 1)));
+            row.extend(
+                state
+                    .iter()
+                    .copied()
+                    .chain(self.context.max_level.map(|_| 1)),
+            );
             if let Some(classifier) = &mut classifier {
-                classified = self.context.classify_initial(classifier, count as usize, &mut row);
+                classified = self
+                    .context
+                    .classify_initial(classifier, count as usize, &mut row);
                 if classified.is_err() {
                     return ControlFlow::Break(());
                 }
@@ -586,7 +734,9 @@ impl System for Specification {
             count += 1;
             visit(&row)
         });
-        self.context.program.update_statistics(|statistics| statistics.initial = statistics.initial.max(count));
+        self.context
+            .program
+            .update_statistics(|statistics| statistics.initial = statistics.initial.max(count));
         classified.and(result.map_err(|error| EvalError(self.context.message(&error))))
     }
 }

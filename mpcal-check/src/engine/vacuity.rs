@@ -72,13 +72,24 @@ impl Vacuity {
     /// Returns an empty list if `report` is that of a search that has explored every state, at least one, and has found
     /// no violation.
     pub(crate) fn after(report: &Report) -> Option<Self> {
-        (report.is_exhaustive() && report.distinct > 0 && matches!(report.verdict, Verdict::Holds)).then(Self::default)
+        (report.is_exhaustive() && report.distinct > 0 && matches!(report.verdict, Verdict::Holds))
+            .then(Self::default)
     }
 
     pub(crate) fn add(&mut self, kind: VacuityKind, name: &str, excerpt: Excerpt, message: String) {
         let order = |own: &VacuityFinding| (own.kind, own.excerpt.span.start);
-        let at = self.findings.partition_point(|other| order(other) <= (kind, excerpt.span.start));
-        self.findings.insert(at, VacuityFinding { kind, name: name.to_owned(), excerpt, message });
+        let at = self
+            .findings
+            .partition_point(|other| order(other) <= (kind, excerpt.span.start));
+        self.findings.insert(
+            at,
+            VacuityFinding {
+                kind,
+                name: name.to_owned(),
+                excerpt,
+                message,
+            },
+        );
     }
 
     /// Adds the probes whose events have not occurred.
@@ -87,10 +98,14 @@ impl Vacuity {
             let (owner, excerpt) = (&unreached.owner, Excerpt::at(sources, unreached.location));
             let text = &excerpt.text;
             let (kind, message) = match unreached.kind {
-                ProbeKind::Antecedent => {
-                    (VacuityKind::Implication, format!("in {owner}, the left side of `=>` is never true: {text}"))
-                }
-                _ => (VacuityKind::Branch, format!("in {owner}, this branch is never taken: {text}")),
+                ProbeKind::Antecedent => (
+                    VacuityKind::Implication,
+                    format!("in {owner}, the left side of `=>` is never true: {text}"),
+                ),
+                _ => (
+                    VacuityKind::Branch,
+                    format!("in {owner}, this branch is never taken: {text}"),
+                ),
             };
             self.add(kind, owner, excerpt, message);
         }
@@ -98,7 +113,9 @@ impl Vacuity {
 
     /// Records that the search has resumed from a checkpoint without flags.
     pub(crate) fn add_missing_flags(&mut self) {
-        self.undecided.push("branches and implications, because the checkpoint has no record of them".to_owned());
+        self.undecided.push(
+            "branches and implications, because the checkpoint has no record of them".to_owned(),
+        );
     }
 }
 
@@ -109,5 +126,8 @@ pub(crate) fn append_flags(saved: Vec<u8>, flags: &[Vec<bool>]) -> Option<Vec<u8
 
 /// Decodes the lists that [`append_flags`] has appended. `rest` is what follows the engine's data.
 pub(crate) fn appended_flags<const N: usize>(rest: &[u8]) -> Option<[Vec<bool>; N]> {
-    postcard::from_bytes::<Vec<Vec<bool>>>(rest).ok()?.try_into().ok()
+    postcard::from_bytes::<Vec<Vec<bool>>>(rest)
+        .ok()?
+        .try_into()
+        .ok()
 }

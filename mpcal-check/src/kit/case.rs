@@ -17,7 +17,16 @@ pub(super) const MAX_ACCESSES: usize = 3;
 /// Returns the fault rates for a test case. A case lasts only seconds, so the rates of process and network faults are
 /// three times the simulator's defaults.
 pub(super) fn faults() -> Faults {
-    let Faults { power_losses, kills, pauses, partitions, deafness, slowness, cuts, .. } = Faults::default();
+    let Faults {
+        power_losses,
+        kills,
+        pauses,
+        partitions,
+        deafness,
+        slowness,
+        cuts,
+        ..
+    } = Faults::default();
     let tripled = |rate: f64| 3.0 * rate;
     Faults {
         during: Duration::from_secs(15),
@@ -49,7 +58,11 @@ pub(super) struct PlannedSection<T: MappingMacro> {
 
 impl<T: MappingMacro> Clone for PlannedSection<T> {
     fn clone(&self) -> Self {
-        Self { accesses: self.accesses.clone(), aborted: self.aborted.clone(), ..*self }
+        Self {
+            accesses: self.accesses.clone(),
+            aborted: self.aborted.clone(),
+            ..*self
+        }
     }
 }
 
@@ -81,27 +94,54 @@ impl<T: MappingMacro> Case<T> {
         for _ in 0..rng.usize(1..=MAX_SECTIONS * environment.users.len()) {
             let n = rng.usize(..environment.users.len());
             let uses = &environment.users[n].uses;
-            let mut random_accesses =
-                |max| (0..rng.usize(..=max)).map(|_| uses[rng.usize(..uses.len())].clone()).collect();
-            let (accesses, aborted): (Vec<_>, _) = (random_accesses(max_accesses), random_accesses(1));
-            if accesses.is_empty() || sections.iter().filter(|(other, _)| *other == n).count() == MAX_SECTIONS {
+            let mut random_accesses = |max| {
+                (0..rng.usize(..=max))
+                    .map(|_| uses[rng.usize(..uses.len())].clone())
+                    .collect()
+            };
+            let (accesses, aborted): (Vec<_>, _) =
+                (random_accesses(max_accesses), random_accesses(1));
+            if accesses.is_empty()
+                || sections.iter().filter(|(other, _)| *other == n).count() == MAX_SECTIONS
+            {
                 continue;
             }
             // Half of the sections start at once, and the others after a log-uniform delay between 4 ms and 4 s.
-            let pause = if rng.bool() { 0.0 } else { 4.0 * 0.001_f64.powf(rng.f64()) };
+            let pause = if rng.bool() {
+                0.0
+            } else {
+                4.0 * 0.001_f64.powf(rng.f64())
+            };
             let pause = Duration::from_secs_f64(pause);
-            sections.push((n, PlannedSection { pause, accesses, aborted, is_nonblocking: rng.bool(), guard: None }));
+            sections.push((
+                n,
+                PlannedSection {
+                    pause,
+                    accesses,
+                    aborted,
+                    is_nonblocking: rng.bool(),
+                    guard: None,
+                },
+            ));
         }
         if is_never_full {
             retain_accepted_writes(&mut sections, environment);
         }
-        Self { seed, sections, faults: None }
+        Self {
+            seed,
+            sections,
+            faults: None,
+        }
     }
 
     /// Puts a guard on the reads of each critical section that waits.
     pub(super) fn add_guards(&mut self) {
         let mut rng = Rng::with_seed(self.seed);
-        for (_, section) in self.sections.iter_mut().filter(|(_, section)| !section.is_nonblocking) {
+        for (_, section) in self
+            .sections
+            .iter_mut()
+            .filter(|(_, section)| !section.is_nonblocking)
+        {
             section.guard = Some(Guard(rng.u64(..)));
         }
     }
@@ -112,14 +152,21 @@ impl<T: MappingMacro> Case<T> {
     /// The first removals drop critical sections, the next drop faults, and the last drop reads and writes within a
     /// section. In each group, the largest removals come first.
     pub(super) fn smaller(&self, mut at: usize) -> Option<Self> {
-        let mut smaller = Self { seed: self.seed, sections: self.sections.clone(), faults: self.faults.clone() };
+        let mut smaller = Self {
+            seed: self.seed,
+            sections: self.sections.clone(),
+            faults: self.faults.clone(),
+        };
         let faults = smaller.faults.get_or_insert_default();
         if !remove_chunk(&mut smaller.sections, &mut at) && !remove_chunk(faults, &mut at) {
             let sections = smaller.sections.iter_mut();
-            let mut parts = sections.flat_map(|(_, section)| [&mut section.aborted, &mut section.accesses]);
+            let mut parts =
+                sections.flat_map(|(_, section)| [&mut section.aborted, &mut section.accesses]);
             parts.find_map(|part| remove_chunk(part, &mut at).then_some(()))?;
             drop(parts);
-            smaller.sections.retain(|(_, section)| !section.accesses.is_empty());
+            smaller
+                .sections
+                .retain(|(_, section)| !section.accesses.is_empty());
         }
         Some(smaller)
     }
@@ -152,11 +199,17 @@ fn retain_accepted_writes<T: MappingMacro>(
     sections: &mut Vec<(usize, PlannedSection<T>)>,
     environment: &mut Environment<T>,
 ) {
-    let all = sections.iter().flat_map(|(n, section)| section.accesses.iter().map(|access| (*n, access.clone())));
-    let writes: Vec<_> = all.filter(|(_, access)| matches!(access, Access::Write(..))).collect();
+    let all = sections
+        .iter()
+        .flat_map(|(n, section)| section.accesses.iter().map(|access| (*n, access.clone())));
+    let writes: Vec<_> = all
+        .filter(|(_, access)| matches!(access, Access::Write(..)))
+        .collect();
     let mut fits = environment.accepted_writes(&writes).into_iter();
     for (_, section) in &mut *sections {
-        section.accesses.retain(|access| matches!(access, Access::Read(_)) || fits.next().unwrap_or(false));
+        section
+            .accesses
+            .retain(|access| matches!(access, Access::Read(_)) || fits.next().unwrap_or(false));
     }
     sections.retain(|(_, section)| !section.accesses.is_empty());
 }

@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use mpcal_runtime::resource::{output, Output};
 use mpcal_runtime::value::{Data, Seq, Value};
-use mpcal_runtime::{Abort, Access, AccessRecorder, Archetype, MappingMacro, Node, Section, StepResult};
+use mpcal_runtime::{
+    Abort, Access, AccessRecorder, Archetype, MappingMacro, Node, Section, StepResult,
+};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
@@ -63,7 +65,9 @@ impl<T: MappingMacro> HistoryRecorder<T> {
     /// running.
     fn is_over(&self, total: usize) -> bool {
         let is_open = |events: &Vec<ResourceEvent<T>>| {
-            events.last().is_some_and(|event| matches!(event.ended, EventOutcome::BlockedForever))
+            events
+                .last()
+                .is_some_and(|event| matches!(event.ended, EventOutcome::BlockedForever))
         };
         self.begun.iter().sum::<usize>() == total && !self.history.iter().any(is_open)
     }
@@ -71,8 +75,9 @@ impl<T: MappingMacro> HistoryRecorder<T> {
     /// Records that `process` has started or restarted. If a crash interrupted one of its critical sections, that
     /// section may or may not have committed.
     fn restart(&mut self, process: usize) {
-        if let Some(event) =
-            self.history[process].last_mut().filter(|event| matches!(event.ended, EventOutcome::BlockedForever))
+        if let Some(event) = self.history[process]
+            .last_mut()
+            .filter(|event| matches!(event.ended, EventOutcome::BlockedForever))
         {
             event.ended = EventOutcome::Crashed;
         }
@@ -95,19 +100,36 @@ where
     O: Fn(Value) -> F + Clone + Send + 'static,
 {
     let history = ids.iter().map(|_| Vec::new()).collect();
-    let recorder = Arc::new(Mutex::new(HistoryRecorder::<T> { clock: 0, history, begun: vec![0; ids.len()] }));
+    let recorder = Arc::new(Mutex::new(HistoryRecorder::<T> {
+        clock: 0,
+        history,
+        begun: vec![0; ids.len()],
+    }));
     let mut simulation = Simulation::new(case.seed);
     simulation.only(case.faults.clone());
     simulation.faults(faults.clone());
     simulation.recovery_timeout(Duration::from_secs(3600));
     for (n, id) in ids.iter().enumerate() {
-        let sections: Vec<_> = case.sections.iter().filter(|(of, _)| *of == n).map(|(_, s)| s.clone()).collect();
-        let (sections, recorder, open, id) = (Arc::new(sections), recorder.clone(), open.clone(), id.clone());
+        let sections: Vec<_> = case
+            .sections
+            .iter()
+            .filter(|(of, _)| *of == n)
+            .map(|(_, s)| s.clone())
+            .collect();
+        let (sections, recorder, open, id) = (
+            Arc::new(sections),
+            recorder.clone(),
+            open.clone(),
+            id.clone(),
+        );
         simulation.node(format!("process {id}"), move || {
-            let (sections, recorder, id, open) = (sections.clone(), recorder.clone(), id.clone(), open.clone());
+            let (sections, recorder, id, open) =
+                (sections.clone(), recorder.clone(), id.clone(), open.clone());
             async move {
                 recorder.lock().restart(n);
-                let resource = open(id.clone()).await.map_err(|error| format!("{error:#}"))?;
+                let resource = open(id.clone())
+                    .await
+                    .map_err(|error| format!("{error:#}"))?;
                 run_process(n, &id, &AccessRecorder::new(resource), &sections, &recorder).await
             }
         });
@@ -145,16 +167,26 @@ where
     R: MappingMacro<Index = T::Index, Read = T::Read, Write = T::Write>,
 {
     loop {
-        let Some(section) = sections.get(recorder.lock().begun[n]) else { return pending().await };
+        let Some(section) = sections.get(recorder.lock().begun[n]) else {
+            return pending().await;
+        };
         sleep(section.pause).await;
         recorder.lock().begin(n, section);
         let (outcome, result) = output(1);
         let mut node = Node::new();
         let (id, resource) = (id.clone(), resource.clone());
-        node.spawn(SectionArchetype { id, resource, section: section.clone(), outcome, is_done: false });
+        node.spawn(SectionArchetype {
+            id,
+            resource,
+            section: section.clone(),
+            outcome,
+            is_done: false,
+        });
         node.join().await.map_err(|error| error.to_string())?;
         let (is_done, reads) = result.receive().await;
-        recorder.lock().end(n, is_done.then(|| reads.iter().cloned().collect()));
+        recorder
+            .lock()
+            .end(n, is_done.then(|| reads.iter().cloned().collect()));
     }
 }
 
@@ -209,7 +241,13 @@ where
     }
 
     fn step(&mut self, section: &mut Section) -> StepResult<()> {
-        let Self { resource, section: planned, outcome, is_done, .. } = self;
+        let Self {
+            resource,
+            section: planned,
+            outcome,
+            is_done,
+            ..
+        } = self;
         *is_done = true;
         if !planned.aborted.is_empty() && section.either(2) == 0 {
             perform_accesses(resource, section, &planned.aborted)?;
@@ -248,22 +286,35 @@ fn perform_accesses<R: MappingMacro>(
 /// forever come last.
 pub(super) fn format_history<T: MappingMacro>(ids: &[Value], history: &History<T>) -> String {
     let mut lines = Vec::new();
-    for (id, event) in ids.iter().zip(history).flat_map(|(id, events)| events.iter().map(move |event| (id, event))) {
+    for (id, event) in ids
+        .iter()
+        .zip(history)
+        .flat_map(|(id, events)| events.iter().map(move |event| (id, event)))
+    {
         let (mut reads, at, end) = match &event.ended {
             EventOutcome::Committed(reads, at) => (reads.iter(), *at, ""),
-            EventOutcome::Crashed => {
-                ([].iter(), event.started, "; the process crashed, so this may or may not have committed")
-            }
-            EventOutcome::BlockedForever if event.guard.is_some() => {
-                ([].iter(), usize::MAX, ", with a guard that rejects some values; this is blocked forever")
-            }
+            EventOutcome::Crashed => (
+                [].iter(),
+                event.started,
+                "; the process crashed, so this may or may not have committed",
+            ),
+            EventOutcome::BlockedForever if event.guard.is_some() => (
+                [].iter(),
+                usize::MAX,
+                ", with a guard that rejects some values; this is blocked forever",
+            ),
             EventOutcome::BlockedForever => ([].iter(), usize::MAX, "; this is blocked forever"),
         };
         let accesses = event.accesses.iter().map(|access| match access {
-            Access::Write(index, value) => format!("writes {}{}", index_prefix(index), value.to_value()),
+            Access::Write(index, value) => {
+                format!("writes {}{}", index_prefix(index), value.to_value())
+            }
             Access::Read(index) => match reads.next() {
                 Some(value) => format!("reads {}{}", index_prefix(index), value.to_value()),
-                None => format!("tries to read {}", index_prefix(index).trim_end_matches(" = ")),
+                None => format!(
+                    "tries to read {}",
+                    index_prefix(index).trim_end_matches(" = ")
+                ),
             },
         });
         let accesses = accesses.collect::<Vec<_>>().join(", ");
@@ -278,6 +329,9 @@ pub(super) fn format_history<T: MappingMacro>(ids: &[Value], history: &History<T
 fn index_prefix(index: &impl Data) -> String {
     match index.to_value().to_string().as_str() {
         "<<>>" => String::new(),
-        index => format!("[{}] = ", index.trim_start_matches("<<").trim_end_matches(">>")),
+        index => format!(
+            "[{}] = ",
+            index.trim_start_matches("<<").trim_end_matches(">>")
+        ),
     }
 }

@@ -22,7 +22,9 @@ const INDENT: &str = "    ";
 
 /// Returns the expression for the part of `whole` at `key`, such as `log[2]` or `entry.term`.
 pub(crate) fn part_name(whole: &str, key: &Value) -> String {
-    let is_name = |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    let is_name = |name: &str| {
+        !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+    };
     match key {
         Value::Str(name) if is_name(name.as_str()) => format!("{whole}.{name}"),
         _ => format!("{whole}[{key}]"),
@@ -30,44 +32,86 @@ pub(crate) fn part_name(whole: &str, key: &Value) -> String {
 }
 
 /// Prints how the component `new` differs from `old`.
-pub(crate) fn write_component(f: &mut fmt::Formatter<'_>, old: Option<&Component>, new: &Component) -> fmt::Result {
+pub(crate) fn write_component(
+    f: &mut fmt::Formatter<'_>,
+    old: Option<&Component>,
+    new: &Component,
+) -> fmt::Result {
     match (old.map(|old| &old.value), &new.value) {
         _ if old == Some(new) => Ok(()),
         (Some(ComponentValue::Value(old)), ComponentValue::Value(value)) => {
             write_change(f, &format!("{INDENT}{}", new.name), Some(old), value)
         }
-        (Some(ComponentValue::Process(_, old)), ComponentValue::Process(label, variables)) if is_long(variables) => {
+        (Some(ComponentValue::Process(_, old)), ComponentValue::Process(label, variables))
+            if is_long(variables) =>
+        {
             writeln!(f, "{INDENT}{} is at {label}", new.name)?;
-            variables.iter().enumerate().try_for_each(|(at, (name, value))| {
-                let old = old.get(at).filter(|(known, _)| known == name).map(|(_, value)| value);
-                write_change(f, &format!("{INDENT}{INDENT}{name}"), old, value)
-            })
+            variables
+                .iter()
+                .enumerate()
+                .try_for_each(|(at, (name, value))| {
+                    let old = old
+                        .get(at)
+                        .filter(|(known, _)| known == name)
+                        .map(|(_, value)| value);
+                    write_change(f, &format!("{INDENT}{INDENT}{name}"), old, value)
+                })
         }
         _ => writeln!(f, "{INDENT}{new}"),
     }
 }
 
 fn is_long(variables: &[(String, Value)]) -> bool {
-    variables.iter().map(|(name, value)| format!(", {name} = {value}").len()).sum::<usize>() > MAX_FULL_LEN
+    variables
+        .iter()
+        .map(|(name, value)| format!(", {name} = {value}").len())
+        .sum::<usize>()
+        > MAX_FULL_LEN
 }
 
 /// Prints how `new` differs from `old`. `path` starts each line: the indentation, and a name such as `log[2].term`.
-fn write_change(f: &mut fmt::Formatter<'_>, path: &str, old: Option<&Value>, new: &Value) -> fmt::Result {
+fn write_change(
+    f: &mut fmt::Formatter<'_>,
+    path: &str,
+    old: Option<&Value>,
+    new: &Value,
+) -> fmt::Result {
     if old == Some(new) {
         return Ok(());
     }
     let whole = new.to_string();
     match (old.filter(|_| whole.len() > MAX_FULL_LEN), new) {
-        (Some(Value::Seq(old)), Value::Seq(new)) => {
-            write_sequence(f, path, &old.iter().collect::<Vec<_>>(), &new.iter().collect::<Vec<_>>())
-        }
+        (Some(Value::Seq(old)), Value::Seq(new)) => write_sequence(
+            f,
+            path,
+            &old.iter().collect::<Vec<_>>(),
+            &new.iter().collect::<Vec<_>>(),
+        ),
         (Some(Value::Set(old)), Value::Set(new)) if resembles(old, new) => {
-            let lost: Vec<_> = old.iter().filter(|element| !new.contains(*element)).collect();
-            write_set(f, path, lost, new.iter().filter(|element| !old.contains(*element)).collect())
+            let lost: Vec<_> = old
+                .iter()
+                .filter(|element| !new.contains(*element))
+                .collect();
+            write_set(
+                f,
+                path,
+                lost,
+                new.iter()
+                    .filter(|element| !old.contains(*element))
+                    .collect(),
+            )
         }
-        (Some(Value::Function(old)), Value::Function(new)) if old.keys().any(|key| new.get(&key).is_some()) => {
-            new.iter().try_for_each(|(key, new)| write_change(f, &part_name(path, &key), old.get(&key), new))?;
-            let gone: Vec<_> = old.keys().filter(|key| new.get(key).is_none()).map(|key| key.to_string()).collect();
+        (Some(Value::Function(old)), Value::Function(new))
+            if old.keys().any(|key| new.get(&key).is_some()) =>
+        {
+            new.iter().try_for_each(|(key, new)| {
+                write_change(f, &part_name(path, &key), old.get(&key), new)
+            })?;
+            let gone: Vec<_> = old
+                .keys()
+                .filter(|key| new.get(key).is_none())
+                .map(|key| key.to_string())
+                .collect();
             if gone.is_empty() {
                 return Ok(());
             }
@@ -80,55 +124,100 @@ fn write_change(f: &mut fmt::Formatter<'_>, path: &str, old: Option<&Value>, new
 /// Returns `true` if two sets have an element in common, or are small and have elements with equal parts.
 fn resembles(old: &Set<Value>, new: &Set<Value>) -> bool {
     let is_small = old.len() <= MAX_COMPARED_ELEMENTS;
-    old.iter().any(|old| new.contains(old) || (is_small && new.iter().any(|new| equal_parts(old, new) > 0)))
+    old.iter().any(|old| {
+        new.contains(old) || (is_small && new.iter().any(|new| equal_parts(old, new) > 0))
+    })
 }
 
 /// Prints the elements that a set has lost and gained. A long element that resembles a lost one is printed as a change.
-fn write_set(f: &mut fmt::Formatter<'_>, path: &str, mut lost: Vec<&Value>, mut gained: Vec<&Value>) -> fmt::Result {
+fn write_set(
+    f: &mut fmt::Formatter<'_>,
+    path: &str,
+    mut lost: Vec<&Value>,
+    mut gained: Vec<&Value>,
+) -> fmt::Result {
     let mut changed = Vec::new();
     gained.retain(|new| {
-        let is_compared = lost.len() <= MAX_COMPARED_ELEMENTS && new.to_string().len() > MAX_FULL_LEN;
-        let scores = lost.iter().enumerate().filter(|_| is_compared).map(|(at, old)| (equal_parts(old, new), at));
+        let is_compared =
+            lost.len() <= MAX_COMPARED_ELEMENTS && new.to_string().len() > MAX_FULL_LEN;
+        let scores = lost
+            .iter()
+            .enumerate()
+            .filter(|_| is_compared)
+            .map(|(at, old)| (equal_parts(old, new), at));
         let best = scores.max().filter(|(count, _)| *count > 0);
         changed.extend(best.map(|(_, at)| (lost.remove(at), *new)));
         best.is_none()
     });
-    lost.iter().try_for_each(|element| writeln!(f, "{path} loses {element}"))?;
+    lost.iter()
+        .try_for_each(|element| writeln!(f, "{path} loses {element}"))?;
     for (old, new) in changed {
-        let (text, indentation) = (old.to_string(), &path[..path.len() - path.trim_start().len()]);
-        let more = if text.chars().nth(MAX_FULL_LEN).is_some() { "…" } else { "" };
+        let (text, indentation) = (
+            old.to_string(),
+            &path[..path.len() - path.trim_start().len()],
+        );
+        let more = if text.chars().nth(MAX_FULL_LEN).is_some() {
+            "…"
+        } else {
+            ""
+        };
         writeln!(f, "{path} changes the element {text:.MAX_FULL_LEN$}{more}")?;
         write_change(f, &format!("{indentation}{INDENT}element"), Some(old), new)?;
     }
-    gained.iter().try_for_each(|element| writeln!(f, "{path} gains {element}"))
+    gained
+        .iter()
+        .try_for_each(|element| writeln!(f, "{path} gains {element}"))
 }
 
 /// Returns the number of entries or elements that two values have in common. Records must have the same fields.
 fn equal_parts(old: &Value, new: &Value) -> usize {
     match (old, new) {
-        (Value::Function(old), Value::Function(new)) if old.keys().eq(new.keys()) => {
-            old.iter().zip(new.iter()).filter(|((_, old), (_, new))| old == new).count()
+        (Value::Function(old), Value::Function(new)) if old.keys().eq(new.keys()) => old
+            .iter()
+            .zip(new.iter())
+            .filter(|((_, old), (_, new))| old == new)
+            .count(),
+        (Value::Seq(old), Value::Seq(new)) => old
+            .iter()
+            .zip(new.iter())
+            .filter(|(old, new)| old == new)
+            .count(),
+        (Value::Set(old), Value::Set(new)) => {
+            old.iter().filter(|element| new.contains(*element)).count()
         }
-        (Value::Seq(old), Value::Seq(new)) => old.iter().zip(new.iter()).filter(|(old, new)| old == new).count(),
-        (Value::Set(old), Value::Set(new)) => old.iter().filter(|element| new.contains(*element)).count(),
         _ => 0,
     }
 }
 
 /// Prints the removed items of a sequence, and then the changed and the new ones. A removed item has its old index.
-fn write_sequence(f: &mut fmt::Formatter<'_>, path: &str, old: &[&Value], new: &[&Value]) -> fmt::Result {
-    let same = old.iter().zip(new).take_while(|(old, new)| old == new).count();
+fn write_sequence(
+    f: &mut fmt::Formatter<'_>,
+    path: &str,
+    old: &[&Value],
+    new: &[&Value],
+) -> fmt::Result {
+    let same = old
+        .iter()
+        .zip(new)
+        .take_while(|(old, new)| old == new)
+        .count();
     // A queue of unchanged length has lost its head and gained a last item.
     let is_shifted = same == 0 && old.len() > MIN_SHIFTED_ITEMS && new.starts_with(&old[1..]);
     let count = old.len().saturating_sub(new.len()).max(is_shifted.into());
-    let start = if new[same..].starts_with(&old[same + count..]) { same } else { old.len() - count };
+    let start = if new[same..].starts_with(&old[same + count..]) {
+        same
+    } else {
+        old.len() - count
+    };
     match count {
         0 => {}
         1 => writeln!(f, "{path} loses item {}", start + 1)?,
         _ => writeln!(f, "{path} loses items {} to {}", start + 1, start + count)?,
     }
     let mut kept = old[..start].iter().chain(&old[start + count..]).copied();
-    (1..).zip(new).try_for_each(|(n, new)| write_change(f, &format!("{path}[{n}]"), kept.next(), new))
+    (1..)
+        .zip(new)
+        .try_for_each(|(n, new)| write_change(f, &format!("{path}[{n}]"), kept.next(), new))
 }
 
 #[cfg(test)]
@@ -136,7 +225,10 @@ mod tests {
     use super::*;
 
     fn changes(old: ComponentValue, new: ComponentValue) -> String {
-        let [old, new] = [old, new].map(|value| Component { name: "x".to_owned(), value });
+        let [old, new] = [old, new].map(|value| Component {
+            name: "x".to_owned(),
+            value,
+        });
         fmt::from_fn(|f| write_component(f, Some(&old), &new)).to_string()
     }
 
@@ -148,8 +240,15 @@ mod tests {
     fn long_values_show_only_their_changed_parts() {
         let long = |last: i64| sequence((1..40).chain([last]));
         let record = |n: i64, log: Value| Value::record([("log", log), ("n", Value::Int(n))]);
-        let table = |keys: &[i64]| Value::Function(keys.iter().map(|key| (Value::Int(*key), long(*key))).collect());
-        let pair = |first: i64, second: i64| Value::Seq([long(first), long(second)].into_iter().collect());
+        let table = |keys: &[i64]| {
+            Value::Function(
+                keys.iter()
+                    .map(|key| (Value::Int(*key), long(*key)))
+                    .collect(),
+            )
+        };
+        let pair =
+            |first: i64, second: i64| Value::Seq([long(first), long(second)].into_iter().collect());
         let set = |from: i64| Value::Set((from..from + 40).map(Value::Int).collect());
         for (old, new, shown) in [
             (Value::Int(1), Value::Int(2), "x = 2"),
@@ -162,31 +261,66 @@ mod tests {
             (set(1), set(2), "x loses 1\n    x gains 41"),
             (sequence(1..41), sequence(1..42), "x[41] = 41"),
             (sequence(1..41), sequence(2..41), "x loses item 1"),
-            (sequence(1..41), sequence(2..42), "x loses item 1\n    x[40] = 41"),
-            (sequence(1..41), sequence((1..41).filter(|n| *n != 7)), "x loses item 7"),
-            (sequence(1..51), long(0), "x loses items 41 to 50\n    x[40] = 0"),
+            (
+                sequence(1..41),
+                sequence(2..42),
+                "x loses item 1\n    x[40] = 41",
+            ),
+            (
+                sequence(1..41),
+                sequence((1..41).filter(|n| *n != 7)),
+                "x loses item 7",
+            ),
+            (
+                sequence(1..51),
+                long(0),
+                "x loses items 41 to 50\n    x[40] = 0",
+            ),
         ] {
-            assert_eq!(changes(ComponentValue::Value(old), ComponentValue::Value(new)), format!("    {shown}\n"));
+            assert_eq!(
+                changes(ComponentValue::Value(old), ComponentValue::Value(new)),
+                format!("    {shown}\n")
+            );
         }
     }
 
     #[test]
     fn a_changed_element_of_a_set_shows_only_its_changed_part() {
-        let server =
-            |id: i64, last: i64| Value::record([("id", Value::Int(id)), ("log", sequence((id..50).chain([last])))]);
-        let [old, new] = [7, 8].map(|last| Value::Set([server(1, 0), server(2, last)].into_iter().collect()));
+        let server = |id: i64, last: i64| {
+            Value::record([
+                ("id", Value::Int(id)),
+                ("log", sequence((id..50).chain([last]))),
+            ])
+        };
+        let [old, new] =
+            [7, 8].map(|last| Value::Set([server(1, 0), server(2, last)].into_iter().collect()));
         let shown = changes(ComponentValue::Value(old), ComponentValue::Value(new));
-        assert!(shown.starts_with("    x changes the element [id |-> 2, log |-> <<2, 3,"), "{shown}");
-        assert!(shown.ends_with("…\n        element.log[49] = 8\n") && shown.lines().count() == 2, "{shown}");
+        assert!(
+            shown.starts_with("    x changes the element [id |-> 2, log |-> <<2, 3,"),
+            "{shown}"
+        );
+        assert!(
+            shown.ends_with("…\n        element.log[49] = 8\n") && shown.lines().count() == 2,
+            "{shown}"
+        );
     }
 
     #[test]
     fn large_processes_show_only_their_changed_variables() {
         let process = |label: &str, len, n| {
-            let variables = vec![("log".to_owned(), sequence(0..len)), ("n".to_owned(), Value::Int(n))];
+            let variables = vec![
+                ("log".to_owned(), sequence(0..len)),
+                ("n".to_owned(), Value::Int(n)),
+            ];
             ComponentValue::Process(label.to_owned(), variables)
         };
-        assert_eq!(changes(process("a", 1, 1), process("b", 1, 2)), "    x is at b, log = <<0>>, n = 2\n");
-        assert_eq!(changes(process("a", 40, 1), process("b", 40, 2)), "    x is at b\n        n = 2\n");
+        assert_eq!(
+            changes(process("a", 1, 1), process("b", 1, 2)),
+            "    x is at b, log = <<0>>, n = 2\n"
+        );
+        assert_eq!(
+            changes(process("a", 40, 1), process("b", 40, 2)),
+            "    x is at b\n        n = 2\n"
+        );
     }
 }

@@ -10,8 +10,17 @@ pub(crate) struct ComponentHashes(Vec<Vec<Fingerprint>>);
 impl ComponentHashes {
     /// Returns the hash of the value `id` in `component`, which `hash` computes on first use.
     #[inline]
-    pub(crate) fn get(&mut self, component: usize, id: u32, hash: impl Fn(usize, u32) -> Fingerprint) -> Fingerprint {
-        match self.0.get(component).and_then(|known| known.get(id as usize)) {
+    pub(crate) fn get(
+        &mut self,
+        component: usize,
+        id: u32,
+        hash: impl Fn(usize, u32) -> Fingerprint,
+    ) -> Fingerprint {
+        match self
+            .0
+            .get(component)
+            .and_then(|known| known.get(id as usize))
+        {
             Some(known) if *known != Fingerprint::default() => *known,
             _ => self.insert(component, id as usize, hash(component, id)),
         }
@@ -19,7 +28,8 @@ impl ComponentHashes {
 
     #[cold]
     fn insert(&mut self, component: usize, id: usize, hash: Fingerprint) -> Fingerprint {
-        self.0.resize_with(self.0.len().max(component + 1), Vec::new);
+        self.0
+            .resize_with(self.0.len().max(component + 1), Vec::new);
         let known = &mut self.0[component];
         known.resize(known.len().max(id + 1), Fingerprint::default());
         known[id] = hash;
@@ -28,7 +38,16 @@ impl ComponentHashes {
 
     /// Returns the sum of the hashes of the components of `state`.
     #[inline]
-    pub(crate) fn fingerprint(&mut self, state: &StateVector, hash: impl Fn(usize, u32) -> Fingerprint) -> Fingerprint {
-        state.iter().enumerate().fold(Fingerprint::default(), |sum, (at, id)| sum.changed(self.get(at, *id, &hash)))
+    pub(crate) fn fingerprint(
+        &mut self,
+        state: &StateVector,
+        hash: impl Fn(usize, u32) -> Fingerprint,
+    ) -> Fingerprint {
+        state
+            .iter()
+            .enumerate()
+            .fold(Fingerprint::default(), |sum, (at, id)| {
+                sum.changed(self.get(at, *id, &hash))
+            })
     }
 }

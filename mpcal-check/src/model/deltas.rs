@@ -79,7 +79,10 @@ pub(crate) struct DeltaTable {
 impl DeltaTable {
     #[cfg(any(feature = "runtime", feature = "interpret"))]
     pub(crate) fn new(shared: &Arc<DeltaPages>) -> Self {
-        Self { shared: shared.clone(), ..Self::default() }
+        Self {
+            shared: shared.clone(),
+            ..Self::default()
+        }
     }
 
     /// Discards the deltas of a table that no other thread reads. A single page is reused, because a batch of one state
@@ -97,7 +100,8 @@ impl DeltaTable {
     #[inline]
     pub(crate) fn catch_up(&mut self) {
         if self.pages.len() < self.shared.count.load(Ordering::Relaxed) {
-            self.pages.extend_from_slice(&self.shared.all.lock()[self.pages.len()..]);
+            self.pages
+                .extend_from_slice(&self.shared.all.lock()[self.pages.len()..]);
         }
     }
 
@@ -114,12 +118,16 @@ impl DeltaTable {
         let (page, at) = (&self.pages[self.open], self.free.start);
         self.free = at + HEADER_WORDS..self.free.end - changes.len();
         for (word, [component, value]) in page[self.free.end..].iter().zip(changes) {
-            word.store(u64::from(*component) << 32 | u64::from(*value), Ordering::Relaxed);
+            word.store(
+                u64::from(*component) << 32 | u64::from(*value),
+                Ordering::Relaxed,
+            );
         }
         let head = fingerprint_delta.pack(self.free.end as u32);
         page[at].store(head as u64, Ordering::Relaxed);
         page[at + 1].store((head >> 64) as u64, Ordering::Relaxed);
-        u32::try_from(self.open * IDS_PER_PAGE + at / HEADER_WORDS).expect("there are fewer than 2^32 deltas")
+        u32::try_from(self.open * IDS_PER_PAGE + at / HEADER_WORDS)
+            .expect("there are fewer than 2^32 deltas")
     }
 
     /// Starts to load the header of the delta `id` into the CPU cache, to speed up a later call of
@@ -153,7 +161,10 @@ impl DeltaTable {
     /// page.
     #[inline(always)]
     fn locate(&self, id: u32) -> (&[AtomicU64], usize) {
-        (&self.pages[id as usize / IDS_PER_PAGE], id as usize % IDS_PER_PAGE * HEADER_WORDS)
+        (
+            &self.pages[id as usize / IDS_PER_PAGE],
+            id as usize % IDS_PER_PAGE * HEADER_WORDS,
+        )
     }
 }
 
@@ -174,7 +185,10 @@ impl<'e> ComponentChanges<'e> {
     /// Returns each changed component with its new id.
     #[inline(always)]
     pub(crate) fn pairs(self) -> impl Iterator<Item = (usize, u32)> + 'e {
-        self.0.iter().map(|word| word.load(Ordering::Relaxed)).map(|change| ((change >> 32) as usize, change as u32))
+        self.0
+            .iter()
+            .map(|word| word.load(Ordering::Relaxed))
+            .map(|change| ((change >> 32) as usize, change as u32))
     }
 
     /// Starts to load the beginning of this list of changes into the CPU cache, to speed up a later call of `apply`.
@@ -197,15 +211,24 @@ mod tests {
 
     #[test]
     fn deltas_survive_page_boundaries_and_interleaved_writers() {
-        for lengths in [&[0][..], &[3, 0, 7], &[1, PAGE_WORDS - HEADER_WORDS, 0, 2 * PAGE_WORDS]] {
+        for lengths in [
+            &[0][..],
+            &[3, 0, 7],
+            &[1, PAGE_WORDS - HEADER_WORDS, 0, 2 * PAGE_WORDS],
+        ] {
             let len = |n: u32| lengths[n as usize % lengths.len()];
             let shared = Arc::<DeltaPages>::default();
-            let mut threads = [(); 2].map(|()| DeltaTable { shared: shared.clone(), ..DeltaTable::default() });
+            let mut threads = [(); 2].map(|()| DeltaTable {
+                shared: shared.clone(),
+                ..DeltaTable::default()
+            });
             let mut push = |n: u32| {
                 let changes: Vec<_> = (0..).take(len(n)).map(|at| [at, !n]).collect();
                 threads[usize::from(n % 7 < 3)].push(&changes, Fingerprint::of(&[n]))
             };
-            let ids: Vec<_> = (0..(3 * IDS_PER_PAGE / lengths.len()) as u32).map(&mut push).collect();
+            let ids: Vec<_> = (0..(3 * IDS_PER_PAGE / lengths.len()) as u32)
+                .map(&mut push)
+                .collect();
             threads[0].catch_up();
             for (n, id) in (0..).zip(ids) {
                 let mut state = vec![0; len(n) + 1];

@@ -66,7 +66,10 @@ impl Expansion {
     /// The callback `add_steps` receives the state's index in the batch and the list of transitions. It must append the
     /// state's transitions to that list, and return the state's status.
     #[inline(always)]
-    pub(crate) fn push(&mut self, add_steps: impl FnOnce(u32, &mut TransitionList) -> Result<StateStatus, Failure>) {
+    pub(crate) fn push(
+        &mut self,
+        add_steps: impl FnOnce(u32, &mut TransitionList) -> Result<StateStatus, Failure>,
+    ) {
         let before = self.steps.len;
         let status = add_steps(self.statuses.len() as u32, &mut self.steps);
         self.statuses.push((status, self.steps.len - before));
@@ -74,13 +77,19 @@ impl Expansion {
 
     /// Fills this buffer with `fill`, which stores the deltas of the transitions in the table that it receives.
     #[cfg(feature = "interpret")]
-    pub(crate) fn with_own_deltas(&mut self, fill: impl FnOnce(&mut Self, &mut DeltaTable)) -> ExpansionView<'_> {
+    pub(crate) fn with_own_deltas(
+        &mut self,
+        fill: impl FnOnce(&mut Self, &mut DeltaTable),
+    ) -> ExpansionView<'_> {
         self.clear();
         let mut deltas = std::mem::take(&mut self.deltas);
         deltas.clear();
         fill(self, &mut deltas);
         self.deltas = deltas;
-        ExpansionView { expansion: self, deltas: &self.deltas }
+        ExpansionView {
+            expansion: self,
+            deltas: &self.deltas,
+        }
     }
 
     /// Fills this buffer with the transitions from `states`, for a worker that produces whole successor states. Each
@@ -98,7 +107,8 @@ impl Expansion {
         add_successors: impl Fn(&mut W, u32, &mut SuccessorList) -> Result<StateStatus, Failure>,
     ) -> ExpansionView<'_> {
         self.clear();
-        let (mut deltas, mut successors, mut changes) = (DeltaTable::default(), SuccessorList::default(), Vec::new());
+        let (mut deltas, mut successors, mut changes) =
+            (DeltaTable::default(), SuccessorList::default(), Vec::new());
         for (from, state) in (0..).zip(states) {
             let key = worker.key(state);
             self.keys.push(key);
@@ -120,7 +130,10 @@ impl Expansion {
             });
         }
         self.deltas = deltas;
-        ExpansionView { expansion: self, deltas: &self.deltas }
+        ExpansionView {
+            expansion: self,
+            deltas: &self.deltas,
+        }
     }
 }
 
@@ -156,8 +169,16 @@ impl TransitionList {
     pub(crate) fn extend(&mut self, from: u32, runs: impl IntoIterator<Item = (u32, u32)>) {
         let mut spare = &mut self.buffer[self.len..];
         for (first, count) in runs {
-            match spare.first_chunk_mut::<SHORT_RUN>().filter(|_| count as usize <= SHORT_RUN) {
-                Some(few) => *few = std::array::from_fn(|n| CompactTransition { from, delta: first + n as u32 }),
+            match spare
+                .first_chunk_mut::<SHORT_RUN>()
+                .filter(|_| count as usize <= SHORT_RUN)
+            {
+                Some(few) => {
+                    *few = std::array::from_fn(|n| CompactTransition {
+                        from,
+                        delta: first + n as u32,
+                    })
+                }
                 None => {
                     let left = spare.len();
                     spare = self.write(self.buffer.len() - left, from, first, count);
@@ -176,7 +197,10 @@ impl TransitionList {
     #[cold]
     fn write(&mut self, at: usize, from: u32, first: u32, count: u32) -> &mut [CompactTransition] {
         let end = at + count as usize;
-        self.buffer.resize(self.buffer.len().max(2 * end + SHORT_RUN), CompactTransition::default());
+        self.buffer.resize(
+            self.buffer.len().max(2 * end + SHORT_RUN),
+            CompactTransition::default(),
+        );
         self.buffer[at..end]
             .iter_mut()
             .zip(first..)

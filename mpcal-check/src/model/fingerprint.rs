@@ -30,7 +30,11 @@ impl Fingerprint {
     /// Computes the fingerprint of `state`.
     #[must_use]
     pub fn of(state: &StateVector) -> Self {
-        Self((0..).zip(state).fold(0, |sum, (at, value)| sum.wrapping_add(hash(at, *value))))
+        Self(
+            (0..)
+                .zip(state)
+                .fold(0, |sum, (at, value)| sum.wrapping_add(hash(at, *value))),
+        )
     }
 
     /// Returns the amount that is added to a state's fingerprint when `component` changes from the value `from` to the
@@ -45,7 +49,10 @@ impl Fingerprint {
     ///
     /// Each element of `changes` is an index into `state` and the new value id at that index.
     pub(crate) fn of_changes(state: &StateVector, changes: &[[u32; 2]]) -> Self {
-        changes.iter().map(|[at, to]| Self::change(*at, state[*at as usize], *to)).fold(Self::default(), Self::changed)
+        changes
+            .iter()
+            .map(|[at, to]| Self::change(*at, state[*at as usize], *to))
+            .fold(Self::default(), Self::changed)
     }
 
     /// Returns the fingerprint that a state has after a change, without hashing the state again. `self` is the
@@ -101,13 +108,23 @@ impl Fingerprint {
 /// mask with the [`bit`] of every element that differs from the preceding state. The mask of the first state has all
 /// bits set.
 #[cfg(any(feature = "runtime", feature = "interpret"))]
-pub(crate) fn fingerprints_of(rows: &[u32], width: usize, keys: &mut Vec<Fingerprint>, changed: &mut Vec<u32>) {
+pub(crate) fn fingerprints_of(
+    rows: &[u32],
+    width: usize,
+    keys: &mut Vec<Fingerprint>,
+    changed: &mut Vec<u32>,
+) {
     keys.clear();
     changed.clear();
-    let Some((first, others)) = rows.split_at_checked(width) else { return };
+    let Some((first, others)) = rows.split_at_checked(width) else {
+        return;
+    };
     keys.resize(rows.len() / width, Fingerprint::default());
     changed.resize(keys.len(), 0);
-    let mut hashes: Vec<_> = (0..).zip(first).map(|(at, value)| hash(at, *value)).collect();
+    let mut hashes: Vec<_> = (0..)
+        .zip(first)
+        .map(|(at, value)| hash(at, *value))
+        .collect();
     (keys[0], changed[0]) = (Fingerprint::of(first), u32::MAX);
     each_difference(rows, others, |at| {
         let (state, component) = (1 + at / width, at % width);

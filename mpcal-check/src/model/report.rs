@@ -113,7 +113,10 @@ impl Report {
     /// `Display` prints the reason too, on the line after the statistics.
     #[must_use]
     pub fn stop_reason(&self) -> Option<&str> {
-        self.standstill.first().filter(|_| matches!(self.verdict, Verdict::Holds)).map(String::as_str)
+        self.standstill
+            .first()
+            .filter(|_| matches!(self.verdict, Verdict::Holds))
+            .map(String::as_str)
     }
 
     /// Returns `true` if the [reason why the search stopped](Self::stop_reason) is a shortage of memory.
@@ -124,7 +127,10 @@ impl Report {
 
     /// Returns the archetype and the name of each label at which no step was taken.
     pub fn never_taken(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.taken.iter().filter(|(.., count)| *count == 0).map(|(archetype, label, _)| (&**archetype, &**label))
+        self.taken
+            .iter()
+            .filter(|(.., count)| *count == 0)
+            .map(|(archetype, label, _)| (&**archetype, &**label))
     }
 
     /// Returns an upper bound on the probability that two distinct states had the same fingerprint, which would make
@@ -142,7 +148,9 @@ impl fmt::Display for Report {
             Verdict::Holds => {}
             Verdict::Violated(failure, states) => {
                 match failure {
-                    None if has_processes(states) => writeln!(f, "deadlock: no process can take a step")?,
+                    None if has_processes(states) => {
+                        writeln!(f, "deadlock: no process can take a step")?
+                    }
                     None => writeln!(f, "deadlock: no action is enabled")?,
                     Some(failure) => writeln!(f, "{failure}")?,
                 }
@@ -161,19 +169,34 @@ impl fmt::Display for Report {
                         write_states(f, others)?;
                         if let Some((process, label)) = &last.step {
                             let takes = if process.is_empty() { "" } else { " takes " };
-                            writeln!(f, "   {process}{takes}{label}, which loops back to state {}", back_to + 1)?;
+                            writeln!(
+                                f,
+                                "   {process}{takes}{label}, which loops back to state {}",
+                                back_to + 1
+                            )?;
                         }
                     }
                 }
             }
         }
         if self.stop_reason().is_none() {
-            self.standstill.iter().try_for_each(|why| writeln!(f, "   {why}"))?;
+            self.standstill
+                .iter()
+                .try_for_each(|why| writeln!(f, "   {why}"))?;
         }
-        let Self { generated, distinct, depth, elapsed, .. } = self;
+        let Self {
+            generated,
+            distinct,
+            depth,
+            elapsed,
+            ..
+        } = self;
         let states = if *generated == 1 { "state" } else { "states" };
         if self.is_by_walks {
-            write!(f, "{generated} {states} on random walks of length up to {depth}, in {elapsed:.1?}")?;
+            write!(
+                f,
+                "{generated} {states} on random walks of length up to {depth}, in {elapsed:.1?}"
+            )?;
         } else {
             write!(f, "{generated} {states} generated, {distinct} distinct, depth {depth}, in {elapsed:.1?}")?;
             if self.incomplete {
@@ -186,7 +209,9 @@ impl fmt::Display for Report {
         let mut never = self.never_taken().peekable();
         if matches!(self.verdict, Verdict::Holds) && never.peek().is_some() && !f.alternate() {
             let of = |archetype: &str| if archetype.is_empty() { "" } else { " of " };
-            let never: Vec<_> = never.map(|(archetype, label)| [label, of(archetype), archetype].concat()).collect();
+            let never: Vec<_> = never
+                .map(|(archetype, label)| [label, of(archetype), archetype].concat())
+                .collect();
             write!(f, "\nnever taken: {}", never.join(", "))?;
         }
         Ok(())
@@ -201,8 +226,14 @@ pub(crate) fn is_about_memory(reason: &str) -> bool {
 /// Returns `true` if `states` belong to a system of processes, and `false` for one that has only variables and actions.
 fn has_processes(states: &[State]) -> bool {
     states.iter().any(|state| {
-        state.step.as_ref().is_some_and(|(process, _)| !process.is_empty())
-            || state.components.iter().any(|component| matches!(component.value, ComponentValue::Process(..)))
+        state
+            .step
+            .as_ref()
+            .is_some_and(|(process, _)| !process.is_empty())
+            || state
+                .components
+                .iter()
+                .any(|component| matches!(component.value, ComponentValue::Process(..)))
     })
 }
 
@@ -231,7 +262,10 @@ impl Component {
         };
 
         match components.iter().find(is_shortened) {
-            Some(variable) => Err(format!("the value of {} is too large to export", variable.name)),
+            Some(variable) => Err(format!(
+                "the value of {} is too large to export",
+                variable.name
+            )),
             None => Ok(()),
         }
     }
@@ -241,14 +275,23 @@ impl State {
     /// Fails if a value of `states` has been shortened for display.
     #[doc(hidden)]
     pub fn check_exportable(states: &[Self]) -> Result<(), String> {
-        states.iter().try_for_each(|state| Component::check_exportable(&state.components))
+        states
+            .iter()
+            .try_for_each(|state| Component::check_exportable(&state.components))
     }
 
     /// Decodes `state` for display. `from` is the predecessor and the action that led to `state`, or `None` for an
     /// initial state.
-    pub(crate) fn of(worker: &impl Worker, from: Option<(&StateVector, Action)>, state: &StateVector) -> Self {
+    pub(crate) fn of(
+        worker: &impl Worker,
+        from: Option<(&StateVector, Action)>,
+        state: &StateVector,
+    ) -> Self {
         let step = from.map(|(from, action)| worker.describe(from, action));
-        Self { step, components: worker.components(state) }
+        Self {
+            step,
+            components: worker.components(state),
+        }
     }
 
     /// Formats the components of this state, one per line. If `earlier` is given, only the differences from that state
@@ -257,7 +300,10 @@ impl State {
     pub fn since<'s>(&'s self, earlier: Option<&'s State>) -> impl fmt::Display + 's {
         fmt::from_fn(move |f| {
             let old = |at: usize| earlier.and_then(|earlier| earlier.components.get(at));
-            self.components.iter().enumerate().try_for_each(|(at, new)| write_component(f, old(at), new))
+            self.components
+                .iter()
+                .enumerate()
+                .try_for_each(|(at, new)| write_component(f, old(at), new))
         })
     }
 }
@@ -279,7 +325,9 @@ impl fmt::Display for Component {
             ComponentValue::Value(value) => write!(f, "{} = {value}", self.name),
             ComponentValue::Process(label, variables) => {
                 write!(f, "{} is at {label}", self.name)?;
-                variables.iter().try_for_each(|(name, value)| write!(f, ", {name} = {value}"))
+                variables
+                    .iter()
+                    .try_for_each(|(name, value)| write!(f, ", {name} = {value}"))
             }
         }
     }

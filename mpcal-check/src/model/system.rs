@@ -31,16 +31,29 @@ pub type StateVector = [u32];
 /// loop that the compiler can vectorize. The flags are then packed into a bit mask, like a SIMD movemask, and only the
 /// set bits cost a branch.
 #[inline(always)]
-pub(crate) fn each_difference(one: &StateVector, other: &StateVector, mut visit: impl FnMut(usize)) {
+pub(crate) fn each_difference(
+    one: &StateVector,
+    other: &StateVector,
+    mut visit: impl FnMut(usize),
+) {
     // A chunk has one element for each bit of the mask.
     const LANES: usize = u64::BITS as usize;
     // Packs eight flag bytes, each 0 or 1, into eight bits. The multiplier has the bits 56 - 7i set, so it moves the
     // flag of byte i from bit 8i to bit 56 + i, and the shift extracts these top eight bits.
-    let gather = |eight: &[u8; 8]| u64::from_le_bytes(*eight).wrapping_mul(0x0102_0408_1020_4080) >> 56;
+    let gather =
+        |eight: &[u8; 8]| u64::from_le_bytes(*eight).wrapping_mul(0x0102_0408_1020_4080) >> 56;
     for (n, (one, other)) in one.chunks(LANES).zip(other.chunks(LANES)).enumerate() {
         let mut flags = [0_u8; LANES];
-        flags.iter_mut().zip(one.iter().zip(other)).for_each(|(flag, (a, b))| *flag = u8::from(a != b));
-        let mut left = flags.as_chunks().0.iter().rev().fold(0, |bits, eight| bits << 8 | gather(eight));
+        flags
+            .iter_mut()
+            .zip(one.iter().zip(other))
+            .for_each(|(flag, (a, b))| *flag = u8::from(a != b));
+        let mut left = flags
+            .as_chunks()
+            .0
+            .iter()
+            .rev()
+            .fold(0, |bits, eight| bits << 8 | gather(eight));
         while left != 0 {
             visit(n * LANES + left.trailing_zeros() as usize);
             // Clears the lowest set bit.
@@ -150,13 +163,19 @@ pub trait System: Sync {
     /// model.
     fn recall(&self, saved: &[u8], greatest: &StateVector) -> Result<(), String> {
         let _ = (saved, greatest);
-        Err("this system does not support checkpoints: only an `Interpreted` model can be resumed".to_owned())
+        Err(
+            "this system does not support checkpoints: only an `Interpreted` model can be resumed"
+                .to_owned(),
+        )
     }
 
     /// Passes further data for a checkpoint to `write`, in blocks. Unlike [`keep`](Self::keep), this needs no copy of the
     /// data, so it works when memory is short.
     #[doc(hidden)]
-    fn keep_blocks(&self, _write: &mut dyn FnMut(&[u32]) -> std::io::Result<()>) -> std::io::Result<()> {
+    fn keep_blocks(
+        &self,
+        _write: &mut dyn FnMut(&[u32]) -> std::io::Result<()>,
+    ) -> std::io::Result<()> {
         Ok(())
     }
 
@@ -181,8 +200,14 @@ pub trait System: Sync {
     /// # Errors
     ///
     /// Returns `Err` if an initial value cannot be evaluated.
-    fn each_initial(&self, visit: &mut dyn FnMut(&StateVector) -> ControlFlow<()>) -> Result<(), EvalError> {
-        let _ = self.initial()?.chunks(self.width().max(1)).try_for_each(visit);
+    fn each_initial(
+        &self,
+        visit: &mut dyn FnMut(&StateVector) -> ControlFlow<()>,
+    ) -> Result<(), EvalError> {
+        let _ = self
+            .initial()?
+            .chunks(self.width().max(1))
+            .try_for_each(visit);
         Ok(())
     }
 }
@@ -213,9 +238,15 @@ pub trait Worker {
     ///
     /// The default implementation calls [`steps`](Self::steps) for each state. The workers of this crate override it
     /// with much faster batched lookups.
-    fn expand<'e>(&'e mut self, states: &[&StateVector], scratch: &'e mut Expansion) -> ExpansionView<'e> {
+    fn expand<'e>(
+        &'e mut self,
+        states: &[&StateVector],
+        scratch: &'e mut Expansion,
+    ) -> ExpansionView<'e> {
         scratch.step_by_step(self, states, false, |worker, from, successors| {
-            worker.steps(states[from as usize], &mut |action, next| successors.push(action, next))
+            worker.steps(states[from as usize], &mut |action, next| {
+                successors.push(action, next)
+            })
         })
     }
 
@@ -234,7 +265,12 @@ pub trait Worker {
     /// # Errors
     ///
     /// Returns `Err` if the action cannot be evaluated.
-    fn holds_on_step(&mut self, state: &StateVector, next: &StateVector, predicate: usize) -> Result<bool, Failure> {
+    fn holds_on_step(
+        &mut self,
+        state: &StateVector,
+        next: &StateVector,
+        predicate: usize,
+    ) -> Result<bool, Failure> {
         let _ = next;
         self.holds(state, predicate)
     }
@@ -313,8 +349,16 @@ pub trait Worker {
 /// whole is fair (`is_fair`), weak fairness of `Next` comes last.
 #[cfg(any(feature = "runtime", feature = "interpret"))]
 pub(crate) fn fairness_of(processes: impl Iterator<Item = String>, is_fair: bool) -> Vec<Fairness> {
-    let of_process = |name: String| [false, true].map(|is_strong| Fairness { name: name.clone(), is_strong });
-    let next = is_fair.then(|| Fairness { name: "Next".to_owned(), is_strong: false });
+    let of_process = |name: String| {
+        [false, true].map(|is_strong| Fairness {
+            name: name.clone(),
+            is_strong,
+        })
+    };
+    let next = is_fair.then(|| Fairness {
+        name: "Next".to_owned(),
+        is_strong: false,
+    });
     processes.flat_map(of_process).chain(next).collect()
 }
 
@@ -384,8 +428,14 @@ impl Failure {
     /// Returns the last step of the counterexample if this failure is a violated action property, and `None` otherwise.
     /// `from` is the state in which the violating step starts. The result holds the step's action and the state that it
     /// leads to.
-    pub(crate) fn step(&self, worker: &mut impl Worker, from: &StateVector) -> Option<(Action, Vec<u32>)> {
-        let Self::Property(_, violating) = self else { return None };
+    pub(crate) fn step(
+        &self,
+        worker: &mut impl Worker,
+        from: &StateVector,
+    ) -> Option<(Action, Vec<u32>)> {
+        let Self::Property(_, violating) = self else {
+            return None;
+        };
         let mut found = None;
         // The error is this same failure, so it is ignored.
         let _ = worker.steps(from, &mut |action, next| {

@@ -25,7 +25,9 @@ use crate::model::expansion::Expansion;
 use crate::model::fingerprint::Fingerprint;
 use crate::model::system::{Action, Failure, StateStatus, StateVector, System, Worker};
 use crate::search::dump::Dump;
-use crate::search::limits::{Deadline, Limits, Pace, Phase, Progress, BATCH_TIME, PROGRESS_INTERVAL};
+use crate::search::limits::{
+    Deadline, Limits, Pace, Phase, Progress, BATCH_TIME, PROGRESS_INTERVAL,
+};
 use crate::search::liveness::monitor::LivenessMonitor;
 use crate::search::liveness::recorder::Recorder;
 use crate::search::pool::WorkerPool;
@@ -164,7 +166,14 @@ pub fn breadth_first<S: System>(
 where
     S::Worker: Send,
 {
-    monitored_breadth_first(system, options, &options.deadline(), None, None, on_progress)
+    monitored_breadth_first(
+        system,
+        options,
+        &options.deadline(),
+        None,
+        None,
+        on_progress,
+    )
 }
 
 /// Implements [`breadth_first`]. The search also stops once a periodic check of `liveness` has an outcome.
@@ -179,19 +188,50 @@ pub(crate) fn monitored_breadth_first<S: System>(
 where
     S::Worker: Send,
 {
-    let Options { limits, keep, spill, dump, .. } = options;
-    let mut workers = (0..options.thread_count()).map(|_| system.worker()).collect::<Result<Vec<_>, _>>()?;
-    let (memory, directory) = spill.as_ref().map_or((u64::MAX, Path::new("")), |s| (s.memory, &s.directory));
+    let Options {
+        limits,
+        keep,
+        spill,
+        dump,
+        ..
+    } = options;
+    let mut workers = (0..options.thread_count())
+        .map(|_| system.worker())
+        .collect::<Result<Vec<_>, _>>()?;
+    let (memory, directory) = spill
+        .as_ref()
+        .map_or((u64::MAX, Path::new("")), |s| (s.memory, &s.directory));
     let to_error = |error| options.spill_error(error);
     // The visited set gets three quarters of the budget: a state passes through a frontier once, but stays visited
     // forever.
-    let (budget, mut visited) = (MemoryBudget::new(memory / 4, directory), VisitedSet::new(memory / 4 * 3, directory));
-    let (level, next) = (Frontier::new(system.width(), &budget), Frontier::new(system.width(), &budget));
+    let (budget, mut visited) = (
+        MemoryBudget::new(memory / 4, directory),
+        VisitedSet::new(memory / 4 * 3, directory),
+    );
+    let (level, next) = (
+        Frontier::new(system.width(), &budget),
+        Frontier::new(system.width(), &budget),
+    );
     let mut frontiers = FrontierPair { level, next };
-    let restored = keep.as_ref().filter(|keep| keep.resume && !keep.is_outdated());
-    let restore = |keep: &Checkpoint| resume(system, *limits, &keep.file, &mut frontiers, &mut visited, &mut liveness);
+    let restored = keep
+        .as_ref()
+        .filter(|keep| keep.resume && !keep.is_outdated());
+    let restore = |keep: &Checkpoint| {
+        resume(
+            system,
+            *limits,
+            &keep.file,
+            &mut frontiers,
+            &mut visited,
+            &mut liveness,
+        )
+    };
     let counts = restored.map(restore).transpose()?.unwrap_or_default();
-    let recorders = liveness.iter().flat_map(|monitor| monitor.recorders(workers.len())).map(Mutex::new).collect();
+    let recorders = liveness
+        .iter()
+        .flat_map(|monitor| monitor.recorders(workers.len()))
+        .map(Mutex::new)
+        .collect();
     let mut search = BreadthFirstSearch {
         system,
         limits: *limits,
@@ -200,7 +240,11 @@ where
         memory,
         pool: WorkerPool::new(workers.len() - 1),
         visited,
-        dump: dump.as_deref().map(Dump::create).transpose()?.map(Mutex::new),
+        dump: dump
+            .as_deref()
+            .map(Dump::create)
+            .transpose()?
+            .map(Mutex::new),
         generated: AtomicU64::new(counts.generated),
         excluded: AtomicU64::new(counts.excluded),
         has_admitted: AtomicBool::new(counts.has_admitted),
@@ -209,7 +253,9 @@ where
         recorders,
         is_first_level: counts.depth == 0,
         graph_bytes: 0,
-        liveness_due: liveness.as_ref().map_or(u64::MAX, |monitor| monitor.due() + counts.excluded),
+        liveness_due: liveness
+            .as_ref()
+            .map_or(u64::MAX, |monitor| monitor.due() + counts.excluded),
         liveness: liveness.map(Mutex::new),
         continuation,
         stop: AtomicBool::new(false),
@@ -217,31 +263,51 @@ where
         may_exceed_limit: AtomicBool::new(false),
         last_report: Mutex::default(),
         on_progress,
-        due: AtomicU64::new(if keep.is_some() { MIN_CHECKPOINT_INTERVAL.as_millis() as u64 } else { u64::MAX }),
+        due: AtomicU64::new(if keep.is_some() {
+            MIN_CHECKPOINT_INTERVAL.as_millis() as u64
+        } else {
+            u64::MAX
+        }),
         is_due: AtomicBool::new(false),
     };
     let (mut depth, mut unkept) = (counts.depth, None);
-    let taken = |workers: &[S::Worker]| merge_coverage(workers.iter().map(Worker::taken).chain([counts.taken.clone()]));
+    let taken = |workers: &[S::Worker]| {
+        merge_coverage(
+            workers
+                .iter()
+                .map(Worker::taken)
+                .chain([counts.taken.clone()]),
+        )
+    };
     search.begin_level(depth + 1);
     // A checkpoint has no generated states if its search stopped among the initial states. They are then listed again.
     if counts.generated == 0 {
-        search.start(&mut workers[0], &mut frontiers.next).map_err(to_error)??;
+        search
+            .start(&mut workers[0], &mut frontiers.next)
+            .map_err(to_error)??;
         search.report_violations(&to_error)?;
         if !*search.stop.get_mut() {
             frontiers.advance();
             search.visited.advance();
             search.begin_level(1);
             search.report_milestone(0, &frontiers);
-        } else if let Some(file) = options.checkpoint_file(deadline).filter(|_| search.failure.lock().is_none()) {
+        } else if let Some(file) = options
+            .checkpoint_file(deadline)
+            .filter(|_| search.failure.lock().is_none())
+        {
             let generated = std::mem::take(search.generated.get_mut());
-            unkept = search.save_checkpoint(&file, &mut frontiers, depth, taken(&workers)).err();
+            unkept = search
+                .save_checkpoint(&file, &mut frontiers, depth, taken(&workers))
+                .err();
             *search.generated.get_mut() = generated;
         }
     }
     // A resumed search must leave the phase of the initial states too.
     search.report_violations(&to_error)?;
     while frontiers.level.len() > 0 && !search.stop.load(Ordering::Relaxed) {
-        search.explore_level(&mut frontiers, &mut workers).map_err(to_error)?;
+        search
+            .explore_level(&mut frontiers, &mut workers)
+            .map_err(to_error)?;
         search.visited.resolve_pending().map_err(to_error)?;
         if search.failure.get_mut().is_none() {
             search.report_violations(&to_error)?;
@@ -263,23 +329,35 @@ where
         }
         // No checkpoint is written after a failure. The failing state counts as explored, so a resumed search would
         // miss it.
-        let is_time = search.incomplete.load(Ordering::Relaxed) || search.is_due.load(Ordering::Relaxed);
-        if let Some(file) = options.checkpoint_file(deadline).filter(|_| is_time && search.failure.lock().is_none()) {
-            unkept = search.save_checkpoint(&file, &mut frontiers, depth, taken(&workers)).err();
+        let is_time =
+            search.incomplete.load(Ordering::Relaxed) || search.is_due.load(Ordering::Relaxed);
+        if let Some(file) = options
+            .checkpoint_file(deadline)
+            .filter(|_| is_time && search.failure.lock().is_none())
+        {
+            unkept = search
+                .save_checkpoint(&file, &mut frontiers, depth, taken(&workers))
+                .err();
         }
     }
     if frontiers.level.len() == 0 && !*search.stop.get_mut() {
         search.finish_graph().map_err(to_error)?;
     }
     search.report_milestone(depth.max(1), &frontiers);
-    let unkept =
-        unkept.or(search.dump.take().and_then(|dump| dump.into_inner().finish().err()).map(|error| error.to_string()));
+    let unkept = unkept.or(search
+        .dump
+        .take()
+        .and_then(|dump| dump.into_inner().finish().err())
+        .map(|error| error.to_string()));
     // Reads the coverage first, because reconstructing a counterexample executes steps again and would count them
     // twice.
     let taken = taken(&workers);
     let failure = search.counterexample(&mut frontiers, &mut workers[0], &to_error)?;
     search.report_violations(&to_error)?;
-    if let Some(counterexample) = failure.as_ref().filter(|_| system.checks_states_on_discovery()) {
+    if let Some(counterexample) = failure
+        .as_ref()
+        .filter(|_| system.checks_states_on_discovery())
+    {
         depth = depth.max(counterexample.steps.len() as u64 + 1);
     }
     Ok(SearchResult {
@@ -306,7 +384,10 @@ fn resume<S: System>(
     visited: &mut VisitedSet,
     liveness: &mut Option<&mut LivenessMonitor<'_, S>>,
 ) -> Result<SearchCounters, Error> {
-    let to_error = |error| Error::Resume { file: file.to_owned(), error };
+    let to_error = |error| Error::Resume {
+        file: file.to_owned(),
+        error,
+    };
     let mut has_graph = false;
     let mut are_blocks_valid = true;
     let on_block = &mut |block: &[u32]| are_blocks_valid &= system.recall_block(block);
@@ -316,18 +397,26 @@ fn resume<S: System>(
         visited,
         on_block,
         &mut |read, greatest| {
-            has_graph = liveness.as_mut().map_or(Ok(false), |monitor| monitor.graph.restore(read, greatest))?;
+            has_graph = liveness
+                .as_mut()
+                .map_or(Ok(false), |monitor| monitor.graph.restore(read, greatest))?;
             Ok(())
         },
     );
     liveness.take_if(|_| !has_graph);
     let (counts, values, greatest) = restored.map_err(to_error)?;
-    system.recall(&values, &greatest).map_err(|why| to_error(io::Error::other(why)))?;
+    system
+        .recall(&values, &greatest)
+        .map_err(|why| to_error(io::Error::other(why)))?;
     if !are_blocks_valid {
         return Err(to_error(checkpoint::corrupt()));
     }
     if counts.deadlock != limits.deadlock {
-        let setting = if counts.deadlock { "enabled" } else { "disabled" };
+        let setting = if counts.deadlock {
+            "enabled"
+        } else {
+            "disabled"
+        };
         let message =
             format!("the checkpoint was written with deadlock checking {setting}: resume with the same setting");
         return Err(to_error(io::Error::other(message)));
@@ -339,10 +428,15 @@ fn resume<S: System>(
 }
 
 /// Merges the label coverage of several workers or processes by adding up the counts of equal labels.
-pub(crate) fn merge_coverage(all: impl Iterator<Item = Vec<(String, String, u64)>>) -> Vec<(String, String, u64)> {
+pub(crate) fn merge_coverage(
+    all: impl Iterator<Item = Vec<(String, String, u64)>>,
+) -> Vec<(String, String, u64)> {
     let mut totals: Vec<(String, String, u64)> = Vec::new();
     for (archetype, label, count) in all.flatten() {
-        match totals.iter_mut().find(|(a, l, _)| *a == archetype && *l == label) {
+        match totals
+            .iter_mut()
+            .find(|(a, l, _)| *a == archetype && *l == label)
+        {
             Some((.., sum)) => *sum = sum.saturating_add(count),
             None => totals.push((archetype, label, count)),
         }
@@ -359,7 +453,9 @@ where
     fn keep_to_budget(&mut self, extra: u64) -> io::Result<()> {
         if let Some(monitor) = &mut self.liveness {
             self.graph_bytes = monitor.get_mut().graph.bytes();
-            self.visited.set_max_bytes(self.memory / 4 * 3 - (self.graph_bytes + extra).min(self.memory / 4 * 2));
+            self.visited.set_max_bytes(
+                self.memory / 4 * 3 - (self.graph_bytes + extra).min(self.memory / 4 * 2),
+            );
         }
         if self.visited.is_nearly_full() {
             self.visited.spill()?;
@@ -377,17 +473,32 @@ where
     }
 
     /// Explores the current level on all threads, until it is exhausted or the threads [must pause](Self::must_pause).
-    fn explore_level(&self, frontiers: &mut FrontierPair, workers: &mut [S::Worker]) -> io::Result<()> {
+    fn explore_level(
+        &self,
+        frontiers: &mut FrontierPair,
+        workers: &mut [S::Worker],
+    ) -> io::Result<()> {
         let FrontierPair { level, next } = frontiers;
         let blocks = level.len().div_ceil(BLOCK);
         let level = Mutex::new(level);
-        let mut parts: Vec<_> = workers.iter().take(blocks).skip(1).map(|_| next.part()).collect();
-        let shares = workers.iter_mut().zip([&mut *next].into_iter().chain(&mut parts)).enumerate();
+        let mut parts: Vec<_> = workers
+            .iter()
+            .take(blocks)
+            .skip(1)
+            .map(|_| next.part())
+            .collect();
+        let shares = workers
+            .iter_mut()
+            .zip([&mut *next].into_iter().chain(&mut parts))
+            .enumerate();
         let explored = self.pool.map(shares, |(thread, (worker, next))| {
             // An I/O error in one thread stops the other threads as well.
-            self.explore(&level, thread, worker, next).inspect_err(|_| self.stop.store(true, Ordering::Relaxed))
+            self.explore(&level, thread, worker, next)
+                .inspect_err(|_| self.stop.store(true, Ordering::Relaxed))
         });
-        (1..).zip(parts).try_for_each(|(thread, part)| next.append(thread, part))?;
+        (1..)
+            .zip(parts)
+            .try_for_each(|(thread, part)| next.append(thread, part))?;
         explored.into_iter().collect()
     }
 
@@ -404,7 +515,9 @@ where
         let (width, mut unpacked) = (self.system.width(), Vec::new());
         let (mut expansion, mut deduplicator) = (Expansion::default(), Deduplicator::default());
         let mut recorder = self.recorders.get(thread).map(Mutex::lock);
-        expansion.wants_actions = recorder.as_ref().is_some_and(|recorder| recorder.wants_actions());
+        expansion.wants_actions = recorder
+            .as_ref()
+            .is_some_and(|recorder| recorder.wants_actions());
         while !self.must_pause() {
             let taken = level.lock().take(thread)?;
             let Some((from, block)) = taken else { break };
@@ -418,7 +531,9 @@ where
             if count < states.len() {
                 // A checkpoint stores only the states that are in a frontier.
                 let mut level = level.lock();
-                states[count..].iter().try_for_each(|state| level.push(state, ComponentChanges::default()))?;
+                states[count..]
+                    .iter()
+                    .try_for_each(|state| level.push(state, ComponentChanges::default()))?;
                 self.stop_at_limit();
             }
             if self.exceeds_state_limit() {
@@ -442,7 +557,11 @@ where
         from: usize,
         block: &[&StateVector],
         worker: &mut S::Worker,
-        (expansion, deduplicator, mut recorder): (&mut Expansion, &mut Deduplicator, Option<&mut Recorder>),
+        (expansion, deduplicator, mut recorder): (
+            &mut Expansion,
+            &mut Deduplicator,
+            Option<&mut Recorder>,
+        ),
         next: &mut Frontier,
     ) -> io::Result<usize> {
         let (start, mut done) = (Instant::now(), 0);
@@ -454,18 +573,26 @@ where
             if self.deadline.is_abandoned(self.system) {
                 break;
             }
-            let is_failure = |(status, count): &(Result<StateStatus, Failure>, usize)| match status {
+            let is_failure = |(status, count): &(Result<StateStatus, Failure>, usize)| match status
+            {
                 Ok(status) => *count == 0 && *status == StateStatus::Goes && self.limits.deadlock,
                 Err(_) => true,
             };
             let failed = view.expansion.statuses.iter().position(is_failure);
             if let Some(at) = failed {
                 let failure = view.expansion.statuses[at].0.clone().err();
-                self.fail(from + done + at, view.expansion.keys[at], states[at], failure);
+                self.fail(
+                    from + done + at,
+                    view.expansion.keys[at],
+                    states[at],
+                    failure,
+                );
             }
             let last = failed.filter(|_| self.system.checks_states_on_discovery());
             if let Some(at) = last {
-                self.unchecked.lock().push((from + done + at, block[done + at..].concat()));
+                self.unchecked
+                    .lock()
+                    .push((from + done + at, block[done + at..].concat()));
                 states = &states[..=at];
             }
             deduplicator.enqueue_new(states, view, &self.visited, next)?;
@@ -476,11 +603,17 @@ where
             worker.count_discoveries(deduplicator.discoveries());
             self.count(states.len(), expansion);
             if let Some(dump) = &self.dump {
-                let admitted =
-                    states.iter().zip(&expansion.statuses).filter(|(_, (is, _))| *is != Ok(StateStatus::Excluded));
+                let admitted = states
+                    .iter()
+                    .zip(&expansion.statuses)
+                    .filter(|(_, (is, _))| *is != Ok(StateStatus::Excluded));
                 admitted.for_each(|(state, _)| dump.lock().push(&worker.variables(state)));
             }
-            done = if last.is_some() { block.len() } else { done + states.len() };
+            done = if last.is_some() {
+                block.len()
+            } else {
+                done + states.len()
+            };
         }
         Ok(done)
     }
@@ -499,7 +632,8 @@ where
         }
         self.generated.fetch_add(generated, Ordering::Relaxed);
         self.excluded.fetch_add(excluded, Ordering::Relaxed);
-        self.has_admitted.fetch_or(excluded < len as u64, Ordering::Relaxed);
+        self.has_admitted
+            .fetch_or(excluded < len as u64, Ordering::Relaxed);
     }
 
     /// Writes a checkpoint to `file` and schedules the next one. An error is a message for the user.
@@ -525,14 +659,22 @@ where
         }
         let saved = match self.system.keep() {
             Some(head) => {
-                let values = checkpoint::Values { head: &head, blocks: &|write| self.system.keep_blocks(write) };
-                self.with_graph(|graph| checkpoint::save(file, &counts, &values, [level, next], &self.visited, graph))
+                let values = checkpoint::Values {
+                    head: &head,
+                    blocks: &|write| self.system.keep_blocks(write),
+                };
+                self.with_graph(|graph| {
+                    checkpoint::save(file, &counts, &values, [level, next], &self.visited, graph)
+                })
             }
-            None => Err(io::Error::other("cannot write a checkpoint: only an `Interpreted` model can be resumed")),
+            None => Err(io::Error::other(
+                "cannot write a checkpoint: only an `Interpreted` model can be resumed",
+            )),
         };
         let (now, took) = (self.deadline.elapsed(), self.deadline.elapsed() - start);
         self.due.store(
-            (now + MIN_CHECKPOINT_INTERVAL.max(took * CHECKPOINT_INTERVAL_FACTOR)).as_millis() as u64,
+            (now + MIN_CHECKPOINT_INTERVAL.max(took * CHECKPOINT_INTERVAL_FACTOR)).as_millis()
+                as u64,
             Ordering::Relaxed,
         );
         self.is_due.store(false, Ordering::Relaxed);
@@ -573,7 +715,9 @@ where
     /// Reports progress if a report is due, and sets the `is_due` flag if a checkpoint is due. Does nothing if another
     /// thread is already in this method. `left` is the number of states that remain in the current level.
     fn progress(&self, left: u64) {
-        let Some(mut last_report) = self.last_report.try_lock() else { return };
+        let Some(mut last_report) = self.last_report.try_lock() else {
+            return;
+        };
         let elapsed = self.deadline.elapsed();
         if elapsed.as_millis() as u64 >= self.due.load(Ordering::Relaxed) {
             self.is_due.store(true, Ordering::Relaxed);
@@ -595,16 +739,34 @@ where
 
     fn counts(&self, depth: u64, left: u64) -> Progress {
         let (generated, distinct) = (self.generated.load(Ordering::Relaxed), self.distinct());
-        Progress { phase: Phase::States, generated, distinct, depth, left, elapsed: self.deadline.elapsed() }
+        Progress {
+            phase: Phase::States,
+            generated,
+            distinct,
+            depth,
+            left,
+            elapsed: self.deadline.elapsed(),
+        }
     }
 
     /// Records that `state` has failed, and stops the search. `position` is the number of states that were dequeued
     /// before it in the current level. If several states fail, the one with the lowest position is kept.
-    fn fail(&self, position: usize, key: Fingerprint, state: &StateVector, failure: Option<Failure>) {
+    fn fail(
+        &self,
+        position: usize,
+        key: Fingerprint,
+        state: &StateVector,
+        failure: Option<Failure>,
+    ) {
         self.deadline.watch.set();
         let mut first = self.failure.lock();
         if first.as_ref().is_none_or(|first| position < first.position) {
-            *first = Some(FailedState { position, key, state: state.to_vec(), failure });
+            *first = Some(FailedState {
+                position,
+                key,
+                state: state.to_vec(),
+                failure,
+            });
         }
         self.stop.store(true, Ordering::Relaxed);
     }

@@ -53,8 +53,15 @@ pub(crate) fn depth_first_until<S: System>(
     on_progress: &dyn Fn(Progress),
 ) -> Result<SearchResult, EvalError> {
     let (worker, seen) = (system.worker()?, HashMap::new());
-    let mut search =
-        DepthFirstSearch { worker, limits, seen, generated: 0, excluded: 0, path: Vec::new(), stack: Vec::new() };
+    let mut search = DepthFirstSearch {
+        worker,
+        limits,
+        seen,
+        generated: 0,
+        excluded: 0,
+        path: Vec::new(),
+        stack: Vec::new(),
+    };
     let reporter = ProgressReporter::new(on_progress, deadline);
     let (mut depth, mut incomplete, mut failure) = (0, false, None);
     let listed = system.each_initial(&mut |first| {
@@ -67,7 +74,9 @@ pub(crate) fn depth_first_until<S: System>(
         while violation.is_none() && !(incomplete && search.is_over(system, deadline)) {
             depth = depth.max(search.stack.len() as u64);
             reporter.tick(|elapsed| search.progress(elapsed));
-            let Some(steps) = search.stack.last_mut() else { break };
+            let Some(steps) = search.stack.last_mut() else {
+                break;
+            };
             let Some((action, row)) = steps.pop() else {
                 search.stack.pop();
                 search.path.pop();
@@ -91,8 +100,16 @@ pub(crate) fn depth_first_until<S: System>(
         if let Some(violation) = violation {
             let mut steps = std::mem::take(&mut search.path);
             let last = steps.last().map_or(first, |(_, row)| row).to_vec();
-            steps.extend(violation.as_ref().and_then(|failure| failure.step(&mut search.worker, &last)));
-            failure = Some(Counterexample { failure: violation, first: first.to_vec(), steps });
+            steps.extend(
+                violation
+                    .as_ref()
+                    .and_then(|failure| failure.step(&mut search.worker, &last)),
+            );
+            failure = Some(Counterexample {
+                failure: violation,
+                first: first.to_vec(),
+                steps,
+            });
             return ControlFlow::Break(());
         }
         search.stack.clear();
@@ -105,7 +122,15 @@ pub(crate) fn depth_first_until<S: System>(
     }
     let (generated, distinct) = (search.generated, search.distinct());
     let taken = merge_coverage(std::iter::once(search.worker.taken()));
-    Ok(SearchResult { generated, distinct, depth, failure, incomplete, taken, unkept: None })
+    Ok(SearchResult {
+        generated,
+        distinct,
+        depth,
+        failure,
+        incomplete,
+        taken,
+        unkept: None,
+    })
 }
 
 impl<W: Worker> DepthFirstSearch<W> {
@@ -114,8 +139,18 @@ impl<W: Worker> DepthFirstSearch<W> {
     }
 
     fn progress(&self, elapsed: Duration) -> Progress {
-        let (depth, left) = (self.stack.len() as u64, self.stack.iter().map(|steps| steps.len() as u64).sum());
-        Progress { phase: Phase::States, generated: self.generated, distinct: self.distinct(), depth, left, elapsed }
+        let (depth, left) = (
+            self.stack.len() as u64,
+            self.stack.iter().map(|steps| steps.len() as u64).sum(),
+        );
+        Progress {
+            phase: Phase::States,
+            generated: self.generated,
+            distinct: self.distinct(),
+            depth,
+            left,
+            elapsed,
+        }
     }
 
     /// Returns `true` if the search has reached a limit or was interrupted.
@@ -128,7 +163,9 @@ impl<W: Worker> DepthFirstSearch<W> {
     fn enter(&mut self, row: &StateVector, after: u64) -> Result<(), Option<Failure>> {
         let is_new = self.seen.insert(self.worker.key(row), after).is_none();
         let mut steps = Vec::new();
-        let status = self.worker.steps(row, &mut |action, next| steps.push((action, next.to_vec())))?;
+        let status = self
+            .worker
+            .steps(row, &mut |action, next| steps.push((action, next.to_vec())))?;
         self.generated += steps.len() as u64;
         self.excluded += u64::from(is_new && status == StateStatus::Excluded);
         if steps.is_empty() && status == StateStatus::Goes && self.limits.deadlock {

@@ -18,8 +18,15 @@ pub(crate) struct Dump {
 
 impl Dump {
     pub(crate) fn create(file: &Path) -> Result<Self, Error> {
-        let out = File::create(file).map_err(|error| Error::Dump { file: file.to_owned(), error })?;
-        Ok(Self { file: file.to_owned(), out: Ok(BufWriter::new(out)), count: 0 })
+        let out = File::create(file).map_err(|error| Error::Dump {
+            file: file.to_owned(),
+            error,
+        })?;
+        Ok(Self {
+            file: file.to_owned(),
+            out: Ok(BufWriter::new(out)),
+            count: 0,
+        })
     }
 
     pub(crate) fn push(&mut self, state: &[Component]) {
@@ -30,13 +37,21 @@ impl Dump {
         }
 
         self.count += 1;
-        let variables: String = state.iter().map(|variable| format!("/\\ {variable}\n")).collect();
+        let variables: String = state
+            .iter()
+            .map(|variable| format!("/\\ {variable}\n"))
+            .collect();
         if let Err(error) = writeln!(out, "State {}:\n{variables}", self.count) {
             self.out = Err(error);
         }
     }
 
     pub(crate) fn finish(self) -> Result<(), Error> {
-        self.out.and_then(|mut out| out.flush()).map_err(|error| Error::Dump { file: self.file, error })
+        self.out
+            .and_then(|mut out| out.flush())
+            .map_err(|error| Error::Dump {
+                file: self.file,
+                error,
+            })
     }
 }

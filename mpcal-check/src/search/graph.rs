@@ -8,7 +8,9 @@ use std::sync::Arc;
 use foldhash::HashMap;
 use mpcal_values::EvalError;
 
-use crate::model::system::{each_difference, Action, Failure, StateStatus, StateVector, System, Worker};
+use crate::model::system::{
+    each_difference, Action, Failure, StateStatus, StateVector, System, Worker,
+};
 
 /// The reachable states of a system and the transitions between them, without the steps that change nothing.
 ///
@@ -78,11 +80,18 @@ pub(crate) fn find_action(
         own == fair && worker.key(next).is_same_state(key)
     });
     let unknown = || {
-        let why = EvalError("the system no longer produces this edge of the state graph".to_owned());
+        let why =
+            EvalError("the system no longer produces this edge of the state graph".to_owned());
         Failure::Evaluation(Arc::from("a step"), why)
     };
-    let found = all.iter().find(|(_, next)| next == successor).or(all.first()).map(|(action, _)| *action);
-    found.or_else(|| worker.unrepeatable_action()).ok_or_else(unknown)
+    let found = all
+        .iter()
+        .find(|(_, next)| next == successor)
+        .or(all.first())
+        .map(|(action, _)| *action);
+    found
+        .or_else(|| worker.unrepeatable_action())
+        .ok_or_else(unknown)
 }
 
 /// The number of outgoing edges among which duplicates are detected. Further duplicates only take space.
@@ -98,17 +107,27 @@ struct GraphBuilder {
 impl GraphBuilder {
     /// Returns the index of `state`, after adding it if it is new.
     fn index(&mut self, worker: &mut impl Worker, state: &StateVector) -> u32 {
-        *self.indices.entry(worker.key(state).bits() >> 32).or_insert_with(|| {
-            self.graph.rows.extend_from_slice(state);
-            self.graph.spans.push(UNEXPANDED);
-            self.graph.len() - 1
-        })
+        *self
+            .indices
+            .entry(worker.key(state).bits() >> 32)
+            .or_insert_with(|| {
+                self.graph.rows.extend_from_slice(state);
+                self.graph.spans.push(UNEXPANDED);
+                self.graph.len() - 1
+            })
     }
 
     /// Adds the outgoing edges of the state with index `from`, and their targets.
     fn expand(&mut self, worker: &mut impl Worker, from: u32) -> Result<(), Failure> {
-        let (state, mut steps, start) = (self.graph.row(from).to_vec(), Vec::new(), self.graph.edges.len());
-        if worker.steps(&state, &mut |action, next| steps.push((action, next.to_vec())))? == StateStatus::Excluded {
+        let (state, mut steps, start) = (
+            self.graph.row(from).to_vec(),
+            Vec::new(),
+            self.graph.edges.len(),
+        );
+        if worker.steps(&state, &mut |action, next| {
+            steps.push((action, next.to_vec()))
+        })? == StateStatus::Excluded
+        {
             return Ok(());
         }
         if start.max(self.graph.spans.len()) + steps.len() >= u32::MAX as usize {
@@ -116,13 +135,22 @@ impl GraphBuilder {
         }
         for (action, next) in steps {
             let (to, mut label) = (self.index(worker, &next), EdgeLabel::default());
-            each_difference(self.graph.row(to), &next, |at| label.patch.push([at as u32, next[at]]));
+            each_difference(self.graph.row(to), &next, |at| {
+                label.patch.push([at as u32, next[at]])
+            });
             if to == from && label.patch.is_empty() {
                 continue;
             }
             worker.fair(&state, action, &mut label.fair);
-            let edge = Edge { to, label: self.intern(label) };
-            if !self.graph.edges[start..].iter().take(MAX_COMPARED_EDGES).any(|other| *other == edge) {
+            let edge = Edge {
+                to,
+                label: self.intern(label),
+            };
+            if !self.graph.edges[start..]
+                .iter()
+                .take(MAX_COMPARED_EDGES)
+                .any(|other| *other == edge)
+            {
                 self.graph.edges.push(edge);
             }
         }
@@ -160,11 +188,26 @@ impl Graph {
     /// # Errors
     ///
     /// Returns the first failure in a state or in one of its steps.
-    pub fn of_cancellable<S: System>(system: &S, should_stop: impl Fn(u32) -> bool) -> Result<Option<Self>, Failure> {
+    pub fn of_cancellable<S: System>(
+        system: &S,
+        should_stop: impl Fn(u32) -> bool,
+    ) -> Result<Option<Self>, Failure> {
         let (rows, spans, edges, labels) = Default::default();
-        let graph = Self { width: system.width(), rows, initial: 0, spans, edges, labels };
-        let mut builder = GraphBuilder { graph, indices: HashMap::default(), labels: HashMap::default() };
-        let (mut worker, mut count, mut is_cancelled) = (system.worker().map_err(initial_failure)?, 0_u64, false);
+        let graph = Self {
+            width: system.width(),
+            rows,
+            initial: 0,
+            spans,
+            edges,
+            labels,
+        };
+        let mut builder = GraphBuilder {
+            graph,
+            indices: HashMap::default(),
+            labels: HashMap::default(),
+        };
+        let (mut worker, mut count, mut is_cancelled) =
+            (system.worker().map_err(initial_failure)?, 0_u64, false);
         let listed = system.each_initial(&mut |state| {
             builder.index(&mut worker, state);
             count += 1;
@@ -217,7 +260,9 @@ impl Graph {
     #[inline]
     pub fn steps(&self, state: u32) -> &[Edge] {
         let [start, end] = self.spans[state as usize];
-        self.edges.get(start as usize..end as usize).unwrap_or_default()
+        self.edges
+            .get(start as usize..end as usize)
+            .unwrap_or_default()
     }
 
     /// Returns the fairness conditions for which `edge` counts as a step of the fair action. Each is given by its index
@@ -234,8 +279,18 @@ impl Graph {
     /// # Errors
     ///
     /// Returns `Err` if computing the successors fails or does not produce the edge.
-    pub fn action(&self, worker: &mut impl Worker, from: u32, edge: Edge) -> Result<Action, Failure> {
-        find_action(worker, self.row(from), &self.successor(edge), self.fair(edge))
+    pub fn action(
+        &self,
+        worker: &mut impl Worker,
+        from: u32,
+        edge: Edge,
+    ) -> Result<Action, Failure> {
+        find_action(
+            worker,
+            self.row(from),
+            &self.successor(edge),
+            self.fair(edge),
+        )
     }
 
     /// Returns `true` unless a constraint excludes `state`.
@@ -247,7 +302,10 @@ impl Graph {
     /// target.
     pub(crate) fn successor(&self, edge: Edge) -> Vec<u32> {
         let mut successor = self.row(edge.to).to_vec();
-        self.labels[edge.label as usize].patch.iter().for_each(|[at, value]| successor[*at as usize] = *value);
+        self.labels[edge.label as usize]
+            .patch
+            .iter()
+            .for_each(|[at, value]| successor[*at as usize] = *value);
         successor
     }
 }

@@ -88,7 +88,12 @@ impl<W: Worker> InteractiveStepper<W> {
             }
             ControlFlow::Continue(())
         })?;
-        Ok(Self { worker, states: Vec::new(), choices, status: Ok(StateStatus::Goes) })
+        Ok(Self {
+            worker,
+            states: Vec::new(),
+            choices,
+            status: Ok(StateStatus::Goes),
+        })
     }
 
     /// Returns the current state, or `None` before an initial state is chosen.
@@ -102,7 +107,10 @@ impl<W: Worker> InteractiveStepper<W> {
     #[must_use]
     pub fn behaviour(&self) -> Vec<State> {
         let before = std::iter::once(None).chain(self.states.iter().map(Some));
-        before.zip(&self.states).map(|(before, reached)| self.decode(before, reached)).collect()
+        before
+            .zip(&self.states)
+            .map(|(before, reached)| self.decode(before, reached))
+            .collect()
     }
 
     /// Returns the current state as the system encodes it, or `None` before an initial state is chosen.
@@ -114,11 +122,18 @@ impl<W: Worker> InteractiveStepper<W> {
     /// Returns the states that can come next: the successors of the current state, or the initial states at the start.
     #[must_use]
     pub fn choices(&self) -> Vec<State> {
-        self.choices.iter().map(|choice| self.decode(self.states.last(), choice)).collect()
+        self.choices
+            .iter()
+            .map(|choice| self.decode(self.states.last(), choice))
+            .collect()
     }
 
     fn decode(&self, from: Option<&PathEntry>, (action, state): &PathEntry) -> State {
-        State::of(&self.worker, from.map(|(_, from)| &from[..]).zip(*action), state)
+        State::of(
+            &self.worker,
+            from.map(|(_, from)| &from[..]).zip(*action),
+            state,
+        )
     }
 
     /// Returns the failure in the current state or in one of its steps, if there is one.
@@ -163,8 +178,12 @@ impl<W: Worker> InteractiveStepper<W> {
 
     /// Recomputes the choices and the status for the current state.
     fn refresh(&mut self) {
-        let (Some((_, state)), choices) = (self.states.last(), &mut self.choices) else { return };
+        let (Some((_, state)), choices) = (self.states.last(), &mut self.choices) else {
+            return;
+        };
         choices.clear();
-        self.status = self.worker.steps(state, &mut |action, next| choices.push((Some(action), next.to_vec())));
+        self.status = self.worker.steps(state, &mut |action, next| {
+            choices.push((Some(action), next.to_vec()))
+        });
     }
 }

@@ -27,7 +27,12 @@ pub struct Limits {
 
 impl Default for Limits {
     fn default() -> Self {
-        Self { states: u64::MAX, time: None, deadlock: true, interrupt: None }
+        Self {
+            states: u64::MAX,
+            time: None,
+            deadlock: true,
+            interrupt: None,
+        }
     }
 }
 
@@ -62,22 +67,33 @@ pub(crate) struct Deadline {
 impl Deadline {
     /// Returns `true` if the time is up, the search was interrupted, or memory is running out.
     pub(crate) fn is_over(&self) -> bool {
-        if let Some(shortage) = self.memory.as_ref().and_then(|memory| memory.shortage(self.elapsed())) {
+        if let Some(shortage) = self
+            .memory
+            .as_ref()
+            .and_then(|memory| memory.shortage(self.elapsed()))
+        {
             self.reason.get_or_init(|| shortage);
         }
         self.reason.get().is_some()
             || self.end.is_some_and(|end| Instant::now() >= end)
-            || self.interrupt.is_some_and(|interrupt| interrupt.load(Ordering::Relaxed))
+            || self
+                .interrupt
+                .is_some_and(|interrupt| interrupt.load(Ordering::Relaxed))
     }
 
     /// Returns `true` if `system` has abandoned an evaluation, so that its latest results must be discarded.
     pub(crate) fn is_abandoned(&self, system: &impl System) -> bool {
-        system.stop_reason().map(|reason| self.reason.get_or_init(|| reason)).is_some()
+        system
+            .stop_reason()
+            .map(|reason| self.reason.get_or_init(|| reason))
+            .is_some()
     }
 
     /// Returns `true` if the search has stopped because the process or the system is short of memory.
     pub(crate) fn is_out_of_memory(&self) -> bool {
-        self.reason.get().is_some_and(|reason| is_about_memory(reason))
+        self.reason
+            .get()
+            .is_some_and(|reason| is_about_memory(reason))
     }
 
     /// Returns `true` if a search of `system` must stop.
@@ -110,7 +126,10 @@ impl Default for Pace {
 
 impl Pace {
     pub(crate) fn start(&self) -> BatchTimer {
-        BatchTimer { len: self.0.load(Ordering::Relaxed), start: Instant::now() }
+        BatchTimer {
+            len: self.0.load(Ordering::Relaxed),
+            start: Instant::now(),
+        }
     }
 
     /// Adapts the pace to a batch that had `count` states.
@@ -136,14 +155,23 @@ pub(crate) struct ProgressReporter<'t> {
 
 impl<'t> ProgressReporter<'t> {
     pub(crate) fn new(on_progress: &'t dyn Fn(Progress), deadline: &Deadline) -> Self {
-        Self { on_progress, start: deadline.start, last_report: Cell::new(deadline.elapsed()), calls: Cell::default() }
+        Self {
+            on_progress,
+            start: deadline.start,
+            last_report: Cell::new(deadline.elapsed()),
+            calls: Cell::default(),
+        }
     }
 
     /// Reports progress if a report is due. `progress` builds the report from the elapsed time.
     ///
     /// Only every 64th call reads the clock, so this is cheap enough to call for every state.
     pub(crate) fn tick(&self, progress: impl FnOnce(Duration) -> Progress) {
-        if !self.calls.replace(self.calls.get().wrapping_add(1)).is_multiple_of(64) {
+        if !self
+            .calls
+            .replace(self.calls.get().wrapping_add(1))
+            .is_multiple_of(64)
+        {
             return;
         }
         let elapsed = self.start.elapsed();

@@ -67,7 +67,10 @@ impl Property {
     pub(crate) fn check_size(&self) -> Result<(), EvalError> {
         let mut formulas = Formulas::new();
         let negation = formulas.add(&self.formula, false, &|_| false);
-        formulas.necessary(negation).map(|_| ()).map_err(|_| too_complex(&self.name))
+        formulas
+            .necessary(negation)
+            .map(|_| ())
+            .map_err(|_| too_complex(&self.name))
     }
 }
 
@@ -99,16 +102,29 @@ pub struct Lasso {
 ///
 /// Returns `Err` if a predicate cannot be evaluated, or if the temporal operators of a formula combine into too many
 /// cases.
-pub fn violated<S: System>(system: &S, graph: &Graph, properties: &[Property]) -> Result<Option<Lasso>, Failure> {
+pub fn violated<S: System>(
+    system: &S,
+    graph: &Graph,
+    properties: &[Property],
+) -> Result<Option<Lasso>, Failure> {
     if properties.is_empty() {
         return Ok(None);
     }
     let mut worker = system.worker().map_err(initial_failure)?;
     let checker = LivenessChecker::new(system, properties);
-    let mut checker = checker.map_err(|why| Failure::Evaluation("a temporal formula".into(), why))?;
-    let checked = behaviours_of(system, graph)
-        .and_then(|graph| checker.check(&GraphReader::new(&graph, true), &mut worker, &|| false, &|_| {}));
-    checked.expect("a graph without a memory budget uses no files").map_err(|(failure, _)| failure)
+    let mut checker =
+        checker.map_err(|why| Failure::Evaluation("a temporal formula".into(), why))?;
+    let checked = behaviours_of(system, graph).and_then(|graph| {
+        checker.check(
+            &GraphReader::new(&graph, true),
+            &mut worker,
+            &|| false,
+            &|_| {},
+        )
+    });
+    checked
+        .expect("a graph without a memory budget uses no files")
+        .map_err(|(failure, _)| failure)
 }
 
 /// Converts `graph` to the form that the checker reads. The states keep their indices.
@@ -123,7 +139,12 @@ fn behaviours_of(system: &impl System, graph: &Graph) -> io::Result<BehaviourGra
             each_difference(row, &next, |at| changes.push([at as u32, next[at]]));
             recorder.push_edge(Fingerprint::of(&[edge.to]), graph.fair(*edge), &changes);
         }
-        recorder.push_state(Fingerprint::of(&[state]), row, state < graph.initial(), graph.is_expanded(state))?;
+        recorder.push_state(
+            Fingerprint::of(&[state]),
+            row,
+            state < graph.initial(),
+            graph.is_expanded(state),
+        )?;
     }
     recorder.flush()?;
     recorder.hand_over(&mut behaviours);
@@ -154,13 +175,23 @@ struct LivenessChecker {
 impl LivenessChecker {
     /// Returns `Err` if a property or an assumption is too complex.
     fn new(system: &impl System, properties: &[Property]) -> Result<Self, EvalError> {
-        let (mut formulas, is_step) = (Formulas::new(), |predicate| system.is_step_predicate(predicate));
-        let assumptions = formulas.add(&Formula::All(system.temporal_assumptions()), true, &is_step);
-        formulas.necessary(assumptions).map_err(|_| too_complex("the specification"))?;
-        let (on_cycle, on_prefix): (Vec<_>, Vec<_>) =
-            formulas.operands(All, assumptions).into_iter().partition(|part| formulas.ignores_prefix(*part));
-        let [on_cycle, on_prefix] = [on_cycle, on_prefix].map(|parts| formulas.junction(All, &parts));
-        let assumed = formulas.on_cycle(on_cycle).map_err(|_| too_complex("the specification"))?;
+        let (mut formulas, is_step) = (Formulas::new(), |predicate| {
+            system.is_step_predicate(predicate)
+        });
+        let assumptions =
+            formulas.add(&Formula::All(system.temporal_assumptions()), true, &is_step);
+        formulas
+            .necessary(assumptions)
+            .map_err(|_| too_complex("the specification"))?;
+        let (on_cycle, on_prefix): (Vec<_>, Vec<_>) = formulas
+            .operands(All, assumptions)
+            .into_iter()
+            .partition(|part| formulas.ignores_prefix(*part));
+        let [on_cycle, on_prefix] =
+            [on_cycle, on_prefix].map(|parts| formulas.junction(All, &parts));
+        let assumed = formulas
+            .on_cycle(on_cycle)
+            .map_err(|_| too_complex("the specification"))?;
         let mut violations = Vec::new();
         for Property { name, formula } in properties {
             let negation = formulas.add(formula, false, &is_step);
@@ -182,7 +213,10 @@ impl LivenessChecker {
     }
 
     fn stutter_test(&self) -> StutterTest {
-        StutterTest { formulas: Arc::new(self.formulas.clone()), conjuncts: self.formulas.operands(All, self.assumed) }
+        StutterTest {
+            formulas: Arc::new(self.formulas.clone()),
+            conjuncts: self.formulas.operands(All, self.assumed),
+        }
     }
 
     /// Returns a counterexample that passes only through expanded states of `graph`. There is none in the result once
@@ -204,7 +238,10 @@ impl LivenessChecker {
             Ok(found) => Ok(found),
             Err(Halt::Stopped) => Ok(None),
             Err(Halt::Failed(failure, state)) => Err((*failure, state)),
-            Err(Halt::TooComplex) => Err((Failure::Evaluation(name(), too_complex("the formula")), None)),
+            Err(Halt::TooComplex) => Err((
+                Failure::Evaluation(name(), too_complex("the formula")),
+                None,
+            )),
             Err(Halt::Io(error)) => return Err(error),
         })
     }
@@ -225,20 +262,29 @@ impl LivenessChecker {
         // A condition whose action has no edge is satisfied by every cycle.
         let mut fairness = vec![self.assumed];
         for n in graph.fair_actions() {
-            fairness.extend(self.fairness.get(usize::from(n)).map(|own| self.formulas.fairness(n, own.is_strong)));
+            fairness.extend(
+                self.fairness
+                    .get(usize::from(n))
+                    .map(|own| self.formulas.fairness(n, own.is_strong)),
+            );
         }
         let fairness = self.formulas.junction(All, &fairness);
         let mut evaluator = Evaluator::new(graph, &mut self.valuation, worker, should_stop);
         self.total.evaluate(&mut evaluator)?;
 
-        let mut cycles = CycleFinder::new(&mut self.formulas, evaluator, fairness, self.finds_cut_offs)?;
+        let mut cycles =
+            CycleFinder::new(&mut self.formulas, evaluator, fairness, self.finds_cut_offs)?;
         for (index, (name, formula)) in self.violations.iter().enumerate() {
             *at = index;
-            if let Some(behaviour) = product::satisfying(&mut cycles, *formula, &|| on_violation(name))? {
+            if let Some(behaviour) =
+                product::satisfying(&mut cycles, *formula, &|| on_violation(name))?
+            {
                 return Ok(Some(behaviour));
             }
         }
-        self.cut_offs = self.finds_cut_offs.then(|| dead_ends::cut_offs(cycles, &self.violations));
+        self.cut_offs = self
+            .finds_cut_offs
+            .then(|| dead_ends::cut_offs(cycles, &self.violations));
         Ok(None)
     }
 }

@@ -29,12 +29,22 @@ pub fn available_memory() -> Option<u64> {
 /// Computes [`available_memory`]. `status` is the text of `/proc/self/status`.
 fn room(status: &str) -> Option<u64> {
     static GROUPS: OnceLock<Vec<ControlGroup>> = OnceLock::new();
-    let groups = GROUPS.get_or_init(|| ControlGroup::limiting(&read("/proc/self/cgroup"), Path::new("/sys/fs/cgroup")));
+    let groups = GROUPS.get_or_init(|| {
+        ControlGroup::limiting(&read("/proc/self/cgroup"), Path::new("/sys/fs/cgroup"))
+    });
     let limits = read("/proc/self/limits");
-    let below = |limit, used| Some(field(&limits, limit)?.saturating_sub(field(status, used)? << 10));
+    let below =
+        |limit, used| Some(field(&limits, limit)?.saturating_sub(field(status, used)? << 10));
     let free = field(&read("/proc/meminfo"), "MemAvailable:").map(|kibibytes| kibibytes << 10);
-    let own = [free, below("Max address space", "VmSize:"), below("Max data size", "VmData:")];
-    own.into_iter().chain(groups.iter().map(ControlGroup::room)).flatten().min()
+    let own = [
+        free,
+        below("Max address space", "VmSize:"),
+        below("Max data size", "VmData:"),
+    ];
+    own.into_iter()
+        .chain(groups.iter().map(ControlGroup::room))
+        .flatten()
+        .min()
 }
 
 fn read(file: impl AsRef<Path>) -> String {
@@ -43,7 +53,12 @@ fn read(file: impl AsRef<Path>) -> String {
 
 /// Returns the number that follows `name` at the start of a line of `text`.
 fn field(text: &str, name: &str) -> Option<u64> {
-    text.lines().find_map(|line| line.strip_prefix(name))?.split_whitespace().next()?.parse().ok()
+    text.lines()
+        .find_map(|line| line.strip_prefix(name))?
+        .split_whitespace()
+        .next()?
+        .parse()
+        .ok()
 }
 
 /// A Linux control group that has a memory limit.
@@ -65,27 +80,43 @@ const VERSION_1: GroupFiles = GroupFiles {
     usage: "memory.usage_in_bytes",
     cached: ["total_active_file ", "total_inactive_file "],
 };
-const VERSION_2: GroupFiles =
-    GroupFiles { limit: "memory.max", usage: "memory.current", cached: ["active_file ", "inactive_file "] };
+const VERSION_2: GroupFiles = GroupFiles {
+    limit: "memory.max",
+    usage: "memory.current",
+    cached: ["active_file ", "inactive_file "],
+};
 
 impl ControlGroup {
     /// Returns the groups that limit a process, including the ancestors of its own. `membership` is the text of
     /// `/proc/self/cgroup`, and `root` is the directory at which the groups are mounted.
     fn limiting(membership: &str, root: &Path) -> Vec<Self> {
         let mut groups = Vec::new();
-        for (controllers, path) in membership.lines().filter_map(|line| line.split_once(':')?.1.split_once(':')) {
+        for (controllers, path) in membership
+            .lines()
+            .filter_map(|line| line.split_once(':')?.1.split_once(':'))
+        {
             let (root, files) = match controllers {
                 "" => (root.to_owned(), &VERSION_2),
-                _ if controllers.split(',').any(|controller| controller == "memory") => {
+                _ if controllers
+                    .split(',')
+                    .any(|controller| controller == "memory") =>
+                {
                     (root.join("memory"), &VERSION_1)
                 }
                 _ => continue,
             };
             let ancestors = Path::new(path.trim_start_matches('/')).ancestors();
-            groups.extend(ancestors.map(|path| Self { directory: root.join(path), files }));
+            groups.extend(ancestors.map(|path| Self {
+                directory: root.join(path),
+                files,
+            }));
         }
         // Version 1 reports a missing limit as a number close to 2^63.
-        groups.retain(|group| group.number(group.files.limit).is_some_and(|limit| limit < 1 << 62));
+        groups.retain(|group| {
+            group
+                .number(group.files.limit)
+                .is_some_and(|limit| limit < 1 << 62)
+        });
         groups
     }
 
@@ -95,8 +126,16 @@ impl ControlGroup {
 
     fn room(&self) -> Option<u64> {
         let statistics = read(self.directory.join("memory.stat"));
-        let cached = self.files.cached.iter().filter_map(|name| field(&statistics, name)).sum();
-        Some(self.number(self.files.limit)?.saturating_sub(self.number(self.files.usage)?.saturating_sub(cached)))
+        let cached = self
+            .files
+            .cached
+            .iter()
+            .filter_map(|name| field(&statistics, name))
+            .sum();
+        Some(
+            self.number(self.files.limit)?
+                .saturating_sub(self.number(self.files.usage)?.saturating_sub(cached)),
+        )
     }
 }
 
@@ -111,7 +150,10 @@ pub(crate) struct MemoryWatch {
 
 impl MemoryWatch {
     pub(crate) fn new() -> Self {
-        Self { due: AtomicU64::new(INTERVAL.as_millis() as u64), budgeted_bytes: AtomicU64::new(0) }
+        Self {
+            due: AtomicU64::new(INTERVAL.as_millis() as u64),
+            budgeted_bytes: AtomicU64::new(0),
+        }
     }
 
     pub(crate) fn set_budgeted_bytes(&self, bytes: u64) {
@@ -124,11 +166,13 @@ impl MemoryWatch {
         if (elapsed.as_millis() as u64) < self.due.load(Ordering::Relaxed) {
             return None;
         }
-        self.due.store((elapsed + INTERVAL).as_millis() as u64, Ordering::Relaxed);
+        self.due
+            .store((elapsed + INTERVAL).as_millis() as u64, Ordering::Relaxed);
         let status = read("/proc/self/status");
         let (left, used) = (room(&status)?, field(&status, "VmRSS:")? << 10);
         // The tables outside the budget grow by doubling, and a checkpoint makes a copy of the values.
-        let reserve = MIN_RESERVE + used.saturating_sub(self.budgeted_bytes.load(Ordering::Relaxed)) / 2;
+        let reserve =
+            MIN_RESERVE + used.saturating_sub(self.budgeted_bytes.load(Ordering::Relaxed)) / 2;
         (left < reserve).then(|| {
             format!(
                 "memory is running out ({} MiB in use, {} MiB left): values, cached transitions and the tables of a \
@@ -151,7 +195,10 @@ mod tests {
         for (file, text) in [
             ("a/memory.max", "1000\n"),
             ("a/memory.current", "700\n"),
-            ("a/memory.stat", "anon 400\ninactive_file 200\nactive_file 100\n"),
+            (
+                "a/memory.stat",
+                "anon 400\ninactive_file 200\nactive_file 100\n",
+            ),
             ("a/b/memory.max", "max\n"),
             ("memory/memory.limit_in_bytes", "9223372036854771712\n"),
             ("memory/c/memory.limit_in_bytes", "500\n"),
@@ -162,6 +209,9 @@ mod tests {
             fs::write(file, text).unwrap();
         }
         let groups = ControlGroup::limiting("4:memory:/c\n3:cpu:/a\n0::/a/b\n", root.path());
-        assert_eq!(groups.iter().map(ControlGroup::room).collect::<Vec<_>>(), [Some(50), Some(600)]);
+        assert_eq!(
+            groups.iter().map(ControlGroup::room).collect::<Vec<_>>(),
+            [Some(50), Some(600)]
+        );
     }
 }

@@ -19,7 +19,10 @@ pub(crate) struct WorkerPool {
 
 impl WorkerPool {
     pub(crate) fn new(count: usize) -> Self {
-        Self { count, threads: OnceLock::new() }
+        Self {
+            count,
+            threads: OnceLock::new(),
+        }
     }
 
     /// Returns the number of threads, including the calling one.
@@ -29,14 +32,21 @@ impl WorkerPool {
 
     /// Applies `work` to all `items` in parallel and returns the results in order. The first item runs on the calling
     /// thread. If there are too few threads, items wait for a free one.
-    pub(crate) fn map<T: Send, R: Send>(&self, items: impl Iterator<Item = T>, work: impl Fn(T) -> R + Sync) -> Vec<R> {
+    pub(crate) fn map<T: Send, R: Send>(
+        &self,
+        items: impl Iterator<Item = T>,
+        work: impl Fn(T) -> R + Sync,
+    ) -> Vec<R> {
         let items: Vec<_> = items.collect();
         let Some(pool) = (items.len() > 1).then(|| self.threads()).flatten() else {
             return items.into_iter().map(work).collect();
         };
         let (mut results, work): (Vec<_>, _) = (items.iter().map(|_| None).collect(), &work);
         pool.in_place_scope(|scope| {
-            let mut jobs = items.into_iter().zip(&mut results).map(|(item, result)| || *result = Some(work(item)));
+            let mut jobs = items
+                .into_iter()
+                .zip(&mut results)
+                .map(|(item, result)| || *result = Some(work(item)));
             let own = jobs.next();
             jobs.for_each(|job| scope.spawn(|_| job()));
             own.into_iter().for_each(|job| job());
@@ -48,7 +58,15 @@ impl WorkerPool {
     /// of threads, retries with half as many.
     fn threads(&self) -> Option<&ThreadPool> {
         let counts = successors(Some(self.count), |count| Some(count / 2));
-        let start = |count| ThreadPoolBuilder::new().num_threads(count).stack_size(STACK).build().ok();
-        self.threads.get_or_init(|| counts.take_while(|count| *count > 0).find_map(start)).as_ref()
+        let start = |count| {
+            ThreadPoolBuilder::new()
+                .num_threads(count)
+                .stack_size(STACK)
+                .build()
+                .ok()
+        };
+        self.threads
+            .get_or_init(|| counts.take_while(|count| *count > 0).find_map(start))
+            .as_ref()
     }
 }

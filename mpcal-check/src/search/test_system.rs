@@ -7,7 +7,10 @@ use std::sync::Arc;
 use mpcal_values::{EvalError, Value};
 
 use crate::liveness::Formula;
-use crate::{Action, Component, ComponentValue, Failure, Fairness, Fingerprint, Report, StateStatus, StateVector};
+use crate::{
+    Action, Component, ComponentValue, Failure, Fairness, Fingerprint, Report, StateStatus,
+    StateVector,
+};
 use crate::{System, Verdict, Worker};
 
 /// The first index of a step predicate. Lower indices are state predicates.
@@ -52,12 +55,17 @@ impl TestSystem {
 
 /// Returns the states of the counterexample in `report`.
 pub(crate) fn trace(report: &Report) -> Vec<i64> {
-    let (Verdict::Violated(_, states) | Verdict::Unmet(_, states, _)) = &report.verdict else { panic!("{report}") };
+    let (Verdict::Violated(_, states) | Verdict::Unmet(_, states, _)) = &report.verdict else {
+        panic!("{report}")
+    };
     let number = |component: &Component| match component.value {
         ComponentValue::Value(Value::Int(number)) => number,
         _ => panic!("{report}"),
     };
-    states.iter().map(|state| number(&state.components[0])).collect()
+    states
+        .iter()
+        .map(|state| number(&state.components[0]))
+        .collect()
 }
 
 impl System for TestSystem {
@@ -72,7 +80,13 @@ impl System for TestSystem {
     }
 
     fn fairness(&self) -> Vec<Fairness> {
-        self.fairness.iter().map(|is_strong| Fairness { name: String::new(), is_strong: *is_strong }).collect()
+        self.fairness
+            .iter()
+            .map(|is_strong| Fairness {
+                name: String::new(),
+                is_strong: *is_strong,
+            })
+            .collect()
     }
 
     fn temporal_assumptions(&self) -> Vec<Formula> {
@@ -88,7 +102,9 @@ impl System for TestSystem {
     }
 
     fn stop_reason(&self) -> Option<String> {
-        self.is_stopped.load(Ordering::Relaxed).then(|| "abandoned".to_owned())
+        self.is_stopped
+            .load(Ordering::Relaxed)
+            .then(|| "abandoned".to_owned())
     }
 
     fn keep(&self) -> Option<Vec<u8>> {
@@ -103,9 +119,13 @@ impl System for TestSystem {
         panic!("a search must stream the initial states")
     }
 
-    fn each_initial(&self, visit: &mut dyn FnMut(&StateVector) -> ControlFlow<()>) -> Result<(), EvalError> {
+    fn each_initial(
+        &self,
+        visit: &mut dyn FnMut(&StateVector) -> ControlFlow<()>,
+    ) -> Result<(), EvalError> {
         let _ = (0..self.initial_count).try_for_each(|state| visit(&[state]));
-        self.stop_reason().map_or(Ok(()), |reason| Err(EvalError(reason)))
+        self.stop_reason()
+            .map_or(Ok(()), |reason| Err(EvalError(reason)))
     }
 }
 
@@ -121,28 +141,49 @@ impl Worker for TestSystem {
     ) -> Result<StateStatus, Failure> {
         self.check_state(state)?;
         // The number of an action is its successor.
-        (self.successors)(state[0]).into_iter().for_each(|next| visit(Action { process: 0, way: next }, &[next]));
-        self.stop_reason().map_or(Ok(StateStatus::Goes), |reason| Err(Failure::Step(reason.into())))
+        (self.successors)(state[0]).into_iter().for_each(|next| {
+            visit(
+                Action {
+                    process: 0,
+                    way: next,
+                },
+                &[next],
+            )
+        });
+        self.stop_reason().map_or(Ok(StateStatus::Goes), |reason| {
+            Err(Failure::Step(reason.into()))
+        })
     }
 
     fn check_state(&mut self, state: &StateVector) -> Result<(), Failure> {
-        (self.invariant)(state[0]).then_some(()).ok_or_else(|| Failure::Invariant("I".into()))
+        (self.invariant)(state[0])
+            .then_some(())
+            .ok_or_else(|| Failure::Invariant("I".into()))
     }
 
     fn holds(&mut self, state: &StateVector, predicate: usize) -> Result<bool, Failure> {
         self.holds_on_step(state, state, predicate)
     }
 
-    fn holds_on_step(&mut self, state: &StateVector, next: &StateVector, predicate: usize) -> Result<bool, Failure> {
+    fn holds_on_step(
+        &mut self,
+        state: &StateVector,
+        next: &StateVector,
+        predicate: usize,
+    ) -> Result<bool, Failure> {
         if self.undefined == Some(state[0]) {
-            return Err(Failure::Evaluation("P".into(), EvalError("undefined".to_owned())));
+            return Err(Failure::Evaluation(
+                "P".into(),
+                EvalError("undefined".to_owned()),
+            ));
         }
         Ok((self.holds)(predicate, state[0], next[0]))
     }
 
     fn fair(&self, state: &StateVector, action: Action, to: &mut Vec<u16>) {
         to.extend(
-            (0..self.fairness.len() as u16).filter(|n| (self.holds)(STEP + usize::from(*n), state[0], action.way)),
+            (0..self.fairness.len() as u16)
+                .filter(|n| (self.holds)(STEP + usize::from(*n), state[0], action.way)),
         );
     }
 
@@ -151,7 +192,10 @@ impl Worker for TestSystem {
     }
 
     fn components(&self, state: &StateVector) -> Vec<Component> {
-        vec![Component { name: "x".to_owned(), value: ComponentValue::Value(Value::Int(state[0].into())) }]
+        vec![Component {
+            name: "x".to_owned(),
+            value: ComponentValue::Value(Value::Int(state[0].into())),
+        }]
     }
 
     fn taken(&self) -> Vec<(String, String, u64)> {

@@ -25,7 +25,11 @@ pub struct Walks {
 
 impl Default for Walks {
     fn default() -> Self {
-        Self { seed: 0, depth: 100, count: 1000 }
+        Self {
+            seed: 0,
+            depth: 100,
+            count: 1000,
+        }
     }
 }
 
@@ -54,16 +58,28 @@ pub(crate) fn random_walks_until<S: System>(
     on_progress: &dyn Fn(Progress),
 ) -> Result<SearchResult, EvalError> {
     let (mut worker, width, mut initial) = (system.worker()?, system.width().max(1), Vec::new());
-    let mut failure = match sample_initial(system, &mut worker, walks.seed, deadline, &mut initial) {
+    let mut failure = match sample_initial(system, &mut worker, walks.seed, deadline, &mut initial)
+    {
         _ if deadline.is_abandoned(system) => None,
         sampled => sampled?,
     };
     let (mut generated, mut depth) = (u64::from(failure.is_some()), u64::from(failure.is_some()));
     let reporter = ProgressReporter::new(on_progress, deadline);
-    let count = if initial.is_empty() || failure.is_some() { 0 } else { walks.count };
+    let count = if initial.is_empty() || failure.is_some() {
+        0
+    } else {
+        walks.count
+    };
     for walk in 0..count {
         let left = walks.count - walk;
-        reporter.tick(|elapsed| Progress { phase: Phase::Walks, generated, distinct: 0, depth, left, elapsed });
+        reporter.tick(|elapsed| Progress {
+            phase: Phase::Walks,
+            generated,
+            distinct: 0,
+            depth,
+            left,
+            elapsed,
+        });
         // Each walk has its own seed, so it can be repeated without the walks before it.
         let mut rng = Rng::with_seed(walks.seed.wrapping_add(walk));
         let first = &initial[rng.usize(..initial.len() / width) * width..][..width];
@@ -77,7 +93,15 @@ pub(crate) fn random_walks_until<S: System>(
     }
     let incomplete = failure.is_none() && deadline.stops(system);
     let taken = merge_coverage(std::iter::once(worker.taken()));
-    Ok(SearchResult { generated, distinct: 0, depth, failure, incomplete, taken, unkept: None })
+    Ok(SearchResult {
+        generated,
+        distinct: 0,
+        depth,
+        failure,
+        incomplete,
+        taken,
+        unkept: None,
+    })
 }
 
 /// Fills `sample` with the initial states, or with a uniform sample of them if there are very many. Returns the first
@@ -94,12 +118,17 @@ fn sample_initial<S: System>(
         count += 1;
         if sample.len() < MAX_SAMPLE_IDS {
             sample.extend_from_slice(state);
-        } else if let Some(replaced) = sample.chunks_exact_mut(state.len()).nth(rng.usize(..count)) {
+        } else if let Some(replaced) = sample.chunks_exact_mut(state.len()).nth(rng.usize(..count))
+        {
             replaced.copy_from_slice(state);
         }
         if system.checks_states_on_discovery() {
             let failure = worker.check_state(state).err();
-            invalid = failure.is_some().then(|| Counterexample { failure, first: state.to_vec(), steps: Vec::new() });
+            invalid = failure.is_some().then(|| Counterexample {
+                failure,
+                first: state.to_vec(),
+                steps: Vec::new(),
+            });
         }
         if invalid.is_some() || (count.is_multiple_of(64) && deadline.stops(system)) {
             return ControlFlow::Break(());
@@ -131,13 +160,28 @@ fn take_walk(
         });
         let violation = match status {
             Err(failure) => Some(Some(failure)),
-            Ok(status) => (count == 0 && status == StateStatus::Goes && limits.deadlock).then_some(None),
+            Ok(status) => {
+                (count == 0 && status == StateStatus::Goes && limits.deadlock).then_some(None)
+            }
         };
         if let Some(failure) = violation {
-            steps.extend(failure.as_ref().and_then(|failure| failure.step(worker, &at)));
-            return (Some(Counterexample { failure, first: first.to_vec(), steps }), seen);
+            steps.extend(
+                failure
+                    .as_ref()
+                    .and_then(|failure| failure.step(worker, &at)),
+            );
+            return (
+                Some(Counterexample {
+                    failure,
+                    first: first.to_vec(),
+                    steps,
+                }),
+                seen,
+            );
         }
-        let Some(step) = next.filter(|_| seen <= depth && !(seen.is_multiple_of(8) && deadline.is_over())) else {
+        let Some(step) =
+            next.filter(|_| seen <= depth && !(seen.is_multiple_of(8) && deadline.is_over()))
+        else {
             return (None, seen);
         };
         worker.follow(&at, step.0, &step.1);

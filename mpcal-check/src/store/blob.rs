@@ -37,14 +37,23 @@ struct Output {
 /// A byte string in a [`BlobStore`].
 pub(crate) enum Blob {
     InMemory(Box<[u8]>, Arc<BlobStore>),
-    InFile { file: Arc<SpillFile>, at: u64, len: usize },
+    InFile {
+        file: Arc<SpillFile>,
+        at: u64,
+        len: usize,
+    },
 }
 
 impl BlobStore {
     /// Creates a store that keeps at most `max_bytes` in memory, and has its files in `directory`.
     pub(crate) fn new(max_bytes: u64, directory: &Path) -> Arc<Self> {
         let (used_bytes, output) = Default::default();
-        Arc::new(Self { max_bytes, used_bytes, directory: directory.to_owned(), output })
+        Arc::new(Self {
+            max_bytes,
+            used_bytes,
+            directory: directory.to_owned(),
+            output,
+        })
     }
 
     /// Returns the size of the blobs that are in memory.
@@ -60,16 +69,27 @@ impl BlobStore {
         }
         self.used_bytes.fetch_sub(len, Ordering::Relaxed);
         let mut output = self.output.lock();
-        let file = match output.file.clone().filter(|_| output.written < output.limit) {
+        let file = match output
+            .file
+            .clone()
+            .filter(|_| output.written < output.limit)
+        {
             Some(file) => file,
             None => {
                 output.limit = output.written + MIN_FILE_BYTES.max(output.written / 8);
-                output.file.insert(Arc::new(SpillFile::new(&self.directory)?)).clone()
+                output
+                    .file
+                    .insert(Arc::new(SpillFile::new(&self.directory)?))
+                    .clone()
             }
         };
         output.written += len;
         drop(output);
-        Ok(Blob::InFile { at: file.append(bytes)?, file, len: bytes.len() })
+        Ok(Blob::InFile {
+            at: file.append(bytes)?,
+            file,
+            len: bytes.len(),
+        })
     }
 }
 
@@ -105,7 +125,9 @@ impl Blob {
 impl Drop for Blob {
     fn drop(&mut self) {
         if let Self::InMemory(bytes, store) = self {
-            store.used_bytes.fetch_sub(bytes.len() as u64, Ordering::Relaxed);
+            store
+                .used_bytes
+                .fetch_sub(bytes.len() as u64, Ordering::Relaxed);
         }
     }
 }
@@ -137,9 +159,15 @@ pub(crate) struct BlobCache(RefCell<Vec<Option<CacheEntry>>>);
 impl BlobCache {
     /// Creates a cache of about `max_bytes` for `blobs`.
     pub(crate) fn new<'b>(max_bytes: u64, blobs: impl Iterator<Item = &'b Blob>) -> Self {
-        let (count, total) = blobs.filter_map(Blob::spilled_len).fold((0, 0), |(n, sum), len| (n + 1, sum + len));
+        let (count, total) = blobs
+            .filter_map(Blob::spilled_len)
+            .fold((0, 0), |(n, sum), len| (n + 1, sum + len));
         let mean = u64::checked_div(total, count).unwrap_or(1);
-        Self(RefCell::new(vec![None; (max_bytes / mean).min(2 * count).max(1) as usize]))
+        Self(RefCell::new(vec![
+            None;
+            (max_bytes / mean).min(2 * count).max(1)
+                as usize
+        ]))
     }
 
     /// Returns the contents of `blob`, which has this `index` in the list.
@@ -156,7 +184,10 @@ impl BlobCache {
         let at = index % slots.len();
         match &mut slots[at] {
             Some((known, bytes)) if *known == index => Ok(bytes.clone()),
-            slot => Ok(slot.insert((index, Rc::new(blob.read()?.into_owned()))).1.clone()),
+            slot => Ok(slot
+                .insert((index, Rc::new(blob.read()?.into_owned())))
+                .1
+                .clone()),
         }
     }
 }

@@ -47,7 +47,8 @@ pub(crate) struct Values<'v> {
 }
 
 /// A function that passes the blocks of a graph to its argument.
-pub(crate) type GraphWriter<'g> = &'g dyn Fn(&mut dyn FnMut(&[u8]) -> io::Result<()>) -> io::Result<()>;
+pub(crate) type GraphWriter<'g> =
+    &'g dyn Fn(&mut dyn FnMut(&[u8]) -> io::Result<()>) -> io::Result<()>;
 
 /// A function that takes the blocks of a graph from its first argument, and raises the largest ids in its second one.
 pub(crate) type GraphLoader<'g> =
@@ -56,7 +57,9 @@ pub(crate) type GraphLoader<'g> =
 /// Returns `true` if the checkpoint in `file` was written by an earlier version of the checker. A search cannot resume
 /// from such a checkpoint, and starts again from the initial states.
 pub(crate) fn is_outdated(file: &Path) -> bool {
-    let head = BlockReader::open(file).and_then(|mut input| input.block()).unwrap_or_default();
+    let head = BlockReader::open(file)
+        .and_then(|mut input| input.block())
+        .unwrap_or_default();
     postcard::take_from_bytes::<&str>(&head).is_ok_and(|(version, _)| precedes(version, VERSION))
 }
 
@@ -66,9 +69,15 @@ pub(crate) fn is_outdated(file: &Path) -> bool {
 fn precedes(version: &str, other: &str) -> bool {
     let numbers = |version: &str| {
         let (package, format) = version.split_once(' ')?;
-        [format].into_iter().chain(package.split('.')).map(|number| number.parse().ok()).collect::<Option<Vec<u64>>>()
+        [format]
+            .into_iter()
+            .chain(package.split('.'))
+            .map(|number| number.parse().ok())
+            .collect::<Option<Vec<u64>>>()
     };
-    numbers(version).zip(numbers(other)).is_some_and(|(version, other)| version < other)
+    numbers(version)
+        .zip(numbers(other))
+        .is_some_and(|(version, other)| version < other)
 }
 
 /// The statistics and settings of a search that a checkpoint stores.
@@ -127,17 +136,31 @@ fn write_file(
     let mut out = BufWriter::new(file);
     let [level, next] = levels;
     let levels = [level.blocks()?, next.blocks()?];
-    let head: CheckpointHeader<'_, &SearchCounters> =
-        (VERSION, counts, [levels[0].len(), levels[1].len()], visited.len());
+    let head: CheckpointHeader<'_, &SearchCounters> = (
+        VERSION,
+        counts,
+        [levels[0].len(), levels[1].len()],
+        visited.len(),
+    );
     let head = postcard::to_allocvec(&head).map_err(io::Error::other)?;
-    [&head, values.head].into_iter().try_for_each(|block| write(block, &mut out))?;
+    [&head, values.head]
+        .into_iter()
+        .try_for_each(|block| write(block, &mut out))?;
     for block in levels.into_iter().flatten() {
         let packed = block.packed()?;
         write(&(packed.states as u64).to_le_bytes(), &mut out)?;
         write(&packed.bytes, &mut out)?;
     }
-    visited.duplicates().iter().try_for_each(|duplicates| write(bytemuck::cast_slice(duplicates), &mut out))?;
-    let numbers = |states: Vec<VisitedEntry>| states.into_iter().map(|VisitedEntry(number)| number).collect::<Vec<_>>();
+    visited
+        .duplicates()
+        .iter()
+        .try_for_each(|duplicates| write(bytemuck::cast_slice(duplicates), &mut out))?;
+    let numbers = |states: Vec<VisitedEntry>| {
+        states
+            .into_iter()
+            .map(|VisitedEntry(number)| number)
+            .collect::<Vec<_>>()
+    };
     visited.for_each_batch(|states| write(bytemuck::cast_slice(&numbers(states)), &mut out))?;
     (values.blocks)(&mut |block| {
         write(VALUES_MARKER, &mut out)?;
@@ -147,7 +170,9 @@ fn write_file(
         write(GRAPH_MARKER, &mut out)?;
         graph(&mut |block| write(block, &mut out))?;
     }
-    out.into_inner().map_err(io::IntoInnerError::into_error)?.sync_all()
+    out.into_inner()
+        .map_err(io::IntoInnerError::into_error)?
+        .sync_all()
 }
 
 /// Restores a search from the checkpoint in `file`. Fills `levels` (the current and the next frontier) and `visited`,
@@ -180,7 +205,10 @@ pub(crate) fn load(
     for (level, blocks) in levels.into_iter().zip(blocks) {
         for _ in 0..blocks {
             let states = input.block()?.try_into().map_err(|_| corrupt())?;
-            let packed = PackedStates { states: u64::from_le_bytes(states) as usize, bytes: input.block()? };
+            let packed = PackedStates {
+                states: u64::from_le_bytes(states) as usize,
+                bytes: input.block()?,
+            };
             level.add(packed, &mut greatest)?.ok_or_else(corrupt)?;
         }
     }
@@ -195,15 +223,21 @@ pub(crate) fn load(
             graph(&mut || input.block(), &mut greatest)?;
             break;
         }
-        let numbers = block.chunks_exact(size_of::<u128>()).map(bytemuck::pod_read_unaligned);
+        let numbers = block
+            .chunks_exact(size_of::<u128>())
+            .map(bytemuck::pod_read_unaligned);
         let states: Vec<_> = numbers.map(VisitedEntry::from_checkpoint).collect();
         visited.add_all(&states);
         if visited.is_full() {
             visited.spill()?;
         }
     }
-    let is_consistent = visited.len() == state_count && counts.excluded <= state_count && counts.depth <= state_count;
-    is_consistent.then_some((counts, values, greatest)).ok_or_else(corrupt)
+    let is_consistent = visited.len() == state_count
+        && counts.excluded <= state_count
+        && counts.depth <= state_count;
+    is_consistent
+        .then_some((counts, values, greatest))
+        .ok_or_else(corrupt)
 }
 
 pub(crate) fn write(block: &[u8], out: &mut impl Write) -> io::Result<()> {
@@ -222,7 +256,10 @@ pub(crate) struct BlockReader {
 impl BlockReader {
     pub(crate) fn open(file: &Path) -> io::Result<Self> {
         let file = File::open(file)?;
-        Ok(Self { left: file.metadata()?.len(), file: BufReader::new(file) })
+        Ok(Self {
+            left: file.metadata()?.len(),
+            file: BufReader::new(file),
+        })
     }
 
     /// Reads the next length-prefixed block of bytes from the checkpoint file. Fails if the block is truncated or its
@@ -236,17 +273,26 @@ impl BlockReader {
         self.left = self.left.checked_sub(length).ok_or_else(corrupt)?;
         let mut block = vec![0; length as usize];
         self.file.read_exact(&mut block)?;
-        Some(block).filter(|block| checksum(block) == u64::from_le_bytes(hash)).ok_or_else(corrupt)
+        Some(block)
+            .filter(|block| checksum(block) == u64::from_le_bytes(hash))
+            .ok_or_else(corrupt)
     }
 
     /// Reads the next block as an array of integers.
     fn numbers<T: AnyBitPattern>(&mut self) -> io::Result<Vec<T>> {
-        Ok(self.block()?.chunks_exact(size_of::<T>()).map(bytemuck::pod_read_unaligned).collect())
+        Ok(self
+            .block()?
+            .chunks_exact(size_of::<T>())
+            .map(bytemuck::pod_read_unaligned)
+            .collect())
     }
 }
 
 pub(crate) fn corrupt() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "the file is not a checkpoint, or it is corrupt")
+    io::Error::new(
+        io::ErrorKind::InvalidData,
+        "the file is not a checkpoint, or it is corrupt",
+    )
 }
 
 #[cfg(test)]
@@ -261,13 +307,30 @@ mod tests {
     #[test]
     fn a_failed_save_leaves_only_the_earlier_checkpoint() {
         let directory = tempfile::tempdir().unwrap();
-        let (file, budget) = (directory.path().join("checkpoint"), MemoryBudget::new(u64::MAX, directory.path()));
+        let (file, budget) = (
+            directory.path().join("checkpoint"),
+            MemoryBudget::new(u64::MAX, directory.path()),
+        );
         let (mut level, mut next) = (Frontier::new(1, &budget), Frontier::new(1, &budget));
-        let (counts, visited) = (SearchCounters::default(), VisitedSet::new(u64::MAX, directory.path()));
+        let (counts, visited) = (
+            SearchCounters::default(),
+            VisitedSet::new(u64::MAX, directory.path()),
+        );
         std::fs::write(&file, "earlier").unwrap();
         let graph: GraphWriter<'_> = &write_to_full_disk;
-        let values = Values { head: &[], blocks: &|_| Ok(()) };
-        assert!(save(&file, &counts, &values, [&mut level, &mut next], &visited, Some(graph)).is_err());
+        let values = Values {
+            head: &[],
+            blocks: &|_| Ok(()),
+        };
+        assert!(save(
+            &file,
+            &counts,
+            &values,
+            [&mut level, &mut next],
+            &visited,
+            Some(graph)
+        )
+        .is_err());
         assert_eq!(std::fs::read_to_string(&file).unwrap(), "earlier");
         assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1);
     }

@@ -52,7 +52,9 @@ impl Deduplicator {
             changes.prefetch();
             (states[step.from as usize], changes)
         });
-        new.collect::<Vec<_>>().into_iter().try_for_each(|(state, changes)| next.push(state, changes))
+        new.collect::<Vec<_>>()
+            .into_iter()
+            .try_for_each(|(state, changes)| next.push(state, changes))
     }
 
     /// Returns the indices of the transitions whose targets [`enqueue_new`](Self::enqueue_new) has pushed last.
@@ -64,22 +66,34 @@ impl Deduplicator {
     /// back to its own state, or to a state in the `recent` cache. The indices of the other transitions are stored in
     /// `candidates`.
     #[inline(never)]
-    fn prefilter(&mut self, steps: &[CompactTransition], ExpansionView { expansion, deltas }: ExpansionView<'_>) {
+    fn prefilter(
+        &mut self,
+        steps: &[CompactTransition],
+        ExpansionView { expansion, deltas }: ExpansionView<'_>,
+    ) {
         // Each level starts with a new filter, so the table grows with its use: a deep search has many tiny levels.
-        let mask = (self.recent.len() + 8 * steps.len()).next_power_of_two().min(RECENT) - 1;
+        let mask = (self.recent.len() + 8 * steps.len())
+            .next_power_of_two()
+            .min(RECENT)
+            - 1;
         self.recent.resize(mask + 1, VisitedEntry::default());
         let (keys, recent) = (&expansion.keys[..], &mut self.recent[..=mask]);
         steps.iter().for_each(|step| deltas.prefetch(step.delta));
         self.successors.resize(steps.len(), VisitedEntry::default());
         self.may_be_new.resize(steps.len(), false);
-        for ((step, found), may_be_new) in steps.iter().zip(&mut self.successors).zip(&mut self.may_be_new) {
+        for ((step, found), may_be_new) in steps
+            .iter()
+            .zip(&mut self.successors)
+            .zip(&mut self.may_be_new)
+        {
             let from = keys[step.from as usize];
             let to = from.changed(deltas.fingerprint_delta(step.delta));
             (*found, *may_be_new) = (VisitedEntry::new(to, Some(from)), to != from);
         }
         for (found, may_be_new) in self.successors.iter().zip(&mut self.may_be_new) {
             *may_be_new &=
-                !std::mem::replace(&mut recent[found.high_bits() as usize & mask], *found).is_same_state(*found);
+                !std::mem::replace(&mut recent[found.high_bits() as usize & mask], *found)
+                    .is_same_state(*found);
         }
         select(self.may_be_new.iter().copied(), &mut self.candidates);
     }

@@ -39,7 +39,11 @@ impl MemoryBudget {
     /// Creates a budget of `bytes` bytes. Blocks that do not fit are spilled to a file in `directory`.
     pub(crate) fn new(bytes: u64, directory: &Path) -> Arc<Self> {
         let max_bytes = usize::try_from(bytes).unwrap_or(usize::MAX);
-        Arc::new(Self { max_bytes, used_bytes: AtomicUsize::new(0), directory: directory.to_owned() })
+        Arc::new(Self {
+            max_bytes,
+            used_bytes: AtomicUsize::new(0),
+            directory: directory.to_owned(),
+        })
     }
 }
 
@@ -72,7 +76,12 @@ pub(crate) struct PackedStates {
 /// A block of states that is either in memory or in a spill file.
 pub(crate) enum FrontierBlock {
     InMemory(PackedStates),
-    InFile { file: Arc<OnceLock<SpillFile>>, at: u64, len: usize, states: usize },
+    InFile {
+        file: Arc<OnceLock<SpillFile>>,
+        at: u64,
+        len: usize,
+        states: usize,
+    },
 }
 
 impl Frontier {
@@ -92,7 +101,10 @@ impl Frontier {
     /// Creates an empty frontier that another thread can fill with states. It shares this frontier's memory budget and
     /// spill file. Move its states into this frontier afterwards with [`append`](Self::append).
     pub(crate) fn part(&self) -> Self {
-        Self { file: self.file.clone(), ..Self::new(self.width, &self.budget) }
+        Self {
+            file: self.file.clone(),
+            ..Self::new(self.width, &self.budget)
+        }
     }
 
     /// Creates an empty frontier for the next level, with the same memory budget.
@@ -114,7 +126,11 @@ impl Frontier {
     /// Adds a successor state to the frontier. The successor is given as its parent state, `from`, and the `changes`
     /// that the transition makes to that state.
     #[inline]
-    pub(crate) fn push(&mut self, from: &StateVector, changes: ComponentChanges<'_>) -> io::Result<()> {
+    pub(crate) fn push(
+        &mut self,
+        from: &StateVector,
+        changes: ComponentChanges<'_>,
+    ) -> io::Result<()> {
         let start = self.open.len();
         self.open.extend_from_slice(from);
         changes.apply(&mut self.open[start..]);
@@ -140,13 +156,20 @@ impl Frontier {
     ///
     /// A state is a vector of value ids. Each element of `greatest` is raised to the largest id at that index in the
     /// block, so that the ids can be validated afterwards.
-    pub(crate) fn add(&mut self, block: PackedStates, greatest: &mut [u32]) -> io::Result<Option<()>> {
+    pub(crate) fn add(
+        &mut self,
+        block: PackedStates,
+        greatest: &mut [u32],
+    ) -> io::Result<Option<()>> {
         let mut states = Vec::new();
         if block.states > BLOCK || block.unpack(self.width, &mut states).is_none() {
             return Ok(None);
         }
         for state in states.chunks_exact(self.width) {
-            greatest.iter_mut().zip(state).for_each(|(greatest, number)| *greatest = (*greatest).max(*number));
+            greatest
+                .iter_mut()
+                .zip(state)
+                .for_each(|(greatest, number)| *greatest = (*greatest).max(*number));
         }
         self.len += block.states;
         self.store(block).map(Some)
@@ -155,7 +178,9 @@ impl Frontier {
     /// Stores `block` in memory if the budget allows it, and otherwise in the spill file.
     fn store(&mut self, block: PackedStates) -> io::Result<()> {
         let (len, states) = (block.bytes.len(), block.states);
-        let block = if self.budget.used_bytes.fetch_add(len, Ordering::Relaxed) + len <= self.budget.max_bytes {
+        let block = if self.budget.used_bytes.fetch_add(len, Ordering::Relaxed) + len
+            <= self.budget.max_bytes
+        {
             FrontierBlock::InMemory(block)
         } else {
             self.budget.used_bytes.fetch_sub(len, Ordering::Relaxed);
@@ -167,7 +192,12 @@ impl Frontier {
                 }
             };
             let at = file.append(&block.bytes)?;
-            FrontierBlock::InFile { file: self.file.clone(), at, len, states }
+            FrontierBlock::InFile {
+                file: self.file.clone(),
+                at,
+                len,
+                states,
+            }
         };
         self.parts[0].push_back(block);
         Ok(())
@@ -179,7 +209,8 @@ impl Frontier {
         self.close()?;
         other.close()?;
         self.len += other.len;
-        self.parts.resize_with(self.parts.len().max(thread + 1), VecDeque::new);
+        self.parts
+            .resize_with(self.parts.len().max(thread + 1), VecDeque::new);
         self.parts[thread].extend(other.parts.into_iter().flatten());
         Ok(())
     }
@@ -192,14 +223,21 @@ impl Frontier {
     pub(crate) fn take(&mut self, thread: usize) -> io::Result<Option<(usize, FrontierBlock)>> {
         self.close()?;
         let own = self.parts.get_mut(thread).and_then(VecDeque::pop_front);
-        let Some(block) = own.or_else(|| self.parts.iter_mut().max_by_key(|part| part.len())?.pop_back()) else {
+        let Some(block) = own.or_else(|| {
+            self.parts
+                .iter_mut()
+                .max_by_key(|part| part.len())?
+                .pop_back()
+        }) else {
             return Ok(None);
         };
         let before = self.taken;
         self.taken += block.states();
         self.len -= block.states();
         if let FrontierBlock::InMemory(packed) = &block {
-            self.budget.used_bytes.fetch_sub(packed.bytes.len(), Ordering::Relaxed);
+            self.budget
+                .used_bytes
+                .fetch_sub(packed.bytes.len(), Ordering::Relaxed);
         }
         Ok(Some((before, block)))
     }
@@ -223,19 +261,31 @@ impl FrontierBlock {
     /// Decodes the block into `states`, as concatenated state vectors.
     pub(crate) fn unpack(&self, width: usize, states: &mut Vec<u32>) -> io::Result<()> {
         let is_whole = self.packed()?.unpack(width, states);
-        is_whole
-            .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "a block of states in the spill file is corrupt"))
+        is_whole.ok_or_else(|| {
+            io::Error::new(
+                io::ErrorKind::InvalidData,
+                "a block of states in the spill file is corrupt",
+            )
+        })
     }
 
     /// Returns the block's states in compressed form. If the block was moved to disk, this reads it back.
     pub(crate) fn packed(&self) -> io::Result<Cow<'_, PackedStates>> {
         match self {
             Self::InMemory(packed) => Ok(Cow::Borrowed(packed)),
-            Self::InFile { file, at, len, states } => {
+            Self::InFile {
+                file,
+                at,
+                len,
+                states,
+            } => {
                 let mut bytes = vec![0; *len];
                 let file = file.get().expect("a spilled block has a file");
                 file.read(*at, &mut bytes)?;
-                Ok(Cow::Owned(PackedStates { states: *states, bytes }))
+                Ok(Cow::Owned(PackedStates {
+                    states: *states,
+                    bytes,
+                }))
             }
         }
     }
@@ -253,7 +303,10 @@ impl PackedStates {
             next = at + 1;
         });
         // Copies the bytes, because an allocator need not release the memory of a vector that shrinks.
-        Self { states: states.len() / width, bytes: bytes[..].to_vec() }
+        Self {
+            states: states.len() / width,
+            bytes: bytes[..].to_vec(),
+        }
     }
 
     /// Decodes the block into `states`, as concatenated state vectors. Returns `None` if the encoding is invalid.
@@ -268,7 +321,10 @@ impl PackedStates {
         }
         for start in (1..self.states).map(|state| state * width) {
             let (before, state) = states[start - width..start + width].split_at_mut(width);
-            state.iter_mut().zip(before).for_each(|(value, before)| *value ^= *before);
+            state
+                .iter_mut()
+                .zip(before)
+                .for_each(|(value, before)| *value ^= *before);
         }
         Some(())
     }

@@ -27,7 +27,12 @@ fn load<const N: usize>(chunk: &Blob) -> io::Result<Vec<[u32; N]>> {
 
 impl<const N: usize> SpillVec<N> {
     pub(crate) fn new(store: &Arc<BlobStore>) -> Self {
-        Self { store: store.clone(), chunks: Vec::new(), tail: Vec::new(), window: None }
+        Self {
+            store: store.clone(),
+            chunks: Vec::new(),
+            tail: Vec::new(),
+            window: None,
+        }
     }
 
     #[inline]
@@ -38,7 +43,10 @@ impl<const N: usize> SpillVec<N> {
     #[inline]
     pub(crate) fn push(&mut self, element: [u32; N]) -> io::Result<()> {
         if self.tail.len() == 2 * CHUNK {
-            self.chunks.push(self.store.put(bytemuck::cast_slice(self.tail[..CHUNK].as_flattened()))?);
+            self.chunks.push(
+                self.store
+                    .put(bytemuck::cast_slice(self.tail[..CHUNK].as_flattened()))?,
+            );
             self.tail.drain(..CHUNK);
         }
         self.tail.push(element);
@@ -48,7 +56,9 @@ impl<const N: usize> SpillVec<N> {
     #[inline]
     pub(crate) fn pop(&mut self) -> io::Result<Option<[u32; N]>> {
         if self.tail.is_empty() {
-            let Some(last) = self.chunks.pop() else { return Ok(None) };
+            let Some(last) = self.chunks.pop() else {
+                return Ok(None);
+            };
             (self.tail, self.window) = (load(&last)?, None);
         }
         Ok(self.tail.pop())
@@ -75,7 +85,11 @@ mod tests {
     fn a_spilled_vector_behaves_like_a_vector() {
         let directory = tempfile::tempdir().unwrap();
         let store = BlobStore::new(8 * CHUNK as u64, directory.path());
-        let (mut spilled, mut plain, mut random) = (SpillVec::new(&store), Vec::new(), fastrand::Rng::with_seed(1));
+        let (mut spilled, mut plain, mut random) = (
+            SpillVec::new(&store),
+            Vec::new(),
+            fastrand::Rng::with_seed(1),
+        );
         for round in 0..20 {
             for n in 0..random.u32(..4 * CHUNK as u32) {
                 spilled.push([round, n]).unwrap();
@@ -84,7 +98,8 @@ mod tests {
             for index in [0, random.usize(..=plain.len()), plain.len()] {
                 assert_eq!(spilled.get(index).unwrap(), plain.get(index).copied());
             }
-            (0..random.usize(..3 * CHUNK)).for_each(|_| assert_eq!(spilled.pop().unwrap(), plain.pop()));
+            (0..random.usize(..3 * CHUNK))
+                .for_each(|_| assert_eq!(spilled.pop().unwrap(), plain.pop()));
             assert!(spilled.len() == plain.len() && store.bytes() <= 8 * CHUNK as u64);
         }
         drop(spilled);

@@ -54,7 +54,9 @@ impl VisitedEntry {
     #[inline]
     pub(crate) fn new(key: Fingerprint, from: Option<Fingerprint>) -> Self {
         // A parent field of 0 marks an initial state, so a real parent is stored as at least 1.
-        let from = from.map_or(0, |key| (key.bits() >> (u128::BITS - PAYLOAD_BITS + FLAG_BITS)).max(1));
+        let from = from.map_or(0, |key| {
+            (key.bits() >> (u128::BITS - PAYLOAD_BITS + FLAG_BITS)).max(1)
+        });
         Self(key.bits() >> PAYLOAD_BITS << PAYLOAD_BITS | from << FLAG_BITS | OCCUPIED)
     }
 
@@ -81,8 +83,10 @@ impl VisitedEntry {
     /// Returns the inclusive range in which the parent's [`high_bits`](Self::high_bits) lie, or `None` for an initial
     /// state. It is a range because the entry stores only part of the parent's fingerprint.
     pub(crate) fn parent_range(self) -> Option<(u64, u64)> {
-        let (from, known) =
-            ((self.0 as u64) << (u64::BITS - PAYLOAD_BITS), u64::MAX << (u64::BITS - PAYLOAD_BITS + FLAG_BITS));
+        let (from, known) = (
+            (self.0 as u64) << (u64::BITS - PAYLOAD_BITS),
+            u64::MAX << (u64::BITS - PAYLOAD_BITS + FLAG_BITS),
+        );
         (from & known != 0).then_some((from & known, from | !known))
     }
 }
@@ -128,7 +132,11 @@ const PREFETCH_BATCH: usize = 128;
 impl VisitedSet {
     /// Creates an empty set that may use `max_bytes` of memory and spills to files in `directory`.
     pub(crate) fn new(max_bytes: u64, directory: &Path) -> Self {
-        let (used_bytes, max_bytes, directory) = (AtomicU64::new(0), max_bytes.max(MIN_BYTES), directory.to_owned());
+        let (used_bytes, max_bytes, directory) = (
+            AtomicU64::new(0),
+            max_bytes.max(MIN_BYTES),
+            directory.to_owned(),
+        );
         Self {
             shards: Default::default(),
             shard_bytes: AtomicUsize::new(0),
@@ -151,24 +159,49 @@ impl VisitedSet {
 
     /// Adds a batch of states to the visited set. On entry, `chosen` holds the indices of the `entries` to insert. On
     /// return, it holds only the indices of those that were new.
-    pub(crate) fn add(&self, entries: &[VisitedEntry], chosen: &mut Vec<u32>, scratch: &mut InsertScratch) {
+    pub(crate) fn add(
+        &self,
+        entries: &[VisitedEntry],
+        chosen: &mut Vec<u32>,
+        scratch: &mut InsertScratch,
+    ) {
         let InsertScratch { of_shard, is_new } = scratch;
-        chosen.iter().for_each(|at| of_shard[shard(entries[*at as usize].high_bits())].push(*at));
+        chosen
+            .iter()
+            .for_each(|at| of_shard[shard(entries[*at as usize].high_bits())].push(*at));
         is_new.resize(entries.len(), false);
         for (shard, indices) in self.shards.iter().zip(&*of_shard) {
-            let Some(shard) = shard.try_lock() else { continue };
-            indices.iter().take(PREFETCH_BATCH).for_each(|at| shard.states.prefetch(entries[*at as usize].0));
+            let Some(shard) = shard.try_lock() else {
+                continue;
+            };
+            indices
+                .iter()
+                .take(PREFETCH_BATCH)
+                .for_each(|at| shard.states.prefetch(entries[*at as usize].0));
         }
         let mut grown = 0;
         // The first pass skips shards that another thread has locked. The second pass waits for them.
         for waits in [false, true] {
-            for (shard, indices) in self.shards.iter().zip(&mut *of_shard).filter(|(_, indices)| !indices.is_empty()) {
-                let Some(mut shard) = (if waits { Some(shard.lock()) } else { shard.try_lock() }) else { continue };
+            for (shard, indices) in self
+                .shards
+                .iter()
+                .zip(&mut *of_shard)
+                .filter(|(_, indices)| !indices.is_empty())
+            {
+                let Some(mut shard) = (if waits {
+                    Some(shard.lock())
+                } else {
+                    shard.try_lock()
+                }) else {
+                    continue;
+                };
                 grown += self.reserve(&mut shard, indices.len());
                 shard.add(entries, indices, is_new);
                 if !self.runs.is_empty() {
                     indices.retain(|at| is_new[*at as usize]);
-                    shard.pending.extend(indices.iter().map(|at| entries[*at as usize]));
+                    shard
+                        .pending
+                        .extend(indices.iter().map(|at| entries[*at as usize]));
                     grown += indices.len() * size_of::<VisitedEntry>();
                 }
                 indices.clear();
@@ -293,7 +326,10 @@ impl VisitedSet {
     /// The visited set counts how many such duplicates of each state are in the frontier. Each call that returns `true`
     /// decrements that count.
     pub(crate) fn is_duplicate(&self, key: Fingerprint) -> bool {
-        match self.duplicates[0].lock().get_mut(&(key.bits() >> PAYLOAD_BITS)) {
+        match self.duplicates[0]
+            .lock()
+            .get_mut(&(key.bits() >> PAYLOAD_BITS))
+        {
             Some(left) if *left > 0 => {
                 *left -= 1;
                 true
@@ -307,14 +343,22 @@ impl VisitedSet {
     /// copies to skip (low bits).
     pub(crate) fn duplicates(&self) -> [Vec<u128>; 2] {
         [0, 1].map(|at| {
-            self.duplicates[at].lock().iter().map(|(key, left)| key << PAYLOAD_BITS | u128::from(*left)).collect()
+            self.duplicates[at]
+                .lock()
+                .iter()
+                .map(|(key, left)| key << PAYLOAD_BITS | u128::from(*left))
+                .collect()
         })
     }
 
     /// Restores the lists of queued states that the search must skip because they were visited earlier. The argument is
     /// a result of [`duplicates`](Self::duplicates) that was saved in a checkpoint.
     pub(crate) fn restore_duplicates(&mut self, duplicates: [Vec<u128>; 2]) {
-        let known = |all: Vec<u128>| all.into_iter().map(|state| (state >> PAYLOAD_BITS, state as u32)).collect();
+        let known = |all: Vec<u128>| {
+            all.into_iter()
+                .map(|state| (state >> PAYLOAD_BITS, state as u32))
+                .collect()
+        };
         self.duplicates = duplicates.map(|all| Mutex::new(known(all)));
         self.has_duplicates = !self.duplicates[0].get_mut().is_empty();
     }
@@ -324,12 +368,20 @@ impl VisitedSet {
     /// Each batch covers the whole fingerprint range of one shard, so that loading the checkpoint is fast. Loading
     /// inserts batch after batch into hash tables that start small and keep entries in fingerprint order. A batch from
     /// a narrow range would pile up in one region of a table.
-    pub(crate) fn for_each_batch(&self, mut visit: impl FnMut(Vec<VisitedEntry>) -> io::Result<()>) -> io::Result<()> {
-        self.shards.iter().try_for_each(|shard| visit(shard.lock().unspilled().collect()))?;
+    pub(crate) fn for_each_batch(
+        &self,
+        mut visit: impl FnMut(Vec<VisitedEntry>) -> io::Result<()>,
+    ) -> io::Result<()> {
+        self.shards
+            .iter()
+            .try_for_each(|shard| visit(shard.lock().unspilled().collect()))?;
         let mut part: Vec<VisitedEntry> = Vec::new();
         for page in self.runs.iter().flat_map(SortedRun::pages) {
             for state in page? {
-                if part.last().is_some_and(|last| shard(last.high_bits()) != shard(state.high_bits())) {
+                if part
+                    .last()
+                    .is_some_and(|last| shard(last.high_bits()) != shard(state.high_bits()))
+                {
                     visit(std::mem::take(&mut part))?;
                 }
                 part.push(state);
@@ -353,16 +405,22 @@ impl VisitedSet {
             .filter(|entry| entry.is_same_state(VisitedEntry::new(state, None)));
         // A depth-first search, in which each open entry has the length of the path that it continues.
         let mut open: Vec<_> = last.map(|entry| (0, entry)).collect();
-        let (mut path, mut on_path, mut paths) = (Vec::<VisitedEntry>::new(), HashSet::new(), Vec::new());
+        let (mut path, mut on_path, mut paths) =
+            (Vec::<VisitedEntry>::new(), HashSet::new(), Vec::new());
         while let Some((length, entry)) = open.pop().filter(|_| paths.len() < MAX_PATHS) {
-            path.drain(length..).for_each(|left| _ = on_path.remove(&(left.0 >> PAYLOAD_BITS)));
+            path.drain(length..)
+                .for_each(|left| _ = on_path.remove(&(left.0 >> PAYLOAD_BITS)));
             // The parent links of a corrupt or forged checkpoint may form a cycle.
             if !on_path.insert(entry.0 >> PAYLOAD_BITS) {
                 continue;
             }
             path.push(entry);
             match entry.parent_range() {
-                Some(parents) => open.extend(self.within(parents)?.into_iter().map(|parent| (length + 1, parent))),
+                Some(parents) => open.extend(
+                    self.within(parents)?
+                        .into_iter()
+                        .map(|parent| (length + 1, parent)),
+                ),
                 None => paths.push(path.iter().rev().copied().collect()),
             }
         }
@@ -372,8 +430,11 @@ impl VisitedSet {
     /// Looks up visited states by a partial fingerprint, both in memory and in the spill files. Returns each entry
     /// whose fingerprint has its high 64 bits in the inclusive `range`.
     pub(crate) fn within(&self, range: (u64, u64)) -> io::Result<Vec<VisitedEntry>> {
-        let mut entries: Vec<VisitedEntry> = self.shards[shard(range.0)].lock().within(range).collect();
-        self.runs.iter().try_for_each(|run| run.reader().within(range, &mut entries))?;
+        let mut entries: Vec<VisitedEntry> =
+            self.shards[shard(range.0)].lock().within(range).collect();
+        self.runs
+            .iter()
+            .try_for_each(|run| run.reader().within(range, &mut entries))?;
         Ok(entries)
     }
 }
@@ -403,9 +464,17 @@ impl Shard {
         let state = |at: &u32| entries[*at as usize].0;
         let mut later = indices.chunks(PREFETCH_BATCH).skip(1);
         for indices in indices.chunks(PREFETCH_BATCH) {
-            indices.iter().for_each(|at| self.states.prefetch_overflow(state(at)));
-            later.next().into_iter().flatten().for_each(|at| self.states.prefetch(state(at)));
-            indices.iter().for_each(|at| is_new[*at as usize] = self.states.insert(state(at)));
+            indices
+                .iter()
+                .for_each(|at| self.states.prefetch_overflow(state(at)));
+            later
+                .next()
+                .into_iter()
+                .flatten()
+                .for_each(|at| self.states.prefetch(state(at)));
+            indices
+                .iter()
+                .for_each(|at| is_new[*at as usize] = self.states.insert(state(at)));
         }
     }
 
@@ -413,12 +482,18 @@ impl Shard {
     /// to be in a spill file too are left out.
     fn within(&self, (first, last): (u64, u64)) -> impl Iterator<Item = VisitedEntry> + '_ {
         let range = u128::from(first) << 64..=u128::from(last) << 64 | u128::from(u64::MAX);
-        self.states.within(range).map(VisitedEntry).filter(|state| !state.is_duplicate())
+        self.states
+            .within(range)
+            .map(VisitedEntry)
+            .filter(|state| !state.is_duplicate())
     }
 
     /// Returns the shard's entries that exist only in memory. Entries marked as duplicates of states on disk are left
     /// out.
     fn unspilled(&self) -> impl Iterator<Item = VisitedEntry> + '_ {
-        self.states.entries().map(VisitedEntry).filter(|state| !state.is_duplicate())
+        self.states
+            .entries()
+            .map(VisitedEntry)
+            .filter(|state| !state.is_duplicate())
     }
 }

@@ -31,17 +31,31 @@ pub(super) struct Causality<'m> {
 
 impl<'m> Causality<'m> {
     /// Analyzes the `logs` of `recording`. `open` has a flag for each global variable that is not to be analyzed.
-    pub(super) fn new(model: &'m Interpreted, recording: &Recording, logs: &Logs<'_>, open: &[bool]) -> Self {
-        let (mut messages, mut replicas, mut times) = (Messages::new(model), Replicas::default(), Vec::new());
+    pub(super) fn new(
+        model: &'m Interpreted,
+        recording: &Recording,
+        logs: &Logs<'_>,
+        open: &[bool],
+    ) -> Self {
+        let (mut messages, mut replicas, mut times) =
+            (Messages::new(model), Replicas::default(), Vec::new());
         for n in 0..logs.steps.len() {
             for (at, step) in logs.of(n).iter().enumerate() {
                 let (event, causes) = (Event::new(n, at), step.causes());
                 for (position, access) in (0..).zip(step.accesses()) {
-                    let Some(location) = model.mapped(n, &access).filter(|(at, _)| !open[usize::from(*at)]) else {
+                    let Some(location) = model
+                        .mapped(n, &access)
+                        .filter(|(at, _)| !open[usize::from(*at)])
+                    else {
                         continue;
                     };
-                    match causes.iter().find(|cause| matches!(cause, Cause::Replica(own, _) if *own == position)) {
-                        Some(Cause::Replica(_, state)) => replicas.add(event, location, *state, access.is_write),
+                    match causes
+                        .iter()
+                        .find(|cause| matches!(cause, Cause::Replica(own, _) if *own == position))
+                    {
+                        Some(Cause::Replica(_, state)) => {
+                            replicas.add(event, location, *state, access.is_write)
+                        }
                         _ => messages.add((event, step.time), position, &access, location, &causes),
                     }
                 }
@@ -50,7 +64,12 @@ impl<'m> Causality<'m> {
         }
         let mut dependencies = messages.pair();
         dependencies.extend(replicas.finish(recording.replica_events(), &mut times));
-        Self { messages, replicas, times, dependencies }
+        Self {
+            messages,
+            replicas,
+            times,
+            dependencies,
+        }
     }
 
     /// Returns the position of each lane's events in this `order`.
@@ -58,7 +77,10 @@ impl<'m> Causality<'m> {
         if order == Order::Time {
             return ranks(&self.times[..logs.steps.len()], Vec::new());
         }
-        let dependencies = self.dependencies.iter().filter(|own| order == Order::Arrival || !own.is_preference);
+        let dependencies = self
+            .dependencies
+            .iter()
+            .filter(|own| order == Order::Arrival || !own.is_preference);
         ranks(&self.times, dependencies.copied().collect())
     }
 }

@@ -39,11 +39,22 @@ pub(super) fn find(
 ) -> Option<Contradiction> {
     let crashes = CrashAnalysis::new(model, logs);
     let of_process = |n: usize| {
-        let isolate = |state: &TraceState| model.program().isolate(&state.globals, &state.processes[n], open);
-        replay(model, logs, &crashes, n, distinct(initial.iter().map(isolate))?)
+        let isolate = |state: &TraceState| {
+            model
+                .program()
+                .isolate(&state.globals, &state.processes[n], open)
+        };
+        replay(
+            model,
+            logs,
+            &crashes,
+            n,
+            distinct(initial.iter().map(isolate))?,
+        )
     };
-    let all =
-        unsent_message(model, logs, messages, initial).into_iter().chain((0..logs.steps.len()).filter_map(of_process));
+    let all = unsent_message(model, logs, messages, initial)
+        .into_iter()
+        .chain((0..logs.steps.len()).filter_map(of_process));
     all.min_by_key(|own| logs.step(own.step).time)
 }
 
@@ -57,20 +68,33 @@ fn unsent_message(
     let (program, empty) = (model.program(), Value::Seq(Seq::new()));
     let has_all_sends = |at: u16| {
         program.is_network(at)
-            && (0..logs.steps.len()).all(|n| logs.is_complete(n) || !program.can_write(model.process(n), at))
+            && (0..logs.steps.len())
+                .all(|n| logs.is_complete(n) || !program.can_write(model.process(n), at))
     };
-    let has_all_sends: Vec<_> = (0..program.globals().count()).map(|at| has_all_sends(at as u16)).collect();
+    let has_all_sends: Vec<_> = (0..program.globals().count())
+        .map(|at| has_all_sends(at as u16))
+        .collect();
     let certain = messages.unsent().filter(|(step, _, mailbox)| {
         has_all_sends[usize::from(mailbox.0)]
             && logs.in_doubt_count(step.lane(), step.index()) == 0
-            && initial.iter().all(|state| value_in(&state.globals, mailbox) == Some(&empty))
+            && initial
+                .iter()
+                .all(|state| value_in(&state.globals, mailbox) == Some(&empty))
     });
     let (step, access, _) = certain.min_by_key(|(step, ..)| logs.step(*step).time)?;
     // The send of a Boolean counts as a message only if the log gives it an id.
-    let access =
-        logs.step(step).accesses().into_iter().nth(access).filter(|own| !matches!(own.value, Some(Value::Bool(_))))?;
+    let access = logs
+        .step(step)
+        .accesses()
+        .into_iter()
+        .nth(access)
+        .filter(|own| !matches!(own.value, Some(Value::Bool(_))))?;
     let why = format!("{access} was recorded, but no recorded step sends that message");
-    Some(Contradiction { step, why, has_location: false })
+    Some(Contradiction {
+        step,
+        why,
+        has_location: false,
+    })
 }
 
 /// Returns the distinct `states`, or `None` if there are too many.
@@ -99,26 +123,42 @@ fn replay(
     let (mut crash_points, mut restart) = (VecDeque::<(usize, Vec<Isolated>)>::new(), None);
     for (at, step) in logs.of(n).iter().enumerate() {
         if step.starts_again {
-            let (fitting, last) = (crashes.crash_points(n, at), crash_points.back().map(|(point, _)| *point));
+            let (fitting, last) = (
+                crashes.crash_points(n, at),
+                crash_points.back().map(|(point, _)| *point),
+            );
             crash_points.push_back((at, std::mem::take(&mut states)));
-            let is_likely = |point: &usize| fitting.is_empty() || fitting.contains(point) || Some(*point) >= last;
-            let crashed = crash_points.drain(..).filter(|(point, _)| is_likely(point)).flat_map(|(_, states)| states);
-            let restarted: Option<Vec<_>> =
-                crashed.map(|state| program.restart_isolated(&state, &step.label)).collect();
+            let is_likely = |point: &usize| {
+                fitting.is_empty() || fitting.contains(point) || Some(*point) >= last
+            };
+            let crashed = crash_points
+                .drain(..)
+                .filter(|(point, _)| is_likely(point))
+                .flat_map(|(_, states)| states);
+            let restarted: Option<Vec<_>> = crashed
+                .map(|state| program.restart_isolated(&state, &step.label))
+                .collect();
             states = distinct(restarted?)?;
-            let lost = program.variables_not_reset(states.first()?, &first).join("`, `");
+            let lost = program
+                .variables_not_reset(states.first()?, &first)
+                .join("`, `");
             restart = (step.forgets && !lost.is_empty()).then_some((at, lost));
         }
         let (accesses, mut next) = (step.accesses(), Vec::new());
         for state in states.iter().filter(|state| state.label() == &*step.label) {
-            let IsolatedStep::Decided(after) = program.run_isolated(state, &accesses) else { return None };
+            let IsolatedStep::Decided(after) = program.run_isolated(state, &accesses) else {
+                return None;
+            };
             next.extend(after);
         }
         let is_in_doubt = logs.in_doubt_count(n, at) > 0;
         if let (Some(state), true, false) = (states.last(), next.is_empty(), is_in_doubt) {
             let mut why = match states.iter().rfind(|state| state.label() == &*step.label) {
                 Some(state) => program.explain_isolated(model.sources(), state, &accesses)?,
-                None => format!("in the model, the process is at the label {}", state.label()),
+                None => format!(
+                    "in the model, the process is at the label {}",
+                    state.label()
+                ),
             };
             if let Some((at, lost)) = restart {
                 why += &format!(
@@ -126,7 +166,11 @@ fn replay(
                     at + 1
                 );
             }
-            return Some(Contradiction { step: Event::new(n, at), why, has_location: true });
+            return Some(Contradiction {
+                step: Event::new(n, at),
+                why,
+                has_location: true,
+            });
         }
         let before = std::mem::replace(&mut states, distinct(next)?);
         if is_in_doubt && !before.is_empty() {

@@ -70,10 +70,18 @@ impl<'m> CrashAnalysis<'m> {
     pub(super) fn new(model: &'m Interpreted, logs: &Logs<'m>) -> Self {
         let steps = logs.steps.clone();
         let cache = RefCell::new(steps.iter().map(|_| None).collect());
-        let mut analysis = Self { model, steps, first_undone: HashSet::new(), cache };
+        let mut analysis = Self {
+            model,
+            steps,
+            first_undone: HashSet::new(),
+            cache,
+        };
         for n in 0..analysis.steps.len() {
             for &first in &logs.restarts[n] {
-                let lost = analysis.crash_points(n, first).pop().filter(|last| *last < first);
+                let lost = analysis
+                    .crash_points(n, first)
+                    .pop()
+                    .filter(|last| *last < first);
                 analysis.first_undone.extend(lost.map(|lost| (n, lost)));
             }
         }
@@ -83,14 +91,21 @@ impl<'m> CrashAnalysis<'m> {
     /// Returns the points at which process `n` may have crashed before its step `first`, which follows a restart. A
     /// point is the index of the first step whose writes were lost, and must explain the recovery reads.
     pub(super) fn crash_points(&self, n: usize, first: usize) -> Vec<usize> {
-        crash_points(self.steps[n].unwrap_or_default(), first, &self.recovery_reads(n, first))
+        crash_points(
+            self.steps[n].unwrap_or_default(),
+            first,
+            &self.recovery_reads(n, first),
+        )
     }
 
     /// Returns the steps that crashes are known to have undone, as a process index and a range of step indices.
     pub(super) fn undone(&self) -> impl Iterator<Item = (usize, Range<usize>)> + '_ {
         self.first_undone.iter().map(|&(n, start)| {
             let later = self.steps[n].unwrap_or_default()[start + 1..].iter();
-            (n, start..start + 1 + later.take_while(|step| !step.starts_again).count())
+            (
+                n,
+                start..start + 1 + later.take_while(|step| !step.starts_again).count(),
+            )
         })
     }
 
@@ -112,9 +127,13 @@ impl<'m> CrashAnalysis<'m> {
     /// `first` is the index of the process's next recorded step. If that step does not follow a restart, there is
     /// nothing to check and the result is `true`.
     pub(super) fn can_restart(&self, n: usize, state: &TraceState, first: usize) -> bool {
-        let starts_again = self.steps[n].and_then(|log| log.get(first)).is_some_and(|step| step.starts_again);
+        let starts_again = self.steps[n]
+            .and_then(|log| log.get(first))
+            .is_some_and(|step| step.starts_again);
         let is_match = |read: &RecoveryRead| {
-            self.model.plain_value(n, state, &read.access).is_none_or(|value| read.matches(value))
+            self.model
+                .plain_value(n, state, &read.access)
+                .is_none_or(|value| read.matches(value))
         };
         !starts_again || self.recovery_reads(n, first).iter().all(is_match)
     }
@@ -126,21 +145,36 @@ impl<'m> CrashAnalysis<'m> {
         /// The number of steps after a restart that are examined. A process is assumed to read everything that it
         /// recovered from disk within this many steps.
         const RECOVERY_STEPS: usize = 10;
-        if let Some(cached) = self.cache.borrow()[n].as_ref().filter(|cached| cached.first == first) {
+        if let Some(cached) = self.cache.borrow()[n]
+            .as_ref()
+            .filter(|cached| cached.first == first)
+        {
             return cached.reads.clone();
         }
         let mut reads: Vec<Access> = Vec::new();
-        let steps = self.steps[n].and_then(|own| own.get(first..)).unwrap_or_default();
+        let steps = self.steps[n]
+            .and_then(|own| own.get(first..))
+            .unwrap_or_default();
         for access in steps.iter().take(RECOVERY_STEPS).flat_map(Step::accesses) {
             // Only the first access to each variable shows the recovered value.
             if !reads.iter().any(|other| is_same_location(other, &access)) {
                 reads.push(access);
             }
         }
-        reads.retain(|access| !access.is_write && access.value.is_some() && self.model.mapped(n, access).is_none());
-        let reads: Rc<[RecoveryRead]> =
-            reads.into_iter().map(|access| RecoveryRead { access, last: RefCell::default() }).collect();
-        self.cache.borrow_mut()[n] = Some(CachedRecovery { first, reads: reads.clone() });
+        reads.retain(|access| {
+            !access.is_write && access.value.is_some() && self.model.mapped(n, access).is_none()
+        });
+        let reads: Rc<[RecoveryRead]> = reads
+            .into_iter()
+            .map(|access| RecoveryRead {
+                access,
+                last: RefCell::default(),
+            })
+            .collect();
+        self.cache.borrow_mut()[n] = Some(CachedRecovery {
+            first,
+            reads: reads.clone(),
+        });
         reads
     }
 }
@@ -153,15 +187,33 @@ fn is_same_location(a: &Access, b: &Access) -> bool {
 /// first step after the restart, and `reads` holds the values that the process then read.
 fn crash_points(log: &[Step], first: usize, reads: &[RecoveryRead]) -> Vec<usize> {
     let start = first.saturating_sub(MAX_UNDONE_STEPS);
-    let start = (start..first).rev().find(|at| log[*at].starts_again).unwrap_or(start);
-    let accesses: Vec<(usize, Access)> =
-        (start..first).flat_map(|at| log[at].accesses().into_iter().map(move |access| (at, access))).collect();
+    let start = (start..first)
+        .rev()
+        .find(|at| log[*at].starts_again)
+        .unwrap_or(start);
+    let accesses: Vec<(usize, Access)> = (start..first)
+        .flat_map(|at| {
+            log[at]
+                .accesses()
+                .into_iter()
+                .map(move |access| (at, access))
+        })
+        .collect();
     // A crash point fits a read if the variable had that value just before the point. A variable whose value the log
     // does not show there fits any point.
     let fits = |read: &Access, before: usize| {
         let is_relevant = |(_, access): &&(usize, Access)| is_same_location(access, read);
-        let last = accesses.iter().filter(is_relevant).take_while(|(at, _)| *at < before).last();
-        let last = last.or_else(|| accesses.iter().find(is_relevant).filter(|(_, access)| !access.is_write));
+        let last = accesses
+            .iter()
+            .filter(is_relevant)
+            .take_while(|(at, _)| *at < before)
+            .last();
+        let last = last.or_else(|| {
+            accesses
+                .iter()
+                .find(is_relevant)
+                .filter(|(_, access)| !access.is_write)
+        });
         last.is_none_or(|(_, access)| access.value.is_none() || access.value == read.value)
     };
     let fits_all = |before: &usize| reads.iter().all(|read| fits(&read.access, *before));

@@ -31,33 +31,66 @@ impl<'m> Logs<'m> {
     /// Arranges the steps of `recording`. Fails if it names a process or a parameter that `model` does not have.
     pub(super) fn new(model: &Interpreted, recording: &'m Recording) -> Result<Self, String> {
         let (count, indices) = (model.process_count(), model.process_indices());
-        let (mut steps, mut was_killed, mut positions) = (vec![None; count], vec![false; count], vec![0; count]);
-        for (at, ProcessLog { archetype, id, steps: log, was_killed: killed }) in recording.processes.iter().enumerate()
+        let (mut steps, mut was_killed, mut positions) =
+            (vec![None; count], vec![false; count], vec![0; count]);
+        for (
+            at,
+            ProcessLog {
+                archetype,
+                id,
+                steps: log,
+                was_killed: killed,
+            },
+        ) in recording.processes.iter().enumerate()
         {
             let n = *indices.get(&(archetype, id.clone())).ok_or_else(|| {
                 format!("the model has no process {archetype}({id}): check the constants in its configuration")
             })?;
-            for access in log.iter().filter(|step| step.called.is_some()).flat_map(Step::accesses) {
+            for access in log
+                .iter()
+                .filter(|step| step.called.is_some())
+                .flat_map(Step::accesses)
+            {
                 if !model.program().has_access(model.process(n), &access) {
-                    return Err(format!("archetype {archetype} has no parameter that matches {access}"));
+                    return Err(format!(
+                        "archetype {archetype} has no parameter that matches {access}"
+                    ));
                 }
             }
             if steps[n].replace(&log[..]).is_some() {
-                return Err(format!("{archetype}({id}) has both a step log and a history: pass only one of them"));
+                return Err(format!(
+                    "{archetype}({id}) has both a step log and a history: pass only one of them"
+                ));
             }
             (was_killed[n], positions[n]) = (*killed, at);
         }
         // A client history is complete, so a client without recorded operations did nothing.
-        let is_client = |process: &&ProcessLog| process.steps.iter().any(|step| step.called.is_some());
-        let clients: HashSet<_> = recording.processes.iter().filter(is_client).map(|own| &*own.archetype).collect();
+        let is_client =
+            |process: &&ProcessLog| process.steps.iter().any(|step| step.called.is_some());
+        let clients: HashSet<_> = recording
+            .processes
+            .iter()
+            .filter(is_client)
+            .map(|own| &*own.archetype)
+            .collect();
         for (n, log) in steps.iter_mut().enumerate() {
             if log.is_none() && clients.contains(model.program().archetype(model.process(n))) {
                 *log = Some(&[]);
             }
         }
         let restarts = |log: &[Step]| (0..log.len()).filter(|at| log[*at].starts_again).collect();
-        let restarts = steps.iter().map(|log| restarts(log.unwrap_or_default())).collect();
-        Ok(Self { steps, restarts, was_killed, positions, len: recording.len(), has_calls: !clients.is_empty() })
+        let restarts = steps
+            .iter()
+            .map(|log| restarts(log.unwrap_or_default()))
+            .collect();
+        Ok(Self {
+            steps,
+            restarts,
+            was_killed,
+            positions,
+            len: recording.len(),
+            has_calls: !clients.is_empty(),
+        })
     }
 
     /// Returns the recorded steps of process `n`.
@@ -76,7 +109,10 @@ impl<'m> Logs<'m> {
 
     /// Returns the position of a step in the recording.
     pub(super) fn id(&self, step: Event) -> StepId {
-        StepId { process: self.positions[step.lane()], step: step.index() }
+        StepId {
+            process: self.positions[step.lane()],
+            step: step.index(),
+        }
     }
 
     /// Returns how many steps of process `n` a crash may have undone, starting with the step that has the index `at`.
@@ -85,8 +121,12 @@ impl<'m> Logs<'m> {
     /// restart. If the process was killed and has only one step left, the result is 1. Otherwise it is 0.
     pub(super) fn in_doubt_count(&self, n: usize, at: usize) -> usize {
         let restarts = &self.restarts[n];
-        let distance = restarts.get(restarts.partition_point(|restart| *restart <= at)).map(|restart| restart - at);
+        let distance = restarts
+            .get(restarts.partition_point(|restart| *restart <= at))
+            .map(|restart| restart - at);
         let is_last = || usize::from(at + 1 == self.of(n).len() && self.was_killed[n]);
-        distance.filter(|distance| *distance < MAX_UNDONE_STEPS).unwrap_or_else(is_last)
+        distance
+            .filter(|distance| *distance < MAX_UNDONE_STEPS)
+            .unwrap_or_else(is_last)
     }
 }

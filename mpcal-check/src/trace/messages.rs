@@ -22,8 +22,14 @@ const MAX_OVERTAKEN: usize = 16;
 pub(super) type Location = (u16, Vec<Value>);
 
 /// Returns the value at `location`.
-pub(super) fn value_in<'v>(globals: &'v [Value], (variable, indices): &Location) -> Option<&'v Value> {
-    indices.iter().try_fold(&globals[usize::from(*variable)], value_at).ok()
+pub(super) fn value_in<'v>(
+    globals: &'v [Value],
+    (variable, indices): &Location,
+) -> Option<&'v Value> {
+    indices
+        .iter()
+        .try_fold(&globals[usize::from(*variable)], value_at)
+        .ok()
 }
 
 /// One end of a message: a value that a step wrote or read.
@@ -67,7 +73,8 @@ pub(super) struct Messages<'m> {
 
 impl<'m> Messages<'m> {
     pub(super) fn new(model: &'m Interpreted) -> Self {
-        let mappings = (0..model.program().globals().count()).map(|at| model.program().mappings_of(at as u16));
+        let mappings =
+            (0..model.program().globals().count()).map(|at| model.program().mappings_of(at as u16));
         Self {
             model,
             mappings: mappings.collect(),
@@ -97,16 +104,22 @@ impl<'m> Messages<'m> {
         });
         let ids: Vec<_> = ids.collect();
         // A Boolean is the state of a timer or a failure detector, unless the log says that it is a message.
-        let Some(value) = access.value.as_ref().filter(|value| !matches!(value, Value::Bool(_)) || !ids.is_empty())
+        let Some(value) = access
+            .value
+            .as_ref()
+            .filter(|value| !matches!(value, Value::Bool(_)) || !ids.is_empty())
         else {
             return;
         };
         let is_broadcast = location.1.len() + 1 == self.mappings[usize::from(location.0)].0;
         let transfer = |this: &mut Self, location: Location, value: &Value| {
-            let location = *this.location_ids.entry(location).or_insert_with_key(|location| {
-                this.locations.push(location.clone());
-                this.locations.len() as u32 - 1
-            });
+            let location = *this
+                .location_ids
+                .entry(location)
+                .or_insert_with_key(|location| {
+                    this.locations.push(location.clone());
+                    this.locations.len() as u32 - 1
+                });
             Transfer {
                 step,
                 access: position,
@@ -118,19 +131,34 @@ impl<'m> Messages<'m> {
         if !access.is_write {
             let whole = transfer(self, location.clone(), value);
             let id = ids.first().copied().filter(|_| ids.len() == 1);
-            self.receives.push(Receive { transfer: whole, id, is_item: false, source: None });
+            self.receives.push(Receive {
+                transfer: whole,
+                id,
+                is_item: false,
+                source: None,
+            });
             if let Value::Seq(items) = value {
                 for (at, item) in items.iter().enumerate() {
                     let id = ids.get(at).copied().filter(|_| ids.len() == items.len());
                     let transfer = transfer(self, location.clone(), item);
-                    self.receives.push(Receive { transfer, id, is_item: true, source: None });
+                    self.receives.push(Receive {
+                        transfer,
+                        id,
+                        is_item: true,
+                        source: None,
+                    });
                 }
             }
             return;
         }
         let messages: Vec<(Option<Value>, &Value)> = match value {
-            Value::Seq(items) if is_broadcast => (1..).map(|to| Some(Value::Int(to))).zip(items.iter()).collect(),
-            Value::Function(function) if is_broadcast => function.iter().map(|(to, own)| (Some(to), own)).collect(),
+            Value::Seq(items) if is_broadcast => (1..)
+                .map(|to| Some(Value::Int(to)))
+                .zip(items.iter())
+                .collect(),
+            Value::Function(function) if is_broadcast => {
+                function.iter().map(|(to, own)| (Some(to), own)).collect()
+            }
             _ => vec![(None, value)],
         };
         let start = self.sends.len() as u32;
@@ -140,7 +168,10 @@ impl<'m> Messages<'m> {
             self.sends.push(send);
         }
         let entries = start..self.sends.len() as u32;
-        self.sent_ids.extend(ids.iter().map(|id| ((id.stream, id.number), entries.clone())));
+        self.sent_ids.extend(
+            ids.iter()
+                .map(|id| ((id.stream, id.number), entries.clone())),
+        );
     }
 
     /// Finds the send of each receive, once all accesses have been added. Returns the resulting order of steps.
@@ -152,19 +183,30 @@ impl<'m> Messages<'m> {
         self.read_counts = vec![0; self.sends.len()];
         let (mut dependencies, mut has_whole) = (Vec::new(), false);
         let mut last_sends: Vec<Option<Event>> = vec![None; self.locations.len()];
-        let is_network: Vec<_> =
-            (0..self.mappings.len()).map(|at| self.model.program().is_network(at as u16)).collect();
+        let is_network: Vec<_> = (0..self.mappings.len())
+            .map(|at| self.model.program().is_network(at as u16))
+            .collect();
         for at in order {
-            let Receive { transfer, id, is_item, .. } = &self.receives[at];
+            let Receive {
+                transfer,
+                id,
+                is_item,
+                ..
+            } = &self.receives[at];
             if *is_item && has_whole {
                 continue;
             }
-            let is_sequence = self.receives.get(at + 1).is_some_and(|next| next.is_item) && !is_item;
-            let source = self.with_id(transfer, *id, true).or_else(|| by_value.find(transfer, &self.read_counts));
+            let is_sequence =
+                self.receives.get(at + 1).is_some_and(|next| next.is_item) && !is_item;
+            let source = self
+                .with_id(transfer, *id, true)
+                .or_else(|| by_value.find(transfer, &self.read_counts));
             // The resource may have changed the value on the way.
-            let source = source.or_else(|| self.with_id(transfer, id.filter(|_| !is_sequence), false));
+            let source =
+                source.or_else(|| self.with_id(transfer, id.filter(|_| !is_sequence), false));
             has_whole = source.is_some() && !is_item;
-            let is_message = is_network[self.variable(transfer)] || id.is_some() && source.is_none() && !is_sequence;
+            let is_message = is_network[self.variable(transfer)]
+                || id.is_some() && source.is_none() && !is_sequence;
             if is_message && !is_item && !by_value.groups.contains_key(&transfer.key) {
                 self.unsent.push(at);
             }
@@ -194,7 +236,10 @@ impl<'m> Messages<'m> {
         self.unsent.sort_unstable();
         // If no read of a variable returns what was written, the log does not show which writes were lost.
         let mut is_paired = vec![None; self.mappings.len()];
-        for Receive { transfer, source, .. } in &self.receives {
+        for Receive {
+            transfer, source, ..
+        } in &self.receives
+        {
             *is_paired[self.variable(transfer)].get_or_insert(false) |= source.is_some();
         }
         for (at, send) in self.sends.iter().enumerate() {
@@ -208,62 +253,113 @@ impl<'m> Messages<'m> {
     }
 
     /// Returns the send with this `id`. After a restart there may be several, of which the latest earlier one counts.
-    fn with_id(&self, receive: &Transfer, id: Option<MessageId>, needs_value: bool) -> Option<usize> {
+    fn with_id(
+        &self,
+        receive: &Transfer,
+        id: Option<MessageId>,
+        needs_value: bool,
+    ) -> Option<usize> {
         let id = id.map(|id| (id.stream, id.number))?;
-        let same =
-            self.sent_ids[self.sent_ids.partition_point(|own| own.0 < id)..].iter().take_while(|own| own.0 == id);
-        let sends = same.flat_map(|(_, entries)| entries.clone()).map(|at| (at as usize, &self.sends[at as usize]));
+        let same = self.sent_ids[self.sent_ids.partition_point(|own| own.0 < id)..]
+            .iter()
+            .take_while(|own| own.0 == id);
+        let sends = same
+            .flat_map(|(_, entries)| entries.clone())
+            .map(|at| (at as usize, &self.sends[at as usize]));
         let sends = sends.filter(|(_, send)| {
-            send.location == receive.location && (send.key == receive.key || !needs_value) && may_precede(send, receive)
+            send.location == receive.location
+                && (send.key == receive.key || !needs_value)
+                && may_precede(send, receive)
         });
-        sends.min_by_key(|(_, send)| (send.time > receive.time, send.time.abs_diff(receive.time))).map(|(at, _)| at)
+        sends
+            .min_by_key(|(_, send)| (send.time > receive.time, send.time.abs_diff(receive.time)))
+            .map(|(at, _)| at)
     }
 
     fn receives_of(&self, step: Event) -> impl Iterator<Item = &Receive> {
-        let start = self.receives.partition_point(|own| own.transfer.step < step);
-        self.receives[start..].iter().take_while(move |own| own.transfer.step == step)
+        let start = self
+            .receives
+            .partition_point(|own| own.transfer.step < step);
+        self.receives[start..]
+            .iter()
+            .take_while(move |own| own.transfer.step == step)
     }
 
     /// Returns the index and the step of each send that `step` receives.
     pub(super) fn sources(&self, step: Event) -> impl Iterator<Item = (usize, Event)> + '_ {
-        self.receives_of(step).filter_map(|own| own.source).map(|at| (at as usize, self.sends[at as usize].step))
+        self.receives_of(step)
+            .filter_map(|own| own.source)
+            .map(|at| (at as usize, self.sends[at as usize].step))
     }
 
     /// Returns the reads of a message that no recorded step sends: the step, the index of the access, and the mailbox.
     pub(super) fn unsent(&self) -> impl Iterator<Item = (Event, usize, &Location)> {
         let reads = self.unsent.iter().map(|at| &self.receives[*at].transfer);
-        reads.map(|read| (read.step, read.access as usize, &self.locations[read.location as usize]))
+        reads.map(|read| {
+            (
+                read.step,
+                read.access as usize,
+                &self.locations[read.location as usize],
+            )
+        })
     }
 
     /// Returns the sending and the receiving step of each message.
     pub(super) fn pairs(&self) -> impl Iterator<Item = (Event, Event)> + '_ {
-        self.receives.iter().filter_map(|Receive { transfer, id, source, .. }| {
-            let send = self.sends[(*source)? as usize].step;
-            (send.lane() != transfer.step.lane() || id.is_some()).then_some((send, transfer.step))
-        })
+        self.receives.iter().filter_map(
+            |Receive {
+                 transfer,
+                 id,
+                 source,
+                 ..
+             }| {
+                let send = self.sends[(*source)? as usize].step;
+                (send.lane() != transfer.step.lane() || id.is_some())
+                    .then_some((send, transfer.step))
+            },
+        )
     }
 
     /// Returns how unlikely it is that an access of `step` changed the global variables from `before` to `after`.
     ///
     /// A write should add its message to the mailbox as often as `read_counts` says that it is read. A read should
     /// take its message from its sender's queue, if the mailbox has one for each sender.
-    pub(super) fn cost(&self, step: Event, access: usize, read_counts: &[u32], [before, after]: [&[Value]; 2]) -> u32 {
+    pub(super) fn cost(
+        &self,
+        step: Event,
+        access: usize,
+        read_counts: &[u32],
+        [before, after]: [&[Value]; 2],
+    ) -> u32 {
         let mailboxes = |transfer: &Transfer| {
             let location = &self.locations[transfer.location as usize];
             value_in(before, location).zip(value_in(after, location))
         };
-        let start = self.sends.partition_point(|own| (own.step, own.access as usize) < (step, access));
-        let sends = self.sends[start..].iter().take_while(|own| (own.step, own.access as usize) == (step, access));
+        let start = self
+            .sends
+            .partition_point(|own| (own.step, own.access as usize) < (step, access));
+        let sends = self.sends[start..]
+            .iter()
+            .take_while(|own| (own.step, own.access as usize) == (step, access));
         let mut cost = 0_u64;
         for (send, count) in sends.zip(&read_counts[start..]) {
-            cost += mailboxes(send).map_or(0, |(before, after)| growth(before, after).abs_diff(i64::from(*count)));
+            cost += mailboxes(send).map_or(0, |(before, after)| {
+                growth(before, after).abs_diff(i64::from(*count))
+            });
         }
-        for Receive { transfer, source, .. } in
-            self.receives_of(step).filter(|own| own.transfer.access as usize == access)
+        for Receive {
+            transfer, source, ..
+        } in self
+            .receives_of(step)
+            .filter(|own| own.transfer.access as usize == access)
         {
-            let sender = source.and_then(|at| self.model.process(self.sends[at as usize].step.lane()).id());
-            let (Some(sender), Some((before, after))) = (sender, mailboxes(transfer)) else { continue };
-            if let (Ok(Value::Seq(before)), Ok(Value::Seq(after))) = (value_at(before, sender), value_at(after, sender))
+            let sender =
+                source.and_then(|at| self.model.process(self.sends[at as usize].step.lane()).id());
+            let (Some(sender), Some((before, after))) = (sender, mailboxes(transfer)) else {
+                continue;
+            };
+            if let (Ok(Value::Seq(before)), Ok(Value::Seq(after))) =
+                (value_at(before, sender), value_at(after, sender))
             {
                 cost += u64::from(after.len() >= before.len());
             }
@@ -274,7 +370,8 @@ impl<'m> Messages<'m> {
 
 /// Returns `false` if one process made both accesses, and the receive came first.
 fn may_precede(send: &Transfer, receive: &Transfer) -> bool {
-    send.step.lane() != receive.step.lane() || (send.step, send.access) < (receive.step, receive.access)
+    send.step.lane() != receive.step.lane()
+        || (send.step, send.access) < (receive.step, receive.access)
 }
 
 /// Returns the number of items that the collections inside a value have gained.
@@ -286,7 +383,9 @@ fn growth(before: &Value, after: &Value) -> i64 {
         Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => 0,
     };
     match (before, after) {
-        _ if len(before) != len(after) || before.address() == after.address() => len(after) - len(before),
+        _ if len(before) != len(after) || before.address() == after.address() => {
+            len(after) - len(before)
+        }
         (Value::Seq(a), Value::Seq(b)) => a.iter().zip(b.iter()).map(|(a, b)| growth(a, b)).sum(),
         (Value::Function(a), Value::Function(b)) => {
             let of_entry = |((key, a), b): ((Value, &Value), &Value)| match (a, b) {
@@ -326,29 +425,53 @@ impl<'s> ByValue<'s> {
             ((0..sends.len() as u32).collect(), HashMap::default());
         order.sort_by_cached_key(|at| (sends[*at as usize].key, sends[*at as usize].time));
         for (position, at) in (0..).zip(&order) {
-            let first = Group { range: position..position, next: position, receive_count: 0 };
-            groups.entry(sends[*at as usize].key).or_insert(first).range.end += 1;
+            let first = Group {
+                range: position..position,
+                next: position,
+                receive_count: 0,
+            };
+            groups
+                .entry(sends[*at as usize].key)
+                .or_insert(first)
+                .range
+                .end += 1;
         }
         for receive in receives {
-            groups.entry(receive.transfer.key).and_modify(|group| group.receive_count += 1);
+            groups
+                .entry(receive.transfer.key)
+                .and_modify(|group| group.receive_count += 1);
         }
-        Self { sends, order, groups, latest: HashMap::default() }
+        Self {
+            sends,
+            order,
+            groups,
+            latest: HashMap::default(),
+        }
     }
 
     fn mark_read(&mut self, at: usize) {
-        let latest = self.latest.entry((self.sends[at].step.lane(), self.sends[at].location)).or_insert(at);
+        let latest = self
+            .latest
+            .entry((self.sends[at].step.lane(), self.sends[at].location))
+            .or_insert(at);
         *latest = at.max(*latest);
     }
 
     /// Returns the send that `receive` most likely returned.
     fn find(&mut self, receive: &Transfer, read_counts: &[u32]) -> Option<usize> {
-        let Group { range, next, receive_count } = self.groups.get_mut(&receive.key)?;
+        let Group {
+            range,
+            next,
+            receive_count,
+        } = self.groups.get_mut(&receive.key)?;
         let send = |position: u32| {
             let at = self.order[position as usize] as usize;
             (at, &self.sends[at])
         };
         let is_passed = |(at, send): (usize, &Transfer)| {
-            self.latest.get(&(send.step.lane(), send.location)).is_some_and(|latest| at <= *latest)
+            self.latest
+                .get(&(send.step.lane(), send.location))
+                .is_some_and(|latest| at <= *latest)
         };
         while *next < range.end && is_passed(send(*next)) {
             *next += 1;
@@ -357,7 +480,12 @@ impl<'s> ByValue<'s> {
         // A later timestamp is due to clock skew, unless some sends are read more than once.
         let is_repeated = *receive_count as usize > range.len() && *next > range.start;
         let first = (*next < range.end).then(|| send(*next));
-        let first = first.filter(|(_, send)| may_precede(send, receive) && (send.time <= receive.time || !is_repeated));
-        first.or_else(|| passed().find(|(at, _)| read_counts[*at] == 0)).or_else(|| passed().next()).map(|(at, _)| at)
+        let first = first.filter(|(_, send)| {
+            may_precede(send, receive) && (send.time <= receive.time || !is_repeated)
+        });
+        first
+            .or_else(|| passed().find(|(at, _)| read_counts[*at] == 0))
+            .or_else(|| passed().next())
+            .map(|(at, _)| at)
     }
 }

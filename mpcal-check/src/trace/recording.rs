@@ -9,7 +9,8 @@ use std::sync::Arc;
 
 use lz4_flex::frame::FrameDecoder;
 use mpcal_values::steps::{
-    tail, Access, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, HEAD_4, MAX_FRAME, MERGE,
+    tail, Access, Cause, Digest, Frame, Merge, Parameter, CAUSES, DIGEST, HEAD, HEAD_4, MAX_FRAME,
+    MERGE,
 };
 use mpcal_values::{opaque, Schema, Str, Value};
 
@@ -80,7 +81,10 @@ pub struct Step {
 /// Returns the distinct names of the opaque values that occur in `accesses`.
 fn opaque_names(accesses: &[Access]) -> Box<[Str]> {
     let mut names = Vec::new();
-    for value in accesses.iter().flat_map(|access| access.value.iter().chain([&access.index])) {
+    for value in accesses
+        .iter()
+        .flat_map(|access| access.value.iter().chain([&access.index]))
+    {
         opaque::for_each(value, &mut |_, value| {
             if let Value::Model(name) = value {
                 names.push(name.clone());
@@ -115,16 +119,31 @@ impl Step {
             // Writing to a `Vec` cannot fail.
             bytes = value(std::mem::take(&mut bytes)).unwrap_or_default();
         };
-        for Access { parameter, is_write, index, value } in accesses {
+        for Access {
+            parameter,
+            is_write,
+            index,
+            value,
+        } in accesses
+        {
             let existing = parameters.iter().position(|(name, _)| name == parameter);
             let number = existing.unwrap_or_else(|| {
-                parameters.push((parameter.clone(), Parameter { name: 0, index: Schema::Value, value: Schema::Value }));
+                parameters.push((
+                    parameter.clone(),
+                    Parameter {
+                        name: 0,
+                        index: Schema::Value,
+                        value: Schema::Value,
+                    },
+                ));
                 parameters.len() - 1
             });
             let number = Access::number(number as u32, *is_write, value.is_some());
             put(&|bytes| postcard::to_extend(&number, bytes));
             put(&|bytes| postcard::to_extend(index, bytes));
-            value.iter().for_each(|value| put(&|bytes| postcard::to_extend(value, bytes)));
+            value
+                .iter()
+                .for_each(|value| put(&|bytes| postcard::to_extend(value, bytes)));
         }
         Self {
             time,
@@ -135,7 +154,10 @@ impl Step {
             accesses: bytes.into(),
             causes: Box::default(),
             opaque_names: opaque_names(accesses),
-            file: Arc::new(LogFile { parameters, ..LogFile::default() }),
+            file: Arc::new(LogFile {
+                parameters,
+                ..LogFile::default()
+            }),
         }
     }
 
@@ -169,7 +191,9 @@ impl Recording {
     ///
     /// # Errors
     /// Fails like `read`, and if a file cannot be read.
-    pub fn from_readers(files: impl Iterator<Item = (impl Display, impl Read)>) -> Result<Self, String> {
+    pub fn from_readers(
+        files: impl Iterator<Item = (impl Display, impl Read)>,
+    ) -> Result<Self, String> {
         let (mut incarnations, mut refusals) = (Vec::new(), Vec::new());
         for (name, reader) in files {
             let file = read(reader).map_err(|reason| format!("{name}: {reason}"))?;
@@ -179,17 +203,26 @@ impl Recording {
         incarnations.sort_by_key(|incarnation| incarnation.steps.first().map(|step| step.time));
         let (mut processes, mut indices) = (Vec::<ProcessLog>::new(), HashMap::new());
         for mut incarnation in incarnations {
-            let at = *indices.entry((incarnation.archetype.clone(), incarnation.id.clone())).or_insert(processes.len());
+            let at = *indices
+                .entry((incarnation.archetype.clone(), incarnation.id.clone()))
+                .or_insert(processes.len());
             match processes.get_mut(at) {
                 Some(existing) => {
-                    incarnation.steps.iter_mut().take(1).for_each(|step| step.starts_again = true);
+                    incarnation
+                        .steps
+                        .iter_mut()
+                        .take(1)
+                        .for_each(|step| step.starts_again = true);
                     existing.steps.append(&mut incarnation.steps);
                     existing.was_killed = incarnation.was_killed;
                 }
                 None => processes.push(incarnation),
             }
         }
-        Ok(Self { processes, refusals })
+        Ok(Self {
+            processes,
+            refusals,
+        })
     }
 
     /// Returns the values of opaque types that the committed steps read or wrote, or used as indices.
@@ -215,7 +248,10 @@ impl Recording {
     /// Returns the total number of committed steps of all processes.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.processes.iter().map(|process| process.steps.len()).sum()
+        self.processes
+            .iter()
+            .map(|process| process.steps.len())
+            .sum()
     }
 
     /// Returns `true` if the recording has no committed steps.
@@ -233,24 +269,38 @@ const DANGLING: &str = "corrupt step log: a frame refers to an undeclared id";
 fn read(mut file: impl Read) -> Result<Recording, String> {
     const { assert!(HEAD.len() == HEAD_4.len()) };
     let mut head = Vec::new();
-    file.by_ref().take(HEAD.len() as u64).read_to_end(&mut head).map_err(|e| e.to_string())?;
+    file.by_ref()
+        .take(HEAD.len() as u64)
+        .read_to_end(&mut head)
+        .map_err(|e| e.to_string())?;
     // The process may have crashed before it wrote the whole header.
     if !HEAD.starts_with(&head) && !HEAD_4.starts_with(&head) {
         return Err(match head.starts_with(b"mpcal steps ") {
-            true => "unsupported step log version: record the run again with this version of mpcal".to_owned(),
+            true => "unsupported step log version: record the run again with this version of mpcal"
+                .to_owned(),
             false => "not a step log".to_owned(),
         });
     }
-    let (mut frames, mut frame) = (Frames::new(head, file).map_err(|e| e.to_string())?, Vec::new());
+    let (mut frames, mut frame) = (
+        Frames::new(head, file).map_err(|e| e.to_string())?,
+        Vec::new(),
+    );
     let (mut names, mut parameters) = (Vec::<Arc<str>>::new(), Vec::new());
-    let (mut processes, mut steps, mut refused, mut time) = (Vec::new(), Vec::new(), Vec::new(), 0i64);
+    let (mut processes, mut steps, mut refused, mut time) =
+        (Vec::new(), Vec::new(), Vec::new(), 0i64);
     let (mut are_durable, mut merges, mut digests) = (Vec::new(), Vec::new(), Vec::new());
     let mut causes = Box::<[u8]>::default();
     // For each process, the indices in `refused` of the attempts that were blocked since its last step.
     let mut since: HashMap<u32, Vec<usize>> = HashMap::new();
     let name = |names: &[Arc<str>], n: u32| names.get(n as usize).cloned().ok_or(DANGLING);
     let corrupt = |e: &dyn Display| format!("corrupt step log: {e}");
-    let unreadable = |e: io::Error| if e.raw_os_error().is_some() { e.to_string() } else { corrupt(&e) };
+    let unreadable = |e: io::Error| {
+        if e.raw_os_error().is_some() {
+            e.to_string()
+        } else {
+            corrupt(&e)
+        }
+    };
     while frames.next(&mut frame).map_err(unreadable)? {
         if let [CAUSES, list @ ..] = &frame[..] {
             read_causes(list).map_err(|e| corrupt(&e))?;
@@ -260,7 +310,10 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
         if let [MERGE, merge @ ..] = &frame[..] {
             let merge: Merge = postcard::from_bytes(merge).map_err(|e| corrupt(&e))?;
             time = time.saturating_add(merge.after);
-            merges.push(Merge { after: time, ..merge });
+            merges.push(Merge {
+                after: time,
+                ..merge
+            });
             continue;
         }
         if let [DIGEST, digest @ ..] = &frame[..] {
@@ -276,11 +329,18 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
             Frame::Parameter(_) => return Err(corrupt(&"a parameter has an invalid schema")),
             Frame::Process(archetype, id, is_durable) => {
                 let archetype = name(&names, archetype)?.to_string();
-                processes.push(ProcessLog { archetype, id, steps: Vec::new(), was_killed: true });
+                processes.push(ProcessLog {
+                    archetype,
+                    id,
+                    steps: Vec::new(),
+                    was_killed: true,
+                });
                 are_durable.push(is_durable);
             }
             Frame::Step(step) | Frame::Refused(step) => {
-                let opaque = opaque_names(&Access::read_all(accesses, &parameters).map_err(|e| corrupt(&e))?);
+                let opaque = opaque_names(
+                    &Access::read_all(accesses, &parameters).map_err(|e| corrupt(&e))?,
+                );
                 time = time.saturating_add(step.after);
                 let contents = (accesses.into(), std::mem::take(&mut causes), opaque);
                 let attempt = (step.process, name(&names, step.label)?, time, contents);
@@ -297,7 +357,10 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
                 }
             }
             Frame::Again(process, n, times) => {
-                let at = since.get(&process).and_then(|attempts| attempts.get(n as usize)).ok_or(DANGLING)?;
+                let at = since
+                    .get(&process)
+                    .and_then(|attempts| attempts.get(n as usize))
+                    .ok_or(DANGLING)?;
                 refused[*at].1 = refused[*at].1.saturating_add(times);
             }
             Frame::Withdrawn(process) => {
@@ -305,10 +368,19 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
                     steps.remove(last);
                 }
             }
-            Frame::Ended(process) => processes.get_mut(process as usize).ok_or(DANGLING)?.was_killed = false,
+            Frame::Ended(process) => {
+                processes
+                    .get_mut(process as usize)
+                    .ok_or(DANGLING)?
+                    .was_killed = false
+            }
         }
     }
-    let file = Arc::new(LogFile { parameters, merges, digests });
+    let file = Arc::new(LogFile {
+        parameters,
+        merges,
+        digests,
+    });
     let attempt = |label, time, (accesses, causes, opaque_names)| Step {
         time,
         called: None,
@@ -324,16 +396,27 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
     for ((process, label, time, contents), times) in refused {
         let ProcessLog { archetype, id, .. } = processes.get(process as usize).ok_or(DANGLING)?;
         let (archetype, id) = (archetype.clone(), id.clone());
-        refusals.push(BlockedStep { archetype, id, step: attempt(label, time, contents), times });
+        refusals.push(BlockedStep {
+            archetype,
+            id,
+            step: attempt(label, time, contents),
+            times,
+        });
     }
     for (process, label, time, contents) in steps {
         let is_durable = are_durable.get(process as usize).copied().ok_or(DANGLING)?;
         let process = processes.get_mut(process as usize).ok_or(DANGLING)?;
         let forgets = process.steps.is_empty() && !is_durable;
-        process.steps.push(Step { forgets, ..attempt(label, time, contents) });
+        process.steps.push(Step {
+            forgets,
+            ..attempt(label, time, contents)
+        });
     }
     processes.retain(|process| !process.steps.is_empty());
-    Ok(Recording { processes, refusals })
+    Ok(Recording {
+        processes,
+        refusals,
+    })
 }
 
 fn read_causes(mut bytes: &[u8]) -> postcard::Result<Vec<Cause>> {
@@ -361,12 +444,21 @@ impl<R: Read> Frames<R> {
     /// Creates a reader for `file`, from which `head` has been read.
     fn new(head: Vec<u8>, mut file: R) -> io::Result<Self> {
         let (mut region, mut start) = (head, Vec::new());
-        file.by_ref().take(tail::PREFIX.len() as u64).read_to_end(&mut start)?;
+        file.by_ref()
+            .take(tail::PREFIX.len() as u64)
+            .read_to_end(&mut start)?;
         if tail::PREFIX.starts_with(&start) {
             region.append(&mut start);
-            file.by_ref().take((tail::END - region.len()) as u64).read_to_end(&mut region)?;
+            file.by_ref()
+                .take((tail::END - region.len()) as u64)
+                .read_to_end(&mut region)?;
         }
-        Ok(Self { stream: FrameDecoder::new(io::Cursor::new(start).chain(file)), region, position: 0, rest: None })
+        Ok(Self {
+            stream: FrameDecoder::new(io::Cursor::new(start).chain(file)),
+            region,
+            position: 0,
+            rest: None,
+        })
     }
 
     /// Reads the next frame into `frame`. Returns `false` at the end of the log.
@@ -375,7 +467,13 @@ impl<R: Read> Frames<R> {
             self.position += 4 + frame.len() as u64;
             return Ok(true);
         }
-        let unread = || io::Cursor::new(tail::frames_after(&self.region, self.position).unwrap_or_default().to_vec());
+        let unread = || {
+            io::Cursor::new(
+                tail::frames_after(&self.region, self.position)
+                    .unwrap_or_default()
+                    .to_vec(),
+            )
+        };
         next_frame(self.rest.get_or_insert_with(unread), frame)
     }
 }
@@ -389,7 +487,9 @@ fn next_frame(from: &mut impl Read, frame: &mut Vec<u8>) -> io::Result<bool> {
     }
     let length = u32::from_le_bytes(length) as usize;
     if length > MAX_FRAME {
-        return Err(io::Error::other(format!("a frame of {length} bytes exceeds the limit of {MAX_FRAME} bytes")));
+        return Err(io::Error::other(format!(
+            "a frame of {length} bytes exceeds the limit of {MAX_FRAME} bytes"
+        )));
     }
     frame.clear();
     match from.take(length as u64).read_to_end(frame) {

@@ -60,27 +60,50 @@ struct Incarnation {
 impl Incarnation {
     /// Returns the version that the `next` incarnation has recovered, if the digests show that.
     fn surviving_version(&self, next: &Self) -> Option<u64> {
-        let recovered = next.digests.first().filter(|digest| digest.state.version == 1)?;
-        let version = self.digests.iter().rfind(|digest| digest.hash == recovered.hash)?.state.version;
+        let recovered = next
+            .digests
+            .first()
+            .filter(|digest| digest.state.version == 1)?;
+        let version = self
+            .digests
+            .iter()
+            .rfind(|digest| digest.hash == recovered.hash)?
+            .state
+            .version;
         (version >= self.sent.max(1)).then_some(version)
     }
 
     /// Returns a version that is later than all of this incarnation.
     fn unused_version(&self) -> u64 {
-        let versions = self.accesses.iter().map(|own| own.version).chain(self.merges.iter().map(|own| own.to.version));
+        let versions = self
+            .accesses
+            .iter()
+            .map(|own| own.version)
+            .chain(self.merges.iter().map(|own| own.to.version));
         versions.max().unwrap_or(0).saturating_add(2)
     }
 
     /// Removes the events after the `surviving` version, and returns the steps among them.
     fn roll_back(&mut self, surviving: u64) -> Vec<Event> {
         let next = surviving.saturating_add(1);
-        let is_written = self.digests.iter().any(|digest| digest.state.version == next)
+        let is_written = self
+            .digests
+            .iter()
+            .any(|digest| digest.state.version == next)
             && self.merges.iter().all(|merge| merge.to.version != next);
         // Any earlier writes to that version have changed nothing.
-        let write = self.accesses.iter().rfind(|own| is_written && own.is_write && own.version == surviving);
+        let write = self
+            .accesses
+            .iter()
+            .rfind(|own| is_written && own.is_write && own.version == surviving);
         let write = write.map(|own| own.step);
         let is_lost = |own: &ReplicaAccess| own.version > surviving || Some(own.step) == write;
-        let lost = self.accesses.iter().filter(|own| is_lost(own)).map(|own| own.step).collect();
+        let lost = self
+            .accesses
+            .iter()
+            .filter(|own| is_lost(own))
+            .map(|own| own.step)
+            .collect();
         self.accesses.retain(|own| !is_lost(own));
         self.merges.retain(|merge| merge.to.version <= surviving);
         lost
@@ -103,42 +126,96 @@ pub(super) struct Replicas {
 
 impl Replicas {
     /// Adds an access of `step` that found the replica at `location` in this `state`. Steps must be added in order.
-    pub(super) fn add(&mut self, step: Event, location: Location, state: ReplicaVersion, is_write: bool) {
-        let own = self.incarnations.entry(state.incarnation).or_insert_with(|| {
-            let replica = self.all.iter().position(|own| own.location == location).unwrap_or_else(|| {
-                self.all.push(Replica { location, merges: Vec::new(), accesses: Vec::new() });
-                self.all.len() - 1
+    pub(super) fn add(
+        &mut self,
+        step: Event,
+        location: Location,
+        state: ReplicaVersion,
+        is_write: bool,
+    ) {
+        let own = self
+            .incarnations
+            .entry(state.incarnation)
+            .or_insert_with(|| {
+                let replica = self
+                    .all
+                    .iter()
+                    .position(|own| own.location == location)
+                    .unwrap_or_else(|| {
+                        self.all.push(Replica {
+                            location,
+                            merges: Vec::new(),
+                            accesses: Vec::new(),
+                        });
+                        self.all.len() - 1
+                    });
+                Incarnation {
+                    replica,
+                    ..Incarnation::default()
+                }
             });
-            Incarnation { replica, ..Incarnation::default() }
+        own.accesses.push(ReplicaAccess {
+            step,
+            replica: own.replica,
+            version: state.version,
+            is_write,
         });
-        own.accesses.push(ReplicaAccess { step, replica: own.replica, version: state.version, is_write });
     }
 
     /// Adds the merges and digests, once all accesses have been added. Appends the lanes of the merges to `times`, which
     /// has the timestamps of the steps, and returns the order of merges and steps.
-    pub(super) fn finish(&mut self, events: (Vec<Merge>, Vec<Digest>), times: &mut Vec<Vec<i64>>) -> Vec<Dependency> {
+    pub(super) fn finish(
+        &mut self,
+        events: (Vec<Merge>, Vec<Digest>),
+        times: &mut Vec<Vec<i64>>,
+    ) -> Vec<Dependency> {
         let mut incarnations = self.sorted_incarnations(events, times);
         for at in 1..incarnations.len() {
-            let [(_, own), (_, next)] = &mut incarnations[at - 1..=at] else { continue };
+            let [(_, own), (_, next)] = &mut incarnations[at - 1..=at] else {
+                continue;
+            };
             if own.replica == next.replica {
                 let surviving = own.surviving_version(next);
-                next.offset = own.offset.saturating_add(surviving.unwrap_or_else(|| own.unused_version()) - 1);
-                surviving.into_iter().for_each(|surviving| self.crash(own, surviving));
+                next.offset = own
+                    .offset
+                    .saturating_add(surviving.unwrap_or_else(|| own.unused_version()) - 1);
+                surviving
+                    .into_iter()
+                    .for_each(|surviving| self.crash(own, surviving));
             }
         }
-        let starts: HashMap<_, _> = incarnations.iter().map(|(id, own)| (*id, (own.replica, own.offset))).collect();
+        let starts: HashMap<_, _> = incarnations
+            .iter()
+            .map(|(id, own)| (*id, (own.replica, own.offset)))
+            .collect();
         let version = |state: ReplicaVersion| {
-            starts.get(&state.incarnation).map(|(replica, offset)| (*replica, offset.saturating_add(state.version)))
+            starts
+                .get(&state.incarnation)
+                .map(|(replica, offset)| (*replica, offset.saturating_add(state.version)))
         };
-        for (_, Incarnation { replica, accesses, merges, offset, .. }) in incarnations {
-            let accesses =
-                accesses.iter().map(|own| ReplicaAccess { version: offset.saturating_add(own.version), ..*own });
+        for (
+            _,
+            Incarnation {
+                replica,
+                accesses,
+                merges,
+                offset,
+                ..
+            },
+        ) in incarnations
+        {
+            let accesses = accesses.iter().map(|own| ReplicaAccess {
+                version: offset.saturating_add(own.version),
+                ..*own
+            });
             self.all[replica].accesses.extend(accesses);
-            self.all[replica].merges.extend(merges.iter().map(|Merge { after, from, to }| ReplicaMerge {
-                time: *after,
-                from: version(*from),
-                version: offset.saturating_add(to.version),
-            }));
+            self.all[replica]
+                .merges
+                .extend(merges.iter().map(|Merge { after, from, to }| ReplicaMerge {
+                    time: *after,
+                    from: version(*from),
+                    version: offset.saturating_add(to.version),
+                }));
         }
         let first_lane = times.len();
         for own in &mut self.all {
@@ -160,15 +237,25 @@ impl Replicas {
     ) -> Vec<(u32, Incarnation)> {
         let mut all = std::mem::take(&mut self.incarnations);
         for merge in merges {
-            all.entry(merge.to.incarnation).and_modify(|own| own.merges.push(merge));
-            all.entry(merge.from.incarnation).and_modify(|own| own.sent = own.sent.max(merge.from.version));
+            all.entry(merge.to.incarnation)
+                .and_modify(|own| own.merges.push(merge));
+            all.entry(merge.from.incarnation)
+                .and_modify(|own| own.sent = own.sent.max(merge.from.version));
         }
         for digest in digests {
-            all.entry(digest.state.incarnation).and_modify(|own| own.digests.push(digest));
+            all.entry(digest.state.incarnation)
+                .and_modify(|own| own.digests.push(digest));
         }
         let mut all: Vec<_> = all.into_iter().collect();
         all.sort_by_cached_key(|(id, own)| {
-            (own.replica, own.accesses.iter().map(|own| times[own.step.lane()][own.step.index()]).min(), *id)
+            (
+                own.replica,
+                own.accesses
+                    .iter()
+                    .map(|own| times[own.step.lane()][own.step.index()])
+                    .min(),
+                *id,
+            )
         });
         all
     }
@@ -178,36 +265,69 @@ impl Replicas {
         let mut lost = incarnation.roll_back(surviving);
         lost.dedup_by_key(|step| step.lane());
         self.first_undone.extend(lost);
-        let writes = incarnation.accesses.iter().filter(|own| own.is_write && own.version < surviving);
+        let writes = incarnation
+            .accesses
+            .iter()
+            .filter(|own| own.is_write && own.version < surviving);
         self.durable.extend(writes.map(|own| own.step));
     }
 
     /// Returns `true` if a crash is known to have spared one of the `count` steps that start with `first`.
     pub(super) fn has_survivor(&self, first: Event, count: usize) -> bool {
-        let next = self.durable.get(self.durable.partition_point(|step| *step < first));
+        let next = self
+            .durable
+            .get(self.durable.partition_point(|step| *step < first));
         next.is_some_and(|step| *step < Event::new(first.lane(), first.index() + count))
     }
 
     fn dependencies(&self, first_lane: usize) -> Vec<Dependency> {
         let mut all = Vec::new();
         let mut depend = |event, after: Option<Event>| {
-            all.extend(after.map(|after| Dependency { event, after, is_preference: false }));
+            all.extend(after.map(|after| Dependency {
+                event,
+                after,
+                is_preference: false,
+            }));
         };
-        let merged = |at: usize, version| self.all[at].merges.partition_point(|merge| merge.version <= version);
-        let last_merge = |at, version| Some(Event::new(first_lane + at, merged(at, version).checked_sub(1)?));
-        let writes: Vec<Vec<_>> =
-            self.all.iter().map(|own| own.accesses.iter().filter(|access| access.is_write).collect()).collect();
+        let merged = |at: usize, version| {
+            self.all[at]
+                .merges
+                .partition_point(|merge| merge.version <= version)
+        };
+        let last_merge = |at, version| {
+            Some(Event::new(
+                first_lane + at,
+                merged(at, version).checked_sub(1)?,
+            ))
+        };
+        let writes: Vec<Vec<_>> = self
+            .all
+            .iter()
+            .map(|own| {
+                own.accesses
+                    .iter()
+                    .filter(|access| access.is_write)
+                    .collect()
+            })
+            .collect();
         for (at, own) in self.all.iter().enumerate() {
             for &ReplicaAccess { step, version, .. } in &own.accesses {
                 depend(step, last_merge(at, version));
                 let next = Some(merged(at, version)).filter(|next| *next < own.merges.len());
-                next.into_iter().for_each(|next| depend(Event::new(first_lane + at, next), Some(step)));
+                next.into_iter()
+                    .for_each(|next| depend(Event::new(first_lane + at, next), Some(step)));
             }
             for (index, ReplicaMerge { from, .. }) in own.merges.iter().enumerate() {
-                let (Some((peer, version)), merge) = (*from, Event::new(first_lane + at, index)) else { continue };
+                let (Some((peer, version)), merge) = (*from, Event::new(first_lane + at, index))
+                else {
+                    continue;
+                };
                 depend(merge, last_merge(peer, version));
                 let written = writes[peer].partition_point(|write| write.version < version);
-                depend(merge, written.checked_sub(1).map(|last| writes[peer][last].step));
+                depend(
+                    merge,
+                    written.checked_sub(1).map(|last| writes[peer][last].step),
+                );
             }
         }
         all
@@ -233,9 +353,17 @@ impl MergeReplay {
     }
 
     /// Notes that `step` leads from the state `before` to `after`.
-    pub(super) fn on_step(&mut self, replicas: &Replicas, step: Event, [before, after]: [&TraceState; 2]) {
+    pub(super) fn on_step(
+        &mut self,
+        replicas: &Replicas,
+        step: Event,
+        [before, after]: [&TraceState; 2],
+    ) {
         let start = replicas.accesses.partition_point(|own| own.step < step);
-        for own in replicas.accesses[start..].iter().take_while(|own| own.step == step) {
+        for own in replicas.accesses[start..]
+            .iter()
+            .take_while(|own| own.step == step)
+        {
             self.note_length(replicas, own.replica, own.version, before);
             // This replaces what an abandoned branch of the search may have noted.
             if own.is_write {
@@ -244,8 +372,15 @@ impl MergeReplay {
         }
     }
 
-    fn note_length(&mut self, replicas: &Replicas, replica: usize, version: u64, state: &TraceState) {
-        if let Some(Value::Seq(history)) = value_in(&state.globals, &replicas.all[replica].location) {
+    fn note_length(
+        &mut self,
+        replicas: &Replicas,
+        replica: usize,
+        version: u64,
+        state: &TraceState,
+    ) {
+        if let Some(Value::Seq(history)) = value_in(&state.globals, &replicas.all[replica].location)
+        {
             self.lengths.insert((replica, version), history.len());
         }
     }
@@ -258,31 +393,49 @@ impl MergeReplay {
         (replica, at): (usize, usize),
         state: &TraceState,
     ) -> Option<(usize, Vec<TraceState>)> {
-        let Replica { location, merges, .. } = &replicas.all[replica];
+        let Replica {
+            location, merges, ..
+        } = &replicas.all[replica];
         let ReplicaMerge { from, version, .. } = merges[at];
         // The second entry stands if the merge changes nothing in the model.
         for version in [version.saturating_sub(1), version] {
             self.note_length(replicas, replica, version, state);
         }
-        let (peer_location, length) = (&replicas.all[from?.0].location, self.lengths.get(&from?).copied());
+        let (peer_location, length) = (
+            &replicas.all[from?.0].location,
+            self.lengths.get(&from?).copied(),
+        );
         let position = match value_in(&state.globals, peer_location)? {
             Value::Seq(history) => Some(length.unwrap_or(history.len())),
             _ => None,
         };
         let attempt = |(n, pattern): (usize, usize)| {
-            let indices =
-                PATTERNS[pattern].iter().flat_map(|is_peer| if *is_peer { &peer_location.1 } else { &location.1 });
-            let hints: Vec<_> = indices.cloned().chain(position.map(|at| Value::Int(at as i64))).collect();
+            let indices = PATTERNS[pattern].iter().flat_map(|is_peer| {
+                if *is_peer {
+                    &peer_location.1
+                } else {
+                    &location.1
+                }
+            });
+            let hints: Vec<_> = indices
+                .cloned()
+                .chain(position.map(|at| Value::Int(at as i64)))
+                .collect();
             let (mut states, _) = model.unrecorded_successors(n, state, &hints);
-            states.retain(|after| value_in(&after.globals, location) != value_in(&state.globals, location));
+            states.retain(|after| {
+                value_in(&after.globals, location) != value_in(&state.globals, location)
+            });
             (!states.is_empty()).then_some(((n, pattern), states))
         };
         let (merger, states) = match self.mergers.get(&replica) {
             // A pattern can succeed by coincidence, such as a position that equals the index of the receiver.
-            Some(&(n, known)) => (0..PATTERNS.len()).find_map(|offset| attempt((n, (known + offset) % PATTERNS.len()))),
+            Some(&(n, known)) => (0..PATTERNS.len())
+                .find_map(|offset| attempt((n, (known + offset) % PATTERNS.len()))),
             None => {
                 let unrecorded = || (0..logs.steps.len()).filter(|n| logs.steps[*n].is_none());
-                (0..PATTERNS.len()).flat_map(|pattern| unrecorded().map(move |n| (n, pattern))).find_map(attempt)
+                (0..PATTERNS.len())
+                    .flat_map(|pattern| unrecorded().map(move |n| (n, pattern)))
+                    .find_map(attempt)
             }
         }?;
         self.mergers.insert(replica, merger);

@@ -16,15 +16,28 @@ pub(super) fn find_repeated(model: &Interpreted, logs: &Logs<'_>) -> Option<Cont
         let mut first_reads = HashMap::new();
 
         // A client may repeat a request whose step a crash has undone.
-        for (at, step) in logs.of(n).iter().enumerate().filter(|(at, _)| logs.in_doubt_count(n, *at) == 0) {
+        for (at, step) in logs
+            .of(n)
+            .iter()
+            .enumerate()
+            .filter(|(at, _)| logs.in_doubt_count(n, *at) == 0)
+        {
             for access in step.accesses() {
-                let Some(id) = program.unique_request_id(model.process(n), &access) else { continue };
-                if let Some(first) = first_reads.insert((access.parameter.clone(), access.index.clone(), id), at + 1) {
+                let Some(id) = program.unique_request_id(model.process(n), &access) else {
+                    continue;
+                };
+                if let Some(first) =
+                    first_reads.insert((access.parameter.clone(), access.index.clone(), id), at + 1)
+                {
                     let why = format!(
                         "{access} was recorded, but step {first} has read the same requestId, and the model's ids are \
                          distinct"
                     );
-                    return Some(Contradiction { step: Event::new(n, at), why, has_location: true });
+                    return Some(Contradiction {
+                        step: Event::new(n, at),
+                        why,
+                        has_location: true,
+                    });
                 }
             }
         }

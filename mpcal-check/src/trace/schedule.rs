@@ -14,7 +14,10 @@ pub(super) struct Event {
 
 impl Event {
     pub(super) fn new(lane: usize, index: usize) -> Self {
-        Self { lane: lane as u32, index: index as u32 }
+        Self {
+            lane: lane as u32,
+            index: index as u32,
+        }
     }
 
     pub(super) fn lane(self) -> usize {
@@ -48,10 +51,16 @@ pub(super) fn ranks(times: &[Vec<i64>], mut dependencies: Vec<Dependency>) -> Ve
         dependents: &by_cause[by_cause.partition_point(|own| own.after.lane() < lane)..],
         unmet: [0; 2],
     });
-    let mut sort = Sort { times, lanes: lanes.collect(), heads: BTreeSet::new() };
+    let mut sort = Sort {
+        times,
+        lanes: lanes.collect(),
+        heads: BTreeSet::new(),
+    };
     (0..times.len()).for_each(|lane| sort.admit_head(lane));
     for rank in 0.. {
-        let Some((.., lane)) = sort.heads.pop_first() else { break };
+        let Some((.., lane)) = sort.heads.pop_first() else {
+            break;
+        };
         sort.assign(lane, rank);
     }
     sort.lanes.into_iter().map(|lane| lane.ranks).collect()
@@ -76,7 +85,10 @@ struct Lane<'s> {
 }
 
 /// Removes the leading dependencies that satisfy `test` from `list`, and returns them.
-fn take_while<'s>(list: &mut &'s [Dependency], test: impl Fn(&Dependency) -> bool) -> &'s [Dependency] {
+fn take_while<'s>(
+    list: &mut &'s [Dependency],
+    test: impl Fn(&Dependency) -> bool,
+) -> &'s [Dependency] {
     let taken;
     (taken, *list) = list.split_at(list.iter().take_while(|own| test(own)).count());
     taken
@@ -90,14 +102,19 @@ impl Sort<'_> {
     /// Returns the sort key of the head of `lane`, unless the lane has ended.
     fn key(&self, lane: usize) -> Option<([bool; 2], i64, usize)> {
         let [necessary, preferred] = self.lanes[lane].unmet;
-        Some(([necessary > 0, necessary + preferred > 0], *self.times[lane].get(self.head(lane).index())?, lane))
+        Some((
+            [necessary > 0, necessary + preferred > 0],
+            *self.times[lane].get(self.head(lane).index())?,
+            lane,
+        ))
     }
 
     /// Counts the unmet dependencies of a new head, and adds it to `heads`.
     fn admit_head(&mut self, lane: usize) {
         let (head, mut unmet) = (self.head(lane), [0; 2]);
         for own in take_while(&mut self.lanes[lane].dependencies, |own| own.event == head) {
-            unmet[usize::from(own.is_preference)] += usize::from(self.head(own.after.lane()) <= own.after);
+            unmet[usize::from(own.is_preference)] +=
+                usize::from(self.head(own.after.lane()) <= own.after);
         }
         self.lanes[lane].unmet = unmet;
         self.heads.extend(self.key(lane));
@@ -108,7 +125,10 @@ impl Sort<'_> {
         let event = self.head(lane);
         for own in take_while(&mut self.lanes[lane].dependents, |own| own.after == event) {
             let other = own.event.lane();
-            if let Some(key) = self.key(other).filter(|_| other != lane && self.head(other) == own.event) {
+            if let Some(key) = self
+                .key(other)
+                .filter(|_| other != lane && self.head(other) == own.event)
+            {
                 self.heads.remove(&key);
                 self.lanes[other].unmet[usize::from(own.is_preference)] -= 1;
                 self.heads.extend(self.key(other));
@@ -123,20 +143,34 @@ impl Sort<'_> {
 mod tests {
     use super::*;
 
-    fn dependency((lane, index): (usize, usize), after: (usize, usize), is_preference: bool) -> Dependency {
-        Dependency { event: Event::new(lane, index), after: Event::new(after.0, after.1), is_preference }
+    fn dependency(
+        (lane, index): (usize, usize),
+        after: (usize, usize),
+        is_preference: bool,
+    ) -> Dependency {
+        Dependency {
+            event: Event::new(lane, index),
+            after: Event::new(after.0, after.1),
+            is_preference,
+        }
     }
 
     #[test]
     fn dependencies_override_timestamps() {
         let times = [vec![1, 2], vec![8, 9]];
         assert_eq!(ranks(&times, Vec::new()), [[0, 1], [2, 3]]);
-        assert_eq!(ranks(&times, vec![dependency((0, 1), (1, 0), false)]), [[0, 2], [1, 3]]);
+        assert_eq!(
+            ranks(&times, vec![dependency((0, 1), (1, 0), false)]),
+            [[0, 2], [1, 3]]
+        );
     }
 
     #[test]
     fn a_cycle_is_broken_at_a_preference() {
-        let cycle = vec![dependency((0, 0), (1, 0), false), dependency((1, 0), (0, 0), true)];
+        let cycle = vec![
+            dependency((0, 0), (1, 0), false),
+            dependency((1, 0), (0, 0), true),
+        ];
         assert_eq!(ranks(&[vec![1], vec![2]], cycle), [[1], [0]]);
     }
 
@@ -144,7 +178,9 @@ mod tests {
     #[test]
     fn an_event_can_wait_for_many_others() {
         const COUNT: usize = 200_000;
-        let waits = (0..COUNT).map(|at| dependency((0, 0), (1, at), false)).collect();
+        let waits = (0..COUNT)
+            .map(|at| dependency((0, 0), (1, at), false))
+            .collect();
         assert_eq!(ranks(&[vec![0], vec![1; COUNT]], waits)[0], [COUNT]);
     }
 }

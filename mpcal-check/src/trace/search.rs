@@ -39,10 +39,30 @@ use crate::model::system::Failure;
 /// The settings for up to four attempts to match a recording against the model. Trace validation runs one search per
 /// entry, in order, and stops as soon as a search has a final result.
 pub(super) const HEURISTICS: [Heuristics; 4] = [
-    Heuristics { order: Order::Arrival, window: 30, is_strict: true, sends_late: false },
-    Heuristics { order: Order::Causal, window: 3_000, is_strict: true, sends_late: false },
-    Heuristics { order: Order::Time, window: 300, is_strict: false, sends_late: false },
-    Heuristics { order: Order::Time, window: 1 << 30, is_strict: false, sends_late: true },
+    Heuristics {
+        order: Order::Arrival,
+        window: 30,
+        is_strict: true,
+        sends_late: false,
+    },
+    Heuristics {
+        order: Order::Causal,
+        window: 3_000,
+        is_strict: true,
+        sends_late: false,
+    },
+    Heuristics {
+        order: Order::Time,
+        window: 300,
+        is_strict: false,
+        sends_late: false,
+    },
+    Heuristics {
+        order: Order::Time,
+        window: 1 << 30,
+        is_strict: false,
+        sends_late: true,
+    },
 ];
 
 /// The heuristics that control how far one search may deviate from the recorded order of steps.
@@ -114,24 +134,52 @@ pub(super) struct Problem<'m> {
 }
 
 impl<'m> Problem<'m> {
-    pub(super) fn new(model: &'m Interpreted, recording: &'m Recording, open: Vec<bool>) -> Result<Self, String> {
+    pub(super) fn new(
+        model: &'m Interpreted,
+        recording: &'m Recording,
+        open: Vec<bool>,
+    ) -> Result<Self, String> {
         let (logs, initial) = (Logs::new(model, recording)?, model.initial_trace_states()?);
         let causality = Causality::new(model, recording, &logs, &open);
         let plain = |n| model.program().plain_globals(model.process(n));
-        let reads_open = (0..logs.steps.len()).map(|n| plain(n).iter().any(|at| open[usize::from(*at)])).collect();
+        let reads_open = (0..logs.steps.len())
+            .map(|n| plain(n).iter().any(|at| open[usize::from(*at)]))
+            .collect();
         let repeated_id = super::request_ids::find_repeated(model, &logs);
-        Ok(Self { model, open, reads_open, initial, logs, causality, contradiction: OnceCell::new(), repeated_id })
+        Ok(Self {
+            model,
+            open,
+            reads_open,
+            initial,
+            logs,
+            causality,
+            contradiction: OnceCell::new(),
+            repeated_id,
+        })
     }
 
     /// Returns the sending and the receiving step of each message.
     pub(super) fn messages(&self) -> Vec<(StepId, StepId)> {
-        self.causality.messages.pairs().map(|(from, to)| (self.logs.id(from), self.logs.id(to))).collect()
+        self.causality
+            .messages
+            .pairs()
+            .map(|(from, to)| (self.logs.id(from), self.logs.id(to)))
+            .collect()
     }
 
     fn contradiction(&self) -> Option<&Contradiction> {
-        let find =
-            || contradiction::find(self.model, (&self.logs, &self.causality.messages), &self.initial, &self.open);
-        self.contradiction.get_or_init(find).as_ref().or(self.repeated_id.as_ref())
+        let find = || {
+            contradiction::find(
+                self.model,
+                (&self.logs, &self.causality.messages),
+                &self.initial,
+                &self.open,
+            )
+        };
+        self.contradiction
+            .get_or_init(find)
+            .as_ref()
+            .or(self.repeated_id.as_ref())
     }
 }
 
@@ -140,7 +188,10 @@ pub(super) enum Outcome {
     /// The whole recording matches a behaviour.
     Matched(Verdict),
     /// The search found no behaviour. If `is_final` is `true`, there is none.
-    Stuck { divergence: Divergence, is_final: bool },
+    Stuck {
+        divergence: Divergence,
+        is_final: bool,
+    },
 }
 
 /// One best-first search for a behaviour that matches a recording.
@@ -261,7 +312,12 @@ enum Candidate {
 
 impl<'m> TraceSearch<'m> {
     pub(super) fn new(problem: &'m Problem<'m>, heuristics: Heuristics, keeps_all: bool) -> Self {
-        let Problem { model, logs, causality, .. } = problem;
+        let Problem {
+            model,
+            logs,
+            causality,
+            ..
+        } = problem;
         let mut search = Self {
             problem,
             model,
@@ -285,7 +341,9 @@ impl<'m> TraceSearch<'m> {
             search.crashes.mark_undone(step.lane(), step.index());
         }
         let undone: Vec<_> = search.crashes.undone().collect();
-        undone.into_iter().for_each(|(n, steps)| search.forget_reads(n, steps));
+        undone
+            .into_iter()
+            .for_each(|(n, steps)| search.forget_reads(n, steps));
         search
     }
 
@@ -305,9 +363,14 @@ impl<'m> TraceSearch<'m> {
         while let Some((_, at, Reverse(n))) = self.queue.pop() {
             // Accept any complete match that violates no invariant, even if another candidate has a higher priority.
             let is_found = self.nodes[self.furthest].taken == self.logs.len
-                && self.contents(self.furthest).is_some_and(|furthest| furthest.path.violation.is_none());
+                && self
+                    .contents(self.furthest)
+                    .is_some_and(|furthest| furthest.path.violation.is_none());
             let at = if is_found { self.furthest } else { at };
-            let Some(NodeContents { candidates, path, .. }) = self.contents(at) else {
+            let Some(NodeContents {
+                candidates, path, ..
+            }) = self.contents(at)
+            else {
                 self.has_skipped.set(true);
                 continue;
             };
@@ -315,13 +378,25 @@ impl<'m> TraceSearch<'m> {
                 let (behaviour, origins) = self.behaviour(at);
                 let (steps, others, undone) = (self.logs.len, path.unrecorded_count, path.undone);
                 let verdict = match &path.violation {
-                    Some(violation) => Verdict::Wrong { steps: violation.0, failure: violation.1.clone(), behaviour },
-                    None => Verdict::Explained { steps, others, undone, behaviour },
+                    Some(violation) => Verdict::Wrong {
+                        steps: violation.0,
+                        failure: violation.1.clone(),
+                        behaviour,
+                    },
+                    None => Verdict::Explained {
+                        steps,
+                        others,
+                        undone,
+                        behaviour,
+                    },
                 };
                 return (Outcome::Matched(verdict), origins);
             }
             let stall = self.work - self.work_at_progress;
-            if self.nodes.len() > max_nodes || stall > MIN_STALL_LIMIT.max(max_states / 4) || self.is_hopeless(stall) {
+            if self.nodes.len() > max_nodes
+                || stall > MIN_STALL_LIMIT.max(max_states / 4)
+                || self.is_hopeless(stall)
+            {
                 self.has_skipped.set(true);
                 break;
             }
@@ -330,13 +405,27 @@ impl<'m> TraceSearch<'m> {
             }
             if self.work >= reported + 1_000 {
                 reported = self.work;
-                let (explained, all, states) = (self.nodes[self.furthest].taken, self.logs.len, self.nodes.len());
-                on_progress(Progress { explained, all, states });
+                let (explained, all, states) = (
+                    self.nodes[self.furthest].taken,
+                    self.logs.len,
+                    self.nodes.len(),
+                );
+                on_progress(Progress {
+                    explained,
+                    all,
+                    states,
+                });
             }
         }
         let is_final = self.problem.contradiction().is_some() || !self.has_skipped.get();
         let (divergence, origins) = self.divergence();
-        (Outcome::Stuck { divergence, is_final }, origins)
+        (
+            Outcome::Stuck {
+                divergence,
+                is_final,
+            },
+            origins,
+        )
     }
 
     fn contents(&self, at: usize) -> Option<&NodeContents> {
@@ -346,10 +435,15 @@ impl<'m> TraceSearch<'m> {
     /// Returns `true` if the search can give up after `stall` units of work without progress, because no amount of
     /// backtracking would match the recording.
     fn is_hopeless(&self, stall: usize) -> bool {
-        let is_reached =
-            |step: Event| self.contents(self.furthest).is_some_and(|own| own.cut[step.lane()] as usize == step.index());
+        let is_reached = |step: Event| {
+            self.contents(self.furthest)
+                .is_some_and(|own| own.cut[step.lane()] as usize == step.index())
+        };
         stall > SUSPICIOUS_STALL
-            && self.problem.contradiction().is_some_and(|own| is_reached(own.step) || stall > 10 * SUSPICIOUS_STALL)
+            && self
+                .problem
+                .contradiction()
+                .is_some_and(|own| is_reached(own.step) || stall > 10 * SUSPICIOUS_STALL)
     }
 
     /// Tries one step from the search node with index `at`, and adds a node for each resulting state. `candidate` is
@@ -359,37 +453,63 @@ impl<'m> TraceSearch<'m> {
         self.work += 1;
         if let (Candidate::Restart(n), Some(contents)) = (candidate, self.contents(at)) {
             let first = contents.cut[n] as usize;
-            if !self.crashes.can_restart(n, &contents.state, first) && self.infer_undone_steps(n, first) {
+            if !self.crashes.can_restart(n, &contents.state, first)
+                && self.infer_undone_steps(n, first)
+            {
                 return;
             }
         }
         let cost = self.candidate_cost(at, n);
-        let Some(mut contents) = self.nodes[at].contents.take() else { return };
-        let Successors { states, cut, transition, has_other_effects } = self.successors(candidate, &contents);
+        let Some(mut contents) = self.nodes[at].contents.take() else {
+            return;
+        };
+        let Successors {
+            states,
+            cut,
+            transition,
+            has_other_effects,
+        } = self.successors(candidate, &contents);
         let is_undone = matches!(candidate, Candidate::Undone(_));
-        let undone = if is_undone { cut.step_count - self.nodes[at].taken } else { 0 };
+        let undone = if is_undone {
+            cut.step_count - self.nodes[at].taken
+        } else {
+            0
+        };
         let path = &contents.path;
         let path = PathSummary {
-            unrecorded_count: path.unrecorded_count + usize::from(matches!(transition, Transition::Unrecorded(_))),
+            unrecorded_count: path.unrecorded_count
+                + usize::from(matches!(transition, Transition::Unrecorded(_))),
             merge_count: path.merge_count + usize::from(matches!(candidate, Candidate::Merge(_))),
             undone: path.undone + undone,
             guessed_undone: path.guessed_undone + if cost > 0 { undone } else { 0 },
             cost: path.cost + cost,
-            restarting: if matches!(candidate, Candidate::Restart(_)) { path.restarting + 1 } else { 0 },
+            restarting: if matches!(candidate, Candidate::Restart(_)) {
+                path.restarting + 1
+            } else {
+                0
+            },
             violation: path.violation.clone(),
         };
         // In a strict search, a recorded event that matches rules out the node's other recorded events.
-        let is_recorded = |candidate: &Candidate| matches!(candidate, Candidate::Recorded(_) | Candidate::Merge(_));
-        let is_taken =
-            self.heuristics.is_strict && !self.logs.has_calls && is_recorded(&candidate) && !states.is_empty();
+        let is_recorded = |candidate: &Candidate| {
+            matches!(candidate, Candidate::Recorded(_) | Candidate::Merge(_))
+        };
+        let is_taken = self.heuristics.is_strict
+            && !self.logs.has_calls
+            && is_recorded(&candidate)
+            && !states.is_empty();
         let (candidates, listed) = (&mut contents.candidates, contents.listed_count);
         let next = (n + 1..listed).find(|n| !is_taken || !is_recorded(&candidates[*n]));
         if next.unwrap_or(listed) > n + 1 {
             self.has_skipped.set(true);
         }
         let added = match candidate {
-            Candidate::Recorded(process) if has_other_effects => Some(Candidate::Alternatives(process)),
-            Candidate::Unrecorded(process) => self.free_process(&contents.cut, process + 1).map(Candidate::Unrecorded),
+            Candidate::Recorded(process) if has_other_effects => {
+                Some(Candidate::Alternatives(process))
+            }
+            Candidate::Unrecorded(process) => self
+                .free_process(&contents.cut, process + 1)
+                .map(Candidate::Unrecorded),
             _ => None,
         };
         candidates.extend(added);
@@ -405,7 +525,9 @@ impl<'m> TraceSearch<'m> {
 
     /// Stops expecting the delivery of the messages that these `steps` of process `n` read, because a crash undid them.
     fn forget_reads(&mut self, n: usize, steps: std::ops::Range<usize>) {
-        for (message, _) in steps.flat_map(|at| self.problem.causality.messages.sources(Event::new(n, at))) {
+        for (message, _) in
+            steps.flat_map(|at| self.problem.causality.messages.sources(Event::new(n, at)))
+        {
             self.read_counts[message] = self.read_counts[message].saturating_sub(1);
         }
     }
@@ -422,19 +544,27 @@ impl<'m> TraceSearch<'m> {
         let survivor = |at: usize| {
             let NodeContents { state, cut, .. } = self.contents(at)?;
             let surviving = cut[n] as usize;
-            (surviving < first && first - surviving <= MAX_UNDONE_STEPS && self.crashes.can_restart(n, state, first))
-                .then_some((surviving, at))
+            (surviving < first
+                && first - surviving <= MAX_UNDONE_STEPS
+                && self.crashes.can_restart(n, state, first))
+            .then_some((surviving, at))
         };
         let retained = self.first_retained..self.nodes.len();
-        let Some((surviving, last)) = retained.clone().filter_map(survivor).max() else { return false };
+        let Some((surviving, last)) = retained.clone().filter_map(survivor).max() else {
+            return false;
+        };
         let early = self.nodes[last].taken.saturating_sub(MAX_MESSAGE_AGE);
-        let back = (retained.start..last).rev().find(|at| self.nodes[*at].taken <= early).unwrap_or(retained.start);
+        let back = (retained.start..last)
+            .rev()
+            .find(|at| self.nodes[*at].taken <= early)
+            .unwrap_or(retained.start);
         if !self.crashes.mark_undone(n, surviving) {
             return false;
         }
         self.forget_reads(n, surviving..first);
         // Explore the later nodes again, now that different messages are expected to be lost.
-        self.queue.retain(|(_, at, _)| (retained.start..back).contains(at));
+        self.queue
+            .retain(|(_, at, _)| (retained.start..back).contains(at));
         self.queue.push((self.priority(back, 0), back, Reverse(0)));
         self.seen.clear();
         (self.furthest, self.work_at_progress) = (back, self.work);
@@ -453,41 +583,75 @@ impl<'m> TraceSearch<'m> {
         if !self.seen.contains_key(&first) {
             return Some(first);
         }
-        (!is_known(first)).then(|| (first.0, self.model.partial_hash(state) | 1)).filter(|key| !is_known(*key))
+        (!is_known(first))
+            .then(|| (first.0, self.model.partial_hash(state) | 1))
+            .filter(|key| !is_known(*key))
     }
 
     /// Adds a node to the search tree, and checks the model's invariants in the node's `state`. Does nothing if the
     /// search has already visited the same state with the same `cut`.
-    fn add_node(&mut self, state: TraceState, cut: Cut, mut path: PathSummary, parent: Option<(usize, Transition)>) {
+    fn add_node(
+        &mut self,
+        state: TraceState,
+        cut: Cut,
+        mut path: PathSummary,
+        parent: Option<(usize, Transition)>,
+    ) {
         self.work += 1;
-        let Some(key) = self.new_key(&state, &cut) else { return };
+        let Some(key) = self.new_key(&state, &cut) else {
+            return;
+        };
         let (at, taken) = (self.nodes.len(), cut.step_count);
         if path.violation.is_none() {
-            path.violation = self.model.check_invariants(&state).err().map(|failure| Rc::new((taken, failure)));
+            path.violation = self
+                .model
+                .check_invariants(&state)
+                .err()
+                .map(|failure| Rc::new((taken, failure)));
         }
         // Skipping steps on a guess is no progress. It would put the report at a point that the run never reached.
-        let progress =
-            |taken: usize, path: &PathSummary| (taken == self.logs.len, taken - path.guessed_undone, path.merge_count);
-        let furthest = self.contents(self.furthest).map(|own| progress(self.nodes[self.furthest].taken, &own.path));
+        let progress = |taken: usize, path: &PathSummary| {
+            (
+                taken == self.logs.len,
+                taken - path.guessed_undone,
+                path.merge_count,
+            )
+        };
+        let furthest = self
+            .contents(self.furthest)
+            .map(|own| progress(self.nodes[self.furthest].taken, &own.path));
         if Some(progress(taken, &path)) > furthest {
             (self.furthest, self.work_at_progress) = (at, self.work);
         }
         let (candidates, same_key) = (self.candidates(&state, &cut), self.seen.insert(key, at));
         let listed_count = candidates.len();
-        let contents =
-            Some(Box::new(NodeContents { state, cut, candidates, listed_count, path, parent, key, same_key }));
+        let contents = Some(Box::new(NodeContents {
+            state,
+            cut,
+            candidates,
+            listed_count,
+            path,
+            parent,
+            key,
+            same_key,
+        }));
         self.nodes.push(SearchNode { contents, taken });
         self.queue.push((self.priority(at, 0), at, Reverse(0)));
         self.drop_old_nodes();
     }
 
     fn drop_old_nodes(&mut self) {
-        let horizon = self.nodes[self.furthest].taken.saturating_sub(MAX_BACKTRACKING);
+        let horizon = self.nodes[self.furthest]
+            .taken
+            .saturating_sub(MAX_BACKTRACKING);
         while self.nodes[self.first_retained].taken < horizon
             || self.nodes.len() - self.first_retained > MAX_RETAINED_NODES
         {
             let old = self.first_retained;
-            if let Some(contents) = self.nodes[old].contents.take_if(|_| old != self.furthest && !self.keeps_all) {
+            if let Some(contents) = self.nodes[old]
+                .contents
+                .take_if(|_| old != self.furthest && !self.keeps_all)
+            {
                 if self.seen.get(&contents.key) == Some(&old) {
                     self.seen.remove(&contents.key);
                 }
@@ -503,17 +667,30 @@ impl<'m> TraceSearch<'m> {
     /// first. The priority is the number of recorded events matched so far, minus penalties for guesses such as an
     /// assumed crash.
     fn priority(&self, at: usize, n: usize) -> i64 {
-        let Some(NodeContents { path, .. }) = self.contents(at) else { return i64::MIN };
-        (self.nodes[at].taken + path.merge_count - path.undone) as i64 - (path.cost + self.candidate_cost(at, n)) as i64
+        let Some(NodeContents { path, .. }) = self.contents(at) else {
+            return i64::MIN;
+        };
+        (self.nodes[at].taken + path.merge_count - path.undone) as i64
+            - (path.cost + self.candidate_cost(at, n)) as i64
     }
 
     /// Returns the penalty that is subtracted from the priority of the candidate step with index `n` in the search node
     /// `at`. The less likely the step is to have happened in the recorded run, the higher the penalty.
     fn candidate_cost(&self, at: usize, n: usize) -> usize {
-        let Some(NodeContents { cut, candidates, path, .. }) = self.contents(at) else { return 0 };
+        let Some(NodeContents {
+            cut,
+            candidates,
+            path,
+            ..
+        }) = self.contents(at)
+        else {
+            return 0;
+        };
         match candidates.get(n) {
             // A process that lost its local variables most likely took the model's crash step, so prefer that step.
-            Some(Candidate::Recorded(_) | Candidate::Merge(_)) if matches!(candidates[0], Candidate::Restart(_)) => {
+            Some(Candidate::Recorded(_) | Candidate::Merge(_))
+                if matches!(candidates[0], Candidate::Restart(_)) =>
+            {
                 GUESS_COST
             }
             Some(Candidate::Undone(n)) if self.is_next_step_undone(*n, cut) => 0,

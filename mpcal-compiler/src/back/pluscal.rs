@@ -105,19 +105,43 @@ pub(crate) fn translate(
     out: &mut Diagnostics,
 ) -> Option<Translation> {
     let block = &file.block;
-    let (lowered, scope) = prepare(source, file, modules, model, normal, TargetLanguage::PlusCal, out)?;
-    let lowered = lower::LoweredAlgorithm { incomparable: incomparable.clone(), ..lowered };
-    let keyword = if model.is_fair { "--fair algorithm" } else { "--algorithm" };
+    let (lowered, scope) = prepare(
+        source,
+        file,
+        modules,
+        model,
+        normal,
+        TargetLanguage::PlusCal,
+        out,
+    )?;
+    let lowered = lower::LoweredAlgorithm {
+        incomparable: incomparable.clone(),
+        ..lowered
+    };
+    let keyword = if model.is_fair {
+        "--fair algorithm"
+    } else {
+        "--algorithm"
+    };
     let mut text = format!("{keyword} {} {{\n", block.name.text);
     let mut names = lowered.names.clone();
     names.variables.extend(lowered.hoisted_spellings.clone());
-    let cx = expr::ExprPrinter { model: &lowered.model, names: &names };
+    let cx = expr::ExprPrinter {
+        model: &lowered.model,
+        names: &names,
+    };
     let globals = model.globals.iter().map(|g| {
         let v = model.variable(*g);
         format!("{}{}", v.name, initial(&cx, &v.initial))
     });
-    let declarations: Vec<_> =
-        globals.chain(lowered.hoisted.iter().map(|(_, declaration)| declaration.clone())).collect();
+    let declarations: Vec<_> = globals
+        .chain(
+            lowered
+                .hoisted
+                .iter()
+                .map(|(_, declaration)| declaration.clone()),
+        )
+        .collect();
     if !declarations.is_empty() {
         text.push_str("  variables\n");
         for declaration in declarations {
@@ -126,21 +150,38 @@ pub(crate) fn translate(
     }
 
     // `pcal.trans` accepts only one `define` section.
-    let written = block.definition_spans.iter().map(|span| source.model().aligned(*span));
+    let written = block
+        .definition_spans
+        .iter()
+        .map(|span| source.model().aligned(*span));
     let definitions: Vec<_> = lowered.definitions.iter().cloned().chain(written).collect();
     if !definitions.is_empty() {
         text.push_str("  define {\n");
-        definitions.iter().for_each(|definition| layout::indent(definition, 4, &mut text));
+        definitions
+            .iter()
+            .for_each(|definition| layout::indent(definition, 4, &mut text));
         text.push_str("  }\n");
     }
 
     for (n, procedure) in lowered.procedures.iter().enumerate() {
         let parameters = pretty::list(procedure.parameters.iter().map(|v| declaration(&cx, *v)));
         text.push('\n');
-        pretty::write_line(2, &format!("procedure {}({parameters})", procedure.name), &mut text);
-        let own: Vec<_> = procedure.parameters.iter().chain(&procedure.variables).copied().collect();
-        let owner =
-            section::SectionContext { names: cx.names, new_names: &cx.names.variables, procedure: Some((n, &own)) };
+        pretty::write_line(
+            2,
+            &format!("procedure {}({parameters})", procedure.name),
+            &mut text,
+        );
+        let own: Vec<_> = procedure
+            .parameters
+            .iter()
+            .chain(&procedure.variables)
+            .copied()
+            .collect();
+        let owner = section::SectionContext {
+            names: cx.names,
+            new_names: &cx.names.variables,
+            procedure: Some((n, &own)),
+        };
         write_declarations(&cx, &procedure.variables, &mut text);
         body::write_body(source, &lowered, owner, &procedure.sections, &mut text, out);
     }
@@ -155,15 +196,26 @@ pub(crate) fn translate(
             for line in body::comments(source, process.span) {
                 let _ = writeln!(text, "  {line}");
             }
-            let head = format!("{fair}process ({}{})", process.name, initial(&cx, &process.selves));
+            let head = format!(
+                "{fair}process ({}{})",
+                process.name,
+                initial(&cx, &process.selves)
+            );
             pretty::write_line(2, &head, &mut text);
         }
         let mut names = names.clone();
         if let Initial::Value(e) = &process.selves {
             names.self_id = Some(cx.text(e));
         }
-        let cx = expr::ExprPrinter { model: &lowered.model, names: &names };
-        let owner = section::SectionContext { names: cx.names, new_names: &cx.names.variables, procedure: None };
+        let cx = expr::ExprPrinter {
+            model: &lowered.model,
+            names: &names,
+        };
+        let owner = section::SectionContext {
+            names: cx.names,
+            new_names: &cx.names.variables,
+            procedure: None,
+        };
         let is_own = |v: &VariableId| lowered.hoisted.iter().all(|(hoisted, _)| hoisted != v);
         let variables: Vec<_> = process.variables.iter().copied().filter(is_own).collect();
         write_declarations(&cx, &variables, &mut text);
@@ -192,8 +244,12 @@ pub(crate) fn prepare(
 ) -> Option<(lower::LoweredAlgorithm, scope::FileScope)> {
     if model.processes.is_empty() {
         out.push(
-            Diagnostic::error("no-process", file.block.name.span, "the block has no process and no instance")
-                .help("add e.g. `fair process (p \\in 1..3) == instance Archetype(…);`"),
+            Diagnostic::error(
+                "no-process",
+                file.block.name.span,
+                "the block has no process and no instance",
+            )
+            .help("add e.g. `fair process (p \\in 1..3) == instance Archetype(…);`"),
         );
         return None;
     }
@@ -217,8 +273,19 @@ pub(crate) fn origins(
     out: &mut Diagnostics,
 ) -> Option<Origins> {
     let scope = scope::FileScope::new(sources, &file.module, modules, &file.block);
-    let lowered = lower::lower(sources, model, normal, &file.block, &scope, TargetLanguage::PlusCal, out)?;
-    let cx = expr::ExprPrinter { model: &lowered.model, names: &lowered.names };
+    let lowered = lower::lower(
+        sources,
+        model,
+        normal,
+        &file.block,
+        &scope,
+        TargetLanguage::PlusCal,
+        out,
+    )?;
+    let cx = expr::ExprPrinter {
+        model: &lowered.model,
+        names: &lowered.names,
+    };
     let mut origins = Origins::default();
     for g in &model.globals {
         let name = model.variable(*g).name.to_string();
@@ -233,35 +300,66 @@ pub(crate) fn origins(
             }
         }
     }
-    let processes = lowered.processes.iter().zip(&model.processes).map(|(p, of)| {
-        let archetype = model.archetypes[of.archetype.index()].name.to_string();
-        (archetype, p.variables.clone(), &p.sections, false)
-    });
+    let processes = lowered
+        .processes
+        .iter()
+        .zip(&model.processes)
+        .map(|(p, of)| {
+            let archetype = model.archetypes[of.archetype.index()].name.to_string();
+            (archetype, p.variables.clone(), &p.sections, false)
+        });
     let procedures = lowered.procedures.iter().map(|p| {
-        let variables = p.parameters.iter().chain(&p.variables).copied().collect::<Vec<_>>();
-        (lowered.model.procedures[p.of.index()].name.to_string(), variables, &p.sections, true)
+        let variables = p
+            .parameters
+            .iter()
+            .chain(&p.variables)
+            .copied()
+            .collect::<Vec<_>>();
+        (
+            lowered.model.procedures[p.of.index()].name.to_string(),
+            variables,
+            &p.sections,
+            true,
+        )
     });
     // If every process is a loop with a single label, `pcal.trans` omits the labels and names each action after its
     // process.
     for (process, of) in lowered.processes.iter().zip(&model.processes) {
         if let [section] = &process.sections[..] {
             let owner = model.archetypes[of.archetype.index()].name.to_string();
-            let action = if matches!(process.selves, Initial::None) { "Next" } else { &*process.name };
+            let action = if matches!(process.selves, Initial::None) {
+                "Next"
+            } else {
+                &*process.name
+            };
             let label = sources.slice(section.span).to_owned();
-            let origin = LabelOrigin { owner, is_procedure: false, label, span: section.span };
+            let origin = LabelOrigin {
+                owner,
+                is_procedure: false,
+                label,
+                span: section.span,
+            };
             origins.labels.insert(action.to_owned(), origin);
         }
     }
     for (owner, variables, sections, is_procedure) in processes.chain(procedures) {
         for v in variables {
             let name = lowered.model.variable(v).name.to_string();
-            origins.variables.insert(cx.variable_name(v).to_string(), (name, Some(owner.clone())));
+            origins
+                .variables
+                .insert(cx.variable_name(v).to_string(), (name, Some(owner.clone())));
         }
         for s in sections {
             let label = sources.slice(s.span).to_owned();
-            origins
-                .labels
-                .insert(s.label.to_string(), LabelOrigin { owner: owner.clone(), is_procedure, label, span: s.span });
+            origins.labels.insert(
+                s.label.to_string(),
+                LabelOrigin {
+                    owner: owner.clone(),
+                    is_procedure,
+                    label,
+                    span: s.span,
+                },
+            );
         }
     }
     Some(origins)
@@ -270,14 +368,28 @@ pub(crate) fn origins(
 /// Writes the `variables` clause of a process or procedure, unless `variables` is empty.
 fn write_declarations(cx: &expr::ExprPrinter<'_>, variables: &[VariableId], text: &mut String) {
     if !variables.is_empty() {
-        let list: Vec<_> = variables.iter().map(|v| format!("{};", declaration(cx, *v))).collect();
-        pretty::write_line(2, &format!("variables {}", pretty::group(list.join(&pretty::FILL.to_string()))), text);
+        let list: Vec<_> = variables
+            .iter()
+            .map(|v| format!("{};", declaration(cx, *v)))
+            .collect();
+        pretty::write_line(
+            2,
+            &format!(
+                "variables {}",
+                pretty::group(list.join(&pretty::FILL.to_string()))
+            ),
+            text,
+        );
     }
 }
 
 /// Returns the declaration of a variable or parameter, including its initializer.
 fn declaration(cx: &expr::ExprPrinter<'_>, variable: VariableId) -> String {
-    format!("{}{}", cx.variable_name(variable), initial(cx, &cx.model.variable(variable).initial))
+    format!(
+        "{}{}",
+        cx.variable_name(variable),
+        initial(cx, &cx.model.variable(variable).initial)
+    )
 }
 
 /// Returns the initializer of a declaration: ` = e`, ` \in e` or the empty string.

@@ -79,7 +79,9 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::normal::Normal;
-use crate::ir::resolved::{BoundId, ExprId, LetDefinition, MappingMacroId, Model, OperatorId, VariableId};
+use crate::ir::resolved::{
+    BoundId, ExprId, LetDefinition, MappingMacroId, Model, OperatorId, VariableId,
+};
 use crate::ir::types::{Record, Type};
 use crate::middle::infer::Types;
 
@@ -110,11 +112,19 @@ pub(crate) fn emit(
     normal: &Normal,
     types: &Types,
     hash: u64,
-    Flags { unoptimized, deployment }: Flags,
+    Flags {
+        unoptimized,
+        deployment,
+    }: Flags,
     out: &mut Diagnostics,
 ) -> Option<String> {
-    let cx = Emitter { unoptimized, ..Emitter::new(source, model, normal, types) };
-    let archetypes: Vec<_> = (0..model.archetypes.len()).map(|n| cx.archetype(n)).collect();
+    let cx = Emitter {
+        unoptimized,
+        ..Emitter::new(source, model, normal, types)
+    };
+    let archetypes: Vec<_> = (0..model.archetypes.len())
+        .map(|n| cx.archetype(n))
+        .collect();
     let environment = cx.environment();
     let deployment = (deployment || deployment::is_implied(model)).then(|| cx.deployment());
     if deployment.is_some() {
@@ -124,11 +134,19 @@ pub(crate) fn emit(
     let opaque = cx.opaque_types();
     cx.reject_enumerated_opaque_sets();
     let defaults = defaults::Defaults::find(source, model, types, out);
-    let records: Vec<_> = types.records.iter().map(|r| cx.record(r, &defaults.clause(r, types))).collect();
+    let records: Vec<_> = types
+        .records
+        .iter()
+        .map(|r| cx.record(r, &defaults.clause(r, types)))
+        .collect();
     let enums: Vec<_> = (0..types.enums.len()).map(|n| cx.tag_enum(n)).collect();
     let kinds: Vec<_> = (0..types.kinds.len()).map(|n| cx.kind_enum(n)).collect();
-    let markers: Vec<_> =
-        model.mapping_macros.iter().enumerate().map(|(n, m)| cx.marker(MappingMacroId(n as u32), m)).collect();
+    let markers: Vec<_> = model
+        .mapping_macros
+        .iter()
+        .enumerate()
+        .map(|(n, m)| cx.marker(MappingMacroId(n as u32), m))
+        .collect();
     for problem in cx.problems.take() {
         out.push(problem);
     }
@@ -137,7 +155,11 @@ pub(crate) fn emit(
     }
     let hash = hex_literal(hash);
     let version = env!("CARGO_PKG_VERSION");
-    let doc = format!(" `{}`, generated from {}.", model.name, docs::file_name(source.model()));
+    let doc = format!(
+        " `{}`, generated from {}.",
+        model.name,
+        docs::file_name(source.model())
+    );
     let aliases = cx.names.aliases();
     let tokens = quote! {
         #[doc = #doc]
@@ -164,16 +186,28 @@ pub(crate) fn emit(
         pub use model::*;
     };
     let mut arguments = Vec::new();
-    let file = match syn::parse2::<syn::File>(text::extract_macro_arguments(tokens, &mut arguments)) {
+    let file = match syn::parse2::<syn::File>(text::extract_macro_arguments(tokens, &mut arguments))
+    {
         Ok(file) => file,
         Err(e) => {
             let span = Span::default();
-            out.push(Diagnostic::error("internal-error", span, format!("the emitted Rust does not parse: {e}")));
+            out.push(Diagnostic::error(
+                "internal-error",
+                span,
+                format!("the emitted Rust does not parse: {e}"),
+            ));
             return None;
         }
     };
-    let module = text::finish(&docs::escape_controls(&prettyplease::unparse(&file)), &arguments);
-    let module = module.replacen("\nmod model {", &format!("\n{}mod model {{", lints::allowed()), 1);
+    let module = text::finish(
+        &docs::escape_controls(&prettyplease::unparse(&file)),
+        &arguments,
+    );
+    let module = module.replacen(
+        "\nmod model {",
+        &format!("\n{}mod model {{", lints::allowed()),
+        1,
+    );
     Some(format!("{NOTICE}\n\n{}", docs::escape_controls(&module)))
 }
 
@@ -189,25 +223,38 @@ pub(crate) fn type_printer<'m>(
     move |t| {
         let text = remove_token_spaces(&cx.rust_type(t).to_string().replace("rt :: ", ""));
         let expand = |piece: &str| {
-            let (word, rest) = piece.split_at(piece.trim_end_matches(|c: char| !c.is_alphanumeric()).len());
-            let opaque = types.opaque.iter().find(|opaque| cx.opaque_name(opaque.name) == word);
-            opaque.map_or_else(|| piece.to_owned(), |opaque| format!("Opaque<{}>{rest}", opaque.rust_text()))
+            let (word, rest) =
+                piece.split_at(piece.trim_end_matches(|c: char| !c.is_alphanumeric()).len());
+            let opaque = types
+                .opaque
+                .iter()
+                .find(|opaque| cx.opaque_name(opaque.name) == word);
+            opaque.map_or_else(
+                || piece.to_owned(),
+                |opaque| format!("Opaque<{}>{rest}", opaque.rust_text()),
+            )
         };
-        text.split_inclusive(|c: char| !c.is_alphanumeric()).map(expand).collect()
+        text.split_inclusive(|c: char| !c.is_alphanumeric())
+            .map(expand)
+            .collect()
     }
 }
 
 /// Removes the spaces that `TokenStream::to_string` puts around the punctuation of a type.
 fn remove_token_spaces(tokens: &str) -> String {
     let marks = [(" < ", "<"), (" >", ">"), (" ,", ","), (" : ", ": ")];
-    marks.iter().fold(tokens.to_owned(), |text, (from, to)| text.replace(from, to))
+    marks
+        .iter()
+        .fold(tokens.to_owned(), |text, (from, to)| text.replace(from, to))
 }
 
 /// Returns `n` as a hexadecimal literal with `_` between groups of four digits.
 fn hex_literal(n: u64) -> proc_macro2::Literal {
     let digits = format!("{n:016x}");
     let groups: Vec<&str> = (0..4).map(|i| &digits[4 * i..4 * i + 4]).collect();
-    format!("0x{}", groups.join("_")).parse().unwrap_or_else(|_| proc_macro2::Literal::u64_unsuffixed(n))
+    format!("0x{}", groups.join("_"))
+        .parse()
+        .unwrap_or_else(|_| proc_macro2::Literal::u64_unsuffixed(n))
 }
 
 /// The Rust item that is generated for a user-defined operator.
@@ -291,8 +338,12 @@ impl Emitter<'_> {
     /// Reports that the construct `what` cannot be compiled to Rust, for the reason `why`.
     fn unsupported(&self, span: Span, what: &str, why: &str) {
         self.problems.borrow_mut().push(
-            Diagnostic::error("rust-unsupported", span, format!("{what} cannot be compiled to Rust"))
-                .because(why.to_owned()),
+            Diagnostic::error(
+                "rust-unsupported",
+                span,
+                format!("{what} cannot be compiled to Rust"),
+            )
+            .because(why.to_owned()),
         );
     }
 
@@ -381,6 +432,12 @@ impl Emitter<'_> {
 
     /// Returns the upper-case identifier of an operator that is emitted as a `const`.
     fn const_name(&self, text: &Symbol) -> proc_macro2::Ident {
-        names::ident(&self.operator_name(text).to_string().trim_start_matches("r#").to_uppercase())
+        names::ident(
+            &self
+                .operator_name(text)
+                .to_string()
+                .trim_start_matches("r#")
+                .to_uppercase(),
+        )
     }
 }

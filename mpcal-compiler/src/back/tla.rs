@@ -50,18 +50,32 @@ pub(crate) fn translate(
     crashes: Option<&Crashes<'_>>,
     out: &mut Diagnostics,
 ) -> Option<MappedText> {
-    let (lowered, scope) =
-        crate::back::pluscal::prepare(source, file, modules, model, normal, TargetLanguage::Tla, out)?;
+    let (lowered, scope) = crate::back::pluscal::prepare(
+        source,
+        file,
+        modules,
+        model,
+        normal,
+        TargetLanguage::Tla,
+        out,
+    )?;
     clash::check_keywords(&lowered.symbols, &scope, out);
 
-    let defined = file.block.definition_spans.iter().map(|span| copy(source.model(), *span)).collect();
+    let defined = file
+        .block
+        .definition_spans
+        .iter()
+        .map(|span| copy(source.model(), *span))
+        .collect();
     let mut cx = Translator::new(source, &lowered, defined);
 
     // A property that reads a constant `pc` in the archetype engine must also be valid with crashes.
     if crashes.is_some() {
         cx.require_pc();
     }
-    let crashes = crashes.map(|crashes| crashes::actions(&cx, &scope, crashes, out)).unwrap_or_default();
+    let crashes = crashes
+        .map(|crashes| crashes::actions(&cx, &scope, crashes, out))
+        .unwrap_or_default();
 
     let mut body = cx.declarations();
     body.append(cx.initial());
@@ -74,7 +88,11 @@ pub(crate) fn translate(
 
 /// Returns `body`, preceded by a declaration of `defaultInitValue` if it needs one.
 fn with_default_constant(body: MappedText) -> MappedText {
-    let constant = if body.text.contains("defaultInitValue") { "CONSTANT defaultInitValue\n" } else { "" };
+    let constant = if body.text.contains("defaultInitValue") {
+        "CONSTANT defaultInitValue\n"
+    } else {
+        ""
+    };
     let mut text = MappedText::from(constant.to_owned());
     text.append(body.trim_start());
     text
@@ -84,9 +102,16 @@ fn with_default_constant(body: MappedText) -> MappedText {
 fn copy(source: &Source, span: Span) -> MappedText {
     let mut text = String::new();
     indent(&source.aligned(span), 0, &mut text);
-    let origins = trimmed_lines(source.slice(span), source.range(span).start).map(|bytes| source.span(bytes));
+    let origins =
+        trimmed_lines(source.slice(span), source.range(span).start).map(|bytes| source.span(bytes));
     let lines = trimmed_lines(&text, 0).zip(origins);
-    let mappings = lines.map(|(bytes, origin)| Mapping { bytes, origin, is_copy: true }).collect();
+    let mappings = lines
+        .map(|(bytes, origin)| Mapping {
+            bytes,
+            origin,
+            is_copy: true,
+        })
+        .collect();
     MappedText { text, mappings }
 }
 
@@ -175,26 +200,53 @@ impl<'l> Translator<'l> {
         }
     }
 
-    fn new(sources: &'l Sources, lowered: &'l LoweredAlgorithm, define_texts: Vec<MappedText>) -> Self {
-        let is_uniprocess = lowered.processes.iter().any(|p| matches!(p.selves, Initial::None));
+    fn new(
+        sources: &'l Sources,
+        lowered: &'l LoweredAlgorithm,
+        define_texts: Vec<MappedText>,
+    ) -> Self {
+        let is_uniprocess = lowered
+            .processes
+            .iter()
+            .any(|p| matches!(p.selves, Initial::None));
         let (mut variables, mut variable_names) = (HashMap::new(), Vec::new());
         let mut add = |list: &[VariableId], of, variable_names: &mut Vec<Symbol>| {
             for v in list {
-                let name = lowered.names.variables.get(v).copied().unwrap_or_else(|| lowered.model.variable(*v).name);
+                let name = lowered
+                    .names
+                    .variables
+                    .get(v)
+                    .copied()
+                    .unwrap_or_else(|| lowered.model.variable(*v).name);
                 variables.insert(*v, (name, of));
                 variable_names.push(name);
             }
         };
-        add(&lowered.model.globals, VariableShape::Unindexed, &mut variable_names);
+        add(
+            &lowered.model.globals,
+            VariableShape::Unindexed,
+            &mut variable_names,
+        );
         let has_pc = pc_varies(lowered)
-            || define_texts
+            || define_texts.iter().any(|defined| {
+                defined
+                    .text
+                    .split(|c: char| !c.is_alphanumeric() && c != '_')
+                    .any(|word| word == "pc")
+            })
+            || lowered
+                .processes
                 .iter()
-                .any(|defined| defined.text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "pc"))
-            || lowered.processes.iter().flat_map(|p| &p.sections).any(mentions_pc);
+                .flat_map(|p| &p.sections)
+                .any(mentions_pc);
         variable_names.extend(has_pc.then(|| Symbol::from("pc")));
         variable_names.extend((!lowered.procedures.is_empty()).then(|| Symbol::from("stack")));
         let early_count = variable_names.len();
-        let procedure_shape = if is_uniprocess { VariableShape::Unindexed } else { VariableShape::ByProcSet };
+        let procedure_shape = if is_uniprocess {
+            VariableShape::Unindexed
+        } else {
+            VariableShape::ByProcSet
+        };
         for procedure in &lowered.procedures {
             add(&procedure.parameters, procedure_shape, &mut variable_names);
             add(&procedure.variables, procedure_shape, &mut variable_names);
@@ -228,7 +280,11 @@ impl<'l> Translator<'l> {
         let (index, parameter) = match process.map(|p| &p.selves) {
             _ if self.is_uniprocess => (String::new(), ""),
             Some(Initial::Value(e)) => {
-                let id = ExprPrinter { model: &self.lowered.model, names: &names }.text(e);
+                let id = ExprPrinter {
+                    model: &self.lowered.model,
+                    names: &names,
+                }
+                .text(e);
                 let index = format!("[{}]", id.text);
                 names.self_id = Some(id);
                 (index, "")
@@ -237,17 +293,30 @@ impl<'l> Translator<'l> {
         };
         let spellings = |prime: &str| {
             let spell = |(v, (name, of)): (&VariableId, &(Symbol, VariableShape))| {
-                (*v, Symbol::from(format!("{name}{prime}{}", of.index(&index))))
+                (
+                    *v,
+                    Symbol::from(format!("{name}{prime}{}", of.index(&index))),
+                )
             };
             self.variables.iter().map(spell).collect::<HashMap<_, _>>()
         };
         names.variables.extend(spellings(""));
-        ActionContext { new_names: spellings("'"), names, index, parameter, procedure }
+        ActionContext {
+            new_names: spellings("'"),
+            names,
+            index,
+            parameter,
+            procedure,
+        }
     }
 
     /// Returns the variable declarations, the `define` sections, and the definitions of `vars` and `ProcSet`.
     fn declarations(&self) -> MappedText {
-        let early = if self.define_texts.is_empty() { self.variable_names.len() } else { self.early_count };
+        let early = if self.define_texts.is_empty() {
+            self.variable_names.len()
+        } else {
+            self.early_count
+        };
         let (early, late) = self.variable_names.split_at(early);
         let mut text = declare(early);
         for defined in &self.define_texts {
@@ -255,9 +324,15 @@ impl<'l> Translator<'l> {
             text.append(defined.clone());
         }
         text.append(declare(late));
-        text.append(definition("vars", &TlaFormula::plain(tuple(&self.variable_names))));
+        text.append(definition(
+            "vars",
+            &TlaFormula::plain(tuple(&self.variable_names)),
+        ));
         if !self.is_uniprocess {
-            let cx = ExprPrinter { model: &self.lowered.model, names: &self.lowered.names };
+            let cx = ExprPrinter {
+                model: &self.lowered.model,
+                names: &self.lowered.names,
+            };
             let mut sets = MappedText::default();
             for (n, process) in self.lowered.processes.iter().enumerate() {
                 sets.push_str(if n == 0 { "" } else { " \\cup " });
@@ -277,7 +352,10 @@ impl<'l> Translator<'l> {
     fn initial(&self) -> MappedText {
         let mut formulas = Vec::new();
         let mut add = |actor: &ActionContext, list: &[VariableId], set: Option<&str>| {
-            let cx = ExprPrinter { model: &self.lowered.model, names: &actor.names };
+            let cx = ExprPrinter {
+                model: &self.lowered.model,
+                names: &actor.names,
+            };
             for v in list {
                 let name = self.variables[v].0;
                 let of_each = |value: String| match set {
@@ -286,10 +364,14 @@ impl<'l> Translator<'l> {
                 };
                 let initial = &self.lowered.model.variable(*v).initial;
                 let formula = match (initial, set) {
-                    (Initial::None, _) => format!("{name} = {}", of_each("defaultInitValue".to_owned())),
+                    (Initial::None, _) => {
+                        format!("{name} = {}", of_each("defaultInitValue".to_owned()))
+                    }
                     (Initial::Value(e), Some(_)) => format!("{name} = {}", of_each(cx.print(e))),
                     (Initial::Value(e), None) => format!("{name} = {}", cx.text(e).as_right_side()),
-                    (Initial::Element(e), Some(set)) => format!("{name} \\in [{set} -> {}]", cx.print(e)),
+                    (Initial::Element(e), Some(set)) => {
+                        format!("{name} \\in [{set} -> {}]", cx.print(e))
+                    }
                     (Initial::Element(e), None) => format!("{name} \\in {}", cx.print(e)),
                 };
                 formulas.push(TlaFormula::at(formula, origin(initial)));
@@ -302,10 +384,17 @@ impl<'l> Translator<'l> {
             add(&any_process, &procedure.parameters, set);
             add(&any_process, &procedure.variables, set);
         }
-        let cx = ExprPrinter { model: &self.lowered.model, names: &self.lowered.names };
+        let cx = ExprPrinter {
+            model: &self.lowered.model,
+            names: &self.lowered.names,
+        };
         let mut starts = Vec::new();
         for process in &self.lowered.processes {
-            let first = process.sections.first().map(|s| s.label).unwrap_or_default();
+            let first = process
+                .sections
+                .first()
+                .map(|s| s.label)
+                .unwrap_or_default();
             let set = match &process.selves {
                 Initial::Element(set) => {
                     starts.push((format!("self \\in {}", cx.print(set)), first));
@@ -320,7 +409,11 @@ impl<'l> Translator<'l> {
                     None
                 }
             };
-            add(&self.context(Some(process), None), &process.variables, set.as_deref());
+            add(
+                &self.context(Some(process), None),
+                &process.variables,
+                set.as_deref(),
+            );
         }
         if !self.lowered.procedures.is_empty() {
             formulas.push(TlaFormula::plain(init_per_process("stack", set, "<<>>")));
@@ -329,8 +422,13 @@ impl<'l> Translator<'l> {
             let value = match &starts[..] {
                 [(_, first)] => format!("\"{first}\""),
                 _ => {
-                    let arms = starts.iter().map(|(condition, first)| format!("{condition} -> \"{first}\""));
-                    group(format!("CASE {}", arms.collect::<Vec<_>>().join(&format!("{INDENT}[] "))))
+                    let arms = starts
+                        .iter()
+                        .map(|(condition, first)| format!("{condition} -> \"{first}\""));
+                    group(format!(
+                        "CASE {}",
+                        arms.collect::<Vec<_>>().join(&format!("{INDENT}[] "))
+                    ))
                 }
             };
             formulas.push(TlaFormula::plain(init_per_process("pc", set, &value)));
@@ -342,11 +440,30 @@ impl<'l> Translator<'l> {
     fn actions(&self, out: &mut Diagnostics) -> Option<MappedText> {
         let mut text = MappedText::default();
         for (n, procedure) in self.lowered.procedures.iter().enumerate() {
-            let own: Vec<_> = procedure.parameters.iter().chain(&procedure.variables).copied().collect();
-            self.body(&procedure.name, &procedure.sections, &self.context(None, Some(n)), &own, &mut text, out);
+            let own: Vec<_> = procedure
+                .parameters
+                .iter()
+                .chain(&procedure.variables)
+                .copied()
+                .collect();
+            self.body(
+                &procedure.name,
+                &procedure.sections,
+                &self.context(None, Some(n)),
+                &own,
+                &mut text,
+                out,
+            );
         }
         for process in &self.lowered.processes {
-            self.body(&process.name, &process.sections, &self.context(Some(process), None), &[], &mut text, out);
+            self.body(
+                &process.name,
+                &process.sections,
+                &self.context(Some(process), None),
+                &[],
+                &mut text,
+                out,
+            );
         }
         (!out.has_errors()).then_some(text)
     }
@@ -364,14 +481,21 @@ impl<'l> Translator<'l> {
     ) {
         for section in sections {
             let procedure = actor.procedure.map(|n| (n, own));
-            let owner = SectionContext { names: &actor.names, new_names: &actor.new_names, procedure };
+            let owner = SectionContext {
+                names: &actor.names,
+                new_names: &actor.new_names,
+                procedure,
+            };
             let Some(statements) = section::tla_statements(self.lowered, owner, section) else {
                 out.push(assigned_before_call(section));
                 continue;
             };
             let mut part = self.action(actor, &section.label, &statements);
             if self.has_pc && !is_single_label_loop(sections) {
-                part.formulas.insert(0, TlaFormula::plain(format!("pc{} = \"{}\"", actor.index, section.label)));
+                part.formulas.insert(
+                    0,
+                    TlaFormula::plain(format!("pc{} = \"{}\"", actor.index, section.label)),
+                );
             }
             let changed = std::mem::take(&mut part.changed);
             part.add_unchanged(self.variable_names.iter().filter(|v| !changed.contains(*v)));
@@ -380,8 +504,10 @@ impl<'l> Translator<'l> {
                 (false, false) => name,
                 (false, true) => "Next",
             };
-            let comments: String =
-                comments(self.sources, section.span).iter().map(|line| format!("{line}\n")).collect();
+            let comments: String = comments(self.sources, section.span)
+                .iter()
+                .map(|line| format!("{line}\n"))
+                .collect();
             let formula = match self.local_actions.take() {
                 actions if actions.is_empty() => TlaFormula::And(part.formulas),
                 actions => TlaFormula::Definitions(actions, part.formulas),
@@ -390,7 +516,9 @@ impl<'l> Translator<'l> {
             text.append(action.within(section.span));
         }
         if self.has_pc && (!self.is_uniprocess || actor.procedure.is_some()) {
-            let labels = sections.iter().map(|s| format!("{}{}", s.label, actor.parameter));
+            let labels = sections
+                .iter()
+                .map(|s| format!("{}{}", s.label, actor.parameter));
             let labels = TlaFormula::plain(labels.collect::<Vec<_>>().join(&format!("{FILL}\\/ ")));
             text.append(definition(&format!("{name}{}", actor.parameter), &labels));
         }
@@ -405,29 +533,46 @@ impl<'l> Translator<'l> {
         let mut all = Vec::new();
         if !self.lowered.procedures.is_empty() {
             let actor = self.context(None, None);
-            let names = self.lowered.procedures.iter().map(|p| format!("{}{}", p.name, actor.parameter));
+            let names = self
+                .lowered
+                .procedures
+                .iter()
+                .map(|p| format!("{}{}", p.name, actor.parameter));
             let names = TlaFormula::plain(names.collect::<Vec<_>>().join(" \\/ "));
             all.push(match self.is_uniprocess {
                 true => names,
-                false => TlaFormula::Scoped("\\E self \\in ProcSet :".to_owned().into(), Box::new(names)),
+                false => {
+                    TlaFormula::Scoped("\\E self \\in ProcSet :".to_owned().into(), Box::new(names))
+                }
             });
         }
         for process in &self.lowered.processes {
             match &process.selves {
                 Initial::Element(set) => {
-                    let cx = ExprPrinter { model: &self.lowered.model, names: &self.lowered.names };
+                    let cx = ExprPrinter {
+                        model: &self.lowered.model,
+                        names: &self.lowered.names,
+                    };
                     let any = format!("\\E self \\in {} : {}(self)", cx.print(set), process.name);
                     all.push(TlaFormula::at(any, set.span));
                 }
                 Initial::Value(_) => all.push(TlaFormula::plain(process.name.to_string())),
-                Initial::None => all.extend(process.sections.iter().map(|s| TlaFormula::plain(s.label.to_string()))),
+                Initial::None => all.extend(
+                    process
+                        .sections
+                        .iter()
+                        .map(|s| TlaFormula::plain(s.label.to_string())),
+                ),
             }
         }
         all.extend(node_steps);
         if !self.may_terminate() || self.lowered.model.end_is_deadlock {
             return definition("Next", &TlaFormula::Or(all));
         }
-        let stutter = [TlaFormula::plain(self.all_done().to_owned()), TlaFormula::plain("UNCHANGED vars".to_owned())];
+        let stutter = [
+            TlaFormula::plain(self.all_done().to_owned()),
+            TlaFormula::plain("UNCHANGED vars".to_owned()),
+        ];
         all.push(TlaFormula::plain("Terminating".to_owned()));
         let mut text = MappedText::from("\n\\* What has ended is no deadlock.".to_owned());
         text.append(definition("Terminating", &TlaFormula::And(stutter.into())));
@@ -446,7 +591,11 @@ impl<'l> Translator<'l> {
 
     /// Returns `true` if every process has a jump to `Done`, so that the algorithm may terminate.
     fn may_terminate(&self) -> bool {
-        let ends = |p: &LoweredProcess| p.sections.iter().any(|s| jumps(&s.block).contains(&Some(&Jump::Done)));
+        let ends = |p: &LoweredProcess| {
+            p.sections
+                .iter()
+                .any(|s| jumps(&s.block).contains(&Some(&Jump::Done)))
+        };
         self.has_pc && self.lowered.processes.iter().all(ends)
     }
 }
@@ -461,9 +610,9 @@ fn origin(initial: &Initial) -> Option<Span> {
 
 fn mentions_pc(section: &Section) -> bool {
     let mut found = false;
-    section
-        .block
-        .each_expr(&mut |e| found |= e.any(&mut |e| matches!(&e.kind, ExprKind::Opaque(text, _) if &**text == "pc")));
+    section.block.each_expr(&mut |e| {
+        found |= e.any(&mut |e| matches!(&e.kind, ExprKind::Opaque(text, _) if &**text == "pc"))
+    });
     found
 }
 

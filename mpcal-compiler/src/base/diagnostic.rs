@@ -67,12 +67,18 @@ impl Diagnostic {
     /// Creates an error at `span`. `code` must have an [explanation](crate::explain::EXPLANATIONS).
     #[must_use]
     pub fn error(code: &'static str, span: Span, message: impl Into<String>) -> Self {
-        debug_assert!(crate::base::explain::find(code).is_some(), "the code `{code}` is missing from `EXPLANATIONS`");
+        debug_assert!(
+            crate::base::explain::find(code).is_some(),
+            "the code `{code}` is missing from `EXPLANATIONS`"
+        );
         Self {
             code,
             severity: Severity::Error,
             message: message.into(),
-            primary: Annotation { span, text: String::new() },
+            primary: Annotation {
+                span,
+                text: String::new(),
+            },
             further: Vec::new(),
             help: None,
             fix: None,
@@ -82,7 +88,10 @@ impl Diagnostic {
     /// Creates a warning at `span`. `code` must have an [explanation](crate::explain::EXPLANATIONS).
     #[must_use]
     pub fn warning(code: &'static str, span: Span, message: impl Into<String>) -> Self {
-        Self { severity: Severity::Warning, ..Self::error(code, span, message) }
+        Self {
+            severity: Severity::Warning,
+            ..Self::error(code, span, message)
+        }
     }
 
     /// Sets the text shown beside the primary span, which explains why the source there is wrong.
@@ -95,7 +104,10 @@ impl Diagnostic {
     /// Adds a related span, with an explanatory text to show beside it.
     #[must_use]
     pub fn and(mut self, span: Span, text: impl Into<String>) -> Self {
-        self.further.push(Annotation { span, text: text.into() });
+        self.further.push(Annotation {
+            span,
+            text: text.into(),
+        });
         self
     }
 
@@ -109,7 +121,10 @@ impl Diagnostic {
     /// Attaches a quick fix that replaces the text at `span` with `text`.
     #[must_use]
     pub fn fix(mut self, span: Span, text: impl Into<String>) -> Self {
-        self.fix = Some(Fix { span, text: text.into() });
+        self.fix = Some(Fix {
+            span,
+            text: text.into(),
+        });
         self
     }
 
@@ -175,7 +190,10 @@ impl Diagnostics {
     /// Returns the errors, in the order in which they were reported.
     #[must_use]
     pub fn errors(&self) -> Vec<&Diagnostic> {
-        self.list.iter().filter(|d| d.severity == Severity::Error).collect()
+        self.list
+            .iter()
+            .filter(|d| d.severity == Severity::Error)
+            .collect()
     }
 
     /// Returns all diagnostics, sorted by their primary spans.
@@ -189,7 +207,8 @@ impl Diagnostics {
     pub(crate) fn remove_superseded(&mut self, general: &[&str]) {
         let specific = self.list.iter().filter(|d| !general.contains(&d.code));
         let starts: Vec<_> = specific.map(|d| d.primary.span.start).collect();
-        self.list.retain(|d| !general.contains(&d.code) || !starts.contains(&d.primary.span.start));
+        self.list
+            .retain(|d| !general.contains(&d.code) || !starts.contains(&d.primary.span.start));
     }
 
     /// Returns the number of diagnostics.
@@ -210,8 +229,17 @@ pub fn nearest<'n>(name: &str, known: impl IntoIterator<Item = &'n str>) -> Opti
         let edits = distance(&name.to_lowercase(), &k.to_lowercase());
         edits <= limit && edits < name.chars().count().max(k.chars().count())
     };
-    let order = |k: &&'n str| (distance(&name.to_lowercase(), &k.to_lowercase()), distance(name, k));
-    known.into_iter().filter(|k| *k != name).filter(near).min_by_key(order)
+    let order = |k: &&'n str| {
+        (
+            distance(&name.to_lowercase(), &k.to_lowercase()),
+            distance(name, k),
+        )
+    };
+    known
+        .into_iter()
+        .filter(|k| *k != name)
+        .filter(near)
+        .min_by_key(order)
 }
 
 /// Returns the optimal string alignment distance: the number of insertions, deletions, substitutions and transpositions
@@ -228,7 +256,9 @@ fn distance(a: &str, b: &str) -> usize {
     for i in 1..=a.len() {
         for j in 1..=b.len() {
             let cost = usize::from(a[i - 1] != b[j - 1]);
-            let mut best = (rows[i - 1][j] + 1).min(rows[i][j - 1] + 1).min(rows[i - 1][j - 1] + cost);
+            let mut best = (rows[i - 1][j] + 1)
+                .min(rows[i][j - 1] + 1)
+                .min(rows[i - 1][j - 1] + cost);
             if i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1] {
                 best = best.min(rows[i - 2][j - 2] + 1);
             }

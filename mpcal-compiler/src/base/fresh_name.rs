@@ -9,7 +9,11 @@ pub(crate) fn fresh_name(name: &str, is_free: impl FnMut(&str) -> bool) -> Strin
 ///
 /// `taken_count` is the number of leading candidates (`name`, `name2`, …) that are known to be taken and are skipped.
 /// The call increments it for each further candidate that turns out to be taken.
-pub(crate) fn fresh_name_after(name: &str, taken_count: &mut usize, is_free: impl FnMut(&str) -> bool) -> String {
+pub(crate) fn fresh_name_after(
+    name: &str,
+    taken_count: &mut usize,
+    is_free: impl FnMut(&str) -> bool,
+) -> String {
     first_free(name, "", taken_count, is_free)
 }
 
@@ -19,10 +23,18 @@ pub(crate) fn fresh_snake_name(name: &str, is_free: impl FnMut(&str) -> bool) ->
     first_free(name, "_", &mut 0, is_free)
 }
 
-fn first_free(name: &str, separator: &str, taken_count: &mut usize, mut is_free: impl FnMut(&str) -> bool) -> String {
+fn first_free(
+    name: &str,
+    separator: &str,
+    taken_count: &mut usize,
+    mut is_free: impl FnMut(&str) -> bool,
+) -> String {
     loop {
-        let candidate =
-            if *taken_count == 0 { name.to_owned() } else { format!("{name}{separator}{}", *taken_count + 1) };
+        let candidate = if *taken_count == 0 {
+            name.to_owned()
+        } else {
+            format!("{name}{separator}{}", *taken_count + 1)
+        };
         if is_free(&candidate) {
             return candidate;
         }

@@ -10,8 +10,15 @@ use crate::base::source::{SourcePart, Sources, Span};
 /// Renders diagnostics with excerpts of the source. If `styled` is `true`, the text includes ANSI colours.
 #[must_use]
 pub fn render(sources: &Sources, diagnostics: &[Diagnostic], styled: bool) -> String {
-    let renderer = if styled { Renderer::styled() } else { Renderer::plain() };
-    let parts: Vec<String> = diagnostics.iter().map(|d| render_diagnostic(&renderer, sources, d)).collect();
+    let renderer = if styled {
+        Renderer::styled()
+    } else {
+        Renderer::plain()
+    };
+    let parts: Vec<String> = diagnostics
+        .iter()
+        .map(|d| render_diagnostic(&renderer, sources, d))
+        .collect();
     parts.join("\n\n")
 }
 
@@ -22,19 +29,35 @@ fn render_diagnostic(renderer: &Renderer, sources: &Sources, d: &Diagnostic) -> 
         Severity::Warning => Level::WARNING,
     };
     let primary = AnnotationKind::Primary.span(range(sources, d.primary.span));
-    let primary = if d.primary.text.is_empty() { primary } else { primary.label(&d.primary.text[..]) };
+    let primary = if d.primary.text.is_empty() {
+        primary
+    } else {
+        primary.label(&d.primary.text[..])
+    };
     let mut main = snippet(sources, d.primary.span).annotation(primary);
     let place = |span: Span| {
         let source = sources.file(span);
-        (std::ptr::from_ref(source), source.part(source.origin(span).start))
+        (
+            std::ptr::from_ref(source),
+            source.part(source.origin(span).start),
+        )
     };
-    let (here, elsewhere): (Vec<_>, Vec<_>) = d.further.iter().partition(|a| place(a.span) == place(d.primary.span));
+    let (here, elsewhere): (Vec<_>, Vec<_>) = d
+        .further
+        .iter()
+        .partition(|a| place(a.span) == place(d.primary.span));
     for a in here {
-        main = main.annotation(AnnotationKind::Context.span(range(sources, a.span)).label(&a.text[..]));
+        main = main.annotation(
+            AnnotationKind::Context
+                .span(range(sources, a.span))
+                .label(&a.text[..]),
+        );
     }
     let mut group: Group<'_> = level.primary_title(&d.message[..]).id(d.code).element(main);
     for a in elsewhere {
-        let annotation = AnnotationKind::Context.span(range(sources, a.span)).label(&a.text[..]);
+        let annotation = AnnotationKind::Context
+            .span(range(sources, a.span))
+            .label(&a.text[..]);
         group = group.element(snippet(sources, a.span).annotation(annotation));
     }
     if let Some(help) = &d.help {
@@ -47,8 +70,15 @@ fn render_diagnostic(renderer: &Renderer, sources: &Sources, d: &Diagnostic) -> 
 fn snippet(sources: &Sources, span: Span) -> Snippet<'_, Annotation<'_>> {
     let source = sources.file(span);
     let SourcePart { bytes, first_line } = source.part(source.origin(span).start);
-    let path = if first_line.is_some() { source.path.clone() } else { format!("the translation of {}", source.path) };
-    Snippet::source(&source.text[bytes]).line_start(first_line.unwrap_or(1)).path(path).fold(true)
+    let path = if first_line.is_some() {
+        source.path.clone()
+    } else {
+        format!("the translation of {}", source.path)
+    };
+    Snippet::source(&source.text[bytes])
+        .line_start(first_line.unwrap_or(1))
+        .path(path)
+        .fold(true)
 }
 
 /// Returns the bytes of `span` within its [`snippet`].

@@ -28,7 +28,10 @@ impl Span {
     /// Returns the smallest span that contains both `self` and `other`.
     #[must_use]
     pub fn to(self, other: Span) -> Span {
-        Span { start: self.start.min(other.start), end: self.end.max(other.end) }
+        Span {
+            start: self.start.min(other.start),
+            end: self.end.max(other.end),
+        }
     }
 }
 
@@ -86,8 +89,13 @@ impl Source {
     /// a line feed (LF). The callback `keeps_returns` sees the unmodified source, and can prevent the replacement by
     /// returning `true`.
     pub(crate) fn from_text(path: String, text: String, keeps_returns: fn(&Self) -> bool) -> Self {
-        let ends = text.match_indices(['\n', '\r']).map(|(at, _)| at).filter(|at| !text[*at..].starts_with("\r\n"));
-        let line_starts = std::iter::once(0).chain(ends.map(|at| at as u32 + 1)).collect();
+        let ends = text
+            .match_indices(['\n', '\r'])
+            .map(|(at, _)| at)
+            .filter(|at| !text[*at..].starts_with("\r\n"));
+        let line_starts = std::iter::once(0)
+            .chain(ends.map(|at| at as u32 + 1))
+            .collect();
         let source = Self {
             path,
             text,
@@ -99,20 +107,29 @@ impl Source {
             mappings: Vec::new(),
         };
         match encoding::replace_lone_returns(&source.text) {
-            Some(text) if !keeps_returns(&source) => {
-                Self { text, original: Some(source.text.into_bytes().into()), ..source }
-            }
+            Some(text) if !keeps_returns(&source) => Self {
+                text,
+                original: Some(source.text.into_bytes().into()),
+                ..source
+            },
             Some(_) | None => source,
         }
     }
 
     /// Creates a source file from raw bytes. Decodes `bytes` to text, and passes that text to the constructor
     /// `from_text`. The result also remembers the original bytes.
-    pub(crate) fn from_bytes(bytes: &[u8], from_text: impl FnOnce(String) -> Self) -> Result<Self, DecodeError> {
+    pub(crate) fn from_bytes(
+        bytes: &[u8],
+        from_text: impl FnOnce(String) -> Self,
+    ) -> Result<Self, DecodeError> {
         let (text, legacy) = encoding::decode(bytes)?;
         let source = from_text(text);
         let original = (source.text.as_bytes() != bytes).then(|| bytes.into());
-        Ok(Self { original, legacy, ..source })
+        Ok(Self {
+            original,
+            legacy,
+            ..source
+        })
     }
 
     /// Returns the bytes that the source was created from.
@@ -141,14 +158,24 @@ impl Source {
     /// Returns the spans of the characters that were not valid UTF-8 in the file and were read as Windows-1252, in
     /// order.
     pub(crate) fn legacy_characters(&self) -> impl Iterator<Item = Span> + '_ {
-        let length = |at: usize| self.text.get(at..).and_then(|rest| rest.chars().next()).map_or(0, char::len_utf8);
-        self.legacy.iter().map(move |at| self.span(*at..at + length(*at)))
+        let length = |at: usize| {
+            self.text
+                .get(at..)
+                .and_then(|rest| rest.chars().next())
+                .map_or(0, char::len_utf8)
+        };
+        self.legacy
+            .iter()
+            .map(move |at| self.span(*at..at + length(*at)))
     }
 
     /// Converts a range of byte offsets in this file's text to a span.
     #[must_use]
     pub fn span(&self, bytes: Range<usize>) -> Span {
-        Span { start: self.base + bytes.start as u32, end: self.base + bytes.end as u32 }
+        Span {
+            start: self.base + bytes.start as u32,
+            end: self.base + bytes.end as u32,
+        }
     }
 
     /// Returns the empty span at the end of the file.
@@ -187,14 +214,24 @@ impl Source {
         let text = self.text[range.clone()].trim_end();
         let start = range.start + (text.len() - text.trim_start().len());
         let line_start = self.text[..start].rfind('\n').map_or(0, |n| n + 1);
-        let before = expand_tabs(&self.text[line_start..start], 0).chars().count();
+        let before = expand_tabs(&self.text[line_start..start], 0)
+            .chars()
+            .count();
         let first = expand_tabs(text.trim_start().lines().next().unwrap_or(""), before);
         let others = text.trim_start().lines().skip(1).map(|line| {
             let line = expand_tabs(line, 0);
-            (line.len() - line.trim_start().len(), line.trim_start().to_owned())
+            (
+                line.len() - line.trim_start().len(),
+                line.trim_start().to_owned(),
+            )
         });
         let lines: Vec<(usize, String)> = std::iter::once((before, first)).chain(others).collect();
-        let margin = lines.iter().filter(|(_, line)| !line.is_empty()).map(|(column, _)| *column).min().unwrap_or(0);
+        let margin = lines
+            .iter()
+            .filter(|(_, line)| !line.is_empty())
+            .map(|(column, _)| *column)
+            .min()
+            .unwrap_or(0);
         let shifted = lines.iter().map(|(column, line)| match line.is_empty() {
             true => String::new(),
             false => format!("{}{line}", " ".repeat(column - margin)),
@@ -217,9 +254,11 @@ impl Source {
         let end = self.range(Span { start: at, end: at }).start;
         let before = &self.text[(self.line_starts[line] as usize).min(end)..end];
         match self.generated {
-            Some(GeneratedLines { first, count, replaced_count }) if line >= first + count => {
-                (line - count + replaced_count, before)
-            }
+            Some(GeneratedLines {
+                first,
+                count,
+                replaced_count,
+            }) if line >= first + count => (line - count + replaced_count, before),
             Some(GeneratedLines { first, .. }) if line >= first => (first, ""),
             Some(_) | None => (line, before),
         }
@@ -227,12 +266,18 @@ impl Source {
 
     /// Returns the line of `text` that has a position, counted from 0.
     fn line_index(&self, at: u32) -> usize {
-        self.line_starts.partition_point(|s| *s + self.base <= at).saturating_sub(1)
+        self.line_starts
+            .partition_point(|s| *s + self.base <= at)
+            .saturating_sub(1)
     }
 
     /// Returns the part of the text that has a position.
     pub(crate) fn part(&self, at: u32) -> SourcePart {
-        let start = |line: usize| self.line_starts.get(line).map_or(self.text.len(), |start| *start as usize);
+        let start = |line: usize| {
+            self.line_starts
+                .get(line)
+                .map_or(self.text.len(), |start| *start as usize)
+        };
         let (line, end) = (self.line_index(at), self.text.len());
         let (bytes, first_line) = match self.generated {
             None => (0..end, Some(1)),
@@ -240,9 +285,11 @@ impl Source {
             Some(GeneratedLines { first, count, .. }) if line < first + count => {
                 (start(first)..start(first + count), None)
             }
-            Some(GeneratedLines { first, count, replaced_count }) => {
-                (start(first + count)..end, Some(first + replaced_count + 1))
-            }
+            Some(GeneratedLines {
+                first,
+                count,
+                replaced_count,
+            }) => (start(first + count)..end, Some(first + replaced_count + 1)),
         };
         SourcePart { bytes, first_line }
     }
@@ -251,11 +298,25 @@ impl Source {
     /// `original`. Everything between the first and the last line that differ counts as generated.
     #[cfg(feature = "interpret")]
     pub(crate) fn generated_from(mut self, original: &Self) -> Self {
-        let (new, old): (Vec<_>, Vec<_>) = (self.text.lines().collect(), original.text.lines().collect());
-        let first = new.iter().zip(&old).take_while(|(new, old)| new == old).count();
+        let (new, old): (Vec<_>, Vec<_>) =
+            (self.text.lines().collect(), original.text.lines().collect());
+        let first = new
+            .iter()
+            .zip(&old)
+            .take_while(|(new, old)| new == old)
+            .count();
         let (new, old) = (&new[first..], &old[first..]);
-        let shared = new.iter().rev().zip(old.iter().rev()).take_while(|(new, old)| new == old).count();
-        let generated = GeneratedLines { first, count: new.len() - shared, replaced_count: old.len() - shared };
+        let shared = new
+            .iter()
+            .rev()
+            .zip(old.iter().rev())
+            .take_while(|(new, old)| new == old)
+            .count();
+        let generated = GeneratedLines {
+            first,
+            count: new.len() - shared,
+            replaced_count: old.len() - shared,
+        };
         self.generated = (new != old).then_some(generated);
         self
     }
@@ -287,9 +348,16 @@ impl Source {
     /// the start of the character.
     #[must_use]
     pub fn from_utf16(&self, line: usize, column: usize) -> u32 {
-        let Some(start) = self.line_starts.get(line).map(|start| *start as usize) else { return self.end().start };
-        let end = self.line_starts.get(line + 1).map_or(self.text.len(), |next| *next as usize);
-        let text = self.text[start..end].trim_end_matches('\n').trim_end_matches('\r');
+        let Some(start) = self.line_starts.get(line).map(|start| *start as usize) else {
+            return self.end().start;
+        };
+        let end = self
+            .line_starts
+            .get(line + 1)
+            .map_or(self.text.len(), |next| *next as usize);
+        let text = self.text[start..end]
+            .trim_end_matches('\n')
+            .trim_end_matches('\r');
         let mut units = 0;
         let past = text.char_indices().find(|(_, c)| {
             units += c.len_utf16();
@@ -349,8 +417,13 @@ impl Sources {
 
     /// Appends a file and returns it, or returns `None` if the total size would reach [`MAX_BYTES`].
     pub fn add(&mut self, mut file: Source) -> Option<&Source> {
-        let last = self.files.last().map_or(0, |f| f.base as usize + f.text.len() + 1);
-        file.base = u32::try_from(last).ok().filter(|_| last + file.text.len() < MAX_BYTES)?;
+        let last = self
+            .files
+            .last()
+            .map_or(0, |f| f.base as usize + f.text.len() + 1);
+        file.base = u32::try_from(last)
+            .ok()
+            .filter(|_| last + file.text.len() < MAX_BYTES)?;
         self.files.push(file);
         self.files.last()
     }
@@ -381,6 +454,9 @@ mod tests {
             assert_eq!(source.utf16(byte), (line, column));
         }
         // Past the end of a line, inside a character, and past the end of the text.
-        assert_eq!([(0, 9), (1, 1), (7, 0)].map(|(line, column)| source.from_utf16(line, column)), [1, 3, 12]);
+        assert_eq!(
+            [(0, 9), (1, 1), (7, 0)].map(|(line, column)| source.from_utf16(line, column)),
+            [1, 3, 12]
+        );
     }
 }

@@ -30,7 +30,9 @@ impl Hasher {
     }
 
     fn bytes(&mut self, bytes: &[u8]) {
-        self.0 = bytes.iter().fold(self.0, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3));
+        self.0 = bytes.iter().fold(self.0, |hash, byte| {
+            (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3)
+        });
     }
 }
 
@@ -57,7 +59,11 @@ pub(crate) trait HashEncoder: Sized {
         self
     }
 
-    fn list<'t, T>(&mut self, items: &'t [T], each: impl for<'e> Fn(&'e mut Self, &'t T) -> &'e mut Self) -> &mut Self {
+    fn list<'t, T>(
+        &mut self,
+        items: &'t [T],
+        each: impl for<'e> Fn(&'e mut Self, &'t T) -> &'e mut Self,
+    ) -> &mut Self {
         items.iter().fold(self.count(items.len()), each)
     }
 }

@@ -12,8 +12,15 @@ pub fn with_stack<T: Send>(work: impl FnOnce() -> T + Send) -> T {
         let work = work.lock().ok().and_then(|mut slot| slot.take());
         work.expect("the closure runs only once")()
     };
-    std::thread::scope(|scope| match std::thread::Builder::new().stack_size(128 << 20).spawn_scoped(scope, run) {
-        Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
-        Err(_) => run(),
+    std::thread::scope(|scope| {
+        match std::thread::Builder::new()
+            .stack_size(128 << 20)
+            .spawn_scoped(scope, run)
+        {
+            Ok(thread) => thread
+                .join()
+                .unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+            Err(_) => run(),
+        }
     })
 }

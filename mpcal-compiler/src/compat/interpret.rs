@@ -103,7 +103,12 @@ impl Program {
     /// The former name of [`Self::successful_transitions`].
     #[deprecated(note = "renamed to `successful_transitions`")]
     #[must_use]
-    pub fn sound_ways(&self, globals: &[Value], process: &Process, max_paths: usize) -> (Vec<Transition>, bool) {
+    pub fn sound_ways(
+        &self,
+        globals: &[Value],
+        process: &Process,
+        max_paths: usize,
+    ) -> (Vec<Transition>, bool) {
         self.successful_transitions(globals, process, max_paths)
     }
 

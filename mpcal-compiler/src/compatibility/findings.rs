@@ -16,7 +16,9 @@ const STOP_ALL: &str = "stop all nodes for the upgrade";
 impl Finding {
     /// Creates a finding about the declaration of `item`.
     fn new(item: &Item, version: Version, impact: Impact, message: String) -> Self {
-        let Item { area, name, span, .. } = item;
+        let Item {
+            area, name, span, ..
+        } = item;
         Self {
             area: *area,
             impact,
@@ -30,67 +32,134 @@ impl Finding {
     }
 
     fn help(self, help: impl Into<String>) -> Self {
-        Self { help: Some(help.into()), ..self }
+        Self {
+            help: Some(help.into()),
+            ..self
+        }
     }
 
     /// Points the finding at `span` in `version`, if there is such a span.
     fn at(self, version: Version, span: Option<Span>) -> Self {
         let Some(span) = span else { return self };
-        Self { version, span, ..self }
+        Self {
+            version,
+            span,
+            ..self
+        }
     }
 }
 
 /// Explains why nodes would refuse each other because of their constants, whose values they compare by position.
-pub(super) fn of_constants(old: &[(&Constant, Layout)], new: &[(&Constant, Layout)]) -> Option<Finding> {
+pub(super) fn of_constants(
+    old: &[(&Constant, Layout)],
+    new: &[(&Constant, Layout)],
+) -> Option<Finding> {
     let lacks = |all: &[(&Constant, Layout)], name| all.iter().all(|(own, _)| own.name != name);
     let (version, (constant, _), edit) = if new.len() > old.len() {
-        (Version::New, new.iter().find(|(own, _)| lacks(old, own.name))?, "is new")
+        (
+            Version::New,
+            new.iter().find(|(own, _)| lacks(old, own.name))?,
+            "is new",
+        )
     } else if new.len() < old.len() {
-        (Version::Old, old.iter().find(|(own, _)| lacks(new, own.name))?, "is removed")
+        (
+            Version::Old,
+            old.iter().find(|(own, _)| lacks(new, own.name))?,
+            "is removed",
+        )
     } else {
-        let is_moved = |before: &Constant, after: &Constant| before.name != after.name && !lacks(old, after.name);
-        let (before, after) = old.iter().zip(new).find(|(a, b)| a.1.hash != b.1.hash || is_moved(a.0, b.0))?;
-        (Version::New, after, if is_moved(before.0, after.0) { "has moved" } else { "has another type" })
+        let is_moved = |before: &Constant, after: &Constant| {
+            before.name != after.name && !lacks(old, after.name)
+        };
+        let (before, after) = old
+            .iter()
+            .zip(new)
+            .find(|(a, b)| a.1.hash != b.1.hash || is_moved(a.0, b.0))?;
+        (
+            Version::New,
+            after,
+            if is_moved(before.0, after.0) {
+                "has moved"
+            } else {
+                "has another type"
+            },
+        )
     };
-    let message =
-        format!("the constant `{}` {edit}, and nodes whose constants differ refuse each other", constant.name);
+    let message = format!(
+        "the constant `{}` {edit}, and nodes whose constants differ refuse each other",
+        constant.name
+    );
     let help = format!("keep the constants as they are, or list the old `MODEL_HASH` as `compatible`, or {STOP_ALL}");
     Some(of_handshake(&constant.name, message, version, constant.span).help(help))
 }
 
 /// Explains each constant whose value in the configuration has changed. That value is a generated node's default.
-pub(super) fn of_defaults(old: &[(&Constant, Layout)], new: &[(&Constant, Layout)]) -> Vec<Finding> {
-    let differs =
-        |after: &Constant| old.iter().any(|(before, _)| before.name == after.name && before.given != after.given);
+pub(super) fn of_defaults(
+    old: &[(&Constant, Layout)],
+    new: &[(&Constant, Layout)],
+) -> Vec<Finding> {
+    let differs = |after: &Constant| {
+        old.iter()
+            .any(|(before, _)| before.name == after.name && before.given != after.given)
+    };
     let explain = |Constant { name, span, .. }: &Constant| {
         let message = format!(
             "the configuration gives `{name}` another value, and nodes whose constants differ refuse each other"
         );
-        let finding = Finding { impact: Impact::Conditional, ..of_handshake(name, message, Version::New, *span) };
-        finding.help(format!("set it under `[constants]` in the cluster file, and pass `--ignore {name}`"))
+        let finding = Finding {
+            impact: Impact::Conditional,
+            ..of_handshake(name, message, Version::New, *span)
+        };
+        finding.help(format!(
+            "set it under `[constants]` in the cluster file, and pass `--ignore {name}`"
+        ))
     };
-    new.iter().map(|(constant, _)| *constant).filter(|constant| differs(constant)).map(explain).collect()
+    new.iter()
+        .map(|(constant, _)| *constant)
+        .filter(|constant| differs(constant))
+        .map(explain)
+        .collect()
 }
 
 /// Explains why nodes would refuse each other because the model, whose name is at `span`, is renamed.
 pub(super) fn of_name(old: &Model, new: &Model, span: Span) -> Option<Finding> {
-    let message =
-        format!("the model is renamed from `{}`, so its nodes do not accept those as another version", old.name);
+    let message = format!(
+        "the model is renamed from `{}`, so its nodes do not accept those as another version",
+        old.name
+    );
     let help = "keep the name, or list the old `MODEL_HASH` as `compatible`";
     (old.name != new.name).then(|| of_handshake(&new.name, message, Version::New, span).help(help))
 }
 
 fn of_handshake(name: &str, message: String, version: Version, span: Span) -> Finding {
     let (subject, path) = (name.to_owned(), name.to_owned());
-    Finding { area: Area::Wire, impact: Impact::Breaking, subject, path, message, help: None, version, span }
+    Finding {
+        area: Area::Wire,
+        impact: Impact::Breaking,
+        subject,
+        path,
+        message,
+        help: None,
+        version,
+        span,
+    }
 }
 
 /// Explains an item that only the new version has.
 pub(super) fn of_added(new: &Item) -> Finding {
     let message = match (new.area, new.role) {
-        (Area::Wire, _) => format!("`{}` is new, so only upgraded nodes receive its messages", new.name),
-        (Area::Storage, Role::Messages(_)) => format!("`{}` is newly stored, and starts without messages", new.name),
-        (Area::Storage, _) => format!("`{}` is newly stored, and starts with its initial value", new.name),
+        (Area::Wire, _) => format!(
+            "`{}` is new, so only upgraded nodes receive its messages",
+            new.name
+        ),
+        (Area::Storage, Role::Messages(_)) => format!(
+            "`{}` is newly stored, and starts without messages",
+            new.name
+        ),
+        (Area::Storage, _) => format!(
+            "`{}` is newly stored, and starts with its initial value",
+            new.name
+        ),
     };
     Finding::new(new, Version::New, Impact::Safe, message)
 }
@@ -98,22 +167,45 @@ pub(super) fn of_added(new: &Item) -> Finding {
 /// Explains an item that only the old version has. `added` are the items that only the version `model` has.
 pub(super) fn of_removed(old: &Item, added: &[&Item], model: &Model) -> Finding {
     let (name, own) = (&old.name, old.name.rsplit('.').next().unwrap_or_default());
-    let hashes = |item: &Item| item.values.each_ref().map(|layout| layout.as_ref().map(|layout| layout.hash));
-    let renamed = added.iter().find(|new| (new.area, new.role) == (old.area, old.role) && hashes(new) == hashes(old));
-    let remains = match old.role {
-        Role::Archetype => model.archetypes.iter().find(|new| *new.name == *own).map(|new| new.span),
-        Role::Messages(_) | Role::Variable => model.variables.iter().find(|new| *new.name == *own).map(|new| new.span),
+    let hashes = |item: &Item| {
+        item.values
+            .each_ref()
+            .map(|layout| layout.as_ref().map(|layout| layout.hash))
     };
-    let impact = if old.is_declared { Impact::Breaking } else { Impact::Conditional };
+    let renamed = added
+        .iter()
+        .find(|new| (new.area, new.role) == (old.area, old.role) && hashes(new) == hashes(old));
+    let remains = match old.role {
+        Role::Archetype => model
+            .archetypes
+            .iter()
+            .find(|new| *new.name == *own)
+            .map(|new| new.span),
+        Role::Messages(_) | Role::Variable => model
+            .variables
+            .iter()
+            .find(|new| *new.name == *own)
+            .map(|new| new.span),
+    };
+    let impact = if old.is_declared {
+        Impact::Breaking
+    } else {
+        Impact::Conditional
+    };
     let finding = |message| Finding::new(old, Version::Old, impact, message);
     let effect = match old.area {
         Area::Wire => "no upgraded node receives the messages that old nodes send through it",
         Area::Storage => "the new version never reads its stored value",
     };
     match (renamed, remains, old.area) {
-        (Some(new), ..) => finding(format!("`{name}` seems to be renamed to `{}`, so {effect}", new.name))
-            .help(format!("keep the name `{name}`, by which the runtime finds the data"))
-            .at(Version::New, Some(new.span)),
+        (Some(new), ..) => finding(format!(
+            "`{name}` seems to be renamed to `{}`, so {effect}",
+            new.name
+        ))
+        .help(format!(
+            "keep the name `{name}`, by which the runtime finds the data"
+        ))
+        .at(Version::New, Some(new.span)),
         (None, Some(span), Area::Storage) if old.is_declared || super::declares_storage(model) => {
             let remedy = if old.role == Role::Variable || old.role == Role::Archetype {
                 "write `\\* @durable` above it"
@@ -121,64 +213,109 @@ pub(super) fn of_removed(old: &Item, added: &[&Item], model: &Model) -> Finding 
                 "map it with `DurableLink`"
             };
             finding(format!("`{name}` is no longer durable, so {effect}"))
-                .help(format!("{remedy}, or pass `--ignore {name}` if the value may be lost"))
+                .help(format!(
+                    "{remedy}, or pass `--ignore {name}` if the value may be lost"
+                ))
                 .at(Version::New, Some(span))
         }
-        (None, _, Area::Wire) => finding(format!("`{name}` no longer carries messages, so {effect}"))
-            .help(format!("keep reading it until no node sends to it, or pass `--ignore {name}` if none does")),
-        (None, Some(span), Area::Storage) => {
-            finding(format!("`{name}` is no longer a plain variable of a process, so {effect}"))
-                .help(format!("pass `--ignore {name}` if the program does not store it"))
-                .at(Version::New, Some(span))
+        (None, _, Area::Wire) => {
+            finding(format!("`{name}` no longer carries messages, so {effect}")).help(format!(
+                "keep reading it until no node sends to it, or pass `--ignore {name}` if none does"
+            ))
         }
-        (None, None, Area::Storage) => finding(format!("`{name}` is removed, so {effect}"))
-            .help(format!("keep it under this name, or pass `--ignore {name}` if the value may be lost")),
+        (None, Some(span), Area::Storage) => finding(format!(
+            "`{name}` is no longer a plain variable of a process, so {effect}"
+        ))
+        .help(format!(
+            "pass `--ignore {name}` if the program does not store it"
+        ))
+        .at(Version::New, Some(span)),
+        (None, None, Area::Storage) => finding(format!("`{name}` is removed, so {effect}")).help(
+            format!("keep it under this name, or pass `--ignore {name}` if the value may be lost"),
+        ),
     }
 }
 
 /// Explains the differences between the old and the new version of an item.
 pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
-    let remedy = if old.area == Area::Wire { STOP_ALL } else { MIGRATE };
+    let remedy = if old.area == Area::Wire {
+        STOP_ALL
+    } else {
+        MIGRATE
+    };
     let breaking = |message| {
-        vec![Finding::new(new, Version::New, Impact::Breaking, message).help(format!("undo this edit, or {remedy}"))]
+        vec![Finding::new(new, Version::New, Impact::Breaking, message)
+            .help(format!("undo this edit, or {remedy}"))]
     };
     let name = &new.name;
     if old.indices.len() != new.indices.len() {
-        return breaking(format!("`{name}` has {} `[_]` instead of {}", new.indices.len(), old.indices.len()));
+        return breaking(format!(
+            "`{name}` has {} `[_]` instead of {}",
+            new.indices.len(),
+            old.indices.len()
+        ));
     }
     if old.is_declared && new.is_declared && old.is_divided != new.is_divided {
-        let (before, after) = if old.is_divided { ("by entry", "as one value") } else { ("as one value", "by entry") };
-        let message = format!("`{name}` was stored {before} and is now stored {after}, so the node refuses to start");
+        let (before, after) = if old.is_divided {
+            ("by entry", "as one value")
+        } else {
+            ("as one value", "by entry")
+        };
+        let message = format!(
+            "`{name}` was stored {before} and is now stored {after}, so the node refuses to start"
+        );
         let help =
             "undo the change of its indices: a variable is stored by entry only while all are fixed, like `self`";
         return vec![Finding::new(new, Version::New, Impact::Breaking, message).help(help)];
     }
     match (old.role, new.role) {
-        (Role::Messages(Some(before)), Role::Messages(Some(after))) if delivery(before) != delivery(after) => {
+        (Role::Messages(Some(before)), Role::Messages(Some(after)))
+            if delivery(before) != delivery(after) =>
+        {
             let (before, after) = (before.name(), after.name());
             return breaking(format!(
                 "`{name}` changes from `{before}` to `{after}`, and nodes must agree on the delivery"
             ));
         }
         (Role::Messages(_), Role::Messages(_)) => {}
-        (before, after) if before != after => return breaking(format!("`{name}` is now another kind of resource")),
+        (before, after) if before != after => {
+            return breaking(format!("`{name}` is now another kind of resource"))
+        }
         _ => {}
     }
     let entry = format!("{name}{}", "[_]".repeat(new.indices.len()));
-    let filler = if matches!(new.role, Role::Messages(_)) { Filler::Nothing } else { Filler::Initial };
-    let keys = old.indices.iter().zip(&new.indices).map(|both| (both, format!("{name}[key]"), Filler::Nothing));
-    let mut values: Vec<_> =
-        old.values.iter().zip(&new.values).filter_map(|(a, b)| a.as_ref().zip(b.as_ref())).collect();
+    let filler = if matches!(new.role, Role::Messages(_)) {
+        Filler::Nothing
+    } else {
+        Filler::Initial
+    };
+    let keys = old
+        .indices
+        .iter()
+        .zip(&new.indices)
+        .map(|both| (both, format!("{name}[key]"), Filler::Nothing));
+    let mut values: Vec<_> = old
+        .values
+        .iter()
+        .zip(&new.values)
+        .filter_map(|(a, b)| a.as_ref().zip(b.as_ref()))
+        .collect();
     if values.is_empty() {
         values.extend(old.values.iter().flatten().zip(new.values.iter().flatten()));
     }
     let mut found = Vec::new();
-    for ((before, after), root, filler) in keys.chain(values.into_iter().map(|both| (both, entry.clone(), filler))) {
+    for ((before, after), root, filler) in
+        keys.chain(values.into_iter().map(|both| (both, entry.clone(), filler)))
+    {
         let mut add = |finding: Finding, path: &str| {
-            let finding = Finding { path: format!("{root}{path}"), ..finding };
+            let finding = Finding {
+                path: format!("{root}{path}"),
+                ..finding
+            };
             // Both directions of the wire meet the same edit, and may reach it through different variants.
             let is_same = |known: &Finding| {
-                known.message == finding.message && (known.path == finding.path || known.span == finding.span)
+                known.message == finding.message
+                    && (known.path == finding.path || known.span == finding.span)
             };
             if !found.iter().any(is_same) {
                 found.push(finding);
@@ -190,9 +327,15 @@ pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
             }
             continue;
         }
-        for (writer, reader, sender) in [(before, after, Version::Old), (after, before, Version::New)] {
-            for Difference { path, kind } in differences(writer, reader, Filler::Nothing, Rules::Wire) {
-                sent(new, kind, sender).into_iter().for_each(|finding| add(finding, &path));
+        for (writer, reader, sender) in
+            [(before, after, Version::Old), (after, before, Version::New)]
+        {
+            for Difference { path, kind } in
+                differences(writer, reader, Filler::Nothing, Rules::Wire)
+            {
+                sent(new, kind, sender)
+                    .into_iter()
+                    .for_each(|finding| add(finding, &path));
             }
         }
     }
@@ -212,10 +355,13 @@ fn delivery(link: Standard) -> Standard {
 fn stored(item: &Item, kind: DifferenceKind, path: &str) -> Finding {
     let finding = |impact, message| Finding::new(item, Version::New, impact, message);
     // The fields of an archetype's state, and of its stack frames, are variables.
-    let is_frame = path
-        .strip_prefix(".stack[_]")
-        .is_some_and(|rest| rest.rsplit(')').next().is_some_and(|end| end.matches('.').count() == 1));
-    let is_variable = item.role == Role::Archetype && (is_frame || path.matches(['.', '[', '{']).count() == 1);
+    let is_frame = path.strip_prefix(".stack[_]").is_some_and(|rest| {
+        rest.rsplit(')')
+            .next()
+            .is_some_and(|end| end.matches('.').count() == 1)
+    });
+    let is_variable =
+        item.role == Role::Archetype && (is_frame || path.matches(['.', '[', '{']).count() == 1);
     let noun = if is_variable { "variable" } else { "field" };
     match kind {
         DifferenceKind::MissingField(field, filler) => {
@@ -291,8 +437,18 @@ fn stored(item: &Item, kind: DifferenceKind, path: &str) -> Finding {
 /// Returns `None` if the opposite direction explains it.
 fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
     let finding = |impact, message| Finding::new(item, Version::New, impact, message);
-    let receiver = if sender == Version::Old { Version::New } else { Version::Old };
-    let age = |version| if version == Version::Old { "old" } else { "new" };
+    let receiver = if sender == Version::Old {
+        Version::New
+    } else {
+        Version::Old
+    };
+    let age = |version| {
+        if version == Version::Old {
+            "old"
+        } else {
+            "new"
+        }
+    };
     let (from, to) = (age(sender), age(receiver));
     let one_sided = |field: Field, owner| {
         let name = field.name;
@@ -363,13 +519,21 @@ fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
         }
         DifferenceKind::Ambiguous(variant) => finding(
             Impact::Breaking,
-            format!("{} from {from} nodes fits several variants of {to} nodes", variant.text()),
+            format!(
+                "{} from {from} nodes fits several variants of {to} nodes",
+                variant.text()
+            ),
         )
-        .help(format!("tell the variants apart with a field such as `kind`, or {STOP_ALL}"))
+        .help(format!(
+            "tell the variants apart with a field such as `kind`, or {STOP_ALL}"
+        ))
         .at(sender, variant.span),
         DifferenceKind::Merged(variant) => finding(
             Impact::Conditional,
-            format!("different elements or keys may become the same {} on {to} nodes", variant.text()),
+            format!(
+                "different elements or keys may become the same {} on {to} nodes",
+                variant.text()
+            ),
         )
         .help(format!("keep the variants apart, or {STOP_ALL}"))
         .at(receiver, variant.span),
@@ -383,16 +547,23 @@ fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
             finding.at(receiver, span)
         }
         DifferenceKind::Changed(..) if sender == Version::New => return None,
-        DifferenceKind::Changed(old, new, span) => {
-            finding(Impact::Breaking, format!("the type changes from {} to {}", old.text(), new.text()))
-                .help(format!("keep the old type and add a field with a default, or {STOP_ALL}"))
-                .at(Version::New, span)
-        }
+        DifferenceKind::Changed(old, new, span) => finding(
+            Impact::Breaking,
+            format!("the type changes from {} to {}", old.text(), new.text()),
+        )
+        .help(format!(
+            "keep the old type and add a field with a default, or {STOP_ALL}"
+        ))
+        .at(Version::New, span),
     })
 }
 
 fn default_help(field: &Field) -> String {
-    format!("add a default to the model, such as `\\* @default: {} = {};`", field.name, example(&field.layout))
+    format!(
+        "add a default to the model, such as `\\* @default: {} = {};`",
+        field.name,
+        example(&field.layout)
+    )
 }
 
 /// Returns a literal of the given layout, or `...` if there is no obvious one.
@@ -405,6 +576,9 @@ fn example(layout: &Layout) -> String {
         LayoutKind::Seq(_) | LayoutKind::Function(..) => "<<>>".to_owned(),
         LayoutKind::Set(_) => "{}".to_owned(),
         LayoutKind::OneOf(variants) => variants.first().map_or_else(|| "...".to_owned(), example),
-        LayoutKind::Model | LayoutKind::Opaque(_) | LayoutKind::Tuple(_) | LayoutKind::Record(_) => "...".to_owned(),
+        LayoutKind::Model
+        | LayoutKind::Opaque(_)
+        | LayoutKind::Tuple(_)
+        | LayoutKind::Record(_) => "...".to_owned(),
     }
 }

@@ -41,7 +41,10 @@ pub(super) enum Role {
 pub(super) fn declares_storage(model: &Model) -> bool {
     !model.imports.is_empty()
         || model.variables.iter().any(|variable| variable.is_durable)
-        || model.archetypes.iter().any(|archetype| archetype.is_durable)
+        || model
+            .archetypes
+            .iter()
+            .any(|archetype| archetype.is_durable)
 }
 
 /// Returns everything that the nodes of a model send or store, or may do so.
@@ -64,20 +67,41 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
             }
         };
         if archetype.is_durable || scope.durable.iter().any(|name| **name == *archetype.name) {
-            all.push(own(archetype.name.to_string(), archetype.span, Role::Archetype, layouts.of_archetype(n)));
+            all.push(own(
+                archetype.name.to_string(),
+                archetype.span,
+                Role::Archetype,
+                layouts.of_archetype(n),
+            ));
         } else {
-            for local in archetype.locals.iter().filter(|local| model.variable(**local).is_durable) {
+            for local in archetype
+                .locals
+                .iter()
+                .filter(|local| model.variable(**local).is_durable)
+            {
                 let (variable, layout) = (model.variable(*local), layouts.of_variable(*local));
-                all.push(own(format!("{}.{}", archetype.name, variable.name), variable.span, Role::Variable, layout));
+                all.push(own(
+                    format!("{}.{}", archetype.name, variable.name),
+                    variable.span,
+                    Role::Variable,
+                    layout,
+                ));
             }
         }
         for at in 0..archetype.parameters.len() {
             for item in parameter_items(typed, layouts, n, at) {
-                match all.iter_mut().find(|known| known.area == item.area && known.keys[0] == item.keys[0]) {
+                match all
+                    .iter_mut()
+                    .find(|known| known.area == item.area && known.keys[0] == item.keys[0])
+                {
                     Some(known) => {
                         known.keys.extend(item.keys);
                         known.is_divided &= item.is_divided;
-                        known.values.iter_mut().zip(item.values).for_each(|(own, other)| *own = own.take().or(other));
+                        known
+                            .values
+                            .iter_mut()
+                            .zip(item.values)
+                            .for_each(|(own, other)| *own = own.take().or(other));
                     }
                     None => all.push(item),
                 }
@@ -89,28 +113,59 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
 
 /// Returns the items behind the parameter `at` of archetype `n`, for each process that runs the archetype.
 fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usize) -> Vec<Item> {
-    let TypedModel { model, normal, types } = typed;
+    let TypedModel {
+        model,
+        normal,
+        types,
+    } = typed;
     let (archetype, mut found) = (&model.archetypes[n], Vec::new());
     let parameter = archetype.parameters[at];
-    let Some(sides) = types.refs.get(&parameter) else { return found };
+    let Some(sides) = types.refs.get(&parameter) else {
+        return found;
+    };
     let usage = ParameterUse::of(model, normal, ArchetypeId(n as u32), parameter);
     let qualified = format!("{}.{}", archetype.name, model.variable(parameter).name);
     let item = |area, role: Role, is_declared, variable: VariableId, via: &str| {
         let declaration = model.variable(variable);
-        let name =
-            if declaration.kind == VariableKind::Global { declaration.name.to_string() } else { qualified.clone() };
-        let values = [(usage.is_written, &sides.write), (usage.is_read, &sides.read)]
-            .map(|(is_used, t)| (is_used || role != Role::Messages(None)).then(|| layouts.of(t)));
-        let is_divided = role == Role::Variable && sides.indices.len() == 1 && usage.has_fixed_entries;
+        let name = if declaration.kind == VariableKind::Global {
+            declaration.name.to_string()
+        } else {
+            qualified.clone()
+        };
+        let values = [
+            (usage.is_written, &sides.write),
+            (usage.is_read, &sides.read),
+        ]
+        .map(|(is_used, t)| (is_used || role != Role::Messages(None)).then(|| layouts.of(t)));
+        let is_divided =
+            role == Role::Variable && sides.indices.len() == 1 && usage.has_fixed_entries;
         // A generated deployment identifies a resource by its variable. A hand-written program may use any name.
         let keys = match is_declared {
             true => vec![name.clone()],
             false => vec![format!("{name} via {via}"), qualified.clone(), name.clone()],
         };
-        let indices = sides.indices.iter().map(|index| layouts.of(index)).collect();
-        Item { area, name, keys, span: declaration.span, role, is_declared, indices, values, is_divided }
+        let indices = sides
+            .indices
+            .iter()
+            .map(|index| layouts.of(index))
+            .collect();
+        Item {
+            area,
+            name,
+            keys,
+            span: declaration.span,
+            role,
+            is_declared,
+            indices,
+            values,
+            is_divided,
+        }
     };
-    let mut instances: Vec<_> = model.processes.iter().filter(|process| process.archetype.index() == n).collect();
+    let mut instances: Vec<_> = model
+        .processes
+        .iter()
+        .filter(|process| process.archetype.index() == n)
+        .collect();
     // A generated deployment does not run plain processes.
     instances.retain(|process| !declares_storage(model) || model.is_instance(process));
     if instances.is_empty() && !declares_storage(model) {
@@ -119,11 +174,21 @@ fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usiz
         found.push(item(Area::Storage, Role::Variable, false, parameter, ""));
     }
     for process in instances {
-        let variable = if let Argument::Ref(passed, ..) = process.arguments[at] { passed } else { parameter };
+        let variable = if let Argument::Ref(passed, ..) = process.arguments[at] {
+            passed
+        } else {
+            parameter
+        };
         let is_durable = model.variable(variable).is_durable;
         let Some(mapping) = process.mappings[at].map(|id| &model.mapping_macros[id.index()]) else {
             if is_durable || !declares_storage(model) {
-                found.push(item(Area::Storage, Role::Variable, is_durable, variable, ""));
+                found.push(item(
+                    Area::Storage,
+                    Role::Variable,
+                    is_durable,
+                    variable,
+                    "",
+                ));
             }
             continue;
         };
@@ -133,16 +198,31 @@ fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usiz
                 found.push(item(Area::Wire, role, false, variable, &mapping.name));
                 found.extend(is_durable.then(|| item(Area::Storage, role, true, variable, "")));
             }
-            Some(Standard::ReliableLink | Standard::BoundedLink | Standard::LossyLink | Standard::ReorderingLink) => {
+            Some(
+                Standard::ReliableLink
+                | Standard::BoundedLink
+                | Standard::LossyLink
+                | Standard::ReorderingLink,
+            ) => {
                 found.push(item(Area::Wire, role, true, variable, ""));
             }
             Some(Standard::DurableLink) => {
-                found.extend([Area::Wire, Area::Storage].map(|area| item(area, role, true, variable, "")));
+                found.extend(
+                    [Area::Wire, Area::Storage].map(|area| item(area, role, true, variable, "")),
+                );
             }
             // A broadcast sends the messages of its link, whose receivers read them.
             Some(Standard::Broadcast | Standard::LossyBroadcast) => {}
-            Some(Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant | Standard::Crash) => {}
-            Some(Standard::FailureDetector | Standard::Requests | Standard::Replies | Standard::Call) => {}
+            Some(
+                Standard::Timer
+                | Standard::Timeout
+                | Standard::Lease
+                | Standard::LeaseGrant
+                | Standard::Crash,
+            ) => {}
+            Some(
+                Standard::FailureDetector | Standard::Requests | Standard::Replies | Standard::Call,
+            ) => {}
         }
     }
     found

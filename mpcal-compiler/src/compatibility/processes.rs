@@ -9,16 +9,36 @@ use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::{Argument, Initial, Model, Process, Standard};
 
 /// Explains the edits of process declarations after which a generated node would not find its stored data.
-pub(super) fn findings((old, old_sources): (&Model, &Sources), (new, new_sources): (&Model, &Sources)) -> Vec<Finding> {
+pub(super) fn findings(
+    (old, old_sources): (&Model, &Sources),
+    (new, new_sources): (&Model, &Sources),
+) -> Vec<Finding> {
     let mut found = Vec::new();
-    for before in old.processes.iter().filter(|process| old.is_instance(process) && is_stored(old, process)) {
+    for before in old
+        .processes
+        .iter()
+        .filter(|process| old.is_instance(process) && is_stored(old, process))
+    {
         let name = &*before.name;
         let mut add = |message: String, help: String, version, span| {
             let (area, impact, help) = (Area::Storage, Impact::Conditional, Some(help));
             let (subject, path) = (name.to_owned(), name.to_owned());
-            found.push(Finding { area, impact, subject, path, message, help, version, span });
+            found.push(Finding {
+                area,
+                impact,
+                subject,
+                path,
+                message,
+                help,
+                version,
+                span,
+            });
         };
-        let Some(after) = new.processes.iter().find(|process| process.name == before.name) else {
+        let Some(after) = new
+            .processes
+            .iter()
+            .find(|process| process.name == before.name)
+        else {
             add(
                 format!(
                     "the process `{name}` is removed or renamed, and its node's log and its calls are named after it"
@@ -52,13 +72,20 @@ pub(super) fn findings((old, old_sources): (&Model, &Sources), (new, new_sources
 /// Returns `true` if the node of `process` has a log.
 fn is_stored(model: &Model, process: &Process) -> bool {
     let archetype = &model.archetypes[process.archetype.index()];
-    let passed = process.arguments.iter().filter_map(|argument| match argument {
-        Argument::Ref(variable, ..) => Some(variable),
-        Argument::Value(_) => None,
-    });
+    let passed = process
+        .arguments
+        .iter()
+        .filter_map(|argument| match argument {
+            Argument::Ref(variable, ..) => Some(variable),
+            Argument::Value(_) => None,
+        });
     let maps = |standard| parameters(model, process, standard).next().is_some();
     archetype.is_durable
-        || archetype.locals.iter().chain(passed).any(|variable| model.variable(*variable).is_durable)
+        || archetype
+            .locals
+            .iter()
+            .chain(passed)
+            .any(|variable| model.variable(*variable).is_durable)
         || maps(Standard::DurableLink)
         || maps(Standard::Call) && maps(Standard::Crash)
 }
@@ -68,8 +95,15 @@ fn calls<'m>(model: &'m Model, process: &'m Process) -> BTreeSet<&'m str> {
 }
 
 /// Returns the names of the parameters that `process` maps via `standard`.
-fn parameters<'m>(model: &'m Model, process: &'m Process, standard: Standard) -> impl Iterator<Item = &'m str> {
-    let all = model.archetypes[process.archetype.index()].parameters.iter().zip(&process.mappings);
+fn parameters<'m>(
+    model: &'m Model,
+    process: &'m Process,
+    standard: Standard,
+) -> impl Iterator<Item = &'m str> {
+    let all = model.archetypes[process.archetype.index()]
+        .parameters
+        .iter()
+        .zip(&process.mappings);
     all.filter(move |(_, mapping)| {
         mapping.is_some_and(|id| model.mapping_macros[id.index()].standard == Some(standard))
     })
@@ -78,11 +112,15 @@ fn parameters<'m>(model: &'m Model, process: &'m Process, standard: Standard) ->
 
 /// Returns the text, without white space, of the expression for the process's ids and of the definitions that it uses.
 fn ids(model: &Model, sources: &Sources, process: &Process) -> Vec<String> {
-    let (Initial::Value(first) | Initial::Element(first)) = &process.selves else { return Vec::new() };
+    let (Initial::Value(first) | Initial::Element(first)) = &process.selves else {
+        return Vec::new();
+    };
     let (mut texts, mut pending, mut seen) = (Vec::new(), vec![first], BTreeSet::new());
     while let Some(expression) = pending.pop() {
         texts.push(sources.slice(expression.span).split_whitespace().collect());
-        let operators = referenced_operators(expression).into_iter().filter(|id| seen.insert(id.index()));
+        let operators = referenced_operators(expression)
+            .into_iter()
+            .filter(|id| seen.insert(id.index()));
         pending.extend(operators.map(|id| &model.operators[id.index()].body));
     }
     texts

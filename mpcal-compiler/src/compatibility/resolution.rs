@@ -71,9 +71,27 @@ pub(super) enum Rules {
 
 /// Returns the differences that values of `writer` meet when they are converted to `reader`. `filler` tells whether an
 /// initial value is available.
-pub(super) fn differences(writer: &Layout, reader: &Layout, filler: Filler, rules: Rules) -> Vec<Difference> {
-    let mut resolver = Resolver { rules, visited: HashSet::new(), found: Vec::new() };
-    resolver.resolve(writer, reader, &Place { path: String::new(), filler, span: None, is_key: false });
+pub(super) fn differences(
+    writer: &Layout,
+    reader: &Layout,
+    filler: Filler,
+    rules: Rules,
+) -> Vec<Difference> {
+    let mut resolver = Resolver {
+        rules,
+        visited: HashSet::new(),
+        found: Vec::new(),
+    };
+    resolver.resolve(
+        writer,
+        reader,
+        &Place {
+            path: String::new(),
+            filler,
+            span: None,
+            is_key: false,
+        },
+    );
     resolver.found
 }
 
@@ -97,11 +115,18 @@ struct Place {
 
 impl Place {
     fn within(&self, selector: &str, filler: Filler) -> Self {
-        Self { path: format!("{}{selector}", self.path), filler, ..*self }
+        Self {
+            path: format!("{}{selector}", self.path),
+            filler,
+            ..*self
+        }
     }
 
     fn key(&self, selector: &str) -> Self {
-        Self { is_key: true, ..self.within(selector, Filler::Nothing) }
+        Self {
+            is_key: true,
+            ..self.within(selector, Filler::Nothing)
+        }
     }
 }
 
@@ -117,7 +142,10 @@ enum Fit {
 
 impl Resolver {
     fn report(&mut self, place: &Place, kind: DifferenceKind) {
-        self.found.push(Difference { path: place.path.clone(), kind });
+        self.found.push(Difference {
+            path: place.path.clone(),
+            kind,
+        });
     }
 
     fn resolve(&mut self, writer: &Layout, reader: &Layout, place: &Place) {
@@ -138,30 +166,63 @@ impl Resolver {
                 };
                 let paired: Vec<_> = reader.variants().iter().filter(is_paired).collect();
                 let is_chosen = paired.is_empty();
-                let targets = if is_chosen { self.choose(&variant, reader, place) } else { paired };
+                let targets = if is_chosen {
+                    self.choose(&variant, reader, place)
+                } else {
+                    paired
+                };
                 choices.push((variant, targets, is_chosen));
             }
         }
-        let is_wider = |variant: &Layout| reader.variants().iter().any(|other| is_wider(variant, other));
-        let is_edited = |variant: &Layout| {
-            self.rules == Rules::Storage && reader.variants().iter().any(|other| have_same_kind(variant, other))
+        let is_wider = |variant: &Layout| {
+            reader
+                .variants()
+                .iter()
+                .any(|other| is_wider(variant, other))
         };
-        if choices.iter().all(|(variant, targets, _)| targets.is_empty() && !is_wider(variant) && !is_edited(variant)) {
-            return self.report(place, DifferenceKind::Changed(writer.clone(), reader.clone(), place.span));
+        let is_edited = |variant: &Layout| {
+            self.rules == Rules::Storage
+                && reader
+                    .variants()
+                    .iter()
+                    .any(|other| have_same_kind(variant, other))
+        };
+        if choices.iter().all(|(variant, targets, _)| {
+            targets.is_empty() && !is_wider(variant) && !is_edited(variant)
+        }) {
+            return self.report(
+                place,
+                DifferenceKind::Changed(writer.clone(), reader.clone(), place.span),
+            );
         }
-        let filler = if reader.variants().len() > 1 { place.filler.weakened() } else { place.filler };
+        let filler = if reader.variants().len() > 1 {
+            place.filler.weakened()
+        } else {
+            place.filler
+        };
         let mut reached = HashSet::new();
         for (variant, targets, is_chosen) in &choices {
-            let selector = if choices.len() > 1 { selector(variant) } else { String::new() };
+            let selector = if choices.len() > 1 {
+                selector(variant)
+            } else {
+                String::new()
+            };
             match targets[..] {
                 [] if is_wider(variant) => {
-                    self.report(place, DifferenceKind::Narrowed(variant.clone(), reader.clone(), place.span));
+                    self.report(
+                        place,
+                        DifferenceKind::Narrowed(variant.clone(), reader.clone(), place.span),
+                    );
                 }
                 [] => self.report(place, DifferenceKind::UnknownVariant(variant.clone())),
-                [_, _, ..] if *is_chosen => self.report(place, DifferenceKind::Ambiguous(variant.clone())),
+                [_, _, ..] if *is_chosen => {
+                    self.report(place, DifferenceKind::Ambiguous(variant.clone()))
+                }
                 _ => {
                     for target in targets {
-                        if place.is_key && target.fields().is_some() && !reached.insert((target.hash, selector.clone()))
+                        if place.is_key
+                            && target.fields().is_some()
+                            && !reached.insert((target.hash, selector.clone()))
                         {
                             self.report(place, DifferenceKind::Merged((*target).clone()));
                         }
@@ -174,18 +235,32 @@ impl Resolver {
 
     /// Returns the variants of `reader` that match `variant` best. There are several only if the choice is ambiguous.
     fn choose<'r>(&self, variant: &Layout, reader: &'r Layout, place: &Place) -> Vec<&'r Layout> {
-        let fits = reader.variants().iter().filter_map(|other| Some((self.fit(variant, other, place)?, other)));
+        let fits = reader
+            .variants()
+            .iter()
+            .filter_map(|other| Some((self.fit(variant, other, place)?, other)));
         let fits: Vec<_> = fits.collect();
         let best = fits.iter().map(|(fit, _)| *fit).min();
-        let chosen = fits.into_iter().filter(|(fit, _)| Some(*fit) == best).map(|(_, other)| other);
-        chosen.take(if best == Some(Fit::Defaulted) { usize::MAX } else { 1 }).collect()
+        let chosen = fits
+            .into_iter()
+            .filter(|(fit, _)| Some(*fit) == best)
+            .map(|(_, other)| other);
+        chosen
+            .take(if best == Some(Fit::Defaulted) {
+                usize::MAX
+            } else {
+                1
+            })
+            .collect()
     }
 
     fn fit(&self, writer: &Layout, reader: &Layout, place: &Place) -> Option<Fit> {
         use LayoutKind::{Constant, Function, Model, Record, Seq, Set, Str, Tuple, Value};
         match (&*writer.kind, &*reader.kind) {
             _ if writer.hash == reader.hash => Some(Fit::Exact),
-            (_, Value) | (Constant(Tag::Str(_)), Str) | (Constant(Tag::Model(_)), Model) => Some(Fit::Exact),
+            (_, Value) | (Constant(Tag::Str(_)), Str) | (Constant(Tag::Model(_)), Model) => {
+                Some(Fit::Exact)
+            }
             (Set(_), Set(_)) | (Seq(_) | Tuple(_), Seq(_) | Function(..)) => Some(Fit::Exact),
             (Function(..) | Record(_), Function(..)) => Some(Fit::Exact),
             (Tuple(items), Tuple(others)) => (items.len() == others.len()).then_some(Fit::Exact),
@@ -200,7 +275,13 @@ impl Resolver {
             let own = find(written, field.name).map(|own| &own.written);
             let value = own.or(field.default.as_ref());
             if let Some(value) = value.filter(|value| value.is_tag() && field.layout.is_tag()) {
-                let is_known = |tag: &Layout| field.layout.variants().iter().any(|other| other.hash == tag.hash);
+                let is_known = |tag: &Layout| {
+                    field
+                        .layout
+                        .variants()
+                        .iter()
+                        .any(|other| other.hash == tag.hash)
+                };
                 if !value.variants().iter().any(is_known) {
                     return None;
                 }
@@ -208,7 +289,11 @@ impl Resolver {
             }
             if own.is_none() {
                 let is_filled = field.default.is_some() || place.filler != Filler::Nothing;
-                worst = worst.max(if is_filled { Fit::Defaulted } else { Fit::Incomplete });
+                worst = worst.max(if is_filled {
+                    Fit::Defaulted
+                } else {
+                    Fit::Incomplete
+                });
             }
         }
         if written.iter().any(|field| find(read, field.name).is_none()) {
@@ -222,15 +307,22 @@ impl Resolver {
     /// Compares two layouts that are not unions.
     fn convert(&mut self, writer: &Layout, reader: &Layout, place: &Place) {
         use LayoutKind::{Constant, Function, Model, Record, Seq, Set, Str, Tuple, Value};
-        let (item, entry) = (place.within("[_]", Filler::Nothing), place.within("[_]", place.filler.weakened()));
+        let (item, entry) = (
+            place.within("[_]", Filler::Nothing),
+            place.within("[_]", place.filler.weakened()),
+        );
         let integer = Layout::new(LayoutKind::Int, None);
         match (&*writer.kind, &*reader.kind) {
             _ if writer.hash == reader.hash => {}
             (_, Value) | (Constant(Tag::Str(_)), Str) | (Constant(Tag::Model(_)), Model) => {}
-            (Constant(_), Constant(_)) => self.report(place, DifferenceKind::UnknownVariant(writer.clone())),
+            (Constant(_), Constant(_)) => {
+                self.report(place, DifferenceKind::UnknownVariant(writer.clone()))
+            }
             (Set(element), Set(other)) => self.resolve(element, other, &place.key("{_}")),
             (Seq(own), Seq(other)) => self.resolve(own, other, &item),
-            (Tuple(items), Seq(other)) => items.iter().for_each(|own| self.resolve(own, other, &item)),
+            (Tuple(items), Seq(other)) => {
+                items.iter().for_each(|own| self.resolve(own, other, &item))
+            }
             (Tuple(items), Tuple(others)) if items.len() == others.len() => {
                 for (n, (own, other)) in (1..).zip(items.iter().zip(others)) {
                     self.resolve(own, other, &place.within(&format!("[{n}]"), place.filler));
@@ -245,24 +337,41 @@ impl Resolver {
                 self.resolve(value, other, &entry);
             }
             (Tuple(items), Function(key, other)) => {
-                items.first().inspect(|_| self.resolve(&integer, key, &place.key("[key]")));
-                items.iter().for_each(|value| self.resolve(value, other, &entry));
+                items
+                    .first()
+                    .inspect(|_| self.resolve(&integer, key, &place.key("[key]")));
+                items
+                    .iter()
+                    .for_each(|value| self.resolve(value, other, &entry));
             }
             (Record(fields), Function(key, other)) => {
                 for field in fields {
-                    self.resolve(&Layout::new(Constant(Tag::Str(field.name)), field.span), key, &place.key("[key]"));
+                    self.resolve(
+                        &Layout::new(Constant(Tag::Str(field.name)), field.span),
+                        key,
+                        &place.key("[key]"),
+                    );
                     self.resolve(&field.layout, other, &entry);
                 }
             }
             (Record(written), Record(read)) => {
-                if self.visited.insert((writer.hash, reader.hash, place.filler, place.is_key)) {
+                if self
+                    .visited
+                    .insert((writer.hash, reader.hash, place.filler, place.is_key))
+                {
                     self.convert_record(written, read, place);
                 }
             }
             _ if is_wider(writer, reader) => {
-                self.report(place, DifferenceKind::Narrowed(writer.clone(), reader.clone(), place.span));
+                self.report(
+                    place,
+                    DifferenceKind::Narrowed(writer.clone(), reader.clone(), place.span),
+                );
             }
-            _ => self.report(place, DifferenceKind::Changed(writer.clone(), reader.clone(), place.span)),
+            _ => self.report(
+                place,
+                DifferenceKind::Changed(writer.clone(), reader.clone(), place.span),
+            ),
         }
     }
 
@@ -271,13 +380,24 @@ impl Resolver {
             span: field.span.or(place.span),
             ..place.within(&format!(".{}", field.name), place.filler)
         };
-        for field in written.iter().filter(|field| find(read, field.name).is_none()) {
+        for field in written
+            .iter()
+            .filter(|field| find(read, field.name).is_none())
+        {
             self.report(&inner(field), DifferenceKind::UnknownField(field.clone()));
         }
         for field in read {
             let is_open = !field.layout.is_tag() && field.written.is_tag();
-            if let Some(own) = find(written, field.name).filter(|own| is_open && own.written.is_tag()) {
-                let is_new = |tag: &&Layout| field.written.variants().iter().all(|known| known.hash != tag.hash);
+            if let Some(own) =
+                find(written, field.name).filter(|own| is_open && own.written.is_tag())
+            {
+                let is_new = |tag: &&Layout| {
+                    field
+                        .written
+                        .variants()
+                        .iter()
+                        .all(|known| known.hash != tag.hash)
+                };
                 for tag in own.written.variants().iter().filter(is_new) {
                     self.report(&inner(field), DifferenceKind::UnexpectedTag(tag.clone()));
                 }
@@ -286,8 +406,15 @@ impl Resolver {
                 Some(own) if own.layout.hash == field.layout.hash => {}
                 Some(own) => self.resolve(&own.written, &field.layout, &inner(field)),
                 None => {
-                    let filler = if field.default.is_some() { Filler::Default } else { place.filler };
-                    self.report(&inner(field), DifferenceKind::MissingField(field.clone(), filler));
+                    let filler = if field.default.is_some() {
+                        Filler::Default
+                    } else {
+                        place.filler
+                    };
+                    self.report(
+                        &inner(field),
+                        DifferenceKind::MissingField(field.clone(), filler),
+                    );
                 }
             }
         }
@@ -301,7 +428,10 @@ fn find(fields: &[Field], name: Symbol) -> Option<&Field> {
 /// Returns `true` if one layout could be an edited version of the other, as two strings or two records could.
 fn have_same_kind(one: &Layout, other: &Layout) -> bool {
     use LayoutKind::{Constant, Record};
-    matches!((&*one.kind, &*other.kind), (Record(_), Record(_)) | (Constant(_), Constant(_)))
+    matches!(
+        (&*one.kind, &*other.kind),
+        (Record(_), Record(_)) | (Constant(_), Constant(_))
+    )
 }
 
 /// Returns `true` if some values of `wide`, but not all, may be values of `narrow`.
@@ -322,11 +452,16 @@ fn is_wider(wide: &Layout, narrow: &Layout) -> bool {
 fn split(variant: &Layout, reader: &Layout) -> Vec<Layout> {
     let fields = variant.fields().unwrap_or_default();
     let tells_apart = |field: &Field| {
-        let others = reader.variants().iter().filter_map(|other| find(other.fields()?, field.name));
+        let others = reader
+            .variants()
+            .iter()
+            .filter_map(|other| find(other.fields()?, field.name));
         let hashes: HashSet<_> = others.map(|other| other.layout.hash).collect();
         field.written.is_tag() && field.constant().is_none() && hashes.len() > 1
     };
-    let Some(at) = fields.iter().position(tells_apart) else { return vec![variant.clone()] };
+    let Some(at) = fields.iter().position(tells_apart) else {
+        return vec![variant.clone()];
+    };
     let with = |tag: &Layout| {
         let mut fields = fields.to_vec();
         (fields[at].layout, fields[at].written) = (tag.clone(), tag.clone());
@@ -337,6 +472,11 @@ fn split(variant: &Layout, reader: &Layout) -> Vec<Layout> {
 
 /// Returns the part of a path that names one variant of a record by its tag, such as `(kind = "vote")`.
 fn selector(variant: &Layout) -> String {
-    let tag = variant.fields().unwrap_or_default().iter().find(|field| field.constant().is_some());
-    tag.map(|field| format!("({} = {})", field.name, field.layout.text())).unwrap_or_default()
+    let tag = variant
+        .fields()
+        .unwrap_or_default()
+        .iter()
+        .find(|field| field.constant().is_some());
+    tag.map(|field| format!("({} = {})", field.name, field.layout.text()))
+        .unwrap_or_default()
 }

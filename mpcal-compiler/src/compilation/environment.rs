@@ -38,16 +38,33 @@ impl Compilation {
     /// Returns the [checkable model](Self::checkable_model) with its environment steps, or `None` if it needs none.
     #[cfg(feature = "interpret")]
     pub(crate) fn checkable_with_environment(&self) -> Option<&CheckableModel> {
-        self.normal_with_environment()?.model.environment.variables().next()?;
+        self.normal_with_environment()?
+            .model
+            .environment
+            .variables()
+            .next()?;
 
         let find = |out: &mut Diagnostics| {
             let operators = self.configuration()?.checked_operators(out);
-            let CheckableModel { mut model, mut normal, mut names } = self.with_properties(&operators, out)?;
+            let CheckableModel {
+                mut model,
+                mut normal,
+                mut names,
+            } = self.with_properties(&operators, out)?;
 
             self.add_environment_steps(&mut model, &mut normal)?;
-            names.variables.extend(model.environment.variables().map(|added| model.variable(added).name));
+            names.variables.extend(
+                model
+                    .environment
+                    .variables()
+                    .map(|added| model.variable(added).name),
+            );
             crate::middle::specialize::specialize(&mut model, &mut normal);
-            Some(CheckableModel { model, normal, names })
+            Some(CheckableModel {
+                model,
+                normal,
+                names,
+            })
         };
         self.memoize(&self.environment.checkable, find).ok()
     }
@@ -63,6 +80,8 @@ impl Compilation {
         let scope = FileScope::new(&self.sources, &file.module, modules, &file.block);
 
         // A mere mention does not take a name, so that a `VIEW` or a hand-written action can use the added variables.
-        Some(move |name: &str| scope.clash(name).is_none() && !scope.bound_in_define.contains_key(name))
+        Some(move |name: &str| {
+            scope.clash(name).is_none() && !scope.bound_in_define.contains_key(name)
+        })
     }
 }

@@ -26,7 +26,9 @@ impl Compilation {
     /// configuration or the model. Returns `None` if there is no such number.
     #[must_use]
     pub fn crash_count(&self) -> Option<u8> {
-        self.scenario.crashes.or_else(|| self.annotated_crashes(&mut Diagnostics::default()))
+        self.scenario
+            .crashes
+            .or_else(|| self.annotated_crashes(&mut Diagnostics::default()))
     }
 
     fn annotated_crashes(&self, out: &mut Diagnostics) -> Option<u8> {
@@ -34,7 +36,9 @@ impl Compilation {
         let configuration = self.sources.files().find(|file| Some(&file.path) == path);
 
         let in_model = annotated_count(self.sources.model(), out);
-        configuration.and_then(|file| annotated_count(file, out)).or(in_model)
+        configuration
+            .and_then(|file| annotated_count(file, out))
+            .or(in_model)
     }
 
     /// Warns of the crashes that a check of the model leaves out.
@@ -48,7 +52,10 @@ impl Compilation {
     }
 
     /// Returns the model that the translations print, and its crashes if it has any.
-    pub(super) fn translated_trees(&self, out: &mut Diagnostics) -> Option<(Cow<'_, Trees>, Option<Crashes<'_>>)> {
+    pub(super) fn translated_trees(
+        &self,
+        out: &mut Diagnostics,
+    ) -> Option<(Cow<'_, Trees>, Option<Crashes<'_>>)> {
         let mut trees = Cow::Borrowed(self.normal_with_environment()?);
         let count = self.crash_count().unwrap_or(0);
         if count == 0 && self.scenario.capacities.is_empty() {
@@ -59,9 +66,13 @@ impl Compilation {
         let storage = ProcessStorage::of_instances(model, normal);
         if storage.is_empty() {
             out.push(
-                Diagnostic::error("restart", self.files()?.0.block.name.span, "the model has no node that could crash")
-                    .because("only instances of archetypes run on nodes")
-                    .help("check it without crashes, or turn its processes into archetypes"),
+                Diagnostic::error(
+                    "restart",
+                    self.files()?.0.block.name.span,
+                    "the model has no node that could crash",
+                )
+                .because("only instances of archetypes run on nodes")
+                .help("check it without crashes, or turn its processes into archetypes"),
             );
             return None;
         }
@@ -71,24 +82,43 @@ impl Compilation {
             return None;
         }
 
-        let scenario = Scenario { crashes: Some(count), ..self.scenario.clone() };
+        let scenario = Scenario {
+            crashes: Some(count),
+            ..self.scenario.clone()
+        };
         let variables = apply_scenario(trees.to_mut(), &storage, &scenario, &self.free_names()?);
         let nodes = self.scenario.nodes.as_deref();
-        Some((trees, variables.map(|variables| Crashes { count, variables, storage, nodes })))
+        Some((
+            trees,
+            variables.map(|variables| Crashes {
+                count,
+                variables,
+                storage,
+                nodes,
+            }),
+        ))
     }
 
     /// Warns if TLC would check the crashes of a translation under a `VIEW` that may not tell how many are left.
     pub(super) fn check_view(&self, out: &mut Diagnostics) {
-        let entries = self.configuration().into_iter().flat_map(|configuration| &configuration.named);
-        let is_mentioned = self
-            .sources
-            .files()
-            .any(|file| crate::syntax::tokens_of(file).iter().any(|token| file.slice(token.span) == "crashesLeft"));
+        let entries = self
+            .configuration()
+            .into_iter()
+            .flat_map(|configuration| &configuration.named);
+        let is_mentioned = self.sources.files().any(|file| {
+            crate::syntax::tokens_of(file)
+                .iter()
+                .any(|token| file.slice(token.span) == "crashesLeft")
+        });
 
         for view in entries.filter(|entry| entry.keyword == "VIEW" && !is_mentioned) {
             out.push(
-                Diagnostic::warning("unchecked-crash", view.span, "this view can hide the crashes from TLC")
-                    .help("add `crashesLeft` to the view, or use `mpcal-build verify`, which adds it"),
+                Diagnostic::warning(
+                    "unchecked-crash",
+                    view.span,
+                    "this view can hide the crashes from TLC",
+                )
+                .help("add `crashesLeft` to the view, or use `mpcal-build verify`, which adds it"),
             );
         }
     }

@@ -82,7 +82,11 @@ impl SpecCompilation {
     #[must_use]
     pub fn new(source: Source, reader: &ModuleReader<'_>, options: SpecOptions) -> Self {
         let mut compilation = with_stack(|| Self::resolve_with_fallback(source, reader, &options));
-        for denied in compilation.diagnostics.iter_mut().filter(|d| options.deny.iter().any(|code| *code == d.code)) {
+        for denied in compilation
+            .diagnostics
+            .iter_mut()
+            .filter(|d| options.deny.iter().any(|code| *code == d.code))
+        {
             denied.severity = Severity::Error;
         }
         if compilation.has_errors() {
@@ -92,14 +96,21 @@ impl SpecCompilation {
     }
 
     /// Resolves the specification. A model whose `INSTANCE` lacks an added variable gets no environment steps.
-    fn resolve_with_fallback(source: Source, reader: &ModuleReader<'_>, options: &SpecOptions) -> Self {
+    fn resolve_with_fallback(
+        source: Source,
+        reader: &ModuleReader<'_>,
+        options: &SpecOptions,
+    ) -> Self {
         let complete = Self::resolve(source.clone(), reader, options, &[]);
         let missing = complete.missing_substitutions();
         if missing.is_empty() {
             return complete;
         }
 
-        let paths: Vec<_> = missing.iter().map(|(_, declared)| &*complete.sources.file(*declared).path).collect();
+        let paths: Vec<_> = missing
+            .iter()
+            .map(|(_, declared)| &*complete.sources.file(*declared).path)
+            .collect();
         let mut reduced = Self::resolve(source, reader, options, &paths);
         if reduced.has_errors() {
             return complete;
@@ -107,37 +118,63 @@ impl SpecCompilation {
 
         for (instance, declared) in missing {
             let old = complete.sources.file(instance);
-            let new = reduced.sources.files().find(|file| file.path == old.path && file.text == old.text);
-            let span = new.map_or(reduced.sources.model().span(0..0), |file| file.span(old.range(instance)));
-            reduced.diagnostics.push(scenario::reduced_instance(span, complete.sources.slice(declared)));
+            let new = reduced
+                .sources
+                .files()
+                .find(|file| file.path == old.path && file.text == old.text);
+            let span = new.map_or(reduced.sources.model().span(0..0), |file| {
+                file.span(old.range(instance))
+            });
+            reduced.diagnostics.push(scenario::reduced_instance(
+                span,
+                complete.sources.slice(declared),
+            ));
         }
-        reduced.diagnostics.sort_by_key(|diagnostic| diagnostic.primary.span.start);
+        reduced
+            .diagnostics
+            .sort_by_key(|diagnostic| diagnostic.primary.span.start);
         reduced
     }
 
     /// Returns each `INSTANCE` that has no substitution for an added variable, with that variable's declaration.
     fn missing_substitutions(&self) -> Vec<(Span, Span)> {
         let missing = |error: &Diagnostic| {
-            let declared = error.further.first().filter(|_| error.code == "unknown-name")?.span;
-            let is_added = self.added_variables.iter().any(|added| *added.name == *self.sources.slice(declared));
+            let declared = error
+                .further
+                .first()
+                .filter(|_| error.code == "unknown-name")?
+                .span;
+            let is_added = self
+                .added_variables
+                .iter()
+                .any(|added| *added.name == *self.sources.slice(declared));
             is_added.then_some((error.primary.span, declared))
         };
         self.diagnostics.iter().filter_map(missing).collect()
     }
 
-    fn resolve(source: Source, reader: &ModuleReader<'_>, options: &SpecOptions, without_environment: &[&str]) -> Self {
+    fn resolve(
+        source: Source,
+        reader: &ModuleReader<'_>,
+        options: &SpecOptions,
+        without_environment: &[&str],
+    ) -> Self {
         let mut out = Diagnostics::default();
         let (source, bundle) = match bundle::root(&source) {
             Some(root) => (root, Some(source)),
             None => (source, None),
         };
         let bundled = |name: &str| {
-            bundle.as_ref().and_then(|file| bundle::module(file, name)).filter(|_| library_module(name).is_none())
+            bundle
+                .as_ref()
+                .and_then(|file| bundle::module(file, name))
+                .filter(|_| library_module(name).is_none())
         };
         let reader: &ModuleReader<'_> = &|name| Ok(reader(name)?.or_else(|| bundled(name)));
 
         let mut scenario = options.scenario.clone();
-        let annotated = || annotated_count(options.configuration.as_ref()?, &mut Diagnostics::default());
+        let annotated =
+            || annotated_count(options.configuration.as_ref()?, &mut Diagnostics::default());
         scenario.crashes = scenario.crashes.or_else(annotated);
 
         let mut translator = Translator {
@@ -151,17 +188,39 @@ impl SpecCompilation {
         };
         let root = translator.translate(source);
         let mut sources = Sources::new(root.source.clone());
-        let configuration = options.configuration.as_ref().and_then(|file| sources.add(bundle::configuration(file)));
+        let configuration = options
+            .configuration
+            .as_ref()
+            .and_then(|file| sources.add(bundle::configuration(file)));
         let mut configuration_problems = Diagnostics::default();
-        let mut configuration = configuration
-            .map(|file| (crate::front::configuration::parse(file, &mut configuration_problems), file.span(0..0)));
+        let mut configuration = configuration.map(|file| {
+            (
+                crate::front::configuration::parse(file, &mut configuration_problems),
+                file.span(0..0),
+            )
+        });
         if let Some((configuration, start)) = &mut configuration {
             invariants::configure(&options.invariants, configuration, *start);
         }
         let appendix = invariants::module(&options.invariants);
-        let files = load(&root, appendix, reader, &mut |source| translator.translate(source), &mut sources, &mut out);
-        let parsed = configuration.as_ref().map(|(configuration, _)| configuration.clone());
-        let Translator { has_mpcal_block, failure, crash_count, added_variables, .. } = translator;
+        let files = load(
+            &root,
+            appendix,
+            reader,
+            &mut |source| translator.translate(source),
+            &mut sources,
+            &mut out,
+        );
+        let parsed = configuration
+            .as_ref()
+            .map(|(configuration, _)| configuration.clone());
+        let Translator {
+            has_mpcal_block,
+            failure,
+            crash_count,
+            added_variables,
+            ..
+        } = translator;
         if let Some(failure) = failure {
             let (sources, diagnostics) = (failure.sources().clone(), failure.diagnostics());
             return Self {
@@ -174,19 +233,37 @@ impl SpecCompilation {
                 added_variables,
             };
         }
-        let algorithms = sources.files().filter(|file| syntax::has_plain_algorithm(file));
-        algorithms.filter_map(syntax::stale_translation).for_each(|warning| out.push(warning));
+        let algorithms = sources
+            .files()
+            .filter(|file| syntax::has_plain_algorithm(file));
+        algorithms
+            .filter_map(syntax::stale_translation)
+            .for_each(|warning| out.push(warning));
         // After a syntax error, the skipped definitions would be reported as unknown names.
         let is_parsed = !out.has_errors();
-        configuration_problems.iter().for_each(|problem| out.push(problem.clone()));
-        let configuration = configuration.as_ref().map(|(configuration, start)| (configuration, *start));
-        let spec = is_parsed
-            .then(|| crate::front::spec::resolve(&files, &sources, configuration, options.follow_tlc, &mut out));
+        configuration_problems
+            .iter()
+            .for_each(|problem| out.push(problem.clone()));
+        let configuration = configuration
+            .as_ref()
+            .map(|(configuration, start)| (configuration, *start));
+        let spec = is_parsed.then(|| {
+            crate::front::spec::resolve(
+                &files,
+                &sources,
+                configuration,
+                options.follow_tlc,
+                &mut out,
+            )
+        });
         let mut spec = spec.flatten();
-        spec.iter_mut().for_each(|spec| invariants::rename(&options.invariants, spec));
+        spec.iter_mut()
+            .for_each(|spec| invariants::rename(&options.invariants, spec));
         if let Some(spec) = &mut spec {
             scenario::extend_view(spec, &added_variables);
-            added_variables.iter().for_each(|variable| added::complete_behaviour(spec, variable));
+            added_variables
+                .iter()
+                .for_each(|variable| added::complete_behaviour(spec, variable));
         }
         if let (Some(spec), Some((_, start)), 1..) = (&mut spec, configuration, crash_count) {
             scenario::expose_crashes(spec, options.scenario.nodes.is_some(), start, &mut out);
@@ -231,7 +308,9 @@ impl SpecCompilation {
     /// Returns `true` if any diagnostic is an error.
     #[must_use]
     pub fn has_errors(&self) -> bool {
-        self.diagnostics.iter().any(|d| d.severity == Severity::Error)
+        self.diagnostics
+            .iter()
+            .any(|d| d.severity == Severity::Error)
     }
 
     /// Renders the diagnostics as text, with terminal colors if `styled` is `true`.
@@ -262,8 +341,14 @@ impl SpecCompilation {
     #[doc(hidden)]
     #[must_use]
     pub fn generated_branches(&self) -> Vec<Span> {
-        let Some(spec) = self.spec().filter(|_| self.has_mpcal_block) else { return Vec::new() };
-        let added: Vec<_> = self.added_variables.iter().filter_map(|own| added::position(spec, own.name)).collect();
+        let Some(spec) = self.spec().filter(|_| self.has_mpcal_block) else {
+            return Vec::new();
+        };
+        let added: Vec<_> = self
+            .added_variables
+            .iter()
+            .filter_map(|own| added::position(spec, own.name))
+            .collect();
         with_stack(|| branches::generated(spec, &self.sources, &added))
     }
 
@@ -292,16 +377,34 @@ struct Translator<'r> {
 impl Translator<'_> {
     /// Records the crashes of a translated model. Any further model is one that it refines, and gets none.
     fn finish_scenario(&mut self, compilation: &Compilation) {
-        self.scenario = Scenario { crashes: Some(0), ..Scenario::default() };
+        self.scenario = Scenario {
+            crashes: Some(0),
+            ..Scenario::default()
+        };
 
-        if let Some((trees, Some(crashes))) = compilation.translated_trees(&mut Diagnostics::default()) {
-            let added = [Some(crashes.variables.left), crashes.variables.ended_calls, crashes.variables.rejoining];
-            self.added_variables = added.into_iter().flatten().map(|id| trees.model.variable(id).clone()).collect();
+        if let Some((trees, Some(crashes))) =
+            compilation.translated_trees(&mut Diagnostics::default())
+        {
+            let added = [
+                Some(crashes.variables.left),
+                crashes.variables.ended_calls,
+                crashes.variables.rejoining,
+            ];
+            self.added_variables = added
+                .into_iter()
+                .flatten()
+                .map(|id| trees.model.variable(id).clone())
+                .collect();
             self.crash_count = crashes.count;
         }
 
         if let Some(Trees { model, .. }) = compilation.normal_with_environment() {
-            self.added_variables.extend(model.environment.variables().map(|id| model.variable(id).clone()));
+            self.added_variables.extend(
+                model
+                    .environment
+                    .variables()
+                    .map(|id| model.variable(id).clone()),
+            );
         }
     }
 
@@ -310,25 +413,50 @@ impl Translator<'_> {
         self.has_mpcal_block |= is_mpcal;
         let has_algorithm = is_mpcal || syntax::has_plain_algorithm(&source);
         if !has_algorithm || (!is_mpcal && has_translation(&source)) {
-            return Translated { source, has_algorithm, needs_tlc: false };
+            return Translated {
+                source,
+                has_algorithm,
+                needs_tlc: false,
+            };
         }
-        let options = Options { on_this_thread: true, ..Options::default() };
+        let options = Options {
+            on_this_thread: true,
+            ..Options::default()
+        };
         let compilation = Compilation::with_reader(source.clone(), self.reader, options);
         self.scenario.omits_environment = self.without_environment.contains(&&*source.path);
-        let compilation = if is_mpcal { compilation.with_scenario(self.scenario.clone()) } else { compilation };
-        if let (Some(source), Some(definitions)) = (compilation.translated_source(), compilation.tla()) {
+        let compilation = if is_mpcal {
+            compilation.with_scenario(self.scenario.clone())
+        } else {
+            compilation
+        };
+        if let (Some(source), Some(definitions)) =
+            (compilation.translated_source(), compilation.tla())
+        {
             if is_mpcal {
                 self.finish_scenario(&compilation);
             }
-            let needs_tlc = ["Assert(", "PrintT(", ": ToString(self)"].iter().any(|used| definitions.contains(used));
-            return Translated { source, has_algorithm, needs_tlc };
+            let needs_tlc = ["Assert(", "PrintT(", ": ToString(self)"]
+                .iter()
+                .any(|used| definitions.contains(used));
+            return Translated {
+                source,
+                has_algorithm,
+                needs_tlc,
+            };
         }
         // A block without processes has no translation, but the rest of its module can still be used.
-        let is_fatal = |d: &Diagnostic| d.severity == Severity::Error && !matches!(d.code, "no-process" | "no-block");
+        let is_fatal = |d: &Diagnostic| {
+            d.severity == Severity::Error && !matches!(d.code, "no-process" | "no-block")
+        };
         if self.failure.is_none() && compilation.diagnostics().iter().any(is_fatal) {
             self.failure = Some(compilation);
         }
-        Translated { source, has_algorithm, needs_tlc: false }
+        Translated {
+            source,
+            has_algorithm,
+            needs_tlc: false,
+        }
     }
 }
 

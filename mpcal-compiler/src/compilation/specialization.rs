@@ -34,13 +34,21 @@ impl Compilation {
     #[must_use]
     pub fn specialized(&self) -> Option<&Trees> {
         let find = |out: &mut Diagnostics| {
-            let Trees { mut model, mut normal } = self.with_assertions(out)?;
+            let Trees {
+                mut model,
+                mut normal,
+            } = self.with_assertions(out)?;
             model.is_closed = self.options.closed;
             model.specializes_operators =
                 self.specializes_operators || self.sources.model().text.lines().any(has_annotation);
             specialize(&mut model, &mut normal);
 
-            if model.observed.mirrors.iter().any(|mirror| mirror.local.is_none()) {
+            if model
+                .observed
+                .mirrors
+                .iter()
+                .any(|mirror| mirror.local.is_none())
+            {
                 model.observed.renamed_labels = self.renamed_labels(out)?;
             }
             Some(Trees { model, normal })
@@ -56,10 +64,23 @@ impl Compilation {
 
         let mut renamed = Vec::new();
         for (position, (process, own)) in model.processes.iter().zip(&names.labels).enumerate() {
-            let is_available = |argument: &RefArgument| argument.process == Some(position) || passes(process, argument);
-            let procedures = names.copies.iter().filter(|copy| copy.refs.iter().flatten().all(is_available));
-            let labels: BTreeMap<_, _> = procedures.flat_map(|copy| copy.labels.clone()).chain(own.clone()).collect();
-            renamed.push(labels.into_iter().filter(|(label, name)| label != name).collect());
+            let is_available = |argument: &RefArgument| {
+                argument.process == Some(position) || passes(process, argument)
+            };
+            let procedures = names
+                .copies
+                .iter()
+                .filter(|copy| copy.refs.iter().flatten().all(is_available));
+            let labels: BTreeMap<_, _> = procedures
+                .flat_map(|copy| copy.labels.clone())
+                .chain(own.clone())
+                .collect();
+            renamed.push(
+                labels
+                    .into_iter()
+                    .filter(|(label, name)| label != name)
+                    .collect(),
+            );
         }
         Some(renamed)
     }
@@ -67,15 +88,26 @@ impl Compilation {
 
 /// Returns `true` if `process` passes the global variable of `wanted` with the same mapping macro.
 fn passes(process: &Process, wanted: &RefArgument) -> bool {
-    process.arguments.iter().zip(&process.mappings).any(|(argument, mapping)| {
-        matches!(argument, Argument::Ref(global, ..) if *global == wanted.variable) && *mapping == wanted.mapping
-    })
+    process
+        .arguments
+        .iter()
+        .zip(&process.mappings)
+        .any(|(argument, mapping)| {
+            matches!(argument, Argument::Ref(global, ..) if *global == wanted.variable)
+                && *mapping == wanted.mapping
+        })
 }
 
 /// Returns `true` if `line` ends with a comment that consists of `@specialize`.
 fn has_annotation(line: &str) -> bool {
-    let Some(before) = line.trim_end().trim_end_matches([';', ' ', '*', ')']).strip_suffix("@specialize") else {
+    let Some(before) = line
+        .trim_end()
+        .trim_end_matches([';', ' ', '*', ')'])
+        .strip_suffix("@specialize")
+    else {
         return false;
     };
-    ["\\*", "(*"].iter().any(|marker| before.trim_end().ends_with(marker))
+    ["\\*", "(*"]
+        .iter()
+        .any(|marker| before.trim_end().ends_with(marker))
 }

@@ -24,7 +24,9 @@ impl Compilation {
     /// Translates the model's MPCal block to a plain PlusCal algorithm, and returns the algorithm's text.
     #[must_use]
     pub fn pluscal(&self) -> Option<&str> {
-        self.memoize(&self.translation, |out| self.translate(out)).ok().map(String::as_str)
+        self.memoize(&self.translation, |out| self.translate(out))
+            .ok()
+            .map(String::as_str)
     }
 
     /// Returns the text of the model's file with an up-to-date PlusCal translation. The translation goes between the
@@ -34,7 +36,9 @@ impl Compilation {
     #[must_use]
     pub fn rewritten(&self) -> Option<&str> {
         let find = |out: &mut Diagnostics| {
-            if let Some(header) = header::find(self.sources.model()).filter(|h| h.dialect != Dialect::Mpcal) {
+            if let Some(header) =
+                header::find(self.sources.model()).filter(|h| h.dialect != Dialect::Mpcal)
+            {
                 let span = self.sources.model().span(header.range);
                 out.push(
                     Diagnostic::error("no-block", span, "there is no MPCal block to translate to PlusCal")
@@ -45,13 +49,22 @@ impl Compilation {
             }
             let block = self.files()?.0.block.span;
             portability::warn_for_pcal_trans(self.sources.model(), block, self.pluscal()?, out);
-            let text = region::replace_region(self.sources.model(), region::PLUSCAL, block, self.pluscal()?, out)?;
+            let text = region::replace_region(
+                self.sources.model(),
+                region::PLUSCAL,
+                block,
+                self.pluscal()?,
+                out,
+            )?;
             let text = region::without_wrapper(text);
 
-            let (trees, Some(crashes)) = self.translated_trees(out)? else { return Some(text) };
+            let (trees, Some(crashes)) = self.translated_trees(out)? else {
+                return Some(text);
+            };
             let (file, modules) = self.files()?;
             self.check_view(out);
-            let wrapper = crate::back::tla::wrapper(&self.sources, file, modules, &trees, &crashes, out)?;
+            let wrapper =
+                crate::back::tla::wrapper(&self.sources, file, modules, &trees, &crashes, out)?;
             region::with_wrapper(text, &wrapper)
         };
         self.memoize(&self.rewritten, find).ok().map(String::as_str)
@@ -85,11 +98,20 @@ impl Compilation {
     pub fn rewritten_tla(&self) -> Option<&str> {
         let find = |out: &mut Diagnostics| {
             let block = self.files()?.0.block.span;
-            let checksum = crate::syntax::checksum_comment(self.sources.model()).unwrap_or_default();
-            region::replace_region(self.sources.model(), region::TLA, block, &(checksum + self.tla()?), out)
-                .map(region::without_wrapper)
+            let checksum =
+                crate::syntax::checksum_comment(self.sources.model()).unwrap_or_default();
+            region::replace_region(
+                self.sources.model(),
+                region::TLA,
+                block,
+                &(checksum + self.tla()?),
+                out,
+            )
+            .map(region::without_wrapper)
         };
-        self.memoize(&self.rewritten_tla, find).ok().map(String::as_str)
+        self.memoize(&self.rewritten_tla, find)
+            .ok()
+            .map(String::as_str)
     }
 
     /// Returns [`rewritten_tla`](Self::rewritten_tla) as a source that reports its positions in the terms of the
@@ -97,7 +119,8 @@ impl Compilation {
     #[cfg(feature = "interpret")]
     pub(super) fn translated_source(&self) -> Option<Source> {
         let original = self.sources.model();
-        let source = Source::new(original.path.clone(), self.rewritten_tla()?).generated_from(original);
+        let source =
+            Source::new(original.path.clone(), self.rewritten_tla()?).generated_from(original);
         Some(match region::find_region(&source, region::TLA) {
             Some(bytes) => source.with_source_map(original, self.mapped_tla()?, bytes),
             None => source,
@@ -106,7 +129,9 @@ impl Compilation {
 
     /// Returns `true` if the caller has obtained a file with a new TLA+ translation, so that the old one is irrelevant.
     pub(super) fn tla_is_replaced(&self) -> bool {
-        self.rewritten_tla.get().is_some_and(|result| result.ok().is_some())
+        self.rewritten_tla
+            .get()
+            .is_some_and(|result| result.ok().is_some())
     }
 
     /// Returns a separate module named `module`, which extends the model's module and contains the [`tla`](Self::tla)
@@ -114,10 +139,20 @@ impl Compilation {
     #[must_use]
     pub fn separate_tla(&self, module: &str) -> Option<String> {
         let (definitions, own) = (self.tla()?, self.files()?.0.module.name.as_ref()?.text);
-        self.memoize(&self.separation_check, |out| self.check_separable(out)).ok()?;
-        let tlc = if ["Assert(", "PrintT("].iter().any(|used| definitions.contains(used)) { ", TLC" } else { "" };
+        self.memoize(&self.separation_check, |out| self.check_separable(out))
+            .ok()?;
+        let tlc = if ["Assert(", "PrintT("]
+            .iter()
+            .any(|used| definitions.contains(used))
+        {
+            ", TLC"
+        } else {
+            ""
+        };
         let head = format!("---- MODULE {module} ----\n{}", self.separate_mark());
-        Some(format!("{head}\nEXTENDS {own}{tlc}\n\n{definitions}\n====\n"))
+        Some(format!(
+            "{head}\nEXTENDS {own}{tlc}\n\n{definitions}\n====\n"
+        ))
     }
 
     /// Looks among the loaded source files for this model's TLA+ translation, as generated earlier by
@@ -131,7 +166,11 @@ impl Compilation {
     }
 
     fn separate_mark(&self) -> String {
-        format!("{} from {}.", Self::GENERATED, self.sources.model().file_name())
+        format!(
+            "{} from {}.",
+            Self::GENERATED,
+            self.sources.model().file_name()
+        )
     }
 
     /// Reports uses of the MPCal block's variables outside the block. Such uses are errors if the translation is
@@ -140,8 +179,14 @@ impl Compilation {
     fn check_separable(&self, out: &mut Diagnostics) -> Option<()> {
         let (file, _) = self.files()?;
         let (names, block) = (self.names(), file.block.span);
-        for mention in names.mentions.iter().filter(|m| m.span.end < block.start || block.end < m.span.start) {
-            let Meaning::Declared(declared) = mention.meaning else { continue };
+        for mention in names
+            .mentions
+            .iter()
+            .filter(|m| m.span.end < block.start || block.end < m.span.start)
+        {
+            let Meaning::Declared(declared) = mention.meaning else {
+                continue;
+            };
             let declared = &names.declarations[declared];
             if declared.kind.is_variable() {
                 out.push(
@@ -167,11 +212,21 @@ impl Compilation {
         let text = on_stack(&self.options, || {
             let translation = self.translate_trees(file, modules, &trees, &mut out)?;
             let block = file.block.span;
-            region::replace_region(self.sources.model(), region::PLUSCAL, block, &translation.text, &mut out)
+            region::replace_region(
+                self.sources.model(),
+                region::PLUSCAL,
+                block,
+                &translation.text,
+                &mut out,
+            )
         });
-        let text = text.filter(|_| !out.has_errors()).map(region::without_wrapper);
+        let text = text
+            .filter(|_| !out.has_errors())
+            .map(region::without_wrapper);
         text.map(|text| TraceSpecification { text, mapped })
-            .ok_or_else(|| "the model cannot be translated to PlusCal for trace validation".to_owned())
+            .ok_or_else(|| {
+                "the model cannot be translated to PlusCal for trace validation".to_owned()
+            })
     }
 
     /// Returns the source map from the labels and variables of the translation back to the model.
@@ -193,17 +248,27 @@ impl Compilation {
         trees: &Trees,
         out: &mut Diagnostics,
     ) -> Option<Translation> {
-        let translation = pluscal::translate(&self.sources, file, modules, trees, &HashSet::new(), out)?;
+        let translation =
+            pluscal::translate(&self.sources, file, modules, trees, &HashSet::new(), out)?;
         if translation.compares_values {
             // Types are needed only if TLC has to compare values of variables. Type errors are irrelevant here.
             if let Some(TypedModel { model, types, .. }) = self.infer(&mut Diagnostics::default()) {
                 let variables = model.variables.iter().zip(&types.variables);
-                let incomparable: HashSet<_> =
-                    variables.filter(|(_, t)| !t.is_comparable(&types.records)).map(|(v, _)| v.span).collect();
+                let incomparable: HashSet<_> = variables
+                    .filter(|(_, t)| !t.is_comparable(&types.records))
+                    .map(|(v, _)| v.span)
+                    .collect();
                 if !incomparable.is_empty() {
                     // The first translation has already reported its diagnostics.
                     let out = &mut Diagnostics::default();
-                    return pluscal::translate(&self.sources, file, modules, trees, &incomparable, out);
+                    return pluscal::translate(
+                        &self.sources,
+                        file,
+                        modules,
+                        trees,
+                        &incomparable,
+                        out,
+                    );
                 }
             }
         }
@@ -219,7 +284,13 @@ impl Compilation {
         translation.check_names(out);
         // Afterwards, the text is valid plain PlusCal, unless an error was reported.
         if !out.has_errors() {
-            pluscal::verify(&translation.text, &file.module, modules, file.block.name.span, out);
+            pluscal::verify(
+                &translation.text,
+                &file.module,
+                modules,
+                file.block.name.span,
+                out,
+            );
         }
         Some(translation.text)
     }

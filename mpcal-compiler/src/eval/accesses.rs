@@ -25,13 +25,20 @@ impl ResolvedAccess<'_> {
 
     /// Returns the variable of this access, and those that its mapping macro receives by `ref`.
     pub(super) fn variables<'m>(&self, model: &'m Model) -> impl Iterator<Item = VariableId> + 'm {
-        let refs = self.mapping.map_or(&[][..], |id| &model.mapping_macros[id.index()].refs);
+        let refs = self
+            .mapping
+            .map_or(&[][..], |id| &model.mapping_macros[id.index()].refs);
         refs.iter().copied().chain([self.variable])
     }
 
     /// Returns `true` if this access and `variable[indices]` overlap: the indices of one are a prefix of the other's.
     pub(super) fn overlaps(&self, variable: VariableId, indices: &[Value]) -> bool {
-        self.variable == variable && self.indices.iter().zip(indices).all(|(own, other)| own == other)
+        self.variable == variable
+            && self
+                .indices
+                .iter()
+                .zip(indices)
+                .all(|(own, other)| own == other)
     }
 }
 
@@ -55,24 +62,37 @@ impl Program {
     ) -> impl Iterator<Item = ResolvedAccess<'r>> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
-        accesses.iter().enumerate().filter_map(move |(position, access)| {
-            let named = |p: &VariableId| *self.model.variable(*p).name == *access.parameter;
-            let at = parameters.iter().position(named)?;
-            let variable = match &instance.arguments[at] {
-                Argument::Ref(passed, ..) => *passed,
-                Argument::Value(_) => parameters[at],
-            };
-            let indices = indices(access, self.model.variable(parameters[at]));
-            Some(ResolvedAccess { access, position, variable, indices, mapping: instance.mappings[at] })
-        })
+        accesses
+            .iter()
+            .enumerate()
+            .filter_map(move |(position, access)| {
+                let named = |p: &VariableId| *self.model.variable(*p).name == *access.parameter;
+                let at = parameters.iter().position(named)?;
+                let variable = match &instance.arguments[at] {
+                    Argument::Ref(passed, ..) => *passed,
+                    Argument::Value(_) => parameters[at],
+                };
+                let indices = indices(access, self.model.variable(parameters[at]));
+                Some(ResolvedAccess {
+                    access,
+                    position,
+                    variable,
+                    indices,
+                    mapping: instance.mappings[at],
+                })
+            })
     }
 
     /// Returns `true` if a logged read or write fits the archetype of `process`. The archetype must have a parameter
     /// with the logged name, and that parameter must take the logged number of indices.
     #[must_use]
     pub fn has_access(&self, process: &Process, access: &Access) -> bool {
-        let archetype = &self.model.archetypes[self.model.processes[process.declaration].archetype.index()];
-        let named = archetype.parameters.iter().find(|p| *self.model.variable(**p).name == *access.parameter);
+        let archetype =
+            &self.model.archetypes[self.model.processes[process.declaration].archetype.index()];
+        let named = archetype
+            .parameters
+            .iter()
+            .find(|p| *self.model.variable(**p).name == *access.parameter);
         let index_count = match &access.index {
             Value::Seq(several) => several.len(),
             _ => 1,
@@ -95,7 +115,9 @@ impl Program {
             .resolve_accesses(process, std::slice::from_ref(access))
             .next()
             .filter(|used| used.mapping.is_some())?;
-        let VariableLocation::Global(at) = self.location(used.variable) else { return None };
+        let VariableLocation::Global(at) = self.location(used.variable) else {
+            return None;
+        };
         Some((at, used.indices))
     }
 
@@ -104,7 +126,10 @@ impl Program {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
         let is_ref = |p: &VariableId| matches!(self.model.variable(*p).kind, VariableKind::Ref(_));
-        let all = parameters.iter().zip(&instance.arguments).zip(&instance.mappings);
+        let all = parameters
+            .iter()
+            .zip(&instance.arguments)
+            .zip(&instance.mappings);
         let plain = all.filter(|((parameter, _), mapping)| mapping.is_none() && is_ref(parameter));
         let variable = |((parameter, argument), _): ((&VariableId, &Argument), _)| match argument {
             Argument::Ref(passed, ..) => *passed,
@@ -118,7 +143,13 @@ impl Program {
     #[must_use]
     pub fn plain_globals(&self, process: &Process) -> Vec<u16> {
         let all = self.plain_variables(process).into_iter();
-        let place = |variable| if let VariableLocation::Global(at) = self.location(variable) { Some(at) } else { None };
+        let place = |variable| {
+            if let VariableLocation::Global(at) = self.location(variable) {
+                Some(at)
+            } else {
+                None
+            }
+        };
         all.filter_map(place).collect()
     }
 
@@ -132,7 +163,9 @@ impl Program {
                 if let (Argument::Ref(passed, count, _), Some(mapping)) = (argument, mapping) {
                     if *passed == self.model.globals[usize::from(at)] {
                         index_count = index_count.max(*count);
-                        is_standard &= self.model.mapping_macros[mapping.index()].standard.is_some();
+                        is_standard &= self.model.mapping_macros[mapping.index()]
+                            .standard
+                            .is_some();
                     }
                 }
             }

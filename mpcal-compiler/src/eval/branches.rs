@@ -33,7 +33,10 @@ impl Branch {
     /// Identifies one arm of an `if` or `while`: the arm that runs when `condition` evaluates to `holds`. Returns
     /// `None` for a literal condition, as in `while (TRUE)`, because such a statement does not really branch.
     pub(super) fn of_if(condition: &Expr, holds: bool) -> Option<Self> {
-        (!matches!(condition.kind, ExprKind::Bool(_))).then_some(Self { at: condition.span, arm: Arm::If(holds) })
+        (!matches!(condition.kind, ExprKind::Bool(_))).then_some(Self {
+            at: condition.span,
+            arm: Arm::If(holds),
+        })
     }
 
     pub(super) fn of_blocks(arms: &[Block], chosen: usize) -> Option<Self> {
@@ -41,19 +44,30 @@ impl Branch {
     }
 
     pub(super) fn of_steps(arms: &[Vec<Step>], chosen: usize) -> Option<Self> {
-        Self::of_either(arms, chosen, |steps, f| steps.iter().for_each(|step| step.each(&mut |step| step.each_expr(f))))
+        Self::of_either(arms, chosen, |steps, f| {
+            steps
+                .iter()
+                .for_each(|step| step.each(&mut |step| step.each_expr(f)))
+        })
     }
 
     /// Returns the coverage entry for taking the arm with the index `chosen` in an `either`. The entry's source
     /// location comes from an expression in one of the `arms`, so the result is `None` if they contain no expression.
-    fn of_either<'a, A>(arms: &'a [A], chosen: usize, each: fn(&'a A, &mut dyn FnMut(&'a Expr))) -> Option<Self> {
+    fn of_either<'a, A>(
+        arms: &'a [A],
+        chosen: usize,
+        each: fn(&'a A, &mut dyn FnMut(&'a Expr)),
+    ) -> Option<Self> {
         let first = |arm| {
             let mut first = None;
             each(arm, &mut |e| first = first.or(Some(e.span)));
             first
         };
         let at = arms[..=chosen].iter().rev().chain(arms).find_map(first)?;
-        Some(Self { at, arm: Arm::Either(chosen) })
+        Some(Self {
+            at,
+            arm: Arm::Either(chosen),
+        })
     }
 }
 
@@ -67,17 +81,26 @@ impl Program {
             let both = |condition| [true, false].map(|holds| Branch::of_if(condition, holds));
             section.block.each_step(&mut |step| match step {
                 Step::If(condition, ..) => found.extend(both(condition)),
-                Step::Either(arms) => found.extend((0..arms.len()).map(|arm| Branch::of_steps(arms, arm))),
+                Step::Either(arms) => {
+                    found.extend((0..arms.len()).map(|arm| Branch::of_steps(arms, arm)))
+                }
                 _ => {}
             });
             section.block.each(&mut |block| match &block.end {
                 End::If(condition, ..) => found.extend(both(condition)),
                 End::Either(arms) if self.model.environment.is_added(arms) => {}
-                End::Either(arms) => found.extend((0..arms.len()).map(|arm| Branch::of_blocks(arms, arm))),
+                End::Either(arms) => {
+                    found.extend((0..arms.len()).map(|arm| Branch::of_blocks(arms, arm)))
+                }
                 End::Goto(_) | End::Return | End::Call(..) => {}
             });
             found.sort_by_key(|branch| branch.map(|branch| branch.at.start));
-            all.extend(found.into_iter().flatten().map(|branch| (&*section.label, branch)));
+            all.extend(
+                found
+                    .into_iter()
+                    .flatten()
+                    .map(|branch| (&*section.label, branch)),
+            );
         }
         all
     }
@@ -86,8 +109,13 @@ impl Program {
     /// each possible step that takes it.
     #[must_use]
     pub fn branches_taken(&self, globals: &[Value], process: &Process) -> Vec<Branch> {
-        let Some(section) = self.section(process) else { return Vec::new() };
-        let (mut run, mut taken) = (EvalContext::new(self, globals.to_vec(), process.clone()), Vec::new());
+        let Some(section) = self.section(process) else {
+            return Vec::new();
+        };
+        let (mut run, mut taken) = (
+            EvalContext::new(self, globals.to_vec(), process.clone()),
+            Vec::new(),
+        );
         run.each_path(globals, process, |run| {
             run.branches = Some(Vec::new());
             if run.block(&section.block).is_ok() {

@@ -42,9 +42,21 @@ enum Options {
 
 impl<'r> EvalContext<'r> {
     /// Executes `with (bound \in set)`, which the steps in `rest` follow.
-    pub(super) fn replay_pick(&mut self, bound: BoundId, set: &Expr, rest: &'r [Step]) -> Result<(), PathStop> {
-        let element = match self.forced_element(bound, rest)?.or_else(|| self.forced_function(bound, set, rest)) {
-            Some(element) if self.contains(set, &element)? || self.is_renumbered_choice(set, &element)? => element,
+    pub(super) fn replay_pick(
+        &mut self,
+        bound: BoundId,
+        set: &Expr,
+        rest: &'r [Step],
+    ) -> Result<(), PathStop> {
+        let element = match self
+            .forced_element(bound, rest)?
+            .or_else(|| self.forced_function(bound, set, rest))
+        {
+            Some(element)
+                if self.contains(set, &element)? || self.is_renumbered_choice(set, &element)? =>
+            {
+                element
+            }
             Some(_) => return Err(PathStop::Blocked),
             None => self.choose_element(bound, set, rest)?,
         };
@@ -55,12 +67,19 @@ impl<'r> EvalContext<'r> {
 
     /// Returns the only element that is worth trying for `bound`, if there is one.
     fn forced_element(&mut self, bound: BoundId, rest: &[Step]) -> Result<Option<Value>, PathStop> {
-        let Some(replay) = &mut self.replay else { return Ok(None) };
+        let Some(replay) = &mut self.replay else {
+            return Ok(None);
+        };
         if let Some(hint) = replay.hints.get(replay.hint_count) {
             replay.hint_count += 1;
             return Ok(Some(hint.clone()));
         }
-        match replay.read.as_ref().filter(|_| replay.yields_once).map(|result| solve_steps(rest, result, bound)) {
+        match replay
+            .read
+            .as_ref()
+            .filter(|_| replay.yields_once)
+            .map(|result| solve_steps(rest, result, bound))
+        {
             None | Some(Solution::Any) => Ok(None),
             Some(Solution::Only(element)) => Ok(Some(element)),
             Some(Solution::None) => Err(PathStop::Blocked),
@@ -70,10 +89,26 @@ impl<'r> EvalContext<'r> {
     /// Returns the only element of a set of functions that is worth trying for `bound`, if `rest` just copies entries of
     /// it into the result of the read. Its other entries make no difference.
     fn forced_function(&self, bound: BoundId, set: &Expr, rest: &[Step]) -> Option<Value> {
-        let result = self.replay.as_ref().filter(|replay| replay.yields_once)?.read.as_ref()?;
-        let (ExprKind::FunctionSet(from, to), [Step::Yield(yielded)]) = (&set.kind, rest) else { return None };
-        let ExprKind::Function(bindings, body) = &yielded.kind else { return None };
-        let [Binding { names, tuple: false, set: domain }] = &bindings[..] else { return None };
+        let result = self
+            .replay
+            .as_ref()
+            .filter(|replay| replay.yields_once)?
+            .read
+            .as_ref()?;
+        let (ExprKind::FunctionSet(from, to), [Step::Yield(yielded)]) = (&set.kind, rest) else {
+            return None;
+        };
+        let ExprKind::Function(bindings, body) = &yielded.kind else {
+            return None;
+        };
+        let [Binding {
+            names,
+            tuple: false,
+            set: domain,
+        }] = &bindings[..]
+        else {
+            return None;
+        };
         if names.len() != 1 || mentions(domain, bound) || !only_copies(body, bound, names[0]) {
             return None;
         }
@@ -82,11 +117,28 @@ impl<'r> EvalContext<'r> {
 
     /// Returns the position in `options` of the first element for which `rest` yields the result of the read, if that
     /// can be told without making the assignments in `rest`.
-    fn first_yielding(&mut self, bound: BoundId, options: &[Value], rest: &'r [Step]) -> Option<usize> {
-        let result = self.replay.as_ref().filter(|replay| replay.yields_once)?.read.clone()?;
-        let (lets, rest) = rest.split_at(rest.iter().take_while(|step| matches!(step, Step::Let { .. })).count());
-        let [assignments @ .., Step::Yield(yielded)] = rest else { return None };
-        let is_assignment = |step: &Step| matches!(step, Step::Assign { .. } | Step::AssignMapped { .. });
+    fn first_yielding(
+        &mut self,
+        bound: BoundId,
+        options: &[Value],
+        rest: &'r [Step],
+    ) -> Option<usize> {
+        let result = self
+            .replay
+            .as_ref()
+            .filter(|replay| replay.yields_once)?
+            .read
+            .clone()?;
+        let (lets, rest) = rest.split_at(
+            rest.iter()
+                .take_while(|step| matches!(step, Step::Let { .. }))
+                .count(),
+        );
+        let [assignments @ .., Step::Yield(yielded)] = rest else {
+            return None;
+        };
+        let is_assignment =
+            |step: &Step| matches!(step, Step::Assign { .. } | Step::AssignMapped { .. });
         if assignments.is_empty()
             || !assignments.iter().all(is_assignment)
             || yielded.any(&mut |e| Input::of(e).is_some())
@@ -96,7 +148,8 @@ impl<'r> EvalContext<'r> {
         let len = self.replay_mut().bound.len();
         options.iter().position(|element| {
             self.bind_value(bound, Ok(element.clone()));
-            let may_match = self.steps(lets).is_err() || self.shortcut(yielded).is_none_or(|value| value == result);
+            let may_match = self.steps(lets).is_err()
+                || self.shortcut(yielded).is_none_or(|value| value == result);
             self.replay_mut().bound.truncate(len);
             may_match
         })
@@ -110,7 +163,12 @@ impl<'r> EvalContext<'r> {
         Ok(self.evaluate(set, |session, set| session.contains(set, element))?)
     }
 
-    fn choose_element(&mut self, bound: BoundId, set: &Expr, rest: &'r [Step]) -> Result<Value, PathStop> {
+    fn choose_element(
+        &mut self,
+        bound: BoundId,
+        set: &Expr,
+        rest: &'r [Step],
+    ) -> Result<Value, PathStop> {
         let at = self.trace.len();
         if at >= self.plan.len() {
             let elements = Direct::new(self).elements(set);
@@ -122,7 +180,9 @@ impl<'r> EvalContext<'r> {
             let filter = self.filter_of(rest);
             if !filter.is_empty() {
                 let mut list = match options {
-                    Options::Range(first, len) => (0..len).map(|at| Value::Int(first + at as i64)).collect(),
+                    Options::Range(first, len) => {
+                        (0..len).map(|at| Value::Int(first + at as i64)).collect()
+                    }
                     Options::List(list) => list,
                 };
                 let len = self.replay_mut().bound.len();
@@ -135,7 +195,9 @@ impl<'r> EvalContext<'r> {
                 options = Options::List(list);
             }
             if let Options::List(list) = &mut options {
-                let first = (list.len() > 1).then(|| self.first_yielding(bound, list, rest)).flatten();
+                let first = (list.len() > 1)
+                    .then(|| self.first_yielding(bound, list, rest))
+                    .flatten();
                 list.drain(..first.unwrap_or(0));
             }
             let cache = &mut self.replay_mut().options;
@@ -169,7 +231,10 @@ enum Solution {
 /// Returns `true` if no path through `steps` has more than one `yield`.
 pub(super) fn yields_once(steps: &[Step]) -> bool {
     let mut yielding = steps.iter().filter(|step| has_yield(step));
-    yielding.next().is_none_or(|step| step.inner().into_iter().all(yields_once)) && yielding.next().is_none()
+    yielding
+        .next()
+        .is_none_or(|step| step.inner().into_iter().all(yields_once))
+        && yielding.next().is_none()
 }
 
 fn has_yield(step: &Step) -> bool {
@@ -181,7 +246,9 @@ fn only_copies(e: &Expr, function: BoundId, key: BoundId) -> bool {
     match &e.kind {
         ExprKind::Index(base, index) if is_name(base, function) => is_name(index, key),
         ExprKind::If(test, a, b) => {
-            !mentions(test, function) && only_copies(a, function, key) && only_copies(b, function, key)
+            !mentions(test, function)
+                && only_copies(a, function, key)
+                && only_copies(b, function, key)
         }
         _ => !mentions(e, function),
     }
@@ -192,31 +259,44 @@ fn solve_steps(steps: &[Step], result: &Value, name: BoundId) -> Solution {
     match steps.iter().find(|step| has_yield(step)) {
         None => Solution::Any,
         Some(Step::Yield(e)) => solve(e, result, name),
-        Some(branching) => branching.inner().into_iter().fold(Solution::None, |so_far, arm| {
-            match (so_far, solve_steps(arm, result, name)) {
-                (Solution::None, other) | (other, Solution::None) => other,
-                (one, other) if one == other => one,
-                _ => Solution::Any,
-            }
-        }),
+        Some(branching) => {
+            branching
+                .inner()
+                .into_iter()
+                .fold(Solution::None, |so_far, arm| {
+                    match (so_far, solve_steps(arm, result, name)) {
+                        (Solution::None, other) | (other, Solution::None) => other,
+                        (one, other) if one == other => one,
+                        _ => Solution::Any,
+                    }
+                })
+        }
     }
 }
 
 /// Returns the values of `name` for which `e` can equal `result`.
 fn solve(e: &Expr, result: &Value, name: BoundId) -> Solution {
     let of_parts = |parts: &mut dyn Iterator<Item = (Value, &Expr)>| {
-        let of_part = |(key, e)| rt::value_at(result, &key).map_or(Solution::None, |part| solve(e, part, name));
-        parts.map(of_part).find(|solution| *solution != Solution::Any).unwrap_or(Solution::Any)
+        let of_part = |(key, e)| {
+            rt::value_at(result, &key).map_or(Solution::None, |part| solve(e, part, name))
+        };
+        parts
+            .map(of_part)
+            .find(|solution| *solution != Solution::Any)
+            .unwrap_or(Solution::Any)
     };
     match &e.kind {
         ExprKind::Bound(own) if *own == name => Solution::Only(result.clone()),
-        ExprKind::Record(fields) => of_parts(&mut fields.iter().map(|(field, e)| (field.value(), e))),
+        ExprKind::Record(fields) => {
+            of_parts(&mut fields.iter().map(|(field, e)| (field.value(), e)))
+        }
         ExprKind::Tuple(items) => of_parts(&mut (1..).map(Value::Int).zip(items)),
         ExprKind::Function(bindings, _) => match &bindings[..] {
             [Binding { names, set, .. }]
                 if names.len() == 1 && matches!(set.kind, ExprKind::Bound(own) if own == name) =>
             {
-                rt::value_domain(result).map_or(Solution::None, |domain| Solution::Only(Value::Set(domain)))
+                rt::value_domain(result)
+                    .map_or(Solution::None, |domain| Solution::Only(Value::Set(domain)))
             }
             _ => Solution::Any,
         },

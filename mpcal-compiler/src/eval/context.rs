@@ -88,7 +88,10 @@ pub(super) struct EvalContext<'r> {
 
 /// Returns the part `whole[i][j]…` for these indices.
 pub(super) fn part<'v>(whole: &'v Value, indices: &[Value]) -> Eval<&'v Value> {
-    indices.iter().try_fold(whole, rt::value_at).map_err(Fault::of_runtime)
+    indices
+        .iter()
+        .try_fold(whole, rt::value_at)
+        .map_err(Fault::of_runtime)
 }
 
 fn deferred(fault: Fault) -> Error {
@@ -127,7 +130,10 @@ impl<'r> EvalContext<'r> {
 
     /// Creates a context like [`new`](Self::new), for trace validation.
     pub(super) fn for_replay(program: &'r Program, globals: &[Value], process: &Process) -> Self {
-        Self { replay: Some(Replay::default()), ..Self::new(program, globals.to_vec(), process.clone()) }
+        Self {
+            replay: Some(Replay::default()),
+            ..Self::new(program, globals.to_vec(), process.clone())
+        }
     }
 
     /// Returns the current values of the global variables.
@@ -159,14 +165,25 @@ impl<'r> EvalContext<'r> {
     /// Returns the sorted indices of the global variables that this evaluation has read or written on any execution
     /// path.
     pub(super) fn touched(&self) -> Vec<u16> {
-        (0..).zip(&self.touched).filter(|(_, touched)| touched.get()).map(|(at, _)| at).collect()
+        (0..)
+            .zip(&self.touched)
+            .filter(|(_, touched)| touched.get())
+            .map(|(at, _)| at)
+            .collect()
     }
 
     /// Returns the effect of the current execution path: the assigned global variables and the new process state.
     pub(super) fn transition(&mut self) -> Transition {
         self.update_mirrors();
-        let globals = self.old_values.iter().map(|(at, _)| (*at, self.globals[*at as usize].clone())).collect();
-        Transition { globals, process: self.process.clone() }
+        let globals = self
+            .old_values
+            .iter()
+            .map(|(at, _)| (*at, self.globals[*at as usize].clone()))
+            .collect();
+        Transition {
+            globals,
+            process: self.process.clone(),
+        }
     }
 
     pub(super) fn process(&self) -> &Process {
@@ -181,11 +198,18 @@ impl<'r> EvalContext<'r> {
     /// Returns the current value of a global or local variable.
     pub(super) fn variable(&self, id: VariableId) -> Eval<&Value> {
         if let VariableLocation::Global(at) = self.program.location(id) {
-            let value = self.globals.get(at as usize).ok_or("a global variable is used before it is initialized")?;
+            let value = self
+                .globals
+                .get(at as usize)
+                .ok_or("a global variable is used before it is initialized")?;
             self.touched[at as usize].set(true);
             return Ok(value);
         }
-        let frame = self.process.stack.last().and_then(|frame| frame.locals.get(&id));
+        let frame = self
+            .process
+            .stack
+            .last()
+            .and_then(|frame| frame.locals.get(&id));
         let found = frame.or_else(|| self.process.locals.get(&id));
         found.ok_or_else(|| self.unknown(id))
     }
@@ -194,7 +218,11 @@ impl<'r> EvalContext<'r> {
     #[cold]
     pub(super) fn unknown(&self, id: VariableId) -> Fault {
         self.used_unknown.set(true);
-        format!("variable {} is not in scope", self.program.model.variable(id).name).into()
+        format!(
+            "variable {} is not in scope",
+            self.program.model.variable(id).name
+        )
+        .into()
     }
 
     /// Fails if `id` is a global variable and the step is replayed in isolation.
@@ -222,18 +250,26 @@ impl<'r> EvalContext<'r> {
         match input {
             Input::SelfId => Ok(&self.process.id),
             Input::MappedVariable => {
-                let mapped = self.mapped.as_ref().ok_or("`$variable` is used outside a mapping macro")?;
+                let mapped = self
+                    .mapped
+                    .as_ref()
+                    .ok_or("`$variable` is used outside a mapping macro")?;
                 self.check_known(mapped.variable)?;
                 part(self.variable(mapped.variable)?, &mapped.indices)
             }
             Input::MappedValue => {
-                let value = self.mapped.as_ref().and_then(|mapped| mapped.value.as_ref());
+                let value = self
+                    .mapped
+                    .as_ref()
+                    .and_then(|mapped| mapped.value.as_ref());
                 value.ok_or_else(|| "`$value` is used outside a `write` body".into())
             }
             Input::Variable(id) => {
                 self.check_known(id)?;
                 let old = match self.program.location(id) {
-                    VariableLocation::Global(at) => self.old_values.iter().find(|(changed, _)| *changed == at),
+                    VariableLocation::Global(at) => {
+                        self.old_values.iter().find(|(changed, _)| *changed == at)
+                    }
                     VariableLocation::Local | VariableLocation::Observed(_) => None,
                 };
                 old.map_or_else(|| self.variable(id), |(_, before)| Ok(before))
@@ -242,12 +278,20 @@ impl<'r> EvalContext<'r> {
     }
 
     pub(super) fn session(&self) -> RefMut<'_, Session<'r>> {
-        self.session.get_or_init(|| RefCell::new(self.program.code().expressions.session())).borrow_mut()
+        self.session
+            .get_or_init(|| RefCell::new(self.program.code().expressions.session()))
+            .borrow_mut()
     }
 
     /// Binds a name for the rest of the execution path. An error is reported where the name is used.
     pub(super) fn bind(&mut self, id: BoundId, value: Eval<Handle>) {
-        self.deferred.extend(value.as_ref().err().filter(|fault| fault.used_at.is_some()).cloned());
+        self.deferred.extend(
+            value
+                .as_ref()
+                .err()
+                .filter(|fault| fault.used_at.is_some())
+                .cloned(),
+        );
         self.log_name(id, &value);
         self.session().bind(LocalId(id.0), value.map_err(deferred));
         if let Some(replay) = &mut self.replay {
@@ -268,13 +312,21 @@ impl<'r> EvalContext<'r> {
 
     /// Returns the value of a name that a statement has bound, unless only the session has it.
     pub(super) fn bound_value(&self, id: BoundId) -> Option<&Value> {
-        self.replay.as_ref()?.bound.iter().rfind(|(own, _)| *own == id)?.1.as_ref()
+        self.replay
+            .as_ref()?
+            .bound
+            .iter()
+            .rfind(|(own, _)| *own == id)?
+            .1
+            .as_ref()
     }
 
     /// Returns the value of `e` during trace validation, if the [shortcut](super::direct) can compute it.
     #[inline]
     pub(super) fn shortcut(&self, e: &Expr) -> Option<Value> {
-        self.replay.as_ref().and_then(|_| Direct::new(self).value(e).ok())
+        self.replay
+            .as_ref()
+            .and_then(|_| Direct::new(self).value(e).ok())
     }
 
     /// Evaluates an outermost expression of the program, and returns the result of `finish` for its value.
@@ -285,7 +337,10 @@ impl<'r> EvalContext<'r> {
         finish: impl FnOnce(&mut Session<'r>, Handle) -> Result<T, Error>,
     ) -> Eval<T> {
         let (index, mut session) = (self.bind_inputs(e), self.session());
-        session.evaluate(index).and_then(|value| finish(&mut session, value)).map_err(|error| self.fault(error, e.span))
+        session
+            .evaluate(index)
+            .and_then(|value| finish(&mut session, value))
+            .map_err(|error| self.fault(error, e.span))
     }
 
     /// Binds the inputs of `e`, and returns the index of its code.
@@ -293,7 +348,10 @@ impl<'r> EvalContext<'r> {
         let (entry, mut session) = (self.program.code().entry(e), self.session());
         for input in &entry.inputs {
             let value = self.input(*input).map(|value| session.import(value));
-            session.bind(parameter(&self.program.model, *input), value.map_err(deferred));
+            session.bind(
+                parameter(&self.program.model, *input),
+                value.map_err(deferred),
+            );
         }
         if self.replay.is_some() {
             e.any(&mut |e| {
@@ -311,12 +369,22 @@ impl<'r> EvalContext<'r> {
     #[cold]
     fn fault(&self, error: Error, span: Span) -> Fault {
         let fault = Fault::of_evaluator(error).or_at(span);
-        let is_same = |own: &&Fault| own.message == fault.message && own.at.is_none_or(|at| Some(at) == fault.at);
-        Fault { used_at: self.deferred.iter().rfind(is_same).and_then(|own| own.used_at), ..fault }
+        let is_same = |own: &&Fault| {
+            own.message == fault.message && own.at.is_none_or(|at| Some(at) == fault.at)
+        };
+        Fault {
+            used_at: self
+                .deferred
+                .iter()
+                .rfind(is_same)
+                .and_then(|own| own.used_at),
+            ..fault
+        }
     }
 
     pub(super) fn eval(&self, e: &Expr) -> Eval<Value> {
-        self.shortcut(e).map_or_else(|| self.evaluate(e, Session::export), Ok)
+        self.shortcut(e)
+            .map_or_else(|| self.evaluate(e, Session::export), Ok)
     }
 
     pub(super) fn truth(&self, e: &Expr) -> Eval<bool> {
@@ -327,7 +395,13 @@ impl<'r> EvalContext<'r> {
     }
 
     pub(super) fn elements(&self, set: &Expr) -> Eval<Vec<Value>> {
-        self.evaluate(set, |session, set| session.elements(set)?.into_iter().map(|e| session.export(e)).collect())
+        self.evaluate(set, |session, set| {
+            session
+                .elements(set)?
+                .into_iter()
+                .map(|e| session.export(e))
+                .collect()
+        })
     }
 
     /// Returns the first element of a set, and an upper bound on its size.
@@ -339,14 +413,23 @@ impl<'r> EvalContext<'r> {
     }
 
     /// Returns `old` with the value `new` at `path`. As in TLC, a path outside the domain changes nothing.
-    pub(super) fn update(&self, span: Span, old: &Value, path: &[Value], new: Value) -> Eval<Value> {
-        let Some((first, rest)) = path.split_first() else { return Ok(new) };
+    pub(super) fn update(
+        &self,
+        span: Span,
+        old: &Value,
+        path: &[Value],
+        new: Value,
+    ) -> Eval<Value> {
+        let Some((first, rest)) = path.split_first() else {
+            return Ok(new);
+        };
         let mut changed = old.clone();
         if rt::in_domain(first, old).map_err(Fault::of_runtime)? {
             let inner = rt::value_index_mut(&mut changed, first).map_err(Fault::of_runtime)?;
             *inner = self.update(span, inner, rest, new)?;
         } else {
-            self.program.record_difference(span, Difference::OutsideDomain);
+            self.program
+                .record_difference(span, Difference::OutsideDomain);
         }
         Ok(changed)
     }

@@ -52,7 +52,9 @@ pub(super) fn coverage(
     // The seed is fixed, so that every measurement takes the same walk.
     let mut rng = fastrand::Rng::with_seed(0);
     let mut initial = program.initial()?;
-    let Some(start) = initial.pop() else { return Ok(report) };
+    let Some(start) = initial.pop() else {
+        return Ok(report);
+    };
     let take_counts = || program.code().expressions.session().take_counts();
     take_counts();
     let mut state = start.clone();
@@ -68,22 +70,39 @@ pub(super) fn coverage(
     let mut dynamic = Vec::new();
     let all = expressions(model, normal);
     let copies = copies(normal, types);
-    for (id, count) in (0..).map(ExprId).zip(take_counts()).filter(|(_, count)| *count > 0) {
+    for (id, count) in (0..)
+        .map(ExprId)
+        .zip(take_counts())
+        .filter(|(_, count)| *count > 0)
+    {
         let typed = match copies.get(&id) {
-            Some(copies) => copies.iter().all(|c| !types.of(*c).has_value(&types.records)),
+            Some(copies) => copies
+                .iter()
+                .all(|c| !types.of(*c).has_value(&types.records)),
             None => !types.of(id).has_value(&types.records),
         };
         if typed {
             report.evaluations.0 += count;
         } else {
             report.evaluations.1 += count;
-            dynamic.push((all.get(&id).map_or_else(String::new, |e| describe(e)), count));
+            dynamic.push((
+                all.get(&id).map_or_else(String::new, |e| describe(e)),
+                count,
+            ));
         }
     }
     dynamic.sort_by(|a, b| b.1.cmp(&a.1).then_with(|| a.0.cmp(&b.0)));
     report.dynamic = dynamic;
-    let bodies = model.archetypes.iter().flat_map(|a| a.parameters.iter().chain(&a.locals));
-    let bodies = bodies.chain(model.procedures.iter().flat_map(|p| p.parameters.iter().chain(&p.locals)));
+    let bodies = model
+        .archetypes
+        .iter()
+        .flat_map(|a| a.parameters.iter().chain(&a.locals));
+    let bodies = bodies.chain(
+        model
+            .procedures
+            .iter()
+            .flat_map(|p| p.parameters.iter().chain(&p.locals)),
+    );
     for id in model.globals.iter().chain(bodies) {
         let typed = !types.variables[id.index()].has_value(&types.records);
         report.variables.0 += usize::from(typed);
@@ -106,7 +125,12 @@ fn expressions<'m>(model: &'m Model, normal: &'m Normal) -> HashMap<ExprId, &'m 
     }
     let mut all = HashMap::new();
     model.operators.iter().for_each(|o| add(&o.body, &mut all));
-    for section in normal.archetypes.iter().chain(&normal.procedures).flat_map(|b| &b.sections) {
+    for section in normal
+        .archetypes
+        .iter()
+        .chain(&normal.procedures)
+        .flat_map(|b| &b.sections)
+    {
         section.block.each_expr(&mut |e| add(e, &mut all));
     }
     for step in normal.mapping_macros.iter().flat_map(MappingBody::steps) {
@@ -124,7 +148,9 @@ fn copies(normal: &Normal, types: &Types) -> HashMap<ExprId, Vec<ExprId>> {
             e.each_child(&mut |child| add(child, all));
         }
         let mut all = Vec::new();
-        steps.iter().for_each(|s| s.each(&mut |s| s.each_expr(&mut |e| add(e, &mut all))));
+        steps
+            .iter()
+            .for_each(|s| s.each(&mut |s| s.each_expr(&mut |e| add(e, &mut all))));
         all
     }
     let mut found: HashMap<ExprId, Vec<ExprId>> = HashMap::new();

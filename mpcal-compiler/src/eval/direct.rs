@@ -24,7 +24,9 @@ pub(super) use self::witnesses::witnesses;
 use super::context::EvalContext;
 use super::inputs::{Input, Inputs};
 use super::program::Program;
-use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, LetDefinition, Model, OperatorId, PathStep, Update};
+use crate::ir::resolved::{
+    Binding, BoundId, Expr, ExprKind, LetDefinition, Model, OperatorId, PathStep, Update,
+};
 use crate::syntax::ast::Quantifier;
 
 /// The number of nested operator calls at which the shortcut declines, so that `mpcal-eval` reports a runaway recursion.
@@ -47,9 +49,14 @@ pub(super) struct ConstantOperators(Vec<Option<OnceLock<Option<Value>>>>);
 
 impl ConstantOperators {
     pub(super) fn new(model: &Model, inputs: &Inputs<'_>) -> Self {
-        let is_constant =
-            |id: OperatorId| model.operators[id.index()].parameters.is_empty() && inputs.of_operator(id).is_empty();
-        Self((0..model.operators.len() as u32).map(|id| is_constant(OperatorId(id)).then(OnceLock::new)).collect())
+        let is_constant = |id: OperatorId| {
+            model.operators[id.index()].parameters.is_empty() && inputs.of_operator(id).is_empty()
+        };
+        Self(
+            (0..model.operators.len() as u32)
+                .map(|id| is_constant(OperatorId(id)).then(OnceLock::new))
+                .collect(),
+        )
     }
 }
 
@@ -95,12 +102,21 @@ pub(super) struct Direct<'e> {
 impl<'e> Direct<'e> {
     pub(super) fn new(context: &'e EvalContext<'_>) -> Self {
         let (mapped_variable, names) = Default::default();
-        Self { program: context.program, scope: context, mapped_variable, names, depth: 0, has_overflowed: false }
+        Self {
+            program: context.program,
+            scope: context,
+            mapped_variable,
+            names,
+            depth: 0,
+            has_overflowed: false,
+        }
     }
 
     fn input(&self, e: &Expr) -> Option<&'e Value> {
         match Input::of(e)? {
-            input @ Input::MappedVariable => *self.mapped_variable.get_or_init(|| self.scope.input_value(input)),
+            input @ Input::MappedVariable => *self
+                .mapped_variable
+                .get_or_init(|| self.scope.input_value(input)),
             input => self.scope.input_value(input),
         }
     }
@@ -117,19 +133,27 @@ impl<'e> Direct<'e> {
             ExprKind::Str(text) => Ok(text.value()),
             ExprKind::ModelValue(name) => Ok(Value::Model((&**name).into())),
             ExprKind::DefaultInit => Ok(Value::DEFAULT_INIT),
-            ExprKind::SelfId | ExprKind::MappedVariable | ExprKind::MappedValue | ExprKind::Variable(_) => {
-                self.input(e).cloned().ok_or(Declined)
-            }
+            ExprKind::SelfId
+            | ExprKind::MappedVariable
+            | ExprKind::MappedValue
+            | ExprKind::Variable(_) => self.input(e).cloned().ok_or(Declined),
             ExprKind::Bound(id) => self.name(*id),
             ExprKind::Constant(id) => match self.model().constants[id.index()].replaced {
                 Some(by) => self.call(by, &[]),
                 None => Ok(self.program.constants[id.index()].clone()),
             },
             ExprKind::Call(id, arguments) => self.call(*id, arguments),
-            ExprKind::CallConstant(id, arguments) => {
-                self.call(self.model().constants[id.index()].replaced.ok_or(Declined)?, arguments)
-            }
-            ExprKind::CallBound(id, arguments) => match self.names.iter().rfind(|(own, _)| own == id) {
+            ExprKind::CallConstant(id, arguments) => self.call(
+                self.model().constants[id.index()]
+                    .replaced
+                    .ok_or(Declined)?,
+                arguments,
+            ),
+            ExprKind::CallBound(id, arguments) => match self
+                .names
+                .iter()
+                .rfind(|(own, _)| own == id)
+            {
                 Some(&(_, Meaning::Definition(own))) if own.parameters.len() == arguments.len() => {
                     self.with_arguments(&own.parameters, arguments, |this| this.value(&own.body))
                 }
@@ -138,22 +162,41 @@ impl<'e> Direct<'e> {
             ExprKind::Builtin(op, operands) => self.builtin(op.id, operands),
             ExprKind::And(_) | ExprKind::Or(_) => self.truth(e).map(Value::Bool),
             ExprKind::Index(..) | ExprKind::Field(..) => self.inspect(e, |value| Ok(value.clone())),
-            ExprKind::Tuple(list) => list.iter().map(|e| self.value(e)).collect::<Outcome<_>>().map(Value::Seq),
-            ExprKind::Set(list) => list.iter().map(|e| self.value(e)).collect::<Outcome<_>>().map(Value::Set),
+            ExprKind::Tuple(list) => list
+                .iter()
+                .map(|e| self.value(e))
+                .collect::<Outcome<_>>()
+                .map(Value::Seq),
+            ExprKind::Set(list) => list
+                .iter()
+                .map(|e| self.value(e))
+                .collect::<Outcome<_>>()
+                .map(Value::Set),
             ExprKind::Record(fields) => {
                 let mut values = Vec::with_capacity(fields.len());
                 for (_, e) in fields {
                     values.push(self.value(e)?);
                 }
-                Ok(Value::record_of(&fields.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), values))
+                Ok(Value::record_of(
+                    &fields
+                        .iter()
+                        .map(|(name, _)| name.as_str())
+                        .collect::<Vec<_>>(),
+                    values,
+                ))
             }
-            ExprKind::Function(bindings, body) => self.single_update(bindings, body).or_else(|_| self.comprehension(e)),
-            ExprKind::Filter(..) | ExprKind::Map(..) | ExprKind::Quantified(..) | ExprKind::Choose(..) => {
-                self.comprehension(e)
-            }
+            ExprKind::Function(bindings, body) => self
+                .single_update(bindings, body)
+                .or_else(|_| self.comprehension(e)),
+            ExprKind::Filter(..)
+            | ExprKind::Map(..)
+            | ExprKind::Quantified(..)
+            | ExprKind::Choose(..) => self.comprehension(e),
             ExprKind::Except(base, updates) => {
                 let mut whole = self.value(base)?;
-                updates.iter().try_for_each(|update| self.update(&mut whole, update))?;
+                updates
+                    .iter()
+                    .try_for_each(|update| self.update(&mut whole, update))?;
                 Ok(whole)
             }
             ExprKind::If(condition, a, b) => {
@@ -169,7 +212,11 @@ impl<'e> Direct<'e> {
                 self.value(other.as_deref().ok_or(Declined)?)
             }
             ExprKind::Let(definitions, body) => self.scoped(|this| {
-                this.names.extend(definitions.iter().map(|own| (own.bound, Meaning::Definition(own))));
+                this.names.extend(
+                    definitions
+                        .iter()
+                        .map(|own| (own.bound, Meaning::Definition(own))),
+                );
                 this.value(body)
             }),
             ExprKind::RecordSet(fields) => self.record_set(fields),
@@ -207,14 +254,17 @@ impl<'e> Direct<'e> {
                 Some((_, Meaning::Definition(_) | Meaning::Declined)) => None,
                 None => self.scope.name_value(*id),
             },
-            ExprKind::Field(record, field) => rt::value_at(self.stored(record)?, &field.value()).ok(),
+            ExprKind::Field(record, field) => {
+                rt::value_at(self.stored(record)?, &field.value()).ok()
+            }
             ExprKind::Index(function, key) => {
                 let key = self.stored(key)?;
                 rt::value_at(self.stored(function)?, key).ok()
             }
-            ExprKind::SelfId | ExprKind::MappedVariable | ExprKind::MappedValue | ExprKind::Variable(_) => {
-                self.input(e)
-            }
+            ExprKind::SelfId
+            | ExprKind::MappedVariable
+            | ExprKind::MappedValue
+            | ExprKind::Variable(_) => self.input(e),
             _ => None,
         }
     }
@@ -226,7 +276,13 @@ impl<'e> Direct<'e> {
             ExprKind::Builtin(op, operands) => self.predicate(op.id, operands)?,
             _ => None,
         };
-        let as_truth = |value: &Value| if let Value::Bool(holds) = value { Ok(*holds) } else { Err(Declined) };
+        let as_truth = |value: &Value| {
+            if let Value::Bool(holds) = value {
+                Ok(*holds)
+            } else {
+                Err(Declined)
+            }
+        };
         known.map_or_else(|| self.inspect(e, as_truth), Ok)
     }
 
@@ -236,17 +292,27 @@ impl<'e> Direct<'e> {
             ExprKind::Builtin(op, operands) => self.arithmetic(op.id, operands)?,
             _ => None,
         };
-        let as_integer = |value: &Value| if let Value::Int(number) = value { Ok(*number) } else { Err(Declined) };
+        let as_integer = |value: &Value| {
+            if let Value::Int(number) = value {
+                Ok(*number)
+            } else {
+                Err(Declined)
+            }
+        };
         known.map_or_else(|| self.inspect(e, as_integer), Ok)
     }
 
     fn set(&mut self, e: &'e Expr) -> Outcome<Set<Value>> {
-        let Value::Set(set) = self.value(e)? else { return Err(Declined) };
+        let Value::Set(set) = self.value(e)? else {
+            return Err(Declined);
+        };
         Ok(set)
     }
 
     fn sequence(&mut self, e: &'e Expr) -> Outcome<Seq<Value>> {
-        let Value::Seq(sequence) = self.value(e)? else { return Err(Declined) };
+        let Value::Seq(sequence) = self.value(e)? else {
+            return Err(Declined);
+        };
         Ok(sequence)
     }
 
@@ -276,7 +342,9 @@ impl<'e> Direct<'e> {
             Meaning::Value(ref value) => Ok(value.clone()),
             Meaning::Definition(own) if own.parameters.is_empty() => {
                 let value = self.with_arguments(&[], &[], |this| this.value(&own.body));
-                self.names[at].1 = value.as_ref().map_or(Meaning::Declined, |value| Meaning::Value(value.clone()));
+                self.names[at].1 = value
+                    .as_ref()
+                    .map_or(Meaning::Declined, |value| Meaning::Value(value.clone()));
                 value
             }
             Meaning::Definition(_) | Meaning::Declined => Err(Declined),
@@ -289,8 +357,14 @@ impl<'e> Direct<'e> {
         if let Some(known) = cache.and_then(OnceLock::get) {
             return known.clone().ok_or(Declined);
         }
-        let mut evaluate = || self.with_arguments(&operator.parameters, arguments, |this| this.value(&operator.body));
-        let Some(cache) = cache else { return evaluate() };
+        let mut evaluate = || {
+            self.with_arguments(&operator.parameters, arguments, |this| {
+                this.value(&operator.body)
+            })
+        };
+        let Some(cache) = cache else {
+            return evaluate();
+        };
         let value = evaluate();
         let _ = cache.set(value.as_ref().ok().cloned());
         value
@@ -313,10 +387,15 @@ impl<'e> Direct<'e> {
         let result = self.scoped(|this| {
             let start = this.names.len();
             for argument in arguments {
-                let meaning = this.value(argument).map_or(Meaning::Declined, Meaning::Value);
+                let meaning = this
+                    .value(argument)
+                    .map_or(Meaning::Declined, Meaning::Value);
                 this.names.push((ANONYMOUS, meaning));
             }
-            this.names[start..].iter_mut().zip(parameters).for_each(|((name, _), parameter)| *name = *parameter);
+            this.names[start..]
+                .iter_mut()
+                .zip(parameters)
+                .for_each(|((name, _), parameter)| *name = *parameter);
             body(this)
         });
         self.depth -= 1;
@@ -372,8 +451,11 @@ impl<'e> Direct<'e> {
             ExprKind::Function(bindings, body) => {
                 let mut function = Function::new();
                 self.any(bindings, &mut |this, chosen| {
-                    let key =
-                        if let [one] = chosen { one.clone() } else { Value::Seq(chosen.iter().cloned().collect()) };
+                    let key = if let [one] = chosen {
+                        one.clone()
+                    } else {
+                        Value::Seq(chosen.iter().cloned().collect())
+                    };
                     function.insert(key, this.value(body)?);
                     Ok(false)
                 })?;
@@ -385,8 +467,9 @@ impl<'e> Direct<'e> {
                 // As in `mpcal-eval`, the first name changes fastest. The order decides whether an error is reached.
                 let mut groups = self.groups(bindings)?;
                 groups.reverse();
-                let is_decided =
-                    self.any_of(&groups, &mut Vec::new(), &mut |this, _| Ok(this.truth(body)? == decisive))?;
+                let is_decided = self.any_of(&groups, &mut Vec::new(), &mut |this, _| {
+                    Ok(this.truth(body)? == decisive)
+                })?;
                 Value::Bool(is_decided == decisive)
             }
             _ => return Err(Declined),
@@ -404,20 +487,41 @@ impl<'e> Direct<'e> {
         let mut groups = Vec::new();
         for binding in bindings {
             let elements = self.elements(&binding.set)?;
-            let size = if binding.tuple { binding.names.len().max(1) } else { 1 };
-            groups.extend(binding.names.chunks(size).map(|names| (names, binding.tuple, elements.clone())));
+            let size = if binding.tuple {
+                binding.names.len().max(1)
+            } else {
+                1
+            };
+            groups.extend(
+                binding
+                    .names
+                    .chunks(size)
+                    .map(|names| (names, binding.tuple, elements.clone())),
+            );
         }
         Ok(groups)
     }
 
-    fn any_of(&mut self, groups: &[Group<'e>], chosen: &mut Vec<Value>, visit: Visitor<'_, 'e>) -> Outcome<bool> {
-        let Some(((names, is_tuple, elements), rest)) = groups.split_first() else { return visit(self, chosen) };
+    fn any_of(
+        &mut self,
+        groups: &[Group<'e>],
+        chosen: &mut Vec<Value>,
+        visit: Visitor<'_, 'e>,
+    ) -> Outcome<bool> {
+        let Some(((names, is_tuple, elements), rest)) = groups.split_first() else {
+            return visit(self, chosen);
+        };
         elements.any(|element| {
             self.scoped(|this| {
                 match (&element, is_tuple) {
                     (_, false) => this.names.push((names[0], Meaning::Value(element.clone()))),
                     (Value::Seq(parts), true) if parts.len() == names.len() => {
-                        this.names.extend(names.iter().copied().zip(parts.iter().cloned().map(Meaning::Value)));
+                        this.names.extend(
+                            names
+                                .iter()
+                                .copied()
+                                .zip(parts.iter().cloned().map(Meaning::Value)),
+                        );
                     }
                     (_, true) => return Err(Declined),
                 }

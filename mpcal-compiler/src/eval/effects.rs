@@ -35,9 +35,13 @@ impl Effects {
     /// Only the variables that the step accessed through mapping macros are included.
     pub fn last(&self) -> impl Iterator<Item = (u16, &Value)> {
         let all = || self.0.iter().flatten();
-        let is_last =
-            move |(n, (index, _)): &(usize, &(u16, Value))| all().skip(n + 1).all(|(later, _)| later != index);
-        all().enumerate().filter(is_last).map(|(_, (index, value))| (*index, value))
+        let is_last = move |(n, (index, _)): &(usize, &(u16, Value))| {
+            all().skip(n + 1).all(|(later, _)| later != index)
+        };
+        all()
+            .enumerate()
+            .filter(is_last)
+            .map(|(_, (index, value))| (*index, value))
     }
 }
 
@@ -79,7 +83,11 @@ impl Program {
         open: &[bool],
         priority: &dyn Fn(&Effects) -> i32,
     ) -> (Vec<Effects>, bool) {
-        let selection = Selection { width: MAX_ALTERNATIVES, cost: &|_, _, _| 0, priority };
+        let selection = Selection {
+            width: MAX_ALTERNATIVES,
+            cost: &|_, _, _| 0,
+            priority,
+        };
         self.replay_macros(globals, process, accesses, open, &selection, None)
     }
 
@@ -95,7 +103,11 @@ impl Program {
         open: &[bool],
         (cost, is_greedy): (EffectCost<'_>, bool),
     ) -> (Vec<Effects>, bool) {
-        let selection = Selection { width: if is_greedy { 1 } else { MAX_ALTERNATIVES }, cost, priority: &|_| 0 };
+        let selection = Selection {
+            width: if is_greedy { 1 } else { MAX_ALTERNATIVES },
+            cost,
+            priority: &|_| 0,
+        };
         self.replay_macros(globals, process, accesses, open, &selection, None)
     }
 
@@ -109,16 +121,28 @@ impl Program {
         selection: &Selection<'_>,
         mut mismatch: Option<&mut MacroMismatch>,
     ) -> (Vec<Effects>, bool) {
-        let (mut outcomes, mut is_complete) =
-            (vec![Outcome { globals: globals.to_vec(), effects: Effects::default(), cost: 0 }], true);
+        let (mut outcomes, mut is_complete) = (
+            vec![Outcome {
+                globals: globals.to_vec(),
+                effects: Effects::default(),
+                cost: 0,
+            }],
+            true,
+        );
         let mut context = None;
         let mut resolved: Vec<_> = self.resolve_accesses(process, accesses).collect();
-        resolved.truncate(resolved.iter().rposition(|used| used.mapping.is_some()).map_or(0, |last| last + 1));
+        resolved.truncate(
+            resolved
+                .iter()
+                .rposition(|used| used.mapping.is_some())
+                .map_or(0, |last| last + 1),
+        );
         for used in &resolved {
-            let is_modelled =
-                matches!(self.location(used.variable), VariableLocation::Global(at) if !open[at as usize]);
+            let is_modelled = matches!(self.location(used.variable), VariableLocation::Global(at) if !open[at as usize]);
             if !is_modelled || used.mapping.is_none() && !used.access.is_write {
-                outcomes.iter_mut().for_each(|outcome| outcome.effects.0.extend(used.mapping.map(|_| Vec::new())));
+                outcomes
+                    .iter_mut()
+                    .for_each(|outcome| outcome.effects.0.extend(used.mapping.map(|_| Vec::new())));
                 continue;
             }
             is_complete &= used.mapping.is_none() || used.access.value.is_some();
@@ -131,7 +155,9 @@ impl Program {
             if let Some(mismatch) = mismatch.as_deref_mut() {
                 *mismatch = MacroMismatch::new(used);
             }
-            let is_pure = used.mapping.is_some_and(|id| !used.access.is_write && self.is_pure_read(id));
+            let is_pure = used
+                .mapping
+                .is_some_and(|id| !used.access.is_write && self.is_pure_read(id));
             let mut next: Vec<Outcome> = Vec::new();
             for before in &outcomes {
                 run.plan.clear();
@@ -148,22 +174,35 @@ impl Program {
                         }
                     };
                     let has_choice = !is_pure && run.trace.iter().any(|(_, count)| *count > 1);
-                    let cost =
-                        if has_choice { (selection.cost)(used.position, &before.globals, run.globals()) } else { 0 };
+                    let cost = if has_choice {
+                        (selection.cost)(used.position, &before.globals, run.globals())
+                    } else {
+                        0
+                    };
                     let mut effects = before.effects.clone();
                     effects.0.extend(used.mapping.map(|_| effect));
                     if next.last().is_none_or(|last| last.effects != effects) {
-                        next.push(Outcome { globals: run.globals().to_vec(), effects, cost: before.cost + cost });
+                        next.push(Outcome {
+                            globals: run.globals().to_vec(),
+                            effects,
+                            cost: before.cost + cost,
+                        });
                     }
                     if !is_pure && (selection.width > 1 || cost > 0) {
                         return ControlFlow::Continue(());
                     }
-                    is_complete &= is_pure || run.trace.iter().all(|(chosen, count)| chosen + 1 == *count);
+                    is_complete &=
+                        is_pure || run.trace.iter().all(|(chosen, count)| chosen + 1 == *count);
                     ControlFlow::Break(())
                 });
             }
             if next.len() > selection.width {
-                next.sort_by_cached_key(|outcome| (outcome.cost, -i64::from((selection.priority)(&outcome.effects))));
+                next.sort_by_cached_key(|outcome| {
+                    (
+                        outcome.cost,
+                        -i64::from((selection.priority)(&outcome.effects)),
+                    )
+                });
                 next.truncate(selection.width);
                 is_complete = false;
             }
@@ -173,7 +212,13 @@ impl Program {
             }
         }
         outcomes.sort_by_key(|outcome| outcome.cost);
-        (outcomes.into_iter().map(|outcome| outcome.effects).collect(), is_complete)
+        (
+            outcomes
+                .into_iter()
+                .map(|outcome| outcome.effects)
+                .collect(),
+            is_complete,
+        )
     }
 
     /// Returns `true` if a read through this mapping macro assigns no variable, so that all its paths have one outcome.
@@ -181,7 +226,10 @@ impl Program {
         let mut is_pure = true;
         for step in &self.normal.mapping_macros[mapping.index()].read {
             step.each(&mut |step| {
-                is_pure &= !matches!(step, Step::Assign { .. } | Step::AssignMapped { .. } | Step::Write { .. });
+                is_pure &= !matches!(
+                    step,
+                    Step::Assign { .. } | Step::AssignMapped { .. } | Step::Write { .. }
+                );
             });
         }
         is_pure
@@ -195,17 +243,28 @@ impl<'r> EvalContext<'r> {
     /// If the access goes through a mapping macro, returns the index and new value of the variable and of each one that
     /// the macro receives by `ref`.
     fn effect(&mut self, used: &ResolvedAccess<'r>) -> Result<Vec<(u16, Value)>, PathStop> {
-        let ResolvedAccess { access, variable, indices, mapping, .. } = used;
+        let ResolvedAccess {
+            access,
+            variable,
+            indices,
+            mapping,
+            ..
+        } = used;
         let Some(mapping) = mapping else {
             if let Some(value) = &access.value {
                 self.assign(Span::default(), *variable, indices, value.clone())?;
             }
             return Ok(Vec::new());
         };
-        let recorded = access.value.clone().ok_or("the step log omits this value because it is too long")?;
+        let recorded = access
+            .value
+            .clone()
+            .ok_or("the step log omits this value because it is too long")?;
         let body = &self.program.normal.mapping_macros[mapping.index()];
         if access.is_write {
-            if let Some(stored) = self.mapping(*variable, indices.clone(), Some(recorded), &body.write)? {
+            if let Some(stored) =
+                self.mapping(*variable, indices.clone(), Some(recorded), &body.write)?
+            {
                 self.assign(Span::default(), *variable, indices, stored?)?;
             }
         } else {
@@ -221,7 +280,10 @@ impl<'r> EvalContext<'r> {
             }
         }
         let (model, mut changed) = (&self.program.model, Vec::new());
-        let refs = model.mapping_macros[mapping.index()].refs.iter().filter(|global| !model.is_budget(**global));
+        let refs = model.mapping_macros[mapping.index()]
+            .refs
+            .iter()
+            .filter(|global| !model.is_budget(**global));
         for global in refs.chain([variable]) {
             if let VariableLocation::Global(at) = self.program.location(*global) {
                 changed.push((at, self.variable(*global)?.clone()));

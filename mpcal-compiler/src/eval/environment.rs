@@ -22,7 +22,9 @@ impl Program {
     /// # Errors
     /// Fails in the same cases as [`of`](Self::of).
     pub fn with_environment(self, compilation: &Compilation) -> Result<Self, String> {
-        let Some(checkable) = compilation.checkable_with_environment() else { return Ok(self) };
+        let Some(checkable) = compilation.checkable_with_environment() else {
+            return Ok(self);
+        };
 
         let mut program = Self::configured(compilation, checkable)?;
         if self.watch.is_some() {
@@ -34,7 +36,10 @@ impl Program {
 
     /// Returns the names of the global variables that [`with_environment`](Self::with_environment) has added.
     pub fn environment_variables(&self) -> impl Iterator<Item = &str> {
-        self.model.environment.variables().map(|added| &*self.model.variable(added).name)
+        self.model
+            .environment
+            .variables()
+            .map(|added| &*self.model.variable(added).name)
     }
 
     /// Returns the program to which [`with_environment`](Self::with_environment) has added steps, or `None` if this
@@ -49,7 +54,11 @@ impl<'r> EvalContext<'r> {
     /// Runs the model's own code, which is the first of `arms`, or one of the environment steps that follow it.
     pub(super) fn own_or_environment_step(&mut self, arms: &'r [Block]) -> Result<(), PathStop> {
         // The report of a blocked process lists only the model's own guards.
-        let arms = if self.blocked_at.is_some() { &arms[..1] } else { arms };
+        let arms = if self.blocked_at.is_some() {
+            &arms[..1]
+        } else {
+            arms
+        };
         let chosen = self.choose(arms.len())?;
 
         self.enter_arm(&arms[chosen]);
@@ -63,7 +72,9 @@ impl<'r> EvalContext<'r> {
         }
 
         let target = self.target(parameter);
-        self.program.model.substitute(bound, target.variable, target.mapping)
+        self.program
+            .model
+            .substitute(bound, target.variable, target.mapping)
     }
 
     /// Runs a substitute in place of the `read` block of `parameter`.
@@ -73,13 +84,17 @@ impl<'r> EvalContext<'r> {
         parameter: VariableId,
         indices: &'r [Expr],
     ) -> Result<Eval<Value>, PathStop> {
-        let indices = indices.iter().map(|index| self.eval(index)).collect::<Eval<_>>()?;
+        let indices = indices
+            .iter()
+            .map(|index| self.eval(index))
+            .collect::<Eval<_>>()?;
         let body = &self.program.normal.mapping_macros[substitute.mapping.index()].read;
         if self.path.is_some() && substitute.purpose == Purpose::Read {
             return self.logged_read(parameter, indices, body);
         }
 
         let yielded = self.mapping(self.target(parameter).variable, indices, None, body)?;
-        yielded.ok_or_else(|| PathStop::from("the `read` body of the mapping macro yields no value"))
+        yielded
+            .ok_or_else(|| PathStop::from("the `read` body of the mapping macro yields no value"))
     }
 }

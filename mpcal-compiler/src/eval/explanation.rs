@@ -16,23 +16,43 @@ impl Program {
     /// Returns `None` if it is not false there, or if only a step or a behaviour can violate it.
     #[must_use]
     pub fn explain(&self, name: &str, state: &StateView<'_>) -> Option<Explanation> {
-        let named = self.configured_properties().iter().filter(|own| *own.name == *name);
+        let named = self
+            .configured_properties()
+            .iter()
+            .filter(|own| *own.name == *name);
         let clauses: Vec<_> = named
             .filter(|own| matches!(own.role, Role::Invariant | Role::Property))
             .flat_map(|own| own.clauses.iter().map(|clause| (own.role, clause)))
             .filter(|(_, clause)| !matches!(clause.formula, Formula::Steps(..)))
             .collect();
         with_stack(|| {
-            let expressions: Vec<_> = clauses.iter().flat_map(|(_, clause)| clause.exprs()).collect();
+            let expressions: Vec<_> = clauses
+                .iter()
+                .flat_map(|(_, clause)| clause.exprs())
+                .collect();
             let variables = Variables::new(self, &state.processes, &expressions);
             let mut lowering = variables.lowering(false);
             let terms: Vec<_> = (clauses.iter())
-                .map(|(role, clause)| (*role, lower(&mut lowering, *role, *role == Role::Property, clause)))
+                .map(|(role, clause)| {
+                    (
+                        *role,
+                        lower(&mut lowering, *role, *role == Role::Property, clause),
+                    )
+                })
                 .collect();
             let mut spec = variables.declare(lowering.finish());
             spec.dialect = Dialect::Rust;
-            spec.local_names = (0..).map(LocalId).zip(self.model.bounds.iter().map(|b| (*b.name).into())).collect();
-            let listed_as = |role| terms.iter().filter(|own| own.0 == role).map(|own| &own.1).collect::<Vec<_>>();
+            spec.local_names = (0..)
+                .map(LocalId)
+                .zip(self.model.bounds.iter().map(|b| (*b.name).into()))
+                .collect();
+            let listed_as = |role| {
+                terms
+                    .iter()
+                    .filter(|own| own.0 == role)
+                    .map(|own| &own.1)
+                    .collect::<Vec<_>>()
+            };
             mpcal_eval::explain(
                 &spec,
                 &listed_as(Role::Invariant),

@@ -28,16 +28,27 @@ pub(super) fn span(Location { start, end }: Location) -> Span {
 
 impl Fault {
     pub(super) fn at(message: &str, at: Span) -> Self {
-        Self { message: message.to_owned(), at: Some(at), used_at: None }
+        Self {
+            message: message.to_owned(),
+            at: Some(at),
+            used_at: None,
+        }
     }
 
     /// Sets the span of this fault to `at`, unless it already has a span.
     pub(super) fn or_at(self, at: Span) -> Self {
-        Self { at: self.at.or(Some(at)), ..self }
+        Self {
+            at: self.at.or(Some(at)),
+            ..self
+        }
     }
 
     pub(super) fn of_evaluator(error: mpcal_eval::Error) -> Self {
-        Self { message: error.message, at: error.location.map(span), used_at: None }
+        Self {
+            message: error.message,
+            at: error.location.map(span),
+            used_at: None,
+        }
     }
 
     pub(super) fn of_runtime(error: EvalError) -> Self {
@@ -53,7 +64,11 @@ impl From<&str> for Fault {
 
 impl From<String> for Fault {
     fn from(message: String) -> Self {
-        Self { message, at: None, used_at: None }
+        Self {
+            message,
+            at: None,
+            used_at: None,
+        }
     }
 }
 

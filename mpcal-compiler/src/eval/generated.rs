@@ -42,19 +42,32 @@ impl Program {
     pub fn refs(&self, process: &Process) -> impl Iterator<Item = Ref<'_>> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
-        parameters.iter().zip(&instance.arguments).zip(&instance.mappings).filter_map(|((id, argument), mapping)| {
-            let parameter = self.model.variable(*id);
-            let VariableKind::Ref(index_count) = parameter.kind else { return None };
-            let passed = match argument {
-                Argument::Ref(passed, ..) => *passed,
-                Argument::Value(_) => *id,
-            };
-            let behind = match self.location(passed) {
-                VariableLocation::Global(at) => BackingVariable::Global(at),
-                VariableLocation::Local | VariableLocation::Observed(_) => BackingVariable::Own(Part::Variable(passed)),
-            };
-            Some(Ref { name: &parameter.name, behind, is_mapped: mapping.is_some(), index_count })
-        })
+        parameters
+            .iter()
+            .zip(&instance.arguments)
+            .zip(&instance.mappings)
+            .filter_map(|((id, argument), mapping)| {
+                let parameter = self.model.variable(*id);
+                let VariableKind::Ref(index_count) = parameter.kind else {
+                    return None;
+                };
+                let passed = match argument {
+                    Argument::Ref(passed, ..) => *passed,
+                    Argument::Value(_) => *id,
+                };
+                let behind = match self.location(passed) {
+                    VariableLocation::Global(at) => BackingVariable::Global(at),
+                    VariableLocation::Local | VariableLocation::Observed(_) => {
+                        BackingVariable::Own(Part::Variable(passed))
+                    }
+                };
+                Some(Ref {
+                    name: &parameter.name,
+                    behind,
+                    is_mapped: mapping.is_some(),
+                    index_count,
+                })
+            })
     }
 
     /// Returns the standard mapping macro of the `ref` parameter `name` of a process, or `None` if the parameter has no
@@ -63,7 +76,9 @@ impl Program {
     pub fn standard_macro(&self, process: &Process, name: &str) -> Option<Standard> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
-        let at = parameters.iter().position(|parameter| *self.model.variable(*parameter).name == *name)?;
+        let at = parameters
+            .iter()
+            .position(|parameter| *self.model.variable(*parameter).name == *name)?;
         self.model.mapping_macros[instance.mappings[at]?.index()].standard
     }
 
@@ -72,7 +87,11 @@ impl Program {
     #[must_use]
     pub fn macro_arguments(&self, process: &Process) -> Vec<(u16, &str)> {
         let mut found = Vec::new();
-        for id in self.model.processes[process.declaration].mappings.iter().flatten() {
+        for id in self.model.processes[process.declaration]
+            .mappings
+            .iter()
+            .flatten()
+        {
             let mapping = &self.model.mapping_macros[id.index()];
             for variable in &mapping.refs {
                 if let VariableLocation::Global(at) = self.location(*variable) {
@@ -104,7 +123,9 @@ impl Program {
         for (of, instance) in self.model.processes.iter().enumerate() {
             let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
             for (parameter, argument) in parameters.iter().zip(&instance.arguments) {
-                if let (Argument::Value(_), VariableKind::Ref(_)) = (argument, self.model.variable(*parameter).kind) {
+                if let (Argument::Value(_), VariableKind::Ref(_)) =
+                    (argument, self.model.variable(*parameter).kind)
+                {
                     let own = (0..processes.len()).filter(|n| processes[*n].declaration == of);
                     cells.extend(own.map(|n| (n, Part::Variable(*parameter))));
                 }
@@ -118,18 +139,32 @@ impl Program {
     ///
     /// The entry of `variables` named `stack`, if present, holds the procedure frames, innermost first.
     pub fn restore(&self, process: &mut Process, label: &str, variables: &[(&str, Value)]) {
-        let named = |name: &str| variables.iter().find(|(candidate, _)| *candidate == name).map(|(_, value)| value);
+        let named = |name: &str| {
+            variables
+                .iter()
+                .find(|(candidate, _)| *candidate == name)
+                .map(|(_, value)| value)
+        };
         // Reuse the section's symbol, because interning a new one takes a global lock.
-        let sections = &self.normal.archetypes[self.model.processes[process.declaration].archetype.index()].sections;
-        process.pc =
-            sections.iter().find(|section| section.label == label).map_or_else(|| pc(label), |own| Pc::At(own.label));
+        let sections = &self.normal.archetypes
+            [self.model.processes[process.declaration].archetype.index()]
+        .sections;
+        process.pc = sections
+            .iter()
+            .find(|section| section.label == label)
+            .map_or_else(|| pc(label), |own| Pc::At(own.label));
         for (id, value) in &mut process.locals {
             if let Some(new) = named(&self.model.variable(*id).name) {
                 value.clone_from(new);
             }
         }
-        if let Some(Value::Seq(frames)) = named("stack").filter(|_| !self.model.procedures.is_empty()) {
-            process.stack = frames.iter().filter_map(|frame| self.frame(frame)).collect();
+        if let Some(Value::Seq(frames)) =
+            named("stack").filter(|_| !self.model.procedures.is_empty())
+        {
+            process.stack = frames
+                .iter()
+                .filter_map(|frame| self.frame(frame))
+                .collect();
             process.stack.reverse();
         }
     }
@@ -145,11 +180,30 @@ impl Program {
     /// `record` is malformed.
     fn frame(&self, record: &Value) -> Option<CallFrame> {
         let field = |name: &'static str| record.field(name).ok().cloned();
-        let (name, Value::Str(return_to)) = (field("procedure")?, field("pc")?) else { return None };
-        let (procedure, definition) = (0..).zip(&self.model.procedures).find(|(_, p)| p.name.value() == name)?;
-        let value = |id: &VariableId| Some((*id, value_index(record, &self.model.variable(*id).name.value()).ok()?));
-        let locals = definition.parameters.iter().chain(&definition.locals).filter_map(value).collect();
-        Some(CallFrame { procedure, locals, refs: BTreeMap::new(), return_to: pc(return_to.as_str()) })
+        let (name, Value::Str(return_to)) = (field("procedure")?, field("pc")?) else {
+            return None;
+        };
+        let (procedure, definition) = (0..)
+            .zip(&self.model.procedures)
+            .find(|(_, p)| p.name.value() == name)?;
+        let value = |id: &VariableId| {
+            Some((
+                *id,
+                value_index(record, &self.model.variable(*id).name.value()).ok()?,
+            ))
+        };
+        let locals = definition
+            .parameters
+            .iter()
+            .chain(&definition.locals)
+            .filter_map(value)
+            .collect();
+        Some(CallFrame {
+            procedure,
+            locals,
+            refs: BTreeMap::new(),
+            return_to: pc(return_to.as_str()),
+        })
     }
 
     /// Finds a procedure whose variables cannot be inspected when the model runs as generated Rust code. Properties see
@@ -159,37 +213,69 @@ impl Program {
     /// Returns the procedure's name and the reason, or `None` if there is no such procedure.
     #[must_use]
     pub fn hidden_procedure(&self) -> Option<(&str, &'static str)> {
-        (0..).zip(&self.model.procedures).zip(&self.normal.procedures).find_map(|((n, procedure), body)| {
-            let mut ends_in_call = false;
-            for section in &body.sections {
-                section
-                    .block
-                    .each(&mut |block| ends_in_call |= matches!(block.end, End::Call(other, _, None) if other.0 != n));
-            }
-            let takes_values = procedure.parameters.iter().any(|p| self.model.variable(*p).kind == VariableKind::Value);
-            // The translation has one copy of a procedure per combination of `ref` arguments, and it keeps a
-            // procedure's value parameters after a tail call. Generated code has neither.
-            if self.names.copies.iter().filter(|copy| copy.of.0 == n).count() > 1 {
-                return Some((&*procedure.name, "is called with different `ref`s"));
-            }
-            (ends_in_call && takes_values).then_some((&*procedure.name, "ends in a call to another procedure"))
-        })
+        (0..)
+            .zip(&self.model.procedures)
+            .zip(&self.normal.procedures)
+            .find_map(|((n, procedure), body)| {
+                let mut ends_in_call = false;
+                for section in &body.sections {
+                    section.block.each(&mut |block| {
+                        ends_in_call |=
+                            matches!(block.end, End::Call(other, _, None) if other.0 != n)
+                    });
+                }
+                let takes_values = procedure
+                    .parameters
+                    .iter()
+                    .any(|p| self.model.variable(*p).kind == VariableKind::Value);
+                // The translation has one copy of a procedure per combination of `ref` arguments, and it keeps a
+                // procedure's value parameters after a tail call. Generated code has neither.
+                if self
+                    .names
+                    .copies
+                    .iter()
+                    .filter(|copy| copy.of.0 == n)
+                    .count()
+                    > 1
+                {
+                    return Some((&*procedure.name, "is called with different `ref`s"));
+                }
+                (ends_in_call && takes_values)
+                    .then_some((&*procedure.name, "ends in a call to another procedure"))
+            })
     }
 
     /// Returns `true` if checking the TLC configuration may require the processes' call stacks, including the variables
     /// of procedures. A property, a fairness condition or a symmetry set can cause this.
     #[must_use]
     pub fn observes_procedures(&self) -> bool {
-        let Some(mut properties) = self.model.questions.clone() else { return false };
+        let Some(mut properties) = self.model.questions.clone() else {
+            return false;
+        };
         let mut looks_inside = |e: &Expr| {
-            let ExprKind::Variable(id) = e.kind else { return false };
+            let ExprKind::Variable(id) = e.kind else {
+                return false;
+            };
             matches!(self.location(id), VariableLocation::Observed(observation) if observation.looks_into_procedures())
         };
-        let mut fair = properties.specification.iter().flat_map(|specification| &specification.fair);
+        let mut fair = properties
+            .specification
+            .iter()
+            .flat_map(|specification| &specification.fair);
         fair.any(|fair| matches!(fair.steps, FairAction::Inside(..)))
-            || self.model.operators.iter().any(|operator| operator.body.any(&mut looks_inside))
-            || properties.exprs_mut().iter().any(|e| e.any(&mut looks_inside))
-            || properties.all.iter().any(|property| property.role == Role::Symmetry)
+            || self
+                .model
+                .operators
+                .iter()
+                .any(|operator| operator.body.any(&mut looks_inside))
+            || properties
+                .exprs_mut()
+                .iter()
+                .any(|e| e.any(&mut looks_inside))
+            || properties
+                .all
+                .iter()
+                .any(|property| property.role == Role::Symmetry)
     }
 }
 
@@ -197,7 +283,10 @@ impl Observation {
     /// Returns `true` if this name of the PlusCal translation may depend on a process's call stack. That holds for
     /// `pc`, `vars` and the variables of procedures.
     pub(super) fn looks_into_procedures(self) -> bool {
-        matches!(self, Self::ProgramCounter | Self::Everything | Self::OfProcedure(..))
+        matches!(
+            self,
+            Self::ProgramCounter | Self::Everything | Self::OfProcedure(..)
+        )
     }
 }
 

@@ -30,37 +30,59 @@ impl Program {
 
     /// Returns the first initial state, and an estimate of their number that saturates.
     pub(super) fn sample_initial(&self) -> Eval<(Option<State>, u64)> {
-        InitialStates::build(self, Some(1)).map(|mut first| (first.states.pop(), first.count.unwrap_or_default()))
+        InitialStates::build(self, Some(1))
+            .map(|mut first| (first.states.pop(), first.count.unwrap_or_default()))
     }
 }
 
 impl<'p> InitialStates<'p> {
     fn build(program: &'p Program, count: Option<u64>) -> Eval<Self> {
-        let mut own = Self { program, states: vec![State { globals: Vec::new(), processes: Vec::new() }], count };
+        let mut own = Self {
+            program,
+            states: vec![State {
+                globals: Vec::new(),
+                processes: Vec::new(),
+            }],
+            count,
+        };
         for global in &program.model.globals {
-            own.initialize(&program.model.variable(*global).initial, |state, value| state.globals.push(value))?;
+            own.initialize(&program.model.variable(*global).initial, |state, value| {
+                state.globals.push(value)
+            })?;
         }
         let mut owners = BTreeMap::new();
         for (declaration, process) in program.model.processes.iter().enumerate() {
             for id in own.identifiers(&process.selves)? {
                 // The identifiers are sorted by kind, so TLC can compare all of them if it can compare the neighbours.
-                let neighbours = owners.range(..&id).next_back().into_iter().chain(owners.range(&id..).next());
-                neighbours.for_each(|(other, _)| program.watch_identifier(&id, other, &process.selves));
+                let neighbours = owners
+                    .range(..&id)
+                    .next_back()
+                    .into_iter()
+                    .chain(owners.range(&id..).next());
+                neighbours
+                    .for_each(|(other, _)| program.watch_identifier(&id, other, &process.selves));
                 if let Some(other) = owners.insert(id.clone(), process.name) {
                     let name = process.name;
-                    return Err(format!("the processes {other} and {name} have the same identifier, {id}").into());
+                    return Err(format!(
+                        "the processes {other} and {name} have the same identifier, {id}"
+                    )
+                    .into());
                 }
                 own.add_process(declaration, id)?;
             }
         }
 
-        own.states.iter_mut().for_each(|state| program.fill_mirrors(state));
+        own.states
+            .iter_mut()
+            .for_each(|state| program.fill_mirrors(state));
         Ok(own)
     }
 
     fn identifiers(&self, selves: &'p Initial) -> Eval<Vec<Value>> {
-        let first =
-            self.states.first().ok_or("there is no initial state: a variable is initialized from an empty set")?;
+        let first = self
+            .states
+            .first()
+            .ok_or("there is no initial state: a variable is initialized from an empty set")?;
         let run = EvalContext::new(self.program, first.globals.clone(), dummy_process());
         match selves {
             Initial::None => Ok(vec![Value::DEFAULT_INIT]),
@@ -71,15 +93,32 @@ impl<'p> InitialStates<'p> {
 
     /// Adds the process `id` of the declaration with this index to each state.
     fn add_process(&mut self, declaration: usize, id: Value) -> Eval<()> {
-        let (model, process) = (&self.program.model, &self.program.model.processes[declaration]);
+        let (model, process) = (
+            &self.program.model,
+            &self.program.model.processes[declaration],
+        );
         let archetype = &model.archetypes[process.archetype.index()];
-        let first = self.program.normal.archetypes[process.archetype.index()].sections.first();
+        let first = self.program.normal.archetypes[process.archetype.index()]
+            .sections
+            .first();
         let pc = first.map_or(Pc::Done, |section| Pc::At(section.label));
-        let fresh = Process { declaration, id, pc, ..dummy_process() };
-        self.states.iter_mut().for_each(|state| state.processes.push(fresh.clone()));
+        let fresh = Process {
+            declaration,
+            id,
+            pc,
+            ..dummy_process()
+        };
+        self.states
+            .iter_mut()
+            .for_each(|state| state.processes.push(fresh.clone()));
         let set = |variable| {
             move |state: &mut State, value| {
-                state.processes.last_mut().expect("the process has been added").locals.insert(variable, value);
+                state
+                    .processes
+                    .last_mut()
+                    .expect("the process has been added")
+                    .locals
+                    .insert(variable, value);
             }
         };
         for (parameter, argument) in archetype.parameters.iter().zip(&process.arguments) {
@@ -87,12 +126,18 @@ impl<'p> InitialStates<'p> {
                 self.assign(e, set(*parameter))?;
             }
         }
-        archetype.locals.iter().try_for_each(|local| self.initialize(&model.variable(*local).initial, set(*local)))
+        archetype
+            .locals
+            .iter()
+            .try_for_each(|local| self.initialize(&model.variable(*local).initial, set(*local)))
     }
 
     /// Returns the context for an initializer of the last process of `state`, or of a global variable if there is none.
     fn context(&self, state: &State) -> EvalContext<'p> {
-        let process = state.processes.last().map_or_else(dummy_process, Process::clone);
+        let process = state
+            .processes
+            .last()
+            .map_or_else(dummy_process, Process::clone);
         EvalContext::new(self.program, state.globals.clone(), process)
     }
 
@@ -107,7 +152,10 @@ impl<'p> InitialStates<'p> {
     /// Replaces each state by one copy for each initial value of a variable. `set` stores the value in the copy.
     fn initialize(&mut self, initial: &'p Initial, set: impl Fn(&mut State, Value)) -> Eval<()> {
         match initial {
-            Initial::None => self.states.iter_mut().for_each(|state| set(state, Value::DEFAULT_INIT)),
+            Initial::None => self
+                .states
+                .iter_mut()
+                .for_each(|state| set(state, Value::DEFAULT_INIT)),
             Initial::Value(e) => self.assign(e, set)?,
             Initial::Element(e) => {
                 for state in std::mem::take(&mut self.states) {

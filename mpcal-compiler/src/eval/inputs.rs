@@ -39,7 +39,9 @@ impl Input {
 pub(super) fn callee(model: &Model, e: &Expr) -> Option<OperatorId> {
     match e.kind {
         ExprKind::Call(id, _) | ExprKind::OperatorRef(id) => Some(id),
-        ExprKind::Constant(id) | ExprKind::CallConstant(id, _) => model.constants[id.index()].replaced,
+        ExprKind::Constant(id) | ExprKind::CallConstant(id, _) => {
+            model.constants[id.index()].replaced
+        }
         _ => None,
     }
 }
@@ -56,20 +58,35 @@ impl<'m, T: Copy + Ord, F: Fn(&Expr) -> Option<T>> Transitive<'m, T, F> {
     /// Applies `find` to every node of every operator, and propagates the results from callees to callers.
     pub(super) fn new(model: &'m Model, find: F) -> Self {
         let count = model.operators.len();
-        let (mut operators, mut callers) = (vec![BTreeSet::new(); count], vec![BTreeSet::new(); count]);
+        let (mut operators, mut callers) =
+            (vec![BTreeSet::new(); count], vec![BTreeSet::new(); count]);
         for (at, operator) in model.operators.iter().enumerate() {
             operator.body.any(&mut |e| {
                 operators[at].extend(find(e));
-                callee(model, e).into_iter().for_each(|id| _ = callers[id.index()].insert(at));
+                callee(model, e)
+                    .into_iter()
+                    .for_each(|id| _ = callers[id.index()].insert(at));
                 false
             });
         }
-        let facts = operators.iter().enumerate().flat_map(|(at, facts)| facts.iter().map(move |fact| (at, *fact)));
+        let facts = operators
+            .iter()
+            .enumerate()
+            .flat_map(|(at, facts)| facts.iter().map(move |fact| (at, *fact)));
         let mut pending: Vec<_> = facts.collect();
         while let Some((at, fact)) = pending.pop() {
-            pending.extend(callers[at].iter().filter(|caller| operators[**caller].insert(fact)).map(|at| (*at, fact)));
+            pending.extend(
+                callers[at]
+                    .iter()
+                    .filter(|caller| operators[**caller].insert(fact))
+                    .map(|at| (*at, fact)),
+            );
         }
-        Self { model, find, operators }
+        Self {
+            model,
+            find,
+            operators,
+        }
     }
 
     pub(super) fn of_operator(&self, id: OperatorId) -> &BTreeSet<T> {
@@ -80,7 +97,11 @@ impl<'m, T: Copy + Ord, F: Fn(&Expr) -> Option<T>> Transitive<'m, T, F> {
         let mut found = BTreeSet::new();
         e.any(&mut |e| {
             found.extend((self.find)(e));
-            found.extend(callee(self.model, e).iter().flat_map(|id| self.of_operator(*id)));
+            found.extend(
+                callee(self.model, e)
+                    .iter()
+                    .flat_map(|id| self.of_operator(*id)),
+            );
             false
         });
         found

@@ -48,13 +48,23 @@ impl Program {
     /// Returns the isolated state of `process` in an initial state. `open` is as in [`effects`](Self::effects).
     #[must_use]
     pub fn isolate(&self, globals: &[Value], process: &Process, open: &[bool]) -> Isolated {
-        let owned = self.plain_variables(process).into_iter().filter_map(|variable| match self.location(variable) {
-            VariableLocation::Global(at) if open[usize::from(at)] => None,
-            VariableLocation::Global(_) => self.owned_part(variable, process),
-            VariableLocation::Local | VariableLocation::Observed(_) => Some((variable, Vec::new())),
-        });
+        let owned = self
+            .plain_variables(process)
+            .into_iter()
+            .filter_map(|variable| match self.location(variable) {
+                VariableLocation::Global(at) if open[usize::from(at)] => None,
+                VariableLocation::Global(_) => self.owned_part(variable, process),
+                VariableLocation::Local | VariableLocation::Observed(_) => {
+                    Some((variable, Vec::new()))
+                }
+            });
         let owned: Vec<_> = owned.collect();
-        Isolated { globals: globals.to_vec(), process: process.clone(), known: owned.clone(), owned }
+        Isolated {
+            globals: globals.to_vec(),
+            process: process.clone(),
+            known: owned.clone(),
+            owned,
+        }
     }
 
     /// Returns the part of a global variable that only `process` can change: its own entry if every process writes only
@@ -63,29 +73,54 @@ impl Program {
         let (mut is_written, mut is_shared) = (false, self.is_named_in_macro(variable));
         for instance in &self.model.processes {
             let archetype = instance.archetype.index();
-            let bindings = self.model.archetypes[archetype].parameters.iter().zip(&instance.arguments);
+            let bindings = self.model.archetypes[archetype]
+                .parameters
+                .iter()
+                .zip(&instance.arguments);
             for ((parameter, argument), mapping) in bindings.zip(&instance.mappings) {
                 if !matches!(argument, Argument::Ref(passed, ..) if *passed == variable) {
                     continue;
                 }
                 is_shared |= mapping.is_some() || self.is_passed_on(archetype, *parameter);
                 self.each_step_of(archetype, &mut |step| match step {
-                    Step::Write { parameter: own, indices, .. } if own == parameter => {
+                    Step::Write {
+                        parameter: own,
+                        indices,
+                        ..
+                    } if own == parameter => {
                         is_written = true;
-                        is_shared |= !matches!(indices.first(), Some(Expr { kind: ExprKind::SelfId, .. }));
+                        is_shared |= !matches!(
+                            indices.first(),
+                            Some(Expr {
+                                kind: ExprKind::SelfId,
+                                ..
+                            })
+                        );
                     }
                     _ => {}
                 });
             }
         }
-        (!is_shared).then(|| (variable, Vec::from_iter(is_written.then(|| process.id.clone()))))
+        (!is_shared).then(|| {
+            (
+                variable,
+                Vec::from_iter(is_written.then(|| process.id.clone())),
+            )
+        })
     }
 
     /// Returns `true` if a mapping macro may assign the global `variable` by its name.
     fn is_named_in_macro(&self, variable: VariableId) -> bool {
         let mut is_named = self.model.is_assigned_by_macro(variable);
-        for step in self.normal.mapping_macros.iter().flat_map(|body| body.steps()) {
-            step.each(&mut |step| is_named |= matches!(step, Step::Assign { variable: own, .. } if *own == variable));
+        for step in self
+            .normal
+            .mapping_macros
+            .iter()
+            .flat_map(|body| body.steps())
+        {
+            step.each(&mut |step| {
+                is_named |= matches!(step, Step::Assign { variable: own, .. } if *own == variable)
+            });
         }
         is_named
     }
@@ -102,12 +137,20 @@ impl Program {
             Standard::DurableLink,
         ];
         let variable = self.model.globals[usize::from(at)];
-        let bindings = self.model.processes.iter().flat_map(|own| own.arguments.iter().zip(&own.mappings));
+        let bindings = self
+            .model
+            .processes
+            .iter()
+            .flat_map(|own| own.arguments.iter().zip(&own.mappings));
         // For each binding of the variable, the number of indices that select a mailbox.
         let mut depths = bindings.filter_map(|(argument, mapping)| match argument {
             Argument::Ref(passed, count, _) if *passed == variable => {
-                let standard = mapping.and_then(|id| self.model.mapping_macros[id.index()].standard);
-                let is_broadcast = matches!(standard, Some(Standard::Broadcast | Standard::LossyBroadcast));
+                let standard =
+                    mapping.and_then(|id| self.model.mapping_macros[id.index()].standard);
+                let is_broadcast = matches!(
+                    standard,
+                    Some(Standard::Broadcast | Standard::LossyBroadcast)
+                );
                 let is_link = standard.is_some_and(|own| LINKS.contains(&own));
                 Some((is_link || is_broadcast).then(|| count + usize::from(is_broadcast)))
             }
@@ -120,10 +163,17 @@ impl Program {
     /// Returns `true` if `process` may write the global variable `at` through one of its parameters.
     #[must_use]
     pub fn can_write(&self, process: &Process, at: u16) -> bool {
-        let (instance, variable) = (&self.model.processes[process.declaration], self.model.globals[usize::from(at)]);
+        let (instance, variable) = (
+            &self.model.processes[process.declaration],
+            self.model.globals[usize::from(at)],
+        );
         let archetype = instance.archetype.index();
-        let bindings = self.model.archetypes[archetype].parameters.iter().zip(&instance.arguments);
-        let mut bound = bindings.filter(|(_, own)| matches!(own, Argument::Ref(passed, ..) if *passed == variable));
+        let bindings = self.model.archetypes[archetype]
+            .parameters
+            .iter()
+            .zip(&instance.arguments);
+        let mut bound = bindings
+            .filter(|(_, own)| matches!(own, Argument::Ref(passed, ..) if *passed == variable));
         bound.any(|(parameter, _)| {
             let mut writes = self.is_passed_on(archetype, *parameter);
             self.each_step_of(archetype, &mut |step| {
@@ -134,12 +184,16 @@ impl Program {
     }
 
     fn each_step_of<'p>(&'p self, archetype: usize, visit: &mut dyn FnMut(&'p Step)) {
-        self.normal.archetypes[archetype].sections.iter().for_each(|section| section.block.each_step(visit));
+        self.normal.archetypes[archetype]
+            .sections
+            .iter()
+            .for_each(|section| section.block.each_step(visit));
     }
 
     /// Returns `true` if the archetype passes `variable` to a procedure by `ref`.
     fn is_passed_on(&self, archetype: usize, variable: VariableId) -> bool {
-        let is_variable = |argument: &Argument| matches!(argument, Argument::Ref(own, ..) if *own == variable);
+        let is_variable =
+            |argument: &Argument| matches!(argument, Argument::Ref(own, ..) if *own == variable);
         let mut is_passed = false;
         for section in &self.normal.archetypes[archetype].sections {
             section.block.each(&mut |block| {
@@ -169,32 +223,54 @@ impl Program {
     /// archetype has no such label. The variables that the model can reset become unknown.
     #[must_use]
     pub fn restart_isolated(&self, state: &Isolated, label: &str) -> Option<Isolated> {
-        let archetype = self.model.processes[state.process.declaration].archetype.index();
-        let section = self.normal.archetypes[archetype].sections.iter().find(|section| *section.label == *label)?;
-        let mut process = Process { pc: Pc::At(section.label), stack: Vec::new(), ..state.process.clone() };
+        let archetype = self.model.processes[state.process.declaration]
+            .archetype
+            .index();
+        let section = self.normal.archetypes[archetype]
+            .sections
+            .iter()
+            .find(|section| *section.label == *label)?;
+        let mut process = Process {
+            pc: Pc::At(section.label),
+            stack: Vec::new(),
+            ..state.process.clone()
+        };
         process.locals.retain(|variable, _| {
             matches!(self.model.variable(*variable).kind, VariableKind::Ref(_))
                 || !self.can_be_reset(archetype, *variable)
         });
-        Some(Isolated { globals: state.globals.clone(), process, owned: state.owned.clone(), known: Vec::new() })
+        Some(Isolated {
+            globals: state.globals.clone(),
+            process,
+            owned: state.owned.clone(),
+            known: Vec::new(),
+        })
     }
 
     /// Returns the names of the local variables that a process has kept in the restarted `state`, although they are
     /// not durable and differ from their values in `first`.
     #[must_use]
     pub fn variables_not_reset(&self, state: &Isolated, first: &Isolated) -> Vec<&str> {
-        let kept = state.process.locals.iter().filter(|(id, value)| first.process.locals.get(*id) != Some(*value));
+        let kept = state
+            .process
+            .locals
+            .iter()
+            .filter(|(id, value)| first.process.locals.get(*id) != Some(*value));
         let kept = kept.map(|(id, _)| self.model.variable(*id));
-        kept.filter(|own| own.kind == VariableKind::Local && !own.is_durable).map(|own| &*own.name).collect()
+        kept.filter(|own| own.kind == VariableKind::Local && !own.is_durable)
+            .map(|own| &*own.name)
+            .collect()
     }
 
     /// Replays a logged step with these `accesses` in isolation.
     #[must_use]
     pub fn run_isolated(&self, state: &Isolated, accesses: &[Access]) -> IsolatedStep {
-        let (Some(before), none) = (self.with_logged_reads(state, accesses), Effects::default()) else {
+        let (Some(before), none) = (self.with_logged_reads(state, accesses), Effects::default())
+        else {
             return IsolatedStep::Undecided;
         };
-        let matcher = StepMatcher::new(self, &before.process, accesses, &none).isolated(&before.known);
+        let matcher =
+            StepMatcher::new(self, &before.process, accesses, &none).isolated(&before.known);
         let (successors, matcher) = self.run_with(&before.globals, &before.process, Some(matcher));
         if matcher.is_some_and(|matcher| matcher.is_undecided) {
             return IsolatedStep::Undecided;
@@ -203,17 +279,31 @@ impl Program {
         known.retain(|location| before.owned.iter().any(|owned| covers(owned, location)));
         let after = successors.ways.into_iter().map(|way| {
             let mut globals = before.globals.clone();
-            way.globals.into_iter().for_each(|(at, value)| globals[usize::from(at)] = value);
-            Isolated { globals, process: way.process, owned: before.owned.clone(), known: known.clone() }
+            way.globals
+                .into_iter()
+                .for_each(|(at, value)| globals[usize::from(at)] = value);
+            Isolated {
+                globals,
+                process: way.process,
+                owned: before.owned.clone(),
+                known: known.clone(),
+            }
         });
         IsolatedStep::Decided(after.collect())
     }
 
     /// Explains why [`run_isolated`](Self::run_isolated) finds no state after a step.
     #[must_use]
-    pub fn explain_isolated(&self, sources: &Sources, state: &Isolated, accesses: &[Access]) -> Option<String> {
+    pub fn explain_isolated(
+        &self,
+        sources: &Sources,
+        state: &Isolated,
+        accesses: &[Access],
+    ) -> Option<String> {
         let (before, none) = (self.with_logged_reads(state, accesses)?, Effects::default());
-        let matcher = StepMatcher::new(self, &before.process, accesses, &none).isolated(&before.known).explaining();
+        let matcher = StepMatcher::new(self, &before.process, accesses, &none)
+            .isolated(&before.known)
+            .explaining();
         let (_, matcher) = self.run_with(&before.globals, &before.process, Some(matcher));
         Some(matcher?.into_mismatch()?.describe(Some(sources)))
     }
@@ -235,7 +325,13 @@ impl Program {
             // Another process may have changed the domain.
             part(run.variable(used.variable).ok()?, &used.indices).ok()?;
             if let Some(value) = initial_value {
-                run.assign(Default::default(), used.variable, &used.indices, value.clone()).ok()?;
+                run.assign(
+                    Default::default(),
+                    used.variable,
+                    &used.indices,
+                    value.clone(),
+                )
+                .ok()?;
                 known.push(location);
             }
         }

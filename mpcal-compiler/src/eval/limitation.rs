@@ -15,7 +15,9 @@ fn unsupported(e: &Expr) -> Option<(mpcal_eval::spec::Location, &'static str, &'
     let (name, why) = match &e.kind {
         ExprKind::Opaque(_, why) => ("", *why),
         ExprKind::Builtin(op, _) | ExprKind::BuiltinRef(op) => match op.runtime {
-            Runtime::None(why) if op.id != Op::User && property_operator(op.id).is_none() => (op.name, why),
+            Runtime::None(why) if op.id != Op::User && property_operator(op.id).is_none() => {
+                (op.name, why)
+            }
             Runtime::None(_) | Runtime::Function(_) | Runtime::Form => return None,
         },
         _ => return None,
@@ -29,34 +31,69 @@ impl Program {
     /// A search fails only if it reaches an unsupported expression. With too many initial states, it is merely slow.
     #[must_use]
     pub fn limitation(&self) -> Option<Fault> {
-        self.unsupported_expression().or_else(|| self.misplaced_action()).or_else(|| {
-            // No checker could list a number of states that saturates, so that is left to be an error.
-            let count = self.sample_initial().ok().map(|(_, count)| count)?;
-            (MAX_LISTED_STATES < count && count < u64::MAX)
-                .then(|| format!("it has up to {count} initial states").into())
-        })
+        self.unsupported_expression()
+            .or_else(|| self.misplaced_action())
+            .or_else(|| {
+                // No checker could list a number of states that saturates, so that is left to be an error.
+                let count = self.sample_initial().ok().map(|(_, count)| count)?;
+                (MAX_LISTED_STATES < count && count < u64::MAX)
+                    .then(|| format!("it has up to {count} initial states").into())
+            })
     }
 
     fn unsupported_expression(&self) -> Option<Fault> {
-        let mut roots: Vec<_> = self.process_expressions().into_iter().map(|(e, _)| e).collect();
+        let mut roots: Vec<_> = self
+            .process_expressions()
+            .into_iter()
+            .map(|(e, _)| e)
+            .collect();
         // An assumption that is itself unsupported is skipped, and so is an alias.
-        roots.extend(self.model.assumes.iter().filter(|e| !e.any(&mut |e| matches!(e.kind, ExprKind::Opaque(..)))));
-        let properties = self.configured_properties().iter().filter(|property| property.role != Role::Alias);
-        roots.extend(properties.flat_map(|property| &property.clauses).flat_map(|clause| clause.exprs()));
-        roots.extend(self.specification().iter().flat_map(|own| own.initially.iter().chain(&own.idle)));
+        roots.extend(
+            self.model
+                .assumes
+                .iter()
+                .filter(|e| !e.any(&mut |e| matches!(e.kind, ExprKind::Opaque(..)))),
+        );
+        let properties = self
+            .configured_properties()
+            .iter()
+            .filter(|property| property.role != Role::Alias);
+        roots.extend(
+            properties
+                .flat_map(|property| &property.clauses)
+                .flat_map(|clause| clause.exprs()),
+        );
+        roots.extend(
+            self.specification()
+                .iter()
+                .flat_map(|own| own.initially.iter().chain(&own.idle)),
+        );
         let found = Transitive::new(&self.model, unsupported);
         let (at, name, why) = roots.into_iter().find_map(|e| found.of(e).pop_first())?;
-        Some(Fault::at(&if name.is_empty() { why.to_owned() } else { format!("it uses `{name}`") }, span(at)))
+        Some(Fault::at(
+            &if name.is_empty() {
+                why.to_owned()
+            } else {
+                format!("it uses `{name}`")
+            },
+            span(at),
+        ))
     }
 
     /// Finds an action other than an action constraint or the `A` of a conjunct `[][A]_v`.
     fn misplaced_action(&self) -> Option<Fault> {
-        let is_action =
-            |e: &Expr| matches!(&e.kind, ExprKind::Builtin(op, _) if matches!(op.id, Op::Prime | Op::Unchanged));
+        let is_action = |e: &Expr| matches!(&e.kind, ExprKind::Builtin(op, _) if matches!(op.id, Op::Prime | Op::Unchanged));
         let actions = Transitive::new(&self.model, |e| is_action(e).then_some(()));
-        let properties = self.configured_properties().iter().filter(|property| property.role != Role::Alias);
+        let properties = self
+            .configured_properties()
+            .iter()
+            .filter(|property| property.role != Role::Alias);
         let clauses = properties.flat_map(|property| &property.clauses);
-        let mut roots = clauses.filter(|clause| !matches!(clause.formula, Formula::Steps(..))).flat_map(|c| c.exprs());
-        roots.find(|e| !actions.of(e).is_empty()).map(|e| Fault::at("it has an action outside `[][A]_v`", e.span))
+        let mut roots = clauses
+            .filter(|clause| !matches!(clause.formula, Formula::Steps(..)))
+            .flat_map(|c| c.exprs());
+        roots
+            .find(|e| !actions.of(e).is_empty())
+            .map(|e| Fault::at("it has an action outside `[][A]_v`", e.span))
     }
 }

@@ -8,7 +8,8 @@ use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
 
 use mpcal_eval::spec::{
-    Binder, Builtin, ChoiceOrder, Definition, DefinitionId, LocalId, Parameter, Spec, Term, TermKind, Update,
+    Binder, Builtin, ChoiceOrder, Definition, DefinitionId, LocalId, Parameter, Spec, Term,
+    TermKind, Update,
 };
 use mpcal_eval::{library, Difference};
 use mpcal_values::Value;
@@ -20,7 +21,9 @@ use super::warnings::OperatorOrigin;
 use crate::base::operators::{Fixity, Op, Operator, Runtime};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, LetDefinition, Model, OperatorId, PathStep, VariableId};
+use crate::ir::resolved::{
+    Binding, BoundId, Expr, ExprKind, LetDefinition, Model, OperatorId, PathStep, VariableId,
+};
 use crate::syntax::ast::Quantifier;
 
 /// The place where the translated expressions are evaluated.
@@ -54,7 +57,10 @@ pub(super) fn parameter(model: &Model, input: Input) -> LocalId {
 }
 
 pub(super) fn term(kind: TermKind, span: Span) -> Term {
-    Term { kind, location: location(span) }
+    Term {
+        kind,
+        location: location(span),
+    }
 }
 
 fn name(id: LocalId, span: Span) -> Term {
@@ -71,8 +77,11 @@ fn unsupported(message: &str) -> TermKind {
 
 /// Returns the evaluator's version of a built-in operator, or `None` if a model cannot evaluate it.
 fn builtin_of(op: &Operator) -> Option<Builtin> {
-    static LIBRARY: LazyLock<HashMap<(&str, &str), Builtin>> =
-        LazyLock::new(|| library::operators().map(|op| ((op.module, op.name), op.builtin)).collect());
+    static LIBRARY: LazyLock<HashMap<(&str, &str), Builtin>> = LazyLock::new(|| {
+        library::operators()
+            .map(|op| ((op.module, op.name), op.builtin))
+            .collect()
+    });
     Some(match op.id {
         Op::Implies => Builtin::Implies,
         Op::Equivalent => Builtin::Equivalent,
@@ -113,18 +122,41 @@ pub(super) fn property_operator(op: Op) -> Option<Builtin> {
 
 /// Returns `true` if the type coverage counts the evaluations of `e`. It skips operators and Boolean connectives.
 fn is_counted(e: &Expr, kind: &TermKind) -> bool {
-    let is_connective = matches!(&e.kind, ExprKind::Builtin(op, _) if op.signature.ends_with("=> Bool"));
-    let is_formula = matches!(e.kind, ExprKind::And(_) | ExprKind::Or(_) | ExprKind::Quantified(..));
+    let is_connective =
+        matches!(&e.kind, ExprKind::Builtin(op, _) if op.signature.ends_with("=> Bool"));
+    let is_formula = matches!(
+        e.kind,
+        ExprKind::And(_) | ExprKind::Or(_) | ExprKind::Quantified(..)
+    );
     !is_connective && !is_formula && !matches!(kind, TermKind::Lambda(..))
 }
 
 impl<'p> Lowering<'p> {
     pub(super) fn new(program: &'p Program, inputs: &'p Inputs<'p>, target: Target<'p>) -> Self {
         let model = &program.model;
-        let next_local = parameter(model, Input::Variable(VariableId(model.variables.len() as u32))).0;
-        let libraries = program.watch.iter().flat_map(|watch| &watch.libraries).map(|(span, _)| location(*span));
-        let spec = Spec { libraries: libraries.collect(), ..Spec::default() };
-        Self { program, inputs, target, spec, used: Vec::new(), definitions: HashMap::new(), next_local }
+        let next_local = parameter(
+            model,
+            Input::Variable(VariableId(model.variables.len() as u32)),
+        )
+        .0;
+        let libraries = program
+            .watch
+            .iter()
+            .flat_map(|watch| &watch.libraries)
+            .map(|(span, _)| location(*span));
+        let spec = Spec {
+            libraries: libraries.collect(),
+            ..Spec::default()
+        };
+        Self {
+            program,
+            inputs,
+            target,
+            spec,
+            used: Vec::new(),
+            definitions: HashMap::new(),
+            next_local,
+        }
     }
 
     /// Translates the operators that have been used, and returns them as a specification without variables.
@@ -132,7 +164,11 @@ impl<'p> Lowering<'p> {
         while let Some(id) = self.used.get(self.spec.definitions.len()).copied() {
             let own = &self.program.model.operators[id.index()];
             let mut definition = self.definition(own.name, &own.parameters, &own.body);
-            definition.parameters.extend(self.extra_parameters(id).into_iter().map(|id| Parameter { id, arity: 0 }));
+            definition.parameters.extend(
+                self.extra_parameters(id)
+                    .into_iter()
+                    .map(|id| Parameter { id, arity: 0 }),
+            );
             self.spec.definitions.push(definition);
         }
         self.spec
@@ -144,14 +180,32 @@ impl<'p> Lowering<'p> {
     }
 
     fn extra_parameters(&self, id: OperatorId) -> Vec<LocalId> {
-        let inputs = self.inputs.of_operator(id).iter().filter(|_| matches!(self.target, Target::Section));
-        inputs.map(|input| parameter(&self.program.model, *input)).collect()
+        let inputs = self
+            .inputs
+            .of_operator(id)
+            .iter()
+            .filter(|_| matches!(self.target, Target::Section));
+        inputs
+            .map(|input| parameter(&self.program.model, *input))
+            .collect()
     }
 
-    pub(super) fn definition(&mut self, name: Symbol, parameters: &[BoundId], body: &Expr) -> Definition {
-        let parameter = |id: &BoundId| Parameter { id: LocalId(id.0), arity: self.program.model.bound(*id).arity };
+    pub(super) fn definition(
+        &mut self,
+        name: Symbol,
+        parameters: &[BoundId],
+        body: &Expr,
+    ) -> Definition {
+        let parameter = |id: &BoundId| Parameter {
+            id: LocalId(id.0),
+            arity: self.program.model.bound(*id).arity,
+        };
         let parameters = parameters.iter().map(parameter).collect();
-        Definition { name: (*name).into(), parameters, body: self.expr(body) }
+        Definition {
+            name: (*name).into(),
+            parameters,
+            body: self.expr(body),
+        }
     }
 
     pub(super) fn literal(&mut self, value: Value) -> TermKind {
@@ -235,41 +289,64 @@ impl<'p> Lowering<'p> {
             ExprKind::Or(list) => TermKind::Builtin(Builtin::Or, self.all(list)),
             ExprKind::Tuple(list) => TermKind::Builtin(Builtin::Tuple, self.all(list)),
             ExprKind::Set(list) => TermKind::Builtin(Builtin::Set, self.all(list)),
-            ExprKind::Index(f, key) => TermKind::Builtin(Builtin::Apply, vec![self.expr(f), self.expr(key)]),
-            ExprKind::Field(record, field) => {
-                TermKind::Builtin(Builtin::Apply, vec![self.expr(record), term(self.literal(field.value()), span)])
+            ExprKind::Index(f, key) => {
+                TermKind::Builtin(Builtin::Apply, vec![self.expr(f), self.expr(key)])
             }
+            ExprKind::Field(record, field) => TermKind::Builtin(
+                Builtin::Apply,
+                vec![self.expr(record), term(self.literal(field.value()), span)],
+            ),
             ExprKind::FunctionSet(from, to) => {
                 TermKind::Builtin(Builtin::FunctionSet, vec![self.expr(from), self.expr(to)])
             }
-            ExprKind::If(c, a, b) => TermKind::Builtin(Builtin::If, [c, a, b].map(|e| self.expr(e)).into()),
+            ExprKind::If(c, a, b) => {
+                TermKind::Builtin(Builtin::If, [c, a, b].map(|e| self.expr(e)).into())
+            }
             ExprKind::Case(arms, other) => TermKind::Case(
-                arms.iter().map(|(guard, value)| (self.expr(guard), self.expr(value))).collect(),
+                arms.iter()
+                    .map(|(guard, value)| (self.expr(guard), self.expr(value)))
+                    .collect(),
                 other.as_deref().map(|other| self.boxed(other)),
             ),
             ExprKind::Record(fields) => TermKind::Record(self.fields(fields)),
             ExprKind::RecordSet(fields) => TermKind::RecordSet(self.fields(fields)),
-            ExprKind::Filter(binding, body) => TermKind::Filter(self.binder(binding), self.boxed(body)),
+            ExprKind::Filter(binding, body) => {
+                TermKind::Filter(self.binder(binding), self.boxed(body))
+            }
             ExprKind::Choose(binding, body) => {
-                let order = self.program.watch.as_ref().map_or(ChoiceOrder::Sorted, |watch| watch.order_of(e));
+                let order = self
+                    .program
+                    .watch
+                    .as_ref()
+                    .map_or(ChoiceOrder::Sorted, |watch| watch.order_of(e));
                 TermKind::Choose(self.binder(binding), self.boxed(body), order)
             }
-            ExprKind::Map(body, bindings) => TermKind::Map(self.binders(bindings), self.boxed(body)),
-            ExprKind::Function(bindings, body) => TermKind::Function(self.binders(bindings), self.boxed(body)),
+            ExprKind::Map(body, bindings) => {
+                TermKind::Map(self.binders(bindings), self.boxed(body))
+            }
+            ExprKind::Function(bindings, body) => {
+                TermKind::Function(self.binders(bindings), self.boxed(body))
+            }
             ExprKind::Quantified(quantifier, bindings, body) => {
                 let body = self.expr(body);
                 self.quantified(*quantifier, bindings, body, span).kind
             }
-            ExprKind::Except(base, updates) => {
-                TermKind::Except(self.boxed(base), updates.iter().map(|update| self.update(update)).collect())
-            }
+            ExprKind::Except(base, updates) => TermKind::Except(
+                self.boxed(base),
+                updates.iter().map(|update| self.update(update)).collect(),
+            ),
             ExprKind::Let(definitions, body) => {
                 let define = |d: &LetDefinition| {
-                    (LocalId(d.bound.0), self.definition(model.bound(d.bound).name, &d.parameters, &d.body))
+                    (
+                        LocalId(d.bound.0),
+                        self.definition(model.bound(d.bound).name, &d.parameters, &d.body),
+                    )
                 };
                 TermKind::Let(definitions.iter().map(define).collect(), self.boxed(body))
             }
-            ExprKind::Opaque(_, why) => unsupported(&format!("this expression is not supported here: {why}")),
+            ExprKind::Opaque(_, why) => {
+                unsupported(&format!("this expression is not supported here: {why}"))
+            }
             ExprKind::Read(..) => unsupported("a `ref` parameter cannot be read here"),
         }
     }
@@ -278,35 +355,50 @@ impl<'p> Lowering<'p> {
     /// empty `LET` separates the location of the value from that of the use.
     pub(super) fn constant(&mut self, index: usize) -> TermKind {
         // The observed opaque sets are the first variables of every property.
-        let observed = self.program.observed_sets.iter().position(|id| id.index() == index);
+        let observed = self
+            .program
+            .observed_sets
+            .iter()
+            .position(|id| id.index() == index);
         if let (Some(variable), Target::Property { .. }) = (observed, &self.target) {
             return TermKind::Variable(variable);
         }
-        let value = term(self.literal(self.program.constants[index].clone()), self.program.model.constants[index].span);
+        let value = term(
+            self.literal(self.program.constants[index].clone()),
+            self.program.model.constants[index].span,
+        );
         TermKind::Let(Vec::new(), Box::new(value))
     }
 
     fn input(&self, input: Input) -> TermKind {
         match (&self.target, input) {
-            (Target::Section, _) => TermKind::Local(parameter(&self.program.model, input), Vec::new()),
-            (Target::Property { variables, .. }, Input::Variable(id)) => variables[&id].clone(),
-            (Target::Property { .. }, Input::SelfId | Input::MappedVariable | Input::MappedValue) => {
-                unsupported("a property belongs to no process")
+            (Target::Section, _) => {
+                TermKind::Local(parameter(&self.program.model, input), Vec::new())
             }
+            (Target::Property { variables, .. }, Input::Variable(id)) => variables[&id].clone(),
+            (
+                Target::Property { .. },
+                Input::SelfId | Input::MappedVariable | Input::MappedValue,
+            ) => unsupported("a property belongs to no process"),
         }
     }
 
     /// Translates a use of a bound name. An operator without its arguments is being passed on.
     fn local(&mut self, id: BoundId, arguments: &[Expr], span: Span) -> TermKind {
         match self.program.model.bound(id).arity {
-            arity @ 1.. if arguments.is_empty() => {
-                self.lambda(arity, span, |_, arguments| TermKind::Local(LocalId(id.0), arguments))
-            }
+            arity @ 1.. if arguments.is_empty() => self.lambda(arity, span, |_, arguments| {
+                TermKind::Local(LocalId(id.0), arguments)
+            }),
             _ => TermKind::Local(LocalId(id.0), self.all(arguments)),
         }
     }
 
-    fn lambda(&mut self, arity: usize, span: Span, apply: impl FnOnce(&mut Self, Vec<Term>) -> TermKind) -> TermKind {
+    fn lambda(
+        &mut self,
+        arity: usize,
+        span: Span,
+        apply: impl FnOnce(&mut Self, Vec<Term>) -> TermKind,
+    ) -> TermKind {
         let names: Vec<_> = (0..arity).map(|_| self.fresh()).collect();
         let body = apply(self, names.iter().map(|id| name(*id, span)).collect());
         if arity == 0 {
@@ -327,10 +419,19 @@ impl<'p> Lowering<'p> {
             Op::False => TermKind::Literal(Value::Bool(false)),
             Op::Unchanged if is_stuttering => TermKind::Literal(Value::Bool(true)),
             Op::Prime if is_stuttering => arguments.swap_remove(0).kind,
-            _ => match (property_operator(op.id).filter(|_| is_property).or_else(|| builtin_of(op)), op.runtime) {
+            _ => match (
+                property_operator(op.id)
+                    .filter(|_| is_property)
+                    .or_else(|| builtin_of(op)),
+                op.runtime,
+            ) {
                 (Some(builtin), _) => TermKind::Builtin(builtin, arguments),
-                (None, Runtime::None(why)) => unsupported(&format!("`{}` cannot be evaluated: {why}", op.name)),
-                (None, _) => unreachable!("the evaluator has every operator that generated code has"),
+                (None, Runtime::None(why)) => {
+                    unsupported(&format!("`{}` cannot be evaluated: {why}", op.name))
+                }
+                (None, _) => {
+                    unreachable!("the evaluator has every operator that generated code has")
+                }
             },
         }
     }
@@ -340,38 +441,83 @@ impl<'p> Lowering<'p> {
             self.used.push(id);
             DefinitionId(self.used.len() as u32 - 1)
         });
-        let extra: Vec<_> = self.extra_parameters(id).into_iter().map(|id| name(id, span)).collect();
-        let call = |arguments: Vec<Term>| term(TermKind::Call(callee, [arguments, extra.clone()].concat()), span);
-        let differing = |difference, call| TermKind::Builtin(Builtin::WithDifference(difference), vec![call]);
-        let origin = self.program.watch.as_ref().map_or(OperatorOrigin::User, |watch| watch.origins[id.index()]);
+        let extra: Vec<_> = self
+            .extra_parameters(id)
+            .into_iter()
+            .map(|id| name(id, span))
+            .collect();
+        let call = |arguments: Vec<Term>| {
+            term(
+                TermKind::Call(callee, [arguments, extra.clone()].concat()),
+                span,
+            )
+        };
+        let differing =
+            |difference, call| TermKind::Builtin(Builtin::WithDifference(difference), vec![call]);
+        let origin = self
+            .program
+            .watch
+            .as_ref()
+            .map_or(OperatorOrigin::User, |watch| watch.origins[id.index()]);
         match origin {
             OperatorOrigin::User => return call(arguments).kind,
-            OperatorOrigin::Overridden => return differing(Difference::JavaOverride, call(arguments)),
+            OperatorOrigin::Overridden => {
+                return differing(Difference::JavaOverride, call(arguments))
+            }
             OperatorOrigin::BuiltIn | OperatorOrigin::Shift => {}
         }
         // The arguments are used both by the call and beside it, so each gets a name.
         let mut definitions = Vec::new();
-        for argument in arguments.iter_mut().filter(|argument| !matches!(argument.kind, TermKind::Lambda(..))) {
+        for argument in arguments
+            .iter_mut()
+            .filter(|argument| !matches!(argument.kind, TermKind::Lambda(..)))
+        {
             let id = self.fresh();
             let body = std::mem::replace(argument, name(id, span));
-            definitions.push((id, Definition { name: "argument".into(), parameters: Vec::new(), body }));
+            definitions.push((
+                id,
+                Definition {
+                    name: "argument".into(),
+                    parameters: Vec::new(),
+                    body,
+                },
+            ));
         }
         let names: Vec<_> = definitions.iter().map(|(id, _)| name(*id, span)).collect();
         let mut whole = call(arguments);
         if let (OperatorOrigin::Shift, [.., number, distance]) = (origin, &names[..]) {
             let apply = |builtin, operands| term(TermKind::Builtin(builtin, operands), span);
-            let [zero, width] = [0, 32].map(|number| term(TermKind::Literal(Value::Int(number)), span));
+            let [zero, width] =
+                [0, 32].map(|number| term(TermKind::Literal(Value::Int(number)), span));
             let is_natural = apply(Builtin::LessOrEqual, vec![zero, number.clone()]);
-            let is_plain = apply(Builtin::And, vec![is_natural, apply(Builtin::Less, vec![distance.clone(), width])]);
-            whole = apply(Builtin::If, vec![is_plain, whole.clone(), term(differing(Difference::Shift, whole), span)]);
+            let is_plain = apply(
+                Builtin::And,
+                vec![
+                    is_natural,
+                    apply(Builtin::Less, vec![distance.clone(), width]),
+                ],
+            );
+            whole = apply(
+                Builtin::If,
+                vec![
+                    is_plain,
+                    whole.clone(),
+                    term(differing(Difference::Shift, whole), span),
+                ],
+            );
         }
         let body = TermKind::Builtin(Builtin::LibraryCall, [vec![whole], names].concat());
         TermKind::Let(definitions, Box::new(term(body, span)))
     }
 
     fn fields(&mut self, fields: &[(Symbol, Expr)]) -> Vec<(Arc<str>, Term)> {
-        let fields: Vec<(Arc<str>, _)> = fields.iter().map(|(name, e)| ((**name).into(), self.expr(e))).collect();
-        self.spec.names.extend(fields.iter().map(|(name, _)| name.clone()));
+        let fields: Vec<(Arc<str>, _)> = fields
+            .iter()
+            .map(|(name, e)| ((**name).into(), self.expr(e)))
+            .collect();
+        self.spec
+            .names
+            .extend(fields.iter().map(|(name, _)| name.clone()));
         fields
     }
 
@@ -388,23 +534,49 @@ impl<'p> Lowering<'p> {
     }
 
     fn binder(&mut self, binding: &Binding) -> Box<Binder> {
-        Box::new(Binder { names: locals(&binding.names), is_tuple: binding.tuple, set: self.expr(&binding.set) })
+        Box::new(Binder {
+            names: locals(&binding.names),
+            is_tuple: binding.tuple,
+            set: self.expr(&binding.set),
+        })
     }
 
     fn binders(&mut self, bindings: &[Binding]) -> Vec<Binder> {
         let mut all = Vec::new();
         for binding in bindings {
-            let Binder { names, is_tuple, set } = *self.binder(binding);
+            let Binder {
+                names,
+                is_tuple,
+                set,
+            } = *self.binder(binding);
             let groups = names.chunks(if is_tuple { names.len().max(1) } else { 1 });
-            all.extend(groups.map(|names| Binder { names: names.to_vec(), is_tuple, set: set.clone() }));
+            all.extend(groups.map(|names| Binder {
+                names: names.to_vec(),
+                is_tuple,
+                set: set.clone(),
+            }));
         }
         all
     }
 
     /// Returns one quantifier for each bound, so that the last name changes fastest, as in the generated Rust.
-    pub(super) fn quantified(&mut self, quantifier: Quantifier, bindings: &[Binding], body: Term, span: Span) -> Term {
-        let form = if quantifier == Quantifier::Exists { TermKind::Exists } else { TermKind::ForAll };
-        self.binders(bindings).into_iter().rfold(body, |body, binder| term(form(vec![binder], Box::new(body)), span))
+    pub(super) fn quantified(
+        &mut self,
+        quantifier: Quantifier,
+        bindings: &[Binding],
+        body: Term,
+        span: Span,
+    ) -> Term {
+        let form = if quantifier == Quantifier::Exists {
+            TermKind::Exists
+        } else {
+            TermKind::ForAll
+        };
+        self.binders(bindings)
+            .into_iter()
+            .rfold(body, |body, binder| {
+                term(form(vec![binder], Box::new(body)), span)
+            })
     }
 }
 
@@ -415,5 +587,8 @@ fn silent_print(mut arguments: Vec<Term>) -> TermKind {
     arguments.resize(2, located(TermKind::Literal(Value::Bool(true))));
 
     let pair = located(TermKind::Builtin(Builtin::Tuple, arguments));
-    TermKind::Builtin(Builtin::Apply, vec![pair, located(TermKind::Literal(Value::Int(2)))])
+    TermKind::Builtin(
+        Builtin::Apply,
+        vec![pair, located(TermKind::Literal(Value::Int(2)))],
+    )
 }

@@ -11,12 +11,20 @@ impl Program {
     /// Returns the index of each global variable that mirrors a part of `process`, and the value of that part.
     fn mirrored(&self, process: &Process) -> Vec<(u16, Value)> {
         let mut entries = Vec::new();
-        for mirror in self.model.observed.mirrors.iter().filter(|mirror| mirror.covers(process.declaration)) {
+        for mirror in self
+            .model
+            .observed
+            .mirrors
+            .iter()
+            .filter(|mirror| mirror.covers(process.declaration))
+        {
             let value = match mirror.local {
                 Some((_, variable)) => process.locals.get(&variable).cloned(),
                 None => Some(self.program_counter(process)),
             };
-            if let (VariableLocation::Global(at), Some(value)) = (self.location(mirror.global), value) {
+            if let (VariableLocation::Global(at), Some(value)) =
+                (self.location(mirror.global), value)
+            {
                 entries.push((at, value));
             }
         }

@@ -54,7 +54,10 @@ impl Guard {
 
 impl MacroMismatch {
     pub(super) fn new(used: &ResolvedAccess<'_>) -> Self {
-        Self { access: Some((used.position, used.mapping)), ..Self::default() }
+        Self {
+            access: Some((used.position, used.mapping)),
+            ..Self::default()
+        }
     }
 
     /// Adds a path that ended with `stop`, because of `guard` or because it yielded `result`.
@@ -67,7 +70,11 @@ impl MacroMismatch {
                 }
             }
             (PathStop::Blocked, None) => {
-                self.guard = self.guard.into_iter().chain(guard).max_by_key(|g| g.span().start)
+                self.guard = self
+                    .guard
+                    .into_iter()
+                    .chain(guard)
+                    .max_by_key(|g| g.span().start)
             }
         }
     }
@@ -80,7 +87,11 @@ fn place(sources: &Sources, span: Span) -> String {
 
 /// Returns the source text at `span` on one line.
 fn quote(sources: &Sources, span: Span) -> String {
-    let text = sources.slice(span).split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = sources
+        .slice(span)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
     match text.char_indices().nth(MAX_QUOTE) {
         Some((end, _)) => format!("`{}…`", &text[..end]),
         None => format!("`{text}`"),
@@ -91,13 +102,23 @@ impl Mismatch {
     /// Returns the explanation as a sentence, which starts with the file and line if `sources` is given.
     pub(super) fn describe(&self, sources: Option<&Sources>) -> String {
         match (self, sources) {
-            (Self::Statement(message, Some(at)), Some(sources)) => format!("{}: {message}", place(sources, *at)),
+            (Self::Statement(message, Some(at)), Some(sources)) => {
+                format!("{}: {message}", place(sources, *at))
+            }
             (Self::Statement(message, _), _) => message.clone(),
             (Self::Guard(Guard::Await(at)), Some(sources)) => {
-                format!("{}: the guard {} is false", place(sources, *at), quote(sources, *at))
+                format!(
+                    "{}: the guard {} is false",
+                    place(sources, *at),
+                    quote(sources, *at)
+                )
             }
             (Self::Guard(Guard::With(at)), Some(sources)) => {
-                format!("{}: the set {} is empty", place(sources, *at), quote(sources, *at))
+                format!(
+                    "{}: the set {} is empty",
+                    place(sources, *at),
+                    quote(sources, *at)
+                )
             }
             (Self::Guard(_), None) => "the step is blocked in the model".to_owned(),
         }
@@ -118,33 +139,68 @@ impl Program {
         accesses: &[Access],
         open: &[bool],
     ) -> Option<String> {
-        let selection = Selection { width: MAX_ALTERNATIVES, cost: &|_, _, _| 0, priority: &|_| 0 };
+        let selection = Selection {
+            width: MAX_ALTERNATIVES,
+            cost: &|_, _, _| 0,
+            priority: &|_| 0,
+        };
         let mut in_macro = MacroMismatch::default();
-        let (all, _) = self.replay_macros(globals, process, accesses, open, &selection, Some(&mut in_macro));
-        if all.iter().any(|effects| !self.matching_transitions(globals, process, accesses, effects).is_empty()) {
+        let (all, _) = self.replay_macros(
+            globals,
+            process,
+            accesses,
+            open,
+            &selection,
+            Some(&mut in_macro),
+        );
+        if all.iter().any(|effects| {
+            !self
+                .matching_transitions(globals, process, accesses, effects)
+                .is_empty()
+        }) {
             return None;
         }
         let none = Effects::default();
-        let matcher = StepMatcher::new(self, process, accesses, all.first().unwrap_or(&none)).explaining();
+        let matcher =
+            StepMatcher::new(self, process, accesses, all.first().unwrap_or(&none)).explaining();
         let (successors, matcher) = self.run_with(globals, process, Some(matcher));
         let matcher = matcher?;
-        let Some((position, mapping)) = in_macro.access.filter(|_| !successors.ways.is_empty()) else {
-            let mismatch = matcher.into_mismatch().map(|mismatch| mismatch.describe(Some(sources)));
+        let Some((position, mapping)) = in_macro.access.filter(|_| !successors.ways.is_empty())
+        else {
+            let mismatch = matcher
+                .into_mismatch()
+                .map(|mismatch| mismatch.describe(Some(sources)));
             return mismatch.or_else(|| Some("the process has terminated in the model".to_owned()));
         };
-        let (definition, mut reasons) = (mapping.map(|id| &self.model.mapping_macros[id.index()]), Vec::new());
+        let (definition, mut reasons) = (
+            mapping.map(|id| &self.model.mapping_macros[id.index()]),
+            Vec::new(),
+        );
         if !in_macro.results.is_empty() {
-            let listed: Vec<_> = in_macro.results.iter().take(MAX_RESULTS).map(Value::to_string).collect();
-            let more = if in_macro.results.len() > MAX_RESULTS { " or other values" } else { "" };
+            let listed: Vec<_> = in_macro
+                .results
+                .iter()
+                .take(MAX_RESULTS)
+                .map(Value::to_string)
+                .collect();
+            let more = if in_macro.results.len() > MAX_RESULTS {
+                " or other values"
+            } else {
+                ""
+            };
             reasons.push(format!("yields {}{more}", listed.join(" or ")));
         }
         reasons.extend(in_macro.guard.map(|guard| {
             let (text, at) = (quote(sources, guard.span()), place(sources, guard.span()));
             match guard {
                 // The text of a standard macro is not among the sources.
-                _ if definition.is_some_and(|own| own.standard.is_some()) => "blocks in this state".to_owned(),
+                _ if definition.is_some_and(|own| own.standard.is_some()) => {
+                    "blocks in this state".to_owned()
+                }
                 Guard::Await(_) => format!("blocks, because the guard {text} at {at} is false"),
-                Guard::With(_) => format!("blocks, because the set {text} at {at} has no matching element"),
+                Guard::With(_) => {
+                    format!("blocks, because the set {text} at {at} has no matching element")
+                }
             }
         }));
         reasons.extend(in_macro.error.map(|error| format!("fails: {error}")));
@@ -152,8 +208,15 @@ impl Program {
             Some(own) => format!("the mapping macro {}", own.name),
             None => "the model".to_owned(),
         };
-        let reason = if reasons.is_empty() { "yields no value".to_owned() } else { reasons.join(", or ") };
-        let message = format!("{} was recorded, but {subject} {reason}", accesses[position]);
+        let reason = if reasons.is_empty() {
+            "yields no value".to_owned()
+        } else {
+            reasons.join(", or ")
+        };
+        let message = format!(
+            "{} was recorded, but {subject} {reason}",
+            accesses[position]
+        );
         Some(Mismatch::Statement(message, matcher.span_of(position)).describe(Some(sources)))
     }
 }

@@ -82,44 +82,75 @@ impl Program {
 
     fn compile_properties(&self, processes: &[&Process]) -> Eval<Vec<ConfiguredProperty>> {
         let all = self.configured_properties().iter();
-        let clauses: Vec<_> = all.flat_map(|own| own.clauses.iter().map(move |clause| (own, clause))).collect();
-        let expressions: Vec<_> = clauses.iter().flat_map(|(_, clause)| clause.exprs()).collect();
+        let clauses: Vec<_> = all
+            .flat_map(|own| own.clauses.iter().map(move |clause| (own, clause)))
+            .collect();
+        let expressions: Vec<_> = clauses
+            .iter()
+            .flat_map(|(_, clause)| clause.exprs())
+            .collect();
         let variables = Variables::new(self, processes, &expressions);
         let mut lowering = variables.lowering(false);
         // A temporal formula is expanded for each value of its quantifiers. With real values, `[]P` and `[][A]_v` are
         // compiled as predicates instead, which contain the quantifiers.
         let is_temporal = |role, clause: &Clause| {
-            role == Role::Property && (!self.has_real_values || matches!(clause.formula, Formula::Initially(_)))
+            role == Role::Property
+                && (!self.has_real_values || matches!(clause.formula, Formula::Initially(_)))
         };
         let terms: Vec<_> = (clauses.iter())
-            .map(|(own, clause)| lower(&mut lowering, own.role, is_temporal(own.role, clause), clause))
+            .map(|(own, clause)| {
+                lower(
+                    &mut lowering,
+                    own.role,
+                    is_temporal(own.role, clause),
+                    clause,
+                )
+            })
             .collect();
         let spec = variables.declare(lowering.finish());
 
         let (mut builder, mut compiled) = (variables.builder(&spec), Vec::new());
-        for ((own, _), term) in clauses.iter().zip(&terms).filter(|((own, _), _)| own.role == Role::Invariant) {
+        for ((own, _), term) in clauses
+            .iter()
+            .zip(&terms)
+            .filter(|((own, _), _)| own.role == Role::Invariant)
+        {
             builder.probe_implications(&own.name, term);
         }
         let truth = term(TermKind::Literal(Value::Bool(true)), Span::default());
         let truth = builder.expression(&truth);
         for ((own, clause), term) in clauses.iter().zip(&terms) {
-            let mentioned: Arc<[_]> = variables.mentioned_by(&spec, std::slice::from_ref(term)).into();
+            let mentioned: Arc<[_]> = variables
+                .mentioned_by(&spec, std::slice::from_ref(term))
+                .into();
             let clause = compile(&mut builder, is_temporal(own.role, clause), clause, term);
             compiled.push((clause.map_err(Fault::of_evaluator)?, mentioned));
         }
         let (code, mut properties) = (variables.finish(builder), Vec::new());
         for ((own, clause), (compiled, variables)) in clauses.into_iter().zip(compiled) {
             let span = clause.formula.head().span;
-            let predicate = |index| Predicate { code: code.clone(), index, variables: variables.clone(), span };
+            let predicate = |index| Predicate {
+                code: code.clone(),
+                index,
+                variables: variables.clone(),
+                span,
+            };
             let mut claims = match compiled {
                 CompiledClause::State(index) => vec![Obligation::Always(predicate(index))],
-                CompiledClause::Steps(all) => {
-                    all.into_iter().map(|(a, v)| Obligation::Steps(predicate(a), v.map(predicate))).collect()
+                CompiledClause::Steps(all) => all
+                    .into_iter()
+                    .map(|(a, v)| Obligation::Steps(predicate(a), v.map(predicate)))
+                    .collect(),
+                CompiledClause::Temporal(formula) => {
+                    Temporal::of(&formula, &predicate).into_obligations()
                 }
-                CompiledClause::Temporal(formula) => Temporal::of(&formula, &predicate).into_obligations(),
             };
             // A formula that simplifies to `TRUE` becomes `[]TRUE`, so that the property is still reported as checked.
-            claims.extend(claims.is_empty().then(|| Obligation::Always(predicate(truth))));
+            claims.extend(
+                claims
+                    .is_empty()
+                    .then(|| Obligation::Always(predicate(truth))),
+            );
             properties.extend(claims.into_iter().map(|claim| ConfiguredProperty {
                 name: own.name,
                 role: own.role,
@@ -131,30 +162,53 @@ impl Program {
 }
 
 /// Translates a clause. It becomes a temporal formula if `is_temporal` is `true`, and otherwise a predicate.
-pub(super) fn lower(lowering: &mut Lowering<'_>, role: Role, is_temporal: bool, clause: &Clause) -> Term {
-    let (head, span) = (lowering.expr(clause.formula.head()), clause.formula.head().span);
+pub(super) fn lower(
+    lowering: &mut Lowering<'_>,
+    role: Role,
+    is_temporal: bool,
+    clause: &Clause,
+) -> Term {
+    let (head, span) = (
+        lowering.expr(clause.formula.head()),
+        clause.formula.head().span,
+    );
     let apply = |builtin, operands| term(TermKind::Builtin(builtin, operands), span);
     let formula = match &clause.formula {
-        Formula::Steps(_, Some(subscript)) if role == Role::Property && !is_temporal => {
-            apply(Builtin::ActionOrStutter, vec![head, lowering.expr(subscript)])
-        }
+        Formula::Steps(_, Some(subscript)) if role == Role::Property && !is_temporal => apply(
+            Builtin::ActionOrStutter,
+            vec![head, lowering.expr(subscript)],
+        ),
         _ if !is_temporal => head,
         Formula::Initially(_) => head,
         Formula::Always(_) => apply(Builtin::Always, vec![head]),
         Formula::Steps(_, subscript) => {
-            let subscript = subscript.as_ref().map_or_else(|| apply(Builtin::Tuple, Vec::new()), |v| lowering.expr(v));
-            apply(Builtin::Always, vec![apply(Builtin::ActionOrStutter, vec![head, subscript])])
+            let subscript = subscript
+                .as_ref()
+                .map_or_else(|| apply(Builtin::Tuple, Vec::new()), |v| lowering.expr(v));
+            apply(
+                Builtin::Always,
+                vec![apply(Builtin::ActionOrStutter, vec![head, subscript])],
+            )
         }
     };
-    clause.given.iter().rfold(formula, |body, given| match given {
-        ClauseBinding::Each(binding) => {
-            lowering.quantified(Quantifier::ForAll, std::slice::from_ref(binding), body, span)
-        }
-        ClauseBinding::Is(name, e) => {
-            let definition = lowering.definition(Symbol::default(), &[], e);
-            term(TermKind::Let(vec![(LocalId(name.0), definition)], Box::new(body)), span)
-        }
-    })
+    clause
+        .given
+        .iter()
+        .rfold(formula, |body, given| match given {
+            ClauseBinding::Each(binding) => lowering.quantified(
+                Quantifier::ForAll,
+                std::slice::from_ref(binding),
+                body,
+                span,
+            ),
+            ClauseBinding::Is(name, e) => {
+                let definition = lowering.definition(Symbol::default(), &[], e);
+                term(
+                    TermKind::Let(vec![(LocalId(name.0), definition)], Box::new(body)),
+                    span,
+                )
+            }
+        })
 }
 
 /// Compiles `term`, the translation of `clause`.
@@ -166,7 +220,11 @@ fn compile<'s>(
 ) -> Result<CompiledClause, mpcal_eval::Error> {
     Ok(match (is_temporal, &clause.formula) {
         (true, Formula::Steps(_, subscript)) => CompiledClause::Steps(
-            builder.steps(term)?.into_iter().map(|[a, v]| (a, subscript.as_ref().map(|_| v))).collect(),
+            builder
+                .steps(term)?
+                .into_iter()
+                .map(|[a, v]| (a, subscript.as_ref().map(|_| v)))
+                .collect(),
         ),
         (true, _) => CompiledClause::Temporal(builder.temporal(term)?),
         (_, Formula::Steps(..)) => CompiledClause::Steps(vec![(builder.expression(term), None)]),
@@ -180,7 +238,9 @@ impl Temporal {
         match formula {
             mpcal_eval::Temporal::Predicate(index) => Self::Holds(predicate(*index)),
             mpcal_eval::Temporal::Not(inner) => Self::of(inner, predicate).negated(),
-            mpcal_eval::Temporal::All(parts) => Self::all(parts.iter().map(|part| Self::of(part, predicate))),
+            mpcal_eval::Temporal::All(parts) => {
+                Self::all(parts.iter().map(|part| Self::of(part, predicate)))
+            }
             mpcal_eval::Temporal::Always(inner) => Self::of(inner, predicate).always(),
         }
     }
@@ -201,7 +261,9 @@ impl Temporal {
         let mut all = Vec::new();
         for part in parts {
             match part {
-                Self::Not(ref inner) if matches!(&**inner, Self::All(none) if none.is_empty()) => return part,
+                Self::Not(ref inner) if matches!(&**inner, Self::All(none) if none.is_empty()) => {
+                    return part
+                }
                 Self::All(more) => all.extend(more),
                 other => all.push(other),
             }
@@ -219,7 +281,10 @@ impl Temporal {
             Self::Not(_) => vec![Obligation::Temporal(self)],
             Self::Always(inner) => match *inner {
                 Self::Holds(p) => vec![Obligation::Always(p)],
-                Self::All(parts) => parts.into_iter().flat_map(|part| part.always().into_obligations()).collect(),
+                Self::All(parts) => parts
+                    .into_iter()
+                    .flat_map(|part| part.always().into_obligations())
+                    .collect(),
                 Self::Always(_) => inner.into_obligations(),
                 Self::Not(_) => vec![Obligation::Temporal(inner.always())],
             },

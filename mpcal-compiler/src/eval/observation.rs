@@ -26,9 +26,16 @@ impl Program {
     /// `pc` and the variables of procedures are included only if `with_procedures` is `true`.
     #[must_use]
     pub fn translated(&self, state: &StateView<'_>, with_procedures: bool) -> Vec<(&str, Value)> {
-        let mut all: Vec<_> = self.globals().zip(state.globals.iter().copied().cloned()).collect();
+        let mut all: Vec<_> = self
+            .globals()
+            .zip(state.globals.iter().copied().cloned())
+            .collect();
         all.retain(|(name, _)| {
-            self.model.observed.mirrors.iter().all(|m| *self.model.variable(m.global).name != **name)
+            self.model
+                .observed
+                .mirrors
+                .iter()
+                .all(|m| *self.model.variable(m.global).name != **name)
         });
 
         for ObservedName { name, what } in &self.names.observed {
@@ -46,10 +53,14 @@ impl Program {
     /// Returns `true` if the value of `observation` is a function from process identifiers to their own values.
     pub(super) fn is_indexed(&self, observation: Observation) -> bool {
         match observation {
-            Observation::OfProcess(at, _) => matches!(self.model.processes[at].selves, Initial::Element(_)),
-            Observation::ProgramCounter | Observation::OfProcedure(..) => {
-                !self.model.processes.iter().any(|process| matches!(process.selves, Initial::None))
+            Observation::OfProcess(at, _) => {
+                matches!(self.model.processes[at].selves, Initial::Element(_))
             }
+            Observation::ProgramCounter | Observation::OfProcedure(..) => !self
+                .model
+                .processes
+                .iter()
+                .any(|process| matches!(process.selves, Initial::None)),
             Observation::Everything => true,
             Observation::Identifiers | Observation::HasEnded => false,
         }
@@ -57,9 +68,16 @@ impl Program {
 
     /// Returns the value of a variable of the translation in `state`, or `None` if it has none.
     fn observe(&self, observation: Observation, state: &StateView<'_>) -> Option<Value> {
-        let owners = state.processes.iter().filter(|process| observation.involves(process));
-        let mut entries =
-            owners.map(|own| Some((own.id.clone(), self.observe_one(observation, own).ok()?.into_owned())));
+        let owners = state
+            .processes
+            .iter()
+            .filter(|process| observation.involves(process));
+        let mut entries = owners.map(|own| {
+            Some((
+                own.id.clone(),
+                self.observe_one(observation, own).ok()?.into_owned(),
+            ))
+        });
         if self.is_indexed(observation) {
             entries.collect::<Option<_>>().map(Value::function)
         } else {
@@ -69,18 +87,34 @@ impl Program {
 
     /// Returns the contribution of one process to `observation`.
     #[inline]
-    pub(super) fn observe_one<'p>(&self, observation: Observation, process: &'p Process) -> Eval<Cow<'p, Value>> {
+    pub(super) fn observe_one<'p>(
+        &self,
+        observation: Observation,
+        process: &'p Process,
+    ) -> Eval<Cow<'p, Value>> {
         Ok(match observation {
-            Observation::OfProcess(_, variable) => {
-                Cow::Borrowed(process.locals.get(&variable).ok_or("the process lacks a variable")?)
-            }
+            Observation::OfProcess(_, variable) => Cow::Borrowed(
+                process
+                    .locals
+                    .get(&variable)
+                    .ok_or("the process lacks a variable")?,
+            ),
             Observation::OfProcedure(copy, variable) => {
                 // Outside the procedure, the variable has the value that a tail call left behind, or its initial value.
                 let is_own = |frame: &&CallFrame| self.copy_of(process, frame) == Some(copy);
-                let frame = process.stack.iter().rev().find(is_own).and_then(|frame| frame.locals.get(&variable));
+                let frame = process
+                    .stack
+                    .iter()
+                    .rev()
+                    .find(is_own)
+                    .and_then(|frame| frame.locals.get(&variable));
                 match frame.or_else(|| process.leftovers.get(&variable)) {
                     Some(value) => Cow::Borrowed(value),
-                    None => Cow::Owned(self.value_before_call(variable, &process.id, &mut Vec::new())?),
+                    None => Cow::Owned(self.value_before_call(
+                        variable,
+                        &process.id,
+                        &mut Vec::new(),
+                    )?),
                 }
             }
             Observation::ProgramCounter => Cow::Owned(self.program_counter(process)),
@@ -92,14 +126,27 @@ impl Program {
 
     /// Returns the value that a procedure's variable has before the first call by the process `id`. `pending` holds the
     /// variables whose initializers are waiting for this one.
-    fn value_before_call(&self, variable: VariableId, id: &Value, pending: &mut Vec<VariableId>) -> Eval<Value> {
-        let Initial::Value(e) = &self.model.variable(variable).initial else { return Ok(Value::DEFAULT_INIT) };
-        let mut process = Process { id: id.clone(), ..dummy_process() };
+    fn value_before_call(
+        &self,
+        variable: VariableId,
+        id: &Value,
+        pending: &mut Vec<VariableId>,
+    ) -> Eval<Value> {
+        let Initial::Value(e) = &self.model.variable(variable).initial else {
+            return Ok(Value::DEFAULT_INIT);
+        };
+        let mut process = Process {
+            id: id.clone(),
+            ..dummy_process()
+        };
         pending.push(variable);
         for input in &self.code().entry(e).inputs {
             if let Input::Variable(other) = *input {
-                let value = (!pending.contains(&other)).then(|| self.value_before_call(other, id, pending));
-                process.locals.extend(value.and_then(Result::ok).map(|value| (other, value)));
+                let value =
+                    (!pending.contains(&other)).then(|| self.value_before_call(other, id, pending));
+                process
+                    .locals
+                    .extend(value.and_then(Result::ok).map(|value| (other, value)));
             }
         }
         pending.pop();
@@ -117,28 +164,45 @@ impl Program {
             return Some(first);
         }
         let parameters = &self.model.procedures[frame.procedure as usize].parameters;
-        let has_same_refs = |n: &usize| {
-            parameters.iter().zip(&self.names.copies[*n].refs).all(|(parameter, passed)| {
-                match (frame.refs.get(parameter).filter(|target| target.variable != *parameter), passed) {
-                    (Some(target), Some(passed)) => {
-                        passed.process.is_none_or(|n| n == process.declaration)
-                            && (passed.variable, passed.mapping) == (target.variable, target.mapping)
-                    }
-                    (target, passed) => target.is_none() && passed.is_none(),
-                }
-            })
-        };
-        (0..self.names.copies.len()).filter(is_of_procedure).find(has_same_refs)
+        let has_same_refs =
+            |n: &usize| {
+                parameters.iter().zip(&self.names.copies[*n].refs).all(
+                    |(parameter, passed)| match (
+                        frame
+                            .refs
+                            .get(parameter)
+                            .filter(|target| target.variable != *parameter),
+                        passed,
+                    ) {
+                        (Some(target), Some(passed)) => {
+                            passed.process.is_none_or(|n| n == process.declaration)
+                                && (passed.variable, passed.mapping)
+                                    == (target.variable, target.mapping)
+                        }
+                        (target, passed) => target.is_none() && passed.is_none(),
+                    },
+                )
+            };
+        (0..self.names.copies.len())
+            .filter(is_of_procedure)
+            .find(has_same_refs)
     }
 
     /// Returns the value of `pc` for a process: its current label, as the translation names it.
     pub(super) fn program_counter(&self, process: &Process) -> Value {
-        let Pc::At(label) = process.pc else { return Value::Str("Done".into()) };
+        let Pc::At(label) = process.pc else {
+            return Value::Str("Done".into());
+        };
         let labels = match process.stack.last() {
             None => self.names.labels.get(process.declaration),
-            Some(frame) => self.copy_of(process, frame).map(|copy| &self.names.copies[copy].labels),
+            Some(frame) => self
+                .copy_of(process, frame)
+                .map(|copy| &self.names.copies[copy].labels),
         };
-        let label = labels.and_then(|labels| labels.get(&label)).copied().unwrap_or(label);
+        let label = labels
+            .and_then(|labels| labels.get(&label))
+            .copied()
+            .unwrap_or(label);
         label.value()
     }
 }

@@ -13,7 +13,9 @@ use super::predicate::StateView;
 use super::program::Program;
 use crate::base::operators::Op;
 use crate::ir::normal::Step;
-use crate::ir::resolved::{BoundId, ConstantId, Expr, ExprKind, Formula, Literal, Model, OperatorId, Role};
+use crate::ir::resolved::{
+    BoundId, ConstantId, Expr, ExprKind, Formula, Literal, Model, OperatorId, Role,
+};
 
 impl Program {
     /// Returns `true` if a `@rust` annotation binds a constant of the model to a Rust type.
@@ -27,25 +29,50 @@ impl Program {
     pub fn with_opaque_values(&self, values: &BTreeSet<Value>) -> Self {
         let mut program = self.for_real_values();
         for id in &self.opaque_sets {
-            let (name, set) = (&*self.model.constants[id.index()].name, &mut program.constants[id.index()]);
+            let (name, set) = (
+                &*self.model.constants[id.index()].name,
+                &mut program.constants[id.index()],
+            );
             let Value::Set(elements) = set else { continue };
-            for value in values.iter().filter(|value| opaque::set_of(value) == Some(name)) {
+            for value in values
+                .iter()
+                .filter(|value| opaque::set_of(value) == Some(name))
+            {
                 elements.insert(value.clone());
             }
         }
         for id in &self.opaque_sets {
             let constant = &self.model.constants[id.index()];
-            program.narrowed_sets.push((program.model.new_bound(constant.name, constant.span, 0), *id));
+            program.narrowed_sets.push((
+                program.model.new_bound(constant.name, constant.span, 0),
+                *id,
+            ));
         }
-        let is_opaque = |e: &Expr| matches!(e.kind, ExprKind::Constant(id) if self.opaque_sets.contains(&id));
+        let is_opaque =
+            |e: &Expr| matches!(e.kind, ExprKind::Constant(id) if self.opaque_sets.contains(&id));
         let uses = Transitive::new(&self.model, |e: &Expr| is_opaque(e).then_some(()));
-        let mentions = (0..self.model.operators.len()).map(|at| !uses.of_operator(OperatorId(at as u32)).is_empty());
-        let narrowing = Narrowing { model: &self.model, names: &program.narrowed_sets, mentions: mentions.collect() };
+        let mentions = (0..self.model.operators.len())
+            .map(|at| !uses.of_operator(OperatorId(at as u32)).is_empty());
+        let narrowing = Narrowing {
+            model: &self.model,
+            names: &program.narrowed_sets,
+            mentions: mentions.collect(),
+        };
         for body in &mut program.normal.mapping_macros {
             narrowing.read_block(&mut body.read);
             for &(bound, id) in &program.narrowed_sets {
-                let value = program.model.expr(ExprKind::Constant(id), self.model.constants[id.index()].span);
-                body.read.insert(0, Step::Let { bound, value, author: false });
+                let value = program.model.expr(
+                    ExprKind::Constant(id),
+                    self.model.constants[id.index()].span,
+                );
+                body.read.insert(
+                    0,
+                    Step::Let {
+                        bound,
+                        value,
+                        author: false,
+                    },
+                );
             }
         }
         program
@@ -67,10 +94,16 @@ impl Program {
         program.model.assumes.clear();
         program.model.extended_assumes.clear();
         if let Some(questions) = &mut program.model.questions {
-            questions.all.retain(|property| !matches!(property.role, Role::Symmetry | Role::View));
+            questions
+                .all
+                .retain(|property| !matches!(property.role, Role::Symmetry | Role::View));
             let is_opaque = |e: &Expr| matches!(e.kind, ExprKind::Constant(id) if self.opaque_sets.contains(&id));
             let mentions = Transitive::new(&self.model, |e: &Expr| is_opaque(e).then_some(()));
-            for property in questions.all.iter_mut().filter(|property| property.role == Role::Property) {
+            for property in questions
+                .all
+                .iter_mut()
+                .filter(|property| property.role == Role::Property)
+            {
                 property.clauses.retain(|clause| {
                     !matches!(clause.formula, Formula::Initially(_))
                         || clause.exprs().all(|e| mentions.of(e).is_empty())
@@ -82,10 +115,19 @@ impl Program {
 
     /// Returns the samples of the opaque set `id`, together with its elements that occur in `states`.
     pub(super) fn observed_set(&self, id: ConstantId, states: &[Option<&StateView<'_>>]) -> Value {
-        let (name, mut set) = (&*self.model.constants[id.index()].name, self.constants[id.index()].clone());
-        let Value::Set(elements) = &mut set else { return set };
+        let (name, mut set) = (
+            &*self.model.constants[id.index()].name,
+            self.constants[id.index()].clone(),
+        );
+        let Value::Set(elements) = &mut set else {
+            return set;
+        };
         for state in states.iter().flatten() {
-            let locals = state.processes.iter().flat_map(|process| self.variables(process)).map(|(_, value)| value);
+            let locals = state
+                .processes
+                .iter()
+                .flat_map(|process| self.variables(process))
+                .map(|(_, value)| value);
             for value in state.globals.iter().copied().chain(locals) {
                 insert_elements(name, value, elements);
             }
@@ -143,7 +185,9 @@ impl Narrowing<'_> {
                 }
             }
             ExprKind::Builtin(op, operands) => match op.id {
-                Op::Union | Op::Product => operands.iter_mut().for_each(|operand| self.set(operand)),
+                Op::Union | Op::Product => {
+                    operands.iter_mut().for_each(|operand| self.set(operand))
+                }
                 Op::Difference => self.set(&mut operands[0]),
                 _ => {}
             },
@@ -179,7 +223,11 @@ impl EvalContext<'_> {
     /// samples, and its elements in the result of the read.
     pub(super) fn recorded_set(&self, name: BoundId) -> Option<Value> {
         let result = self.replay.as_ref()?.read.as_ref()?;
-        let (_, id) = self.program.narrowed_sets.iter().find(|(own, _)| *own == name)?;
+        let (_, id) = self
+            .program
+            .narrowed_sets
+            .iter()
+            .find(|(own, _)| *own == name)?;
         let constant = &self.program.model.constants[id.index()];
         let mut elements = match constant.given.as_ref() {
             Some(Literal::Set(samples)) => samples.iter().filter_map(sample).collect(),
@@ -191,7 +239,9 @@ impl EvalContext<'_> {
 }
 
 fn sample(literal: &Literal) -> Option<Value> {
-    let Literal::Model(name) = literal else { return None };
+    let Literal::Model(name) = literal else {
+        return None;
+    };
     Some(Value::Model((&**name).into()))
 }
 

@@ -55,12 +55,20 @@ impl Decision {
     #[must_use]
     pub fn describe(&self, sources: &Sources) -> String {
         let short = |text: &str| {
-            let more = if text.chars().nth(MAX_TEXT_LEN).is_some() { "…" } else { "" };
+            let more = if text.chars().nth(MAX_TEXT_LEN).is_some() {
+                "…"
+            } else {
+                ""
+            };
             format!("{text:.MAX_TEXT_LEN$}{more}")
         };
         match self {
             Self::Condition(at, holds) => {
-                let words: Vec<_> = sources.slice(*at).split_whitespace().take(MAX_TEXT_LEN).collect();
+                let words: Vec<_> = sources
+                    .slice(*at)
+                    .split_whitespace()
+                    .take(MAX_TEXT_LEN)
+                    .collect();
                 format!("{} is {}", short(&words.join(" ")), Value::Bool(*holds))
             }
             Self::Either(chosen, count) => format!("either: branch {} of {count}", chosen + 1),
@@ -131,11 +139,25 @@ impl<'p> PathFinder<'p> {
     /// Indexes the statements of `program`.
     #[must_use]
     pub fn new(program: &'p Program) -> Self {
-        let mut finder = Self { program, arms: HashMap::new(), sections: HashMap::new() };
+        let mut finder = Self {
+            program,
+            arms: HashMap::new(),
+            sections: HashMap::new(),
+        };
         let model = &program.model;
-        model.archetypes.iter().for_each(|archetype| finder.index(&archetype.body));
-        model.procedures.iter().for_each(|procedure| finder.index(&procedure.body));
-        for mapping in model.mapping_macros.iter().filter(|mapping| mapping.standard.is_none()) {
+        model
+            .archetypes
+            .iter()
+            .for_each(|archetype| finder.index(&archetype.body));
+        model
+            .procedures
+            .iter()
+            .for_each(|procedure| finder.index(&procedure.body));
+        for mapping in model
+            .mapping_macros
+            .iter()
+            .filter(|mapping| mapping.standard.is_none())
+        {
             finder.index(&mapping.read);
             finder.index(&mapping.write);
         }
@@ -145,15 +167,33 @@ impl<'p> PathFinder<'p> {
     fn index(&mut self, list: &[Stmt]) {
         for (at, statement) in list.iter().enumerate() {
             if let Some(label) = &statement.label {
-                let end = section_end(&list[at..], true).unwrap_or(0).max(label.span.end);
-                self.sections.insert(label.span, Span { start: label.span.start, end });
+                let end = section_end(&list[at..], true)
+                    .unwrap_or(0)
+                    .max(label.span.end);
+                self.sections.insert(
+                    label.span,
+                    Span {
+                        start: label.span.start,
+                        end,
+                    },
+                );
             }
             // The statements of an expanded macro lie outside the text of the arm.
-            let is_inside = |span: &Span| statement.span.start <= span.start && span.end <= statement.span.end;
-            let extent = |arm: &&[Stmt]| arm.iter().map(|inner| inner.span).filter(is_inside).reduce(Span::to);
+            let is_inside =
+                |span: &Span| statement.span.start <= span.start && span.end <= statement.span.end;
+            let extent = |arm: &&[Stmt]| {
+                arm.iter()
+                    .map(|inner| inner.span)
+                    .filter(is_inside)
+                    .reduce(Span::to)
+            };
             let arms = nested(statement);
-            if matches!(statement.kind, StmtKind::If(..) | StmtKind::While(..) | StmtKind::Either(_)) {
-                self.arms.insert(statement.span, arms.iter().map(extent).collect());
+            if matches!(
+                statement.kind,
+                StmtKind::If(..) | StmtKind::While(..) | StmtKind::Either(_)
+            ) {
+                self.arms
+                    .insert(statement.span, arms.iter().map(extent).collect());
             }
             arms.into_iter().for_each(|arm| self.index(arm));
         }
@@ -162,17 +202,23 @@ impl<'p> PathFinder<'p> {
     /// Returns the span of the critical section at which `process` is, or `None` if it has terminated.
     #[must_use]
     pub fn current_section(&self, process: &Process) -> Option<Span> {
-        self.program.section(process).map(|section| self.extent(section))
+        self.program
+            .section(process)
+            .map(|section| self.extent(section))
     }
 
     /// Returns the label and the span of each critical section that `process` can reach.
     pub fn sections(&self, process: &Process) -> impl Iterator<Item = (&'p str, Span)> + '_ {
         let all: Vec<_> = self.program.sections(process).collect();
-        all.into_iter().map(|section| (&*section.label, self.extent(section)))
+        all.into_iter()
+            .map(|section| (&*section.label, self.extent(section)))
     }
 
     fn extent(&self, section: &Section) -> Span {
-        self.sections.get(&section.span).copied().unwrap_or(section.span)
+        self.sections
+            .get(&section.span)
+            .copied()
+            .unwrap_or(section.span)
     }
 
     /// Returns the paths through the current critical section of `process`. At most 100,000 are tried.
@@ -180,8 +226,15 @@ impl<'p> PathFinder<'p> {
     /// `logged` has the values of a logged step's accesses to mapped global variables. If it is given, these accesses run
     /// no mapping macros, and only the paths that agree with it are returned.
     #[must_use]
-    pub fn paths(&self, globals: &[Value], process: &Process, logged: Option<&[Value]>) -> Vec<Path> {
-        let Some(section) = self.program.section(process) else { return Vec::new() };
+    pub fn paths(
+        &self,
+        globals: &[Value],
+        process: &Process,
+        logged: Option<&[Value]>,
+    ) -> Vec<Path> {
+        let Some(section) = self.program.section(process) else {
+            return Vec::new();
+        };
         let mut run = match logged {
             Some(_) => EvalContext::for_replay(self.program, globals, process),
             None => EvalContext::new(self.program, globals.to_vec(), process.clone()),
@@ -189,17 +242,34 @@ impl<'p> PathFinder<'p> {
         let (mut paths, mut tried) = (Vec::new(), 0);
         run.each_path(globals, process, |run| {
             let script = logged.map(|values| values.iter().rev().cloned().collect());
-            run.path = Some(Box::new(PathLog { script, ..PathLog::default() }));
+            run.path = Some(Box::new(PathLog {
+                script,
+                ..PathLog::default()
+            }));
             let result = run.block(&section.block);
-            let PathLog { decisions, accesses, witnesses, script, .. } = *run.path.take().unwrap_or_default();
+            let PathLog {
+                decisions,
+                accesses,
+                witnesses,
+                script,
+                ..
+            } = *run.path.take().unwrap_or_default();
             let result = match result {
                 Ok(()) if script.is_none_or(|rest| rest.is_empty()) => Some(Ok(run.transition())),
                 Ok(()) | Err(PathStop::Blocked) => None,
                 Err(PathStop::Failed(fault)) => Some(Err(fault.or_at(section.span))),
             };
             if let Some(result) = result {
-                let decisions = decisions.into_iter().map(|decision| self.locate(decision)).collect();
-                paths.push(Path { result, decisions, accesses, witnesses });
+                let decisions = decisions
+                    .into_iter()
+                    .map(|decision| self.locate(decision))
+                    .collect();
+                paths.push(Path {
+                    result,
+                    decisions,
+                    accesses,
+                    witnesses,
+                });
             }
             tried += 1;
             if tried == MAX_PATHS {
@@ -210,14 +280,20 @@ impl<'p> PathFinder<'p> {
         paths
     }
 
-    fn locate(&self, (statement, fallback, decision): (Option<Span>, Span, Decision)) -> (Span, Decision) {
+    fn locate(
+        &self,
+        (statement, fallback, decision): (Option<Span>, Span, Decision),
+    ) -> (Span, Decision) {
         let arms = statement.and_then(|statement| self.arms.get(&statement));
         let arm = match decision {
             Decision::Condition(_, holds) => usize::from(!holds),
             Decision::Either(chosen, _) => chosen,
             Decision::With(..) => return (fallback, decision),
         };
-        (arms.and_then(|arms| *arms.get(arm)?).unwrap_or(fallback), decision)
+        (
+            arms.and_then(|arms| *arms.get(arm)?).unwrap_or(fallback),
+            decision,
+        )
     }
 }
 
@@ -227,19 +303,29 @@ fn nested(statement: &Stmt) -> Vec<&[Stmt]> {
         StmtKind::If(_, then, otherwise) => vec![then, otherwise],
         StmtKind::While(_, body) | StmtKind::With(.., body) | StmtKind::Block(body) => vec![body],
         StmtKind::Either(arms) => arms.iter().map(Vec::as_slice).collect(),
-        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => vec![],
+        StmtKind::Assign(_)
+        | StmtKind::Await(_)
+        | StmtKind::Print(_)
+        | StmtKind::Assert(_)
+        | StmtKind::Skip => vec![],
         StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) | StmtKind::Yield(_) => vec![],
     }
 }
 
 fn has_inner_label(statement: &Stmt) -> bool {
-    nested(statement).into_iter().flatten().any(|inner| inner.label.is_some() || has_inner_label(inner))
+    nested(statement)
+        .into_iter()
+        .flatten()
+        .any(|inner| inner.label.is_some() || has_inner_label(inner))
 }
 
 /// Returns the end of the last statement of `list` that runs before the next label. If `is_start` is `true`, the label of
 /// the first statement does not count.
 fn section_end(list: &[Stmt], is_start: bool) -> Option<u32> {
-    let own = list.iter().enumerate().take_while(|(at, statement)| statement.label.is_none() || is_start && *at == 0);
+    let own = list
+        .iter()
+        .enumerate()
+        .take_while(|(at, statement)| statement.label.is_none() || is_start && *at == 0);
     let end = |(_, statement): (usize, &Stmt)| {
         if !has_inner_label(statement) {
             return Some(statement.span.end);
@@ -248,7 +334,11 @@ fn section_end(list: &[Stmt], is_start: bool) -> Option<u32> {
             StmtKind::If(condition, ..) | StmtKind::While(condition, _) => Some(condition.span.end),
             _ => None,
         };
-        nested(statement).into_iter().filter_map(|arm| section_end(arm, false)).chain(header).max()
+        nested(statement)
+            .into_iter()
+            .filter_map(|arm| section_end(arm, false))
+            .chain(header)
+            .max()
     };
     own.filter_map(end).max()
 }
@@ -256,9 +346,15 @@ fn section_end(list: &[Stmt], is_start: bool) -> Option<u32> {
 impl<'r> EvalContext<'r> {
     /// Records the value of the condition of an `if` or `while`. `statement` is the step or terminator that has it.
     pub(super) fn log_condition(&mut self, statement: Site<'_>, condition: &Expr, holds: bool) {
-        let statement = self.statement(statement).filter(|_| !matches!(condition.kind, ExprKind::Bool(_)));
+        let statement = self
+            .statement(statement)
+            .filter(|_| !matches!(condition.kind, ExprKind::Bool(_)));
         if let (Some(log), Some(_)) = (&mut self.path, statement) {
-            log.decisions.push((statement, condition.span, Decision::Condition(condition.span, holds)));
+            log.decisions.push((
+                statement,
+                condition.span,
+                Decision::Condition(condition.span, holds),
+            ));
         }
     }
 
@@ -266,17 +362,24 @@ impl<'r> EvalContext<'r> {
     pub(super) fn log_either(&mut self, statement: Site<'_>, chosen: usize, count: usize) {
         let statement = self.statement(statement);
         if let (Some(log), Some(span)) = (&mut self.path, statement) {
-            log.decisions.push((statement, span, Decision::Either(chosen, count)));
+            log.decisions
+                .push((statement, span, Decision::Either(chosen, count)));
         }
     }
 
     /// Records the element that a `with` statement chooses from `set`. Calls `element` only if the path is recorded.
-    pub(super) fn log_pick(&mut self, bound: BoundId, set: &Expr, element: impl FnOnce(&Self) -> Option<Value>) {
+    pub(super) fn log_pick(
+        &mut self,
+        bound: BoundId,
+        set: &Expr,
+        element: impl FnOnce(&Self) -> Option<Value>,
+    ) {
         let value = self.path.as_ref().and_then(|_| element(self));
         if let (Some(log), Some(value)) = (&mut self.path, value) {
             let name = self.program.model.bound(bound).name.to_string();
             log.witnesses.push(value.clone());
-            log.decisions.push((None, set.span, Decision::With(name, value)));
+            log.decisions
+                .push((None, set.span, Decision::With(name, value)));
         }
     }
 
@@ -295,8 +398,16 @@ impl<'r> EvalContext<'r> {
         let mut names = Vec::new();
         guard.any(&mut |e| {
             if let ExprKind::Bound(id) = e.kind {
-                let handle = log.names.iter().rfind(|(own, _)| *own == id).map(|(_, handle)| *handle);
-                names.extend(handle.and_then(|handle| self.session().export(handle).ok()).map(|value| (id, value)));
+                let handle = log
+                    .names
+                    .iter()
+                    .rfind(|(own, _)| *own == id)
+                    .map(|(_, handle)| *handle);
+                names.extend(
+                    handle
+                        .and_then(|handle| self.session().export(handle).ok())
+                        .map(|value| (id, value)),
+                );
             }
             false
         });
@@ -320,9 +431,14 @@ impl<'r> EvalContext<'r> {
 
     /// Takes the next value of the logged step, if the path follows one and `target` is a mapped global variable.
     fn scripted(&mut self, target: &Referent) -> Result<Option<Value>, PathStop> {
-        let is_global = matches!(self.program.location(target.variable), VariableLocation::Global(_));
+        let is_global = matches!(
+            self.program.location(target.variable),
+            VariableLocation::Global(_)
+        );
         match self.path.as_mut().and_then(|log| log.script.as_mut()) {
-            Some(script) if is_global && target.mapping.is_some() => script.pop().map(Some).ok_or(PathStop::Blocked),
+            Some(script) if is_global && target.mapping.is_some() => {
+                script.pop().map(Some).ok_or(PathStop::Blocked)
+            }
             _ => Ok(None),
         }
     }
@@ -338,9 +454,13 @@ impl<'r> EvalContext<'r> {
         let target = self.target(parameter);
         let yielded = match self.scripted(&target)? {
             Some(value) => Some(Ok(value)),
-            None => self.in_macro(&target, |run| run.mapping(target.variable, indices.clone(), None, body))?,
+            None => self.in_macro(&target, |run| {
+                run.mapping(target.variable, indices.clone(), None, body)
+            })?,
         };
-        let yielded = yielded.ok_or_else(|| PathStop::from("the `read` body of the mapping macro yields no value"))?;
+        let yielded = yielded.ok_or_else(|| {
+            PathStop::from("the `read` body of the mapping macro yields no value")
+        })?;
         if let Ok(value) = &yielded {
             self.log_access(false, parameter, indices, value.clone());
         }
@@ -363,7 +483,9 @@ impl<'r> EvalContext<'r> {
             (None, None) => Some(Ok(value.clone())),
             (None, Some(mapping)) => {
                 let body = &self.program.normal.mapping_macros[mapping.index()].write;
-                self.in_macro(&target, |run| run.mapping(target.variable, indices.clone(), Some(value.clone()), body))?
+                self.in_macro(&target, |run| {
+                    run.mapping(target.variable, indices.clone(), Some(value.clone()), body)
+                })?
             }
         };
         if let Some(stored) = stored {
@@ -375,8 +497,10 @@ impl<'r> EvalContext<'r> {
 
     /// Runs a mapping macro. The decisions of a standard macro are dropped, because its text is not among the sources.
     fn in_macro<T>(&mut self, target: &Referent, run: impl FnOnce(&mut Self) -> T) -> T {
-        let (count, witness_count) =
-            self.path.as_ref().map_or((0, 0), |log| (log.decisions.len(), log.witnesses.len()));
+        let (count, witness_count) = self
+            .path
+            .as_ref()
+            .map_or((0, 0), |log| (log.decisions.len(), log.witnesses.len()));
         let result = run(self);
         if let (Some(_), Some(log)) = (self.standard(target), &mut self.path) {
             log.decisions.truncate(count);
@@ -389,16 +513,35 @@ impl<'r> EvalContext<'r> {
         self.program.model.mapping_macros[target.mapping?.index()].standard
     }
 
-    fn log_access(&mut self, is_write: bool, parameter: VariableId, indices: Vec<Value>, value: Value) {
+    fn log_access(
+        &mut self,
+        is_write: bool,
+        parameter: VariableId,
+        indices: Vec<Value>,
+        value: Value,
+    ) {
         let target = self.target(parameter);
         let global = match self.program.location(target.variable) {
-            VariableLocation::Global(at) => Some((usize::from(at), self.globals()[usize::from(at)].clone())),
+            VariableLocation::Global(at) => {
+                Some((usize::from(at), self.globals()[usize::from(at)].clone()))
+            }
             VariableLocation::Local | VariableLocation::Observed(_) => None,
         };
-        let (is_mapped, is_crash) = (target.mapping.is_some(), self.standard(&target) == Some(Standard::Crash));
+        let (is_mapped, is_crash) = (
+            target.mapping.is_some(),
+            self.standard(&target) == Some(Standard::Crash),
+        );
         let parameter = self.program.model.variable(parameter).name.to_string();
         if let Some(log) = self.path.as_mut().filter(|_| is_mapped || global.is_some()) {
-            log.accesses.push(PathAccess { is_write, parameter, indices, value, is_mapped, is_crash, global });
+            log.accesses.push(PathAccess {
+                is_write,
+                parameter,
+                indices,
+                value,
+                is_mapped,
+                is_crash,
+                global,
+            });
         }
     }
 }

@@ -42,7 +42,10 @@ impl Predicate {
     }
 
     fn truth(&self, session: &mut Session<'_>) -> Eval<bool> {
-        session.evaluate(self.index).and_then(|value| session.truth(value)).map_err(|error| self.fault(error))
+        session
+            .evaluate(self.index)
+            .and_then(|value| session.truth(value))
+            .map_err(|error| self.fault(error))
     }
 }
 
@@ -107,13 +110,23 @@ impl Program {
     /// # Errors
     /// Fails if an assumption is false, or if evaluating a supported assumption of the model's own module fails.
     pub fn check_assumptions(&self) -> Result<Vec<Span>, Fault> {
-        let (run, mut skipped) = (EvalContext::new(self, Vec::new(), dummy_process()), Vec::new());
+        let (run, mut skipped) = (
+            EvalContext::new(self, Vec::new(), dummy_process()),
+            Vec::new(),
+        );
         let own = self.model.assumes.iter().map(|assume| (assume, true));
-        for (assume, is_own) in own.chain(self.model.extended_assumes.iter().map(|assume| (assume, false))) {
+        for (assume, is_own) in own.chain(
+            self.model
+                .extended_assumes
+                .iter()
+                .map(|assume| (assume, false)),
+        ) {
             match run.truth(assume) {
                 Ok(true) => {}
                 Ok(false) => return Err(Fault::at("this assumption is false", assume.span)),
-                Err(fault) if is_own && !assume.any(&mut |e| matches!(e.kind, ExprKind::Opaque(..))) => {
+                Err(fault)
+                    if is_own && !assume.any(&mut |e| matches!(e.kind, ExprKind::Opaque(..))) =>
+                {
                     return Err(fault)
                 }
                 Err(_) => skipped.push(assume.span),
@@ -147,7 +160,9 @@ impl Program {
     pub fn evaluate(&self, predicate: &Predicate, state: &StateView<'_>) -> Evaluation {
         let mut session = predicate.code.load(self, &predicate.variables, state, None);
         let holds = predicate.truth(&mut session);
-        predicate.code.evaluation(session, &predicate.variables, state, holds)
+        predicate
+            .code
+            .evaluation(session, &predicate.variables, state, holds)
     }
 
     /// Returns the value of a state function, such as a `VIEW` or an `ALIAS`, in `state`.
@@ -156,7 +171,10 @@ impl Program {
     /// Fails if the expression cannot be evaluated.
     pub fn value(&self, function: &Predicate, state: &StateView<'_>) -> Result<Value, Fault> {
         let mut session = function.code.load(self, &function.variables, state, None);
-        session.evaluate(function.index).and_then(|value| session.export(value)).map_err(|error| function.fault(error))
+        session
+            .evaluate(function.index)
+            .and_then(|value| session.export(value))
+            .map_err(|error| function.fault(error))
     }
 
     /// Evaluates `[A]_v` on the step from `now` to `next`: `a` holds, or `v` is unchanged.
@@ -172,7 +190,9 @@ impl Program {
     ) -> Evaluation {
         let mut session = a.code.load(self, &a.variables, now, Some(next));
         let holds = a.truth(&mut session).and_then(|is_a_step| match v {
-            Some(v) if !is_a_step => session.is_unchanged(v.index).map_err(|error| v.fault(error)),
+            Some(v) if !is_a_step => session
+                .is_unchanged(v.index)
+                .map_err(|error| v.fault(error)),
             _ => Ok(is_a_step),
         });
         a.code.evaluation(session, &a.variables, now, holds)
@@ -186,7 +206,9 @@ impl Program {
     /// Fails if one of these conditions cannot be evaluated.
     pub fn allows_initial_state(&self, state: &StateView<'_>) -> Result<bool, Fault> {
         let [initially, _] = self.conditions(state);
-        initially.iter().try_fold(true, |all, condition| Ok(all && self.evaluate(condition, state).holds?))
+        initially.iter().try_fold(true, |all, condition| {
+            Ok(all && self.evaluate(condition, state).holds?)
+        })
     }
 
     /// Evaluates whether a user-written specification explicitly allows a step from `state` that changes no variable.
@@ -195,11 +217,20 @@ impl Program {
     #[must_use]
     pub fn allows_stuttering(&self, state: &StateView<'_>) -> Evaluation {
         let [_, idle] = self.conditions(state);
-        let Some(Predicate { code, variables, .. }) = idle.first() else {
-            return Evaluation { holds: Ok(false), touched: Vec::new(), parts: Vec::new() };
+        let Some(Predicate {
+            code, variables, ..
+        }) = idle.first()
+        else {
+            return Evaluation {
+                holds: Ok(false),
+                touched: Vec::new(),
+                parts: Vec::new(),
+            };
         };
         let mut session = code.load(self, variables, state, None);
-        let holds = idle.iter().try_fold(false, |any, action| Ok(any || action.truth(&mut session)?));
+        let holds = idle
+            .iter()
+            .try_fold(false, |any, action| Ok(any || action.truth(&mut session)?));
         code.evaluation(session, variables, state, holds)
     }
 
@@ -207,7 +238,8 @@ impl Program {
     /// stuttering action changes no variable.
     #[must_use]
     pub fn has_stuttering_actions(&self) -> bool {
-        self.specification().is_some_and(|specification| !specification.idle.is_empty())
+        self.specification()
+            .is_some_and(|specification| !specification.idle.is_empty())
     }
 
     /// Returns the initial conditions and the stuttering actions of a user-written specification, for states with the

@@ -17,11 +17,25 @@ impl Process {
         let stack = self.stack.iter().map(|frame| {
             let refs = frame.refs.iter().map(|(parameter, target)| {
                 let mapping = target.mapping.map_or(-1, |mapping| i64::from(mapping.0));
-                sequence([number(parameter.0), number(target.variable.0), Value::Int(mapping)])
+                sequence([
+                    number(parameter.0),
+                    number(target.variable.0),
+                    Value::Int(mapping),
+                ])
             });
-            sequence([number(frame.procedure), of_pc(frame.return_to), of_map(&frame.locals), sequence(refs)])
+            sequence([
+                number(frame.procedure),
+                of_pc(frame.return_to),
+                of_map(&frame.locals),
+                sequence(refs),
+            ])
         });
-        sequence([of_pc(self.pc), of_map(&self.locals), of_map(&self.leftovers), sequence(stack)])
+        sequence([
+            of_pc(self.pc),
+            of_map(&self.locals),
+            of_map(&self.leftovers),
+            sequence(stack),
+        ])
     }
 
     /// Encodes one component of this process's state as a value. `part` selects either a local variable or the control
@@ -32,8 +46,16 @@ impl Process {
     pub fn part(&self, part: Part) -> Option<Value> {
         match part {
             Part::Variable(id) => self.locals.get(&id).cloned(),
-            Part::Control if self.stack.is_empty() && self.leftovers.is_empty() => Some(of_pc(self.pc)),
-            Part::Control => Some(Self { locals: BTreeMap::new(), ..self.clone() }.to_value()),
+            Part::Control if self.stack.is_empty() && self.leftovers.is_empty() => {
+                Some(of_pc(self.pc))
+            }
+            Part::Control => Some(
+                Self {
+                    locals: BTreeMap::new(),
+                    ..self.clone()
+                }
+                .to_value(),
+            ),
         }
     }
 
@@ -46,15 +68,25 @@ impl Process {
             let [procedure, return_to, locals, refs] = parts(&frame)?;
             let target = |target: Value| {
                 let [parameter, variable, mapping] = parts(&target)?;
-                let mapping = if mapping == Value::Int(-1) { None } else { Some(MappingMacroId(to_number(&mapping)?)) };
-                let target = Referent { variable: VariableId(to_number(&variable)?), mapping };
+                let mapping = if mapping == Value::Int(-1) {
+                    None
+                } else {
+                    Some(MappingMacroId(to_number(&mapping)?))
+                };
+                let target = Referent {
+                    variable: VariableId(to_number(&variable)?),
+                    mapping,
+                };
                 Some((VariableId(to_number(&parameter)?), target))
             };
             Some(CallFrame {
                 procedure: to_number(&procedure)?,
                 return_to: to_pc(&return_to)?,
                 locals: to_map(&locals)?,
-                refs: items(&refs)?.into_iter().map(target).collect::<Option<_>>()?,
+                refs: items(&refs)?
+                    .into_iter()
+                    .map(target)
+                    .collect::<Option<_>>()?,
             })
         };
         Some(Self {
@@ -63,7 +95,10 @@ impl Process {
             pc: to_pc(&pc)?,
             locals: to_map(&locals)?,
             leftovers: to_map(&left)?,
-            stack: items(&stack)?.into_iter().map(frame).collect::<Option<_>>()?,
+            stack: items(&stack)?
+                .into_iter()
+                .map(frame)
+                .collect::<Option<_>>()?,
         })
     }
 }
@@ -110,7 +145,10 @@ fn to_pc(value: &Value) -> Option<Pc> {
 }
 
 fn of_map(map: &BTreeMap<VariableId, Value>) -> Value {
-    sequence(map.iter().map(|(variable, value)| sequence([number(variable.0), value.clone()])))
+    sequence(
+        map.iter()
+            .map(|(variable, value)| sequence([number(variable.0), value.clone()])),
+    )
 }
 
 fn to_map(value: &Value) -> Option<BTreeMap<VariableId, Value>> {

@@ -16,8 +16,8 @@ use crate::base::symbol::Symbol;
 use crate::compilation::Compilation;
 use crate::ir::normal::{Body, End, Normal, Section};
 use crate::ir::resolved::{
-    BoundId, ConstantId, ExprKind, FairAction, MappingMacroId, Model, Observation, ResolvedProperty, Specification,
-    VariableId,
+    BoundId, ConstantId, ExprKind, FairAction, MappingMacroId, Model, Observation,
+    ResolvedProperty, Specification, VariableId,
 };
 use crate::ir::translated::TranslatedNames;
 use crate::ir::trees::CheckableModel;
@@ -175,37 +175,71 @@ impl Process {
     /// Symmetry reduction uses this to permute model values.
     #[must_use]
     pub fn map_values(&self, map: &dyn Fn(&Value) -> Value) -> Self {
-        let mut other = Self { id: map(&self.id), ..self.clone() };
-        let values = other.locals.values_mut().chain(other.leftovers.values_mut());
-        values.chain(other.stack.iter_mut().flat_map(|frame| frame.locals.values_mut())).for_each(|v| *v = map(v));
+        let mut other = Self {
+            id: map(&self.id),
+            ..self.clone()
+        };
+        let values = other
+            .locals
+            .values_mut()
+            .chain(other.leftovers.values_mut());
+        values
+            .chain(
+                other
+                    .stack
+                    .iter_mut()
+                    .flat_map(|frame| frame.locals.values_mut()),
+            )
+            .for_each(|v| *v = map(v));
         other
     }
 }
 
 impl Program {
     /// Creates a program from a model in normal form. Fails if a constant has no value in `constants`.
-    pub(super) fn new(mut model: Model, normal: Normal, constants: &HashMap<String, Value>) -> Result<Self, String> {
+    pub(super) fn new(
+        mut model: Model,
+        normal: Normal,
+        constants: &HashMap<String, Value>,
+    ) -> Result<Self, String> {
         // As in TLC, the configuration can replace an operator without parameters by a model value.
-        for definition in model.operators.iter_mut().filter(|d| d.parameters.is_empty()) {
+        for definition in model
+            .operators
+            .iter_mut()
+            .filter(|d| d.parameters.is_empty())
+        {
             if let Some(Value::Model(name)) = constants.get(&*definition.name) {
                 definition.body.kind = ExprKind::ModelValue(name.as_str().into());
             }
         }
-        let value = |name: &str| constants.get(name).cloned().ok_or_else(|| format!("constant {name} has no value"));
+        let value = |name: &str| {
+            constants
+                .get(name)
+                .cloned()
+                .ok_or_else(|| format!("constant {name} has no value"))
+        };
         let constants = model.constants.iter().map(|c| match c.replaced {
             Some(_) => Ok(Value::DEFAULT_INIT),
             None => value(&c.name),
         });
         let constants = constants.collect::<Result<_, _>>()?;
         let mut locations = vec![VariableLocation::Local; model.variables.len()];
-        (0..)
-            .zip(&model.globals)
-            .for_each(|(place, global)| locations[global.index()] = VariableLocation::Global(place));
-        for (variable, observation) in model.questions.iter().flat_map(|questions| &questions.observed) {
+        (0..).zip(&model.globals).for_each(|(place, global)| {
+            locations[global.index()] = VariableLocation::Global(place)
+        });
+        for (variable, observation) in model
+            .questions
+            .iter()
+            .flat_map(|questions| &questions.observed)
+        {
             locations[variable.index()] = VariableLocation::Observed(*observation);
         }
         Ok(Self {
-            blocked_writes: model.mapping_macros.iter().map(|_| AtomicBool::default()).collect(),
+            blocked_writes: model
+                .mapping_macros
+                .iter()
+                .map(|_| AtomicBool::default())
+                .collect(),
             model,
             normal,
             constants,
@@ -229,14 +263,26 @@ impl Program {
     /// # Errors
     /// Returns an error report if the model does not compile, or if a constant has no value.
     pub fn of(compilation: &Compilation) -> Result<Self, String> {
-        let checkable = compilation.checkable_model().ok_or_else(|| compilation.report(false))?;
+        let checkable = compilation
+            .checkable_model()
+            .ok_or_else(|| compilation.report(false))?;
         Self::configured(compilation, checkable)
     }
 
     /// Creates the program for `checkable`, which is a model of `compilation`.
-    pub(super) fn configured(compilation: &Compilation, checkable: &CheckableModel) -> Result<Self, String> {
-        let CheckableModel { model, normal, names } = checkable;
-        let (constants, mut configured) = (super::configured_constants(compilation).collect(), model.clone());
+    pub(super) fn configured(
+        compilation: &Compilation,
+        checkable: &CheckableModel,
+    ) -> Result<Self, String> {
+        let CheckableModel {
+            model,
+            normal,
+            names,
+        } = checkable;
+        let (constants, mut configured) = (
+            super::configured_constants(compilation).collect(),
+            model.clone(),
+        );
         if let Some(configuration) = compilation.configuration() {
             crate::front::configuration::configure(&mut configured, configuration);
         }
@@ -254,14 +300,26 @@ impl Program {
             }
         })?;
         // Malformed annotations are reported when the model is compiled to Rust.
-        let opaque = opaque::find(compilation.sources(), &program.model, &mut Diagnostics::default());
-        Ok(Self { names: names.clone(), opaque_sets: opaque.iter().map(|own| own.constant).collect(), ..program })
+        let opaque = opaque::find(
+            compilation.sources(),
+            &program.model,
+            &mut Diagnostics::default(),
+        );
+        Ok(Self {
+            names: names.clone(),
+            opaque_sets: opaque.iter().map(|own| own.constant).collect(),
+            ..program
+        })
     }
 
     /// Returns a copy that has compiled nothing yet, so that its constants can still change.
     pub(super) fn uncompiled(&self) -> Self {
         Self {
-            blocked_writes: self.blocked_writes.iter().map(|_| AtomicBool::default()).collect(),
+            blocked_writes: self
+                .blocked_writes
+                .iter()
+                .map(|_| AtomicBool::default())
+                .collect(),
             model: self.model.clone(),
             normal: self.normal.clone(),
             constants: self.constants.clone(),
@@ -288,7 +346,10 @@ impl Program {
 
     /// Returns the names of the global variables, in declaration order.
     pub fn globals(&self) -> impl Iterator<Item = &str> {
-        self.model.globals.iter().map(|global| &*self.model.variable(*global).name)
+        self.model
+            .globals
+            .iter()
+            .map(|global| &*self.model.variable(*global).name)
     }
 
     /// Returns the name of the archetype that a process runs, as it is written in the model.
@@ -305,7 +366,8 @@ impl Program {
     /// Returns the critical sections of a process's archetype, and of the procedures that it calls directly or
     /// indirectly.
     pub(super) fn sections(&self, process: &Process) -> impl Iterator<Item = &Section> {
-        let own = &self.normal.archetypes[self.model.processes[process.declaration].archetype.index()];
+        let own =
+            &self.normal.archetypes[self.model.processes[process.declaration].archetype.index()];
         let (mut bodies, mut called) = (vec![own], BTreeSet::new());
         let mut at = 0;
         while let Some(body) = bodies.get(at).copied() {
@@ -324,9 +386,16 @@ impl Program {
     }
 
     /// Returns the names and values of a process's variables, including those in the frames of its call stack.
-    pub fn variables<'p>(&'p self, process: &'p Process) -> impl Iterator<Item = (&'p str, &'p Value)> {
+    pub fn variables<'p>(
+        &'p self,
+        process: &'p Process,
+    ) -> impl Iterator<Item = (&'p str, &'p Value)> {
         let of_procedures = process.stack.iter().flat_map(|frame| &frame.locals);
-        process.locals.iter().chain(of_procedures).map(|(v, value)| (&*self.model.variable(*v).name, value))
+        process
+            .locals
+            .iter()
+            .chain(of_procedures)
+            .map(|(v, value)| (&*self.model.variable(*v).name, value))
     }
 
     /// Returns the fairness of a process's next step.
@@ -336,12 +405,17 @@ impl Program {
     #[must_use]
     pub fn fairness(&self, process: &Process) -> Fairness {
         let own = &self.model.processes[process.declaration];
-        let declared = match (own.fairness, self.section(process).and_then(|section| section.modifier)) {
+        let declared = match (
+            own.fairness,
+            self.section(process).and_then(|section| section.modifier),
+        ) {
             (Fairness::Unfair, _) | (_, Some('-')) => Fairness::Unfair,
             (_, Some('+')) => Fairness::Strong,
             (own, _) => own,
         };
-        let Some(specification) = self.specification() else { return declared };
+        let Some(specification) = self.specification() else {
+            return declared;
+        };
         let steps = match process.stack.last() {
             None => FairAction::Of(own.name),
             Some(frame) => match self.copy_of(process, frame) {
@@ -351,11 +425,25 @@ impl Program {
             },
         };
         let added = specification.fair.iter().filter(|fair| {
-            fair.steps == steps && fair.except.iter().all(|label| label.value() != self.program_counter(process))
+            fair.steps == steps
+                && fair
+                    .except
+                    .iter()
+                    .all(|label| label.value() != self.program_counter(process))
         });
-        let added = added.map(|fair| if fair.is_strong { Fairness::Strong } else { Fairness::Weak });
-        let all: Vec<_> = added.chain(Some(declared).filter(|_| specification.extends)).collect();
-        let strongest = [Fairness::Strong, Fairness::Weak].into_iter().find(|fairness| all.contains(fairness));
+        let added = added.map(|fair| {
+            if fair.is_strong {
+                Fairness::Strong
+            } else {
+                Fairness::Weak
+            }
+        });
+        let all: Vec<_> = added
+            .chain(Some(declared).filter(|_| specification.extends))
+            .collect();
+        let strongest = [Fairness::Strong, Fairness::Weak]
+            .into_iter()
+            .find(|fairness| all.contains(fairness));
         strongest.unwrap_or(Fairness::Unfair)
     }
 
@@ -370,7 +458,10 @@ impl Program {
     #[must_use]
     pub fn is_fair(&self) -> bool {
         match self.specification() {
-            Some(own) => own.extends && self.model.is_fair || own.fair.iter().any(|fair| fair.steps == FairAction::All),
+            Some(own) => {
+                own.extends && self.model.is_fair
+                    || own.fair.iter().any(|fair| fair.steps == FairAction::All)
+            }
             None => self.model.is_fair,
         }
     }
@@ -383,12 +474,16 @@ impl Program {
 
     /// Returns the operators that the configuration names, apart from the specification.
     pub(super) fn configured_properties(&self) -> &[ResolvedProperty] {
-        self.model.questions.as_ref().map_or(&[], |questions| &questions.all)
+        self.model
+            .questions
+            .as_ref()
+            .map_or(&[], |questions| &questions.all)
     }
 
     #[inline]
     pub(super) fn code(&self) -> &SectionCode {
-        self.code.get_or_init(|| with_stack(|| SectionCode::new(self)))
+        self.code
+            .get_or_init(|| with_stack(|| SectionCode::new(self)))
     }
 
     pub(super) fn location(&self, variable: VariableId) -> VariableLocation {
@@ -399,19 +494,33 @@ impl Program {
     fn body(&self, process: &Process) -> &Body {
         match process.stack.last() {
             Some(frame) => &self.normal.procedures[frame.procedure as usize],
-            None => &self.normal.archetypes[self.model.processes[process.declaration].archetype.index()],
+            None => {
+                &self.normal.archetypes[self.model.processes[process.declaration].archetype.index()]
+            }
         }
     }
 
     /// Returns the critical section at a process's current label, or `None` if the process has terminated.
     pub(super) fn section(&self, process: &Process) -> Option<&Section> {
-        let Pc::At(label) = process.pc else { return None };
-        self.body(process).sections.iter().find(|section| section.label == label)
+        let Pc::At(label) = process.pc else {
+            return None;
+        };
+        self.body(process)
+            .sections
+            .iter()
+            .find(|section| section.label == label)
     }
 }
 
 /// Returns a dummy process, for evaluations that do not belong to any process.
 pub(super) fn dummy_process() -> Process {
     let (locals, leftovers) = (BTreeMap::new(), BTreeMap::new());
-    Process { declaration: 0, id: Value::DEFAULT_INIT, pc: Pc::Done, locals, stack: Vec::new(), leftovers }
+    Process {
+        declaration: 0,
+        id: Value::DEFAULT_INIT,
+        pc: Pc::Done,
+        locals,
+        stack: Vec::new(),
+        leftovers,
+    }
 }

@@ -59,10 +59,17 @@ impl<'p> Variables<'p> {
     pub(super) fn new(program: &'p Program, processes: &[&Process], expressions: &[&Expr]) -> Self {
         let inputs = Inputs::new(&program.model, Input::of);
         let mentioned: BTreeSet<_> = expressions.iter().flat_map(|e| inputs.of(e)).collect();
-        let mut own = Self { program, inputs, sources: Vec::new(), names: Vec::new(), terms: HashMap::new() };
+        let mut own = Self {
+            program,
+            inputs,
+            sources: Vec::new(),
+            names: Vec::new(),
+            terms: HashMap::new(),
+        };
         for id in &program.observed_sets {
             own.sources.push(Source::OpaqueSet(*id));
-            own.names.push(program.model.constants[id.index()].name.to_string());
+            own.names
+                .push(program.model.constants[id.index()].name.to_string());
         }
         for input in mentioned {
             if let Input::Variable(id) = input {
@@ -84,17 +91,29 @@ impl<'p> Variables<'p> {
         };
         let kind = match program.location(id) {
             VariableLocation::Global(at) => variable(Source::Global(at.into())),
-            VariableLocation::Local => TermKind::Unsupported(format!("variable {name} is not in scope").into()),
-            VariableLocation::Observed(Observation::Identifiers) => {
-                TermKind::Literal(Value::Set(processes.iter().map(|process| process.id.clone()).collect()))
+            VariableLocation::Local => {
+                TermKind::Unsupported(format!("variable {name} is not in scope").into())
             }
+            VariableLocation::Observed(Observation::Identifiers) => TermKind::Literal(Value::Set(
+                processes.iter().map(|process| process.id.clone()).collect(),
+            )),
             // This tuple differs from TLC's `vars`, so it is only good for comparing two states.
             VariableLocation::Observed(observation @ Observation::Everything) => {
                 let locals = variable(Source::of(program, observation, processes));
-                let parts = program.model.globals.iter().map(|global| self.add(*global, processes)).chain([locals]);
-                TermKind::Builtin(Builtin::Tuple, parts.map(|part| term(part, Span::default())).collect())
+                let parts = program
+                    .model
+                    .globals
+                    .iter()
+                    .map(|global| self.add(*global, processes))
+                    .chain([locals]);
+                TermKind::Builtin(
+                    Builtin::Tuple,
+                    parts.map(|part| term(part, Span::default())).collect(),
+                )
             }
-            VariableLocation::Observed(observation) => variable(Source::of(program, observation, processes)),
+            VariableLocation::Observed(observation) => {
+                variable(Source::of(program, observation, processes))
+            }
         };
         self.terms.insert(id, kind.clone());
         kind
@@ -102,24 +121,38 @@ impl<'p> Variables<'p> {
 
     /// Returns the translator for the expressions. `is_stuttering` is `true` if no step changes a variable.
     pub(super) fn lowering(&self, is_stuttering: bool) -> Lowering<'_> {
-        Lowering::new(self.program, &self.inputs, Target::Property { variables: &self.terms, is_stuttering })
+        Lowering::new(
+            self.program,
+            &self.inputs,
+            Target::Property {
+                variables: &self.terms,
+                is_stuttering,
+            },
+        )
     }
 
     /// Returns the evaluator's variables that `terms` may read, in ascending order.
     pub(super) fn mentioned_by(&self, spec: &Spec, terms: &[Term]) -> Vec<usize> {
-        let (mut is_mentioned, mut is_visited) = (vec![false; self.sources.len()], vec![false; spec.definitions.len()]);
+        let (mut is_mentioned, mut is_visited) = (
+            vec![false; self.sources.len()],
+            vec![false; spec.definitions.len()],
+        );
         let mut pending: Vec<_> = terms.iter().collect();
         while let Some(term) = pending.pop() {
             match term.kind {
                 TermKind::Variable(at) => is_mentioned[at] = true,
-                TermKind::Call(id, _) if !std::mem::replace(&mut is_visited[id.0 as usize], true) => {
+                TermKind::Call(id, _)
+                    if !std::mem::replace(&mut is_visited[id.0 as usize], true) =>
+                {
                     pending.push(&spec.definitions[id.0 as usize].body);
                 }
                 _ => {}
             }
             term.each_child(|child| pending.push(child));
         }
-        (0..self.sources.len()).filter(|at| is_mentioned[*at]).collect()
+        (0..self.sources.len())
+            .filter(|at| is_mentioned[*at])
+            .collect()
     }
 
     /// Returns the value of each of the evaluator's variables in `state`, if it has one.
@@ -135,7 +168,10 @@ impl<'p> Variables<'p> {
 
     /// Adds the variables to the result of a [`lowering`](Self::lowering).
     pub(super) fn declare(&self, spec: Spec) -> Spec {
-        Spec { variables: self.names.iter().map(|name| name.as_str().into()).collect(), ..spec }
+        Spec {
+            variables: self.names.iter().map(|name| name.as_str().into()).collect(),
+            ..spec
+        }
     }
 
     /// Returns a compiler for the terms of the [declared](Self::declare) specification `spec`.
@@ -148,49 +184,91 @@ impl<'p> Variables<'p> {
     /// Ends the compilation. The variables of processes are tracked entry by entry, and then as many global functions
     /// as possible.
     pub(super) fn finish(self, builder: Builder<'_>) -> Arc<PropertyCode> {
-        let first = self.program.sample_initial().ok().and_then(|(first, _)| first);
+        let first = self
+            .program
+            .sample_initial()
+            .ok()
+            .and_then(|(first, _)| first);
         let (mut samples, mut globals) = (Vec::new(), Vec::new());
         for (variable, source) in self.sources.iter().enumerate() {
             match source {
-                Source::Processes { domain: Some(Value::Set(ids)), .. } => {
-                    samples.push((variable, Value::function(ids.iter().map(|id| (id.clone(), id.clone())).collect())));
+                Source::Processes {
+                    domain: Some(Value::Set(ids)),
+                    ..
+                } => {
+                    samples.push((
+                        variable,
+                        Value::function(ids.iter().map(|id| (id.clone(), id.clone())).collect()),
+                    ));
                 }
                 Source::Processes { .. } | Source::OpaqueSet(_) => {}
-                Source::Global(at) => globals.extend(first.iter().map(|state| (variable, state.globals[*at].clone()))),
+                Source::Global(at) => globals.extend(
+                    first
+                        .iter()
+                        .map(|state| (variable, state.globals[*at].clone())),
+                ),
             }
         }
         let expressions = builder.finish(&[samples, globals].concat());
-        let code = Arc::new(PropertyCode { expressions, sources: self.sources });
-        self.program.watch.iter().for_each(|watch| watch.add_properties(code.clone()));
+        let code = Arc::new(PropertyCode {
+            expressions,
+            sources: self.sources,
+        });
+        self.program
+            .watch
+            .iter()
+            .for_each(|watch| watch.add_properties(code.clone()));
         code
     }
 }
 
 impl Source {
     fn of(program: &Program, observation: Observation, processes: &[&Process]) -> Self {
-        let mut owners: Vec<_> = (0..processes.len()).filter(|at| observation.involves(processes[*at])).collect();
+        let mut owners: Vec<_> = (0..processes.len())
+            .filter(|at| observation.involves(processes[*at]))
+            .collect();
         owners.sort_by_key(|at| &processes[*at].id);
         let ids = owners.iter().map(|at| processes[*at].id.clone());
-        let domain = program.is_indexed(observation).then(|| Value::Set(ids.collect()));
+        let domain = program
+            .is_indexed(observation)
+            .then(|| Value::Set(ids.collect()));
         let parts = match observation {
             Observation::OfProcess(_, id) => vec![Part::Variable(id)],
             Observation::Everything => {
-                let variables = processes.iter().flat_map(|process| process.locals.keys().copied().map(Part::Variable));
-                variables.chain([Part::Control]).collect::<BTreeSet<_>>().into_iter().collect()
+                let variables = processes
+                    .iter()
+                    .flat_map(|process| process.locals.keys().copied().map(Part::Variable));
+                variables
+                    .chain([Part::Control])
+                    .collect::<BTreeSet<_>>()
+                    .into_iter()
+                    .collect()
             }
             _ => vec![Part::Control],
         };
-        Self::Processes { observation, owners, domain, parts }
+        Self::Processes {
+            observation,
+            owners,
+            domain,
+            parts,
+        }
     }
 
     /// Calls `visit` on each component of `state` that contributes to the variable, or to its entry at this position.
-    fn each_component(&self, state: &StateView<'_>, entry: Option<usize>, visit: &mut dyn FnMut(usize)) {
+    fn each_component(
+        &self,
+        state: &StateView<'_>,
+        entry: Option<usize>,
+        visit: &mut dyn FnMut(usize),
+    ) {
         match self {
             Self::Global(at) => visit(*at),
             Self::OpaqueSet(_) => {}
             Self::Processes { owners, .. } => {
                 let owners = entry.map_or(&owners[..], |at| &owners[at..=at]);
-                owners.iter().for_each(|owner| visit(state.globals.len() + owner));
+                owners
+                    .iter()
+                    .for_each(|owner| visit(state.globals.len() + owner));
             }
         }
     }
@@ -198,7 +276,9 @@ impl Source {
     fn is_stale(&self, state: &StateView<'_>) -> bool {
         let mut is_stale = false;
         if !state.stale.is_empty() {
-            self.each_component(state, None, &mut |component| is_stale |= state.stale.contains(&component));
+            self.each_component(state, None, &mut |component| {
+                is_stale |= state.stale.contains(&component)
+            });
         }
         is_stale
     }
@@ -215,17 +295,37 @@ impl Source {
         let (observation, owners, domain) = match self {
             _ if self.is_stale(state) => return None,
             Self::Global(at) => return Some(session.import(state.globals.get(*at)?)),
-            Self::OpaqueSet(id) => return Some(session.import(&program.observed_set(*id, &[Some(state), other]))),
-            Self::Processes { observation: Observation::HasEnded, .. } => {
-                return Some(session.import(&Value::Bool(state.processes.iter().all(|process| process.has_ended()))));
+            Self::OpaqueSet(id) => {
+                return Some(session.import(&program.observed_set(*id, &[Some(state), other])))
             }
-            Self::Processes { observation, owners, domain, .. } => (*observation, owners, domain),
+            Self::Processes {
+                observation: Observation::HasEnded,
+                ..
+            } => {
+                return Some(session.import(&Value::Bool(
+                    state.processes.iter().all(|process| process.has_ended()),
+                )));
+            }
+            Self::Processes {
+                observation,
+                owners,
+                domain,
+                ..
+            } => (*observation, owners, domain),
         };
         entries.clear();
         for owner in owners {
-            entries.push(session.import(&*program.observe_one(observation, state.processes.get(*owner)?).ok()?));
+            entries.push(
+                session.import(
+                    &*program
+                        .observe_one(observation, state.processes.get(*owner)?)
+                        .ok()?,
+                ),
+            );
         }
-        let Some(domain) = domain else { return entries.first().copied() };
+        let Some(domain) = domain else {
+            return entries.first().copied();
+        };
         let domain = session.import(domain);
         Some(session.function(domain, entries))
     }
@@ -240,13 +340,21 @@ impl PropertyCode {
         now: &StateView<'_>,
         next: Option<&StateView<'_>>,
     ) -> Session<'_> {
-        let (mut session, mut entries) = (self.expressions.session(), Vec::with_capacity(now.processes.len()));
+        let (mut session, mut entries) = (
+            self.expressions.session(),
+            Vec::with_capacity(now.processes.len()),
+        );
         for variable in variables {
-            let value = self.sources[*variable].load(program, (now, next), &mut session, &mut entries);
+            let value =
+                self.sources[*variable].load(program, (now, next), &mut session, &mut entries);
             session.load(*variable, value);
         }
-        for (next, variable) in next.into_iter().flat_map(|next| variables.iter().map(move |at| (next, *at))) {
-            let value = self.sources[variable].load(program, (next, Some(now)), &mut session, &mut entries);
+        for (next, variable) in next
+            .into_iter()
+            .flat_map(|next| variables.iter().map(move |at| (next, *at)))
+        {
+            let value =
+                self.sources[variable].load(program, (next, Some(now)), &mut session, &mut entries);
             session.load_next(variable, value);
         }
         session
@@ -262,18 +370,30 @@ impl PropertyCode {
     ) -> Evaluation {
         let (mut touched, mut parts) = (Vec::with_capacity(now.width()), Vec::new());
         session.reads(variables, &mut |variable, entry, is_next| {
-            let (source, offset) = (&self.sources[variable], if is_next { now.width() } else { 0 });
+            let (source, offset) = (
+                &self.sources[variable],
+                if is_next { now.width() } else { 0 },
+            );
             let is_stale = source.is_stale(now);
             if is_stale {
-                holds = Err(Fault::from("the predicate reads a state component that is out of date"));
+                holds = Err(Fault::from(
+                    "the predicate reads a state component that is out of date",
+                ));
             }
-            source.each_component(now, entry.filter(|_| !is_stale), &mut |at| touched.push((offset + at) as u16));
+            source.each_component(now, entry.filter(|_| !is_stale), &mut |at| {
+                touched.push((offset + at) as u16)
+            });
             if let Source::Processes { parts: own, .. } = source {
-                own.iter().for_each(|part| parts.extend((!parts.contains(part)).then_some(*part)));
+                own.iter()
+                    .for_each(|part| parts.extend((!parts.contains(part)).then_some(*part)));
             }
         });
         touched.sort_unstable();
         touched.dedup();
-        Evaluation { holds, touched, parts }
+        Evaluation {
+            holds,
+            touched,
+            parts,
+        }
     }
 }

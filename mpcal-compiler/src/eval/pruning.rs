@@ -21,7 +21,12 @@ pub(super) struct ArmAccesses(HashMap<usize, Vec<Accesses>>);
 impl ArmAccesses {
     fn new(normal: &Normal) -> Self {
         let mut table = Self::default();
-        for section in normal.archetypes.iter().chain(&normal.procedures).flat_map(|body| &body.sections) {
+        for section in normal
+            .archetypes
+            .iter()
+            .chain(&normal.procedures)
+            .flat_map(|body| &body.sections)
+        {
             table.add_block(&section.block);
         }
         table
@@ -29,7 +34,12 @@ impl ArmAccesses {
 
     /// Adds the `either` statements of `block`, and returns its accesses.
     fn add_block(&mut self, block: &Block) -> Accesses {
-        let branches: Vec<_> = block.end.blocks().into_iter().map(|inner| self.add_block(inner)).collect();
+        let branches: Vec<_> = block
+            .end
+            .blocks()
+            .into_iter()
+            .map(|inner| self.add_block(inner))
+            .collect();
         let later = union(&branches);
         if let End::Either(arms) = &block.end {
             self.0.insert(arms.as_ptr().addr(), branches);
@@ -40,7 +50,11 @@ impl ArmAccesses {
     /// Adds the `either` statements of `steps`, and returns their accesses together with the `later` ones.
     fn add_steps(&mut self, steps: &[Step], mut later: Accesses) -> Accesses {
         for step in steps.iter().rev() {
-            let branches: Vec<_> = step.inner().into_iter().map(|arm| self.add_steps(arm, later.clone())).collect();
+            let branches: Vec<_> = step
+                .inner()
+                .into_iter()
+                .map(|arm| self.add_steps(arm, later.clone()))
+                .collect();
             if !branches.is_empty() {
                 later = union(&branches);
             }
@@ -66,9 +80,22 @@ impl EvalContext<'_> {
     /// Chooses one of the `arms` of an `either`, and returns its index. While a logged step is matched, an arm is skipped
     /// if it cannot make the step's remaining accesses through mapping macros.
     pub(super) fn choose_arm<T>(&mut self, arms: &[T]) -> Result<usize, PathStop> {
-        let required = self.matcher.as_ref().map_or(&[][..], |matcher| matcher.required_accesses());
-        let table = || &self.program.code().arm_accesses.get_or_init(|| ArmAccesses::new(&self.program.normal)).0;
-        let Some(accesses) = required.first().and_then(|_| table().get(&arms.as_ptr().addr())) else {
+        let required = self
+            .matcher
+            .as_ref()
+            .map_or(&[][..], |matcher| matcher.required_accesses());
+        let table = || {
+            &self
+                .program
+                .code()
+                .arm_accesses
+                .get_or_init(|| ArmAccesses::new(&self.program.normal))
+                .0
+        };
+        let Some(accesses) = required
+            .first()
+            .and_then(|_| table().get(&arms.as_ptr().addr()))
+        else {
             return self.choose(arms.len());
         };
         let can_match = |arm: &usize| {

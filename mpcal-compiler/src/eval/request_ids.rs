@@ -41,33 +41,53 @@ impl Program {
     #[doc(hidden)]
     #[must_use]
     pub fn unique_request_id(&self, process: &Process, access: &Access) -> Option<i64> {
-        let ResolvedAccess { variable, mapping, .. } =
-            self.resolve_accesses(process, std::slice::from_ref(access)).next()?;
-        id_of(access.value.as_ref()?).filter(|_| self.numbering(variable, mapping) == Some(Numbering::Counted))
+        let ResolvedAccess {
+            variable, mapping, ..
+        } = self
+            .resolve_accesses(process, std::slice::from_ref(access))
+            .next()?;
+        id_of(access.value.as_ref()?)
+            .filter(|_| self.numbering(variable, mapping) == Some(Numbering::Counted))
     }
 
     /// Returns the numbering of the requests that are read from `counter`, or `None` if `mapping` is not `Requests`.
-    pub(super) fn numbering(&self, counter: VariableId, mapping: Option<MappingMacroId>) -> Option<Numbering> {
-        let mapping =
-            mapping.filter(|id| self.model.mapping_macros[id.index()].standard == Some(Standard::Requests))?;
+    pub(super) fn numbering(
+        &self,
+        counter: VariableId,
+        mapping: Option<MappingMacroId>,
+    ) -> Option<Numbering> {
+        let mapping = mapping.filter(|id| {
+            self.model.mapping_macros[id.index()].standard == Some(Standard::Requests)
+        })?;
 
         // The argument reads the counter in a step of its own, or passes it to an operator.
         let mut is_counted = false;
         for step in &self.normal.mapping_macros[mapping.index()].read {
             is_counted |= matches!(step, Step::Read { parameter, .. } if *parameter == counter);
             step.each_expr(&mut |e| {
-                is_counted |= e.any(&mut |e| matches!(e.kind, ExprKind::Variable(id) if id == counter));
+                is_counted |=
+                    e.any(&mut |e| matches!(e.kind, ExprKind::Variable(id) if id == counter));
             });
         }
-        Some(if is_counted { Numbering::Counted } else { Numbering::Literal })
+        Some(if is_counted {
+            Numbering::Counted
+        } else {
+            Numbering::Literal
+        })
     }
 }
 
 impl EvalContext<'_> {
     /// Returns `true` if a read of `Requests` is being replayed, and `request` is one of `choices` with a new id.
-    pub(super) fn is_renumbered_choice(&self, choices: &Expr, request: &Value) -> Result<bool, PathStop> {
+    pub(super) fn is_renumbered_choice(
+        &self,
+        choices: &Expr,
+        request: &Value,
+    ) -> Result<bool, PathStop> {
         let numbering = self.replay.as_ref().and_then(|replay| replay.numbering);
-        let Some(numbering) = numbering.filter(|_| id_of(request).is_some()) else { return Ok(false) };
+        let Some(numbering) = numbering.filter(|_| id_of(request).is_some()) else {
+            return Ok(false);
+        };
         if numbering == Numbering::Literal {
             return self.contains(choices, &with_id(request, 0));
         }
@@ -78,13 +98,16 @@ impl EvalContext<'_> {
                 return Ok(true);
             }
         }
-        let is_match = |choice: &Value| id_of(choice).is_some_and(|id| with_id(request, id) == *choice);
+        let is_match =
+            |choice: &Value| id_of(choice).is_some_and(|id| with_id(request, id) == *choice);
         Ok(self.elements(choices)?.iter().any(is_match))
     }
 }
 
 fn id_of(request: &Value) -> Option<i64> {
-    let Ok(Value::Int(id)) = request.field(FIELD) else { return None };
+    let Ok(Value::Int(id)) = request.field(FIELD) else {
+        return None;
+    };
     Some(*id)
 }
 

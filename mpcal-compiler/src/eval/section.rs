@@ -19,7 +19,9 @@ use super::step_matching::StepMatcher;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Jump, Step};
-use crate::ir::resolved::{Argument, Expr, Initial, PathStep, ProcedureId, VariableId, VariableKind};
+use crate::ir::resolved::{
+    Argument, Expr, Initial, PathStep, ProcedureId, VariableId, VariableKind,
+};
 
 /// The number of alternatives up to which the first choice of a guessed step gives each its own limit on paths.
 const MAX_ARMS: usize = 16;
@@ -92,17 +94,27 @@ impl Program {
         hints: &[Value],
         max_paths: usize,
     ) -> (Vec<Transition>, bool) {
-        let Some(section) = self.section(process).filter(|_| !process.has_ended()) else { return (Vec::new(), true) };
-        let (mut run, mut transitions) = (EvalContext::for_replay(self, globals, process), Vec::new());
+        let Some(section) = self.section(process).filter(|_| !process.has_ended()) else {
+            return (Vec::new(), true);
+        };
+        let (mut run, mut transitions) =
+            (EvalContext::for_replay(self, globals, process), Vec::new());
         let (mut remaining, mut is_all) = (max_paths, max_paths > 0);
         run.replay_mut().hints = hints.to_vec();
         run.each_path(globals, process, |run| {
-            let Some(left) = remaining.checked_sub(1) else { return ControlFlow::Break(()) };
+            let Some(left) = remaining.checked_sub(1) else {
+                return ControlFlow::Break(());
+            };
             remaining = left;
             transitions.extend(run.block(&section.block).is_ok().then(|| run.transition()));
             is_all &= left > 0;
             // An arm with many paths, such as a receive from a large set, must not hide a later arm, such as a crash.
-            if left == 0 && run.trace.first().is_some_and(|(_, count)| *count <= MAX_ARMS) {
+            if left == 0
+                && run
+                    .trace
+                    .first()
+                    .is_some_and(|(_, count)| *count <= MAX_ARMS)
+            {
                 run.trace.truncate(1);
                 remaining = max_paths;
             }
@@ -121,12 +133,17 @@ impl Program {
         process: &Process,
         matcher: Option<StepMatcher<'r>>,
     ) -> (Successors, Option<StepMatcher<'r>>) {
-        let mut successors = Successors { touched: Vec::new(), ways: Vec::new(), fault: None };
+        let mut successors = Successors {
+            touched: Vec::new(),
+            ways: Vec::new(),
+            fault: None,
+        };
         if process.has_ended() {
             return (successors, matcher);
         }
         let Some(section) = self.section(process) else {
-            successors.fault = Some(format!("the process is at the unknown label {}", process.label()).into());
+            successors.fault =
+                Some(format!("the process is at the unknown label {}", process.label()).into());
             return (successors, matcher);
         };
         let mut run = EvalContext::new(self, globals.to_vec(), process.clone());
@@ -158,7 +175,9 @@ impl Program {
     /// condition, an empty `with` set, or a read or write whose mapping macro blocks.
     #[must_use]
     pub fn blocking_spans(&self, globals: &[Value], process: &Process) -> Vec<Span> {
-        let Some(section) = self.section(process).filter(|_| !process.has_ended()) else { return Vec::new() };
+        let Some(section) = self.section(process).filter(|_| !process.has_ended()) else {
+            return Vec::new();
+        };
         let mut run = EvalContext::new(self, globals.to_vec(), process.clone());
         run.blocked_at = Some(Vec::new());
         run.each_path(globals, process, |run| {
@@ -175,13 +194,21 @@ impl Program {
             let result = self.run(&state.globals, process);
             for transition in result.ways {
                 let mut next = state.clone();
-                transition.globals.into_iter().for_each(|(global, value)| next.globals[global as usize] = value);
+                transition
+                    .globals
+                    .into_iter()
+                    .for_each(|(global, value)| next.globals[global as usize] = value);
                 next.processes[at] = transition.process;
                 states.push(next);
             }
             if let Some(fault) = result.fault {
-                let label = self.section(process).map_or_else(Symbol::default, |section| section.label);
-                return Err(Fault { message: format!("{label}: {}", fault.message), ..fault });
+                let label = self
+                    .section(process)
+                    .map_or_else(Symbol::default, |section| section.label);
+                return Err(Fault {
+                    message: format!("{label}: {}", fault.message),
+                    ..fault
+                });
             }
         }
         Ok(states)
@@ -201,8 +228,17 @@ impl<'r> EvalContext<'r> {
         mut run_path: impl FnMut(&mut Self) -> ControlFlow<()>,
     ) {
         while run_path(self).is_continue() {
-            let Some(last) = self.trace.iter().rposition(|(chosen, count)| chosen + 1 < *count) else { break };
-            self.plan = self.trace[..=last].iter().map(|(chosen, _)| *chosen).collect();
+            let Some(last) = self
+                .trace
+                .iter()
+                .rposition(|(chosen, count)| chosen + 1 < *count)
+            else {
+                break;
+            };
+            self.plan = self.trace[..=last]
+                .iter()
+                .map(|(chosen, _)| *chosen)
+                .collect();
             self.plan[last] += 1;
             self.reset(globals, process);
         }
@@ -225,7 +261,11 @@ impl<'r> EvalContext<'r> {
     ///
     /// A critical section runs again for each combination of choices. If the previous run reached this choice in the
     /// same way, its elements are normally reused instead of evaluating `set` again.
-    fn pick(&mut self, set: &Expr, mut keep: impl FnMut(&mut Self, Handle) -> bool) -> Result<Handle, PathStop> {
+    fn pick(
+        &mut self,
+        set: &Expr,
+        mut keep: impl FnMut(&mut Self, Handle) -> bool,
+    ) -> Result<Handle, PathStop> {
         let at = self.trace.len();
         if at >= self.plan.len() {
             let mut elements = self.evaluate(set, Session::elements)?;
@@ -249,8 +289,10 @@ impl<'r> EvalContext<'r> {
         let pure = &steps[..steps.iter().take_while(is_pure).count()];
         let last = pure.iter().rposition(|step| matches!(step, Step::Await(_)));
         // The reports of waiting processes and of type coverage need each step to run where it stands, and only once.
-        let is_allowed = self.blocked_at.is_none() && self.matcher.is_none() && !self.program.is_counting;
-        last.filter(|_| is_allowed).map_or(&[], |last| &pure[..=last])
+        let is_allowed =
+            self.blocked_at.is_none() && self.matcher.is_none() && !self.program.is_counting;
+        last.filter(|_| is_allowed)
+            .map_or(&[], |last| &pure[..=last])
     }
 
     pub(super) fn block(&mut self, block: &'r Block) -> Result<(), PathStop> {
@@ -268,7 +310,9 @@ impl<'r> EvalContext<'r> {
                 self.log_condition(Site::End(&block.end), c, holds);
                 self.block(if holds { a } else { b })
             }
-            End::Either(arms) if self.program.model.environment.is_added(arms) => self.own_or_environment_step(arms),
+            End::Either(arms) if self.program.model.environment.is_added(arms) => {
+                self.own_or_environment_step(arms)
+            }
             End::Either(arms) => {
                 let chosen = self.choose_arm(arms)?;
                 self.record_branch(|| Branch::of_blocks(arms, chosen));
@@ -277,7 +321,11 @@ impl<'r> EvalContext<'r> {
                 self.block(&arms[chosen])
             }
             End::Return => {
-                let frame = self.process_mut().stack.pop().ok_or("`return` is executed outside a procedure call")?;
+                let frame = self
+                    .process_mut()
+                    .stack
+                    .pop()
+                    .ok_or("`return` is executed outside a procedure call")?;
                 self.process_mut().pc = frame.return_to;
                 Ok(())
             }
@@ -287,7 +335,12 @@ impl<'r> EvalContext<'r> {
 
     /// Executes a procedure call. The argument `to` is the jump to take when the procedure returns. If `to` is `None`,
     /// the call is a tail call, and replaces the top stack frame.
-    fn call(&mut self, procedure: ProcedureId, arguments: &'r [Argument], to: Option<&Jump>) -> Result<(), PathStop> {
+    fn call(
+        &mut self,
+        procedure: ProcedureId,
+        arguments: &'r [Argument],
+        to: Option<&Jump>,
+    ) -> Result<(), PathStop> {
         let definition = &self.program.model.procedures[procedure.index()];
         let (mut locals, mut refs) = (BTreeMap::new(), BTreeMap::new());
         for (parameter, argument) in definition.parameters.iter().zip(arguments) {
@@ -295,7 +348,13 @@ impl<'r> EvalContext<'r> {
                 Argument::Value(e) => {
                     locals.insert(*parameter, self.eval(e)?);
                     if let VariableKind::Ref(_) = self.program.model.variable(*parameter).kind {
-                        refs.insert(*parameter, Referent { variable: *parameter, mapping: None });
+                        refs.insert(
+                            *parameter,
+                            Referent {
+                                variable: *parameter,
+                                mapping: None,
+                            },
+                        );
                     }
                 }
                 Argument::Ref(passed, ..) => {
@@ -306,26 +365,39 @@ impl<'r> EvalContext<'r> {
         let return_to = match to {
             Some(jump) => pc(jump)?,
             None => {
-                let frame = self.process_mut().stack.pop().ok_or("`return` is executed outside a procedure call")?;
+                let frame = self
+                    .process_mut()
+                    .stack
+                    .pop()
+                    .ok_or("`return` is executed outside a procedure call")?;
                 if frame.procedure != procedure.0 {
                     self.save_leftovers(&frame)?;
                 }
                 frame.return_to
             }
         };
-        self.process_mut().stack.push(CallFrame { procedure: procedure.0, locals, refs, return_to });
+        self.process_mut().stack.push(CallFrame {
+            procedure: procedure.0,
+            locals,
+            refs,
+            return_to,
+        });
         for local in &definition.locals {
             let value = match &self.program.model.variable(*local).initial {
                 Initial::None => Value::DEFAULT_INIT,
                 Initial::Value(e) => self.eval(e)?,
                 Initial::Element(e) => {
                     let element = self.pick(e, |_, _| true)?;
-                    self.session().export(element).map_err(Fault::of_evaluator)?
+                    self.session()
+                        .export(element)
+                        .map_err(Fault::of_evaluator)?
                 }
             };
             self.frame_mut().insert(*local, value);
         }
-        let first = self.program.normal.procedures[procedure.index()].sections.first();
+        let first = self.program.normal.procedures[procedure.index()]
+            .sections
+            .first();
         self.process_mut().pc = first.map_or(Pc::Done, |s| Pc::At(s.label));
         Ok(())
     }
@@ -338,12 +410,19 @@ impl<'r> EvalContext<'r> {
     fn save_leftovers(&mut self, frame: &CallFrame) -> Result<(), PathStop> {
         let model = &self.program.model;
         let parameters = &model.procedures[frame.procedure as usize].parameters;
-        for parameter in parameters.iter().filter(|p| model.variable(**p).kind == VariableKind::Value) {
+        for parameter in parameters
+            .iter()
+            .filter(|p| model.variable(**p).kind == VariableKind::Value)
+        {
             let start = match &model.variable(*parameter).initial {
                 Initial::Value(e) => self.eval(e)?,
                 Initial::None | Initial::Element(_) => Value::DEFAULT_INIT,
             };
-            let value = frame.locals.get(parameter).filter(|v| **v != start).cloned();
+            let value = frame
+                .locals
+                .get(parameter)
+                .filter(|v| **v != start)
+                .cloned();
             let left = &mut self.process_mut().leftovers;
             match value {
                 Some(value) => left.insert(*parameter, value),
@@ -363,7 +442,10 @@ impl<'r> EvalContext<'r> {
     }
 
     pub(super) fn steps(&mut self, list: &'r [Step]) -> Result<(), PathStop> {
-        (1..).zip(list).try_for_each(|(next, s)| self.step(s, &list[next..]).map_err(|stop| self.record_stop(s, stop)))
+        (1..).zip(list).try_for_each(|(next, s)| {
+            self.step(s, &list[next..])
+                .map_err(|stop| self.record_stop(s, stop))
+        })
     }
 
     /// Records the source location at which an execution path blocked or failed, and returns `stop` for the caller to
@@ -384,16 +466,26 @@ impl<'r> EvalContext<'r> {
                 }
                 match (step, &self.mapped, &mut self.matcher) {
                     (Step::Await(e), Some(_), _) => self.macro_guard = Some(Guard::Await(e.span)),
-                    (Step::Pick { set, .. }, Some(_), _) => self.macro_guard = Some(Guard::With(set.span)),
-                    (Step::Pick { set, .. }, None, Some(matcher)) => matcher.block(Guard::With(set.span)),
+                    (Step::Pick { set, .. }, Some(_), _) => {
+                        self.macro_guard = Some(Guard::With(set.span))
+                    }
+                    (Step::Pick { set, .. }, None, Some(matcher)) => {
+                        matcher.block(Guard::With(set.span))
+                    }
                     (Step::Write { parameter, .. }, ..) => self.record_blocked_write(*parameter),
                     _ => {}
                 }
                 PathStop::Blocked
             }
-            (PathStop::Failed(fault), Step::Read { parameter, span, .. } | Step::Write { parameter, span, .. }) => {
-                PathStop::Failed(self.used_at(*parameter, *span, fault))
-            }
+            (
+                PathStop::Failed(fault),
+                Step::Read {
+                    parameter, span, ..
+                }
+                | Step::Write {
+                    parameter, span, ..
+                },
+            ) => PathStop::Failed(self.used_at(*parameter, *span, fault)),
             (stop, _) => stop,
         }
     }
@@ -404,13 +496,18 @@ impl<'r> EvalContext<'r> {
     /// Leaves `fault` unchanged if `parameter` has no mapping macro, or if `used_at` is already set.
     fn used_at(&self, parameter: VariableId, span: Span, fault: Fault) -> Fault {
         let is_mapped = self.target(parameter).mapping.is_some();
-        Fault { used_at: fault.used_at.or(Some(span).filter(|_| is_mapped)), ..fault }
+        Fault {
+            used_at: fault.used_at.or(Some(span).filter(|_| is_mapped)),
+            ..fault
+        }
     }
 
     /// Executes `step`, which the steps in `rest` follow.
     fn step(&mut self, step: &'r Step, rest: &'r [Step]) -> Result<(), PathStop> {
         match step {
-            Step::Let { bound, .. } if let Some(set) = self.recorded_set(*bound) => self.bind_value(*bound, Ok(set)),
+            Step::Let { bound, .. } if let Some(set) = self.recorded_set(*bound) => {
+                self.bind_value(*bound, Ok(set))
+            }
             Step::Let { bound, value, .. } if let Some(value) = self.shortcut(value) => {
                 self.bind_value(*bound, Ok(value))
             }
@@ -419,7 +516,9 @@ impl<'r> EvalContext<'r> {
                 let value = self.evaluate(value, |_, value| Ok(value));
                 self.bind(*bound, value);
             }
-            Step::Pick { bound, set } if self.replay.is_some() => self.replay_pick(*bound, set, rest)?,
+            Step::Pick { bound, set } if self.replay.is_some() => {
+                self.replay_pick(*bound, set, rest)?
+            }
             Step::Pick { bound, set } => {
                 let filter = self.filter_of(rest);
                 let element = self.pick(set, |run, element| {
@@ -429,20 +528,41 @@ impl<'r> EvalContext<'r> {
                 self.log_pick(*bound, set, |run| run.session().export(element).ok());
                 self.bind(*bound, Ok(element));
             }
-            Step::Read { bound, parameter, indices, span } => {
+            Step::Read {
+                bound,
+                parameter,
+                indices,
+                span,
+            } => {
                 let value = match self.substitute(*bound, *parameter) {
                     Some(substitute) => self.read_substitute(substitute, *parameter, indices)?,
                     None => self.read(*span, *parameter, indices)?,
                 };
-                self.bind_value(*bound, value.map_err(|fault| self.used_at(*parameter, *span, fault)));
+                self.bind_value(
+                    *bound,
+                    value.map_err(|fault| self.used_at(*parameter, *span, fault)),
+                );
             }
-            Step::Write { parameter, indices, value, span, .. } => {
+            Step::Write {
+                parameter,
+                indices,
+                value,
+                span,
+                ..
+            } => {
                 self.check_write(*span, *parameter)?;
                 let value = self.eval(value)?;
                 self.write(*span, *parameter, indices, value)?;
             }
-            Step::Assign { variable, .. } if self.replay.is_some() && self.program.model.is_budget(*variable) => {}
-            Step::Assign { variable, path, value, span, .. } => {
+            Step::Assign { variable, .. }
+                if self.replay.is_some() && self.program.model.is_budget(*variable) => {}
+            Step::Assign {
+                variable,
+                path,
+                value,
+                span,
+                ..
+            } => {
                 let value = self.eval(value)?;
                 let path = self.path(path)?;
                 self.assign(*span, *variable, &path, value)?;
@@ -450,7 +570,10 @@ impl<'r> EvalContext<'r> {
             Step::AssignMapped { path, value } => {
                 let (span, value) = (value.span, self.eval(value)?);
                 let inner = self.path(path)?;
-                let mapped = self.mapped.clone().ok_or("`$variable` is used outside a mapping macro")?;
+                let mapped = self
+                    .mapped
+                    .clone()
+                    .ok_or("`$variable` is used outside a mapping macro")?;
                 let full: Vec<Value> = mapped.indices.into_iter().chain(inner).collect();
                 self.assign(span, mapped.variable, &full, value)?;
             }
@@ -458,7 +581,12 @@ impl<'r> EvalContext<'r> {
                 self.yielded = Some(self.eval(e));
             }
             Step::Await(e) => {
-                if !self.truth(e)? && !self.matcher.as_mut().is_some_and(|matcher| matcher.passes_over(e.span)) {
+                if !self.truth(e)?
+                    && !self
+                        .matcher
+                        .as_mut()
+                        .is_some_and(|matcher| matcher.passes_over(e.span))
+                {
                     return Err(PathStop::Blocked);
                 }
                 self.log_guard(e);
@@ -507,10 +635,20 @@ impl<'r> EvalContext<'r> {
         let archetype = &self.program.model.archetypes[instance.archetype.index()];
         match archetype.parameters.iter().position(|p| *p == parameter) {
             Some(at) => {
-                let variable = if let Argument::Ref(g, ..) = &instance.arguments[at] { *g } else { parameter };
-                Referent { variable, mapping: instance.mappings[at] }
+                let variable = if let Argument::Ref(g, ..) = &instance.arguments[at] {
+                    *g
+                } else {
+                    parameter
+                };
+                Referent {
+                    variable,
+                    mapping: instance.mappings[at],
+                }
             }
-            None => Referent { variable: parameter, mapping: None },
+            None => Referent {
+                variable: parameter,
+                mapping: None,
+            },
         }
     }
 
@@ -522,12 +660,20 @@ impl<'r> EvalContext<'r> {
     ///
     /// An outer `Err` stops the execution path at once. An inner `Err`, such as an index outside the domain, is
     /// deferred: as with a `with` binding, it is reported only if the value is used.
-    fn read(&mut self, span: Span, parameter: VariableId, indices: &'r [Expr]) -> Result<Eval<Value>, PathStop> {
+    fn read(
+        &mut self,
+        span: Span,
+        parameter: VariableId,
+        indices: &'r [Expr],
+    ) -> Result<Eval<Value>, PathStop> {
         let target = self.target(parameter);
         let Some(mapping) = target.mapping else {
             return match self.indices(indices) {
-                Ok(indices) if self.matcher.is_some() => self.match_plain_read(span, target.variable, indices),
-                indices => Ok(indices.and_then(|indices| part(self.variable(target.variable)?, &indices).cloned())),
+                Ok(indices) if self.matcher.is_some() => {
+                    self.match_plain_read(span, target.variable, indices)
+                }
+                indices => Ok(indices
+                    .and_then(|indices| part(self.variable(target.variable)?, &indices).cloned())),
             };
         };
         let indices = self.indices(indices)?;
@@ -540,7 +686,9 @@ impl<'r> EvalContext<'r> {
             return self.logged_read(parameter, indices, body);
         }
         let yielded = self.mapping(target.variable, indices, None, body)?;
-        let yielded = yielded.ok_or_else(|| PathStop::from("the `read` body of the mapping macro yields no value"))?;
+        let yielded = yielded.ok_or_else(|| {
+            PathStop::from("the `read` body of the mapping macro yields no value")
+        })?;
         match recorded {
             Some(value) if yielded.as_ref() != Ok(&value) => Err(self.reject_path(span, || {
                 format!("a read of {value} was recorded, but the mapping macro yields a different value")
@@ -549,7 +697,13 @@ impl<'r> EvalContext<'r> {
         }
     }
 
-    fn write(&mut self, span: Span, parameter: VariableId, indices: &'r [Expr], value: Value) -> Result<(), PathStop> {
+    fn write(
+        &mut self,
+        span: Span,
+        parameter: VariableId,
+        indices: &'r [Expr],
+        value: Value,
+    ) -> Result<(), PathStop> {
         let indices = self.indices(indices)?;
         if self.path.is_some() {
             return self.logged_write(span, parameter, indices, value);
@@ -563,7 +717,11 @@ impl<'r> EvalContext<'r> {
             self.observe(target.variable, true);
             return Ok(());
         };
-        if self.match_mapped_access(span, &target, &indices, Some(&value))?.is_some() && self.is_global(&target) {
+        if self
+            .match_mapped_access(span, &target, &indices, Some(&value))?
+            .is_some()
+            && self.is_global(&target)
+        {
             return Ok(());
         }
         let body = &self.program.normal.mapping_macros[mapping.index()].write;
@@ -581,7 +739,11 @@ impl<'r> EvalContext<'r> {
         value: Option<Value>,
         body: &'r [Step],
     ) -> Result<Option<Eval<Value>>, PathStop> {
-        let outer = self.mapped.replace(MappingContext { variable, indices, value });
+        let outer = self.mapped.replace(MappingContext {
+            variable,
+            indices,
+            value,
+        });
         let outer_yield = self.yielded.take();
         let result = self.steps(body);
         self.mapped = outer;
@@ -590,15 +752,28 @@ impl<'r> EvalContext<'r> {
     }
 
     /// Assigns `value` to the element of a variable at `path`, or to the whole variable if `path` is empty.
-    pub(super) fn assign(&mut self, span: Span, id: VariableId, path: &[Value], value: Value) -> Eval<()> {
+    pub(super) fn assign(
+        &mut self,
+        span: Span,
+        id: VariableId,
+        path: &[Value],
+        value: Value,
+    ) -> Eval<()> {
         // An isolated replay may not know the old value.
-        let new = if path.is_empty() { value } else { self.update(span, self.variable(id)?, path, value)? };
+        let new = if path.is_empty() {
+            value
+        } else {
+            self.update(span, self.variable(id)?, path, value)?
+        };
         if let VariableLocation::Global(at) = self.program.location(id) {
             self.set_global(at, new);
             return Ok(());
         }
         let process = self.process_mut();
-        let in_frame = process.stack.last().is_some_and(|f| f.locals.contains_key(&id));
+        let in_frame = process
+            .stack
+            .last()
+            .is_some_and(|f| f.locals.contains_key(&id));
         match process.stack.last_mut() {
             Some(frame) if in_frame => frame.locals.insert(id, new),
             _ => process.locals.insert(id, new),

@@ -87,8 +87,15 @@ pub(super) struct StepMatcher<'r> {
 }
 
 impl<'r> StepMatcher<'r> {
-    pub(super) fn new(program: &'r Program, process: &Process, accesses: &'r [Access], effects: &'r Effects) -> Self {
-        let (mapped, plain) = program.resolve_accesses(process, accesses).partition(|used| used.mapping.is_some());
+    pub(super) fn new(
+        program: &'r Program,
+        process: &Process,
+        accesses: &'r [Access],
+        effects: &'r Effects,
+    ) -> Self {
+        let (mapped, plain) = program
+            .resolve_accesses(process, accesses)
+            .partition(|used| used.mapping.is_some());
         Self {
             mapped,
             effects,
@@ -104,11 +111,17 @@ impl<'r> StepMatcher<'r> {
     }
 
     pub(super) fn explaining(self) -> Self {
-        Self { is_explaining: true, ..self }
+        Self {
+            is_explaining: true,
+            ..self
+        }
     }
 
     pub(super) fn isolated(self, known: &'r [Location]) -> Self {
-        Self { known: Some(known), ..self }
+        Self {
+            known: Some(known),
+            ..self
+        }
     }
 
     pub(super) fn is_isolated(&self) -> bool {
@@ -125,7 +138,13 @@ impl<'r> StepMatcher<'r> {
 
     /// Returns the statement that performs the access with the index `position`, on a path that matches.
     pub(super) fn span_of(&self, position: usize) -> Option<Span> {
-        self.spans.get(self.mapped.iter().position(|used| used.position == position)?).copied()
+        self.spans
+            .get(
+                self.mapped
+                    .iter()
+                    .position(|used| used.position == position)?,
+            )
+            .copied()
     }
 
     /// Returns the accesses through mapping macros that the current path has yet to make. Returns an empty slice while
@@ -143,17 +162,34 @@ impl<'r> StepMatcher<'r> {
 
     /// Returns the logged accesses of unmapped variables. A read comes with its value if that is the value from before
     /// the step, and not one that the step has written.
-    pub(super) fn plain_accesses(&self) -> impl Iterator<Item = (&ResolvedAccess<'r>, Option<&'r Value>)> {
+    pub(super) fn plain_accesses(
+        &self,
+    ) -> impl Iterator<Item = (&ResolvedAccess<'r>, Option<&'r Value>)> {
         self.plain.iter().enumerate().map(|(n, used)| {
-            let writes =
-                |other: &ResolvedAccess<'_>| other.access.is_write && other.overlaps(used.variable, &used.indices);
-            (used, used.access.value.as_ref().filter(|_| !self.plain[..=n].iter().any(writes)))
+            let writes = |other: &ResolvedAccess<'_>| {
+                other.access.is_write && other.overlaps(used.variable, &used.indices)
+            };
+            (
+                used,
+                used.access
+                    .value
+                    .as_ref()
+                    .filter(|_| !self.plain[..=n].iter().any(writes)),
+            )
         })
     }
 
     /// Saves `mismatch` as the explanation, if the current path has come closer to the logged step than any other.
     fn explain(&mut self, mismatch: impl FnOnce() -> Mismatch) {
-        let Path { matched, read_count, written, false_guard, has_ended, is_complete, .. } = &self.path;
+        let Path {
+            matched,
+            read_count,
+            written,
+            false_guard,
+            has_ended,
+            is_complete,
+            ..
+        } = &self.path;
         let closeness = Closeness {
             is_complete: *is_complete,
             matched_count: matched.len(),
@@ -161,8 +197,16 @@ impl<'r> StepMatcher<'r> {
             plain_count: read_count + written.len(),
             has_ended: *has_ended,
         };
-        if self.is_explaining && self.closest.as_ref().is_none_or(|(closest, _)| closeness > *closest) {
-            self.closest = Some((closeness, false_guard.map_or_else(mismatch, |at| Mismatch::Guard(Guard::Await(at)))));
+        if self.is_explaining
+            && self
+                .closest
+                .as_ref()
+                .is_none_or(|(closest, _)| closeness > *closest)
+        {
+            self.closest = Some((
+                closeness,
+                false_guard.map_or_else(mismatch, |at| Mismatch::Guard(Guard::Await(at))),
+            ));
         }
     }
 
@@ -198,7 +242,8 @@ impl<'r> StepMatcher<'r> {
         variable: VariableId,
         indices: &[Value],
     ) -> Result<(), PathStop> {
-        let is_logged = |used: &ResolvedAccess<'_>| used.access.is_write && used.overlaps(variable, indices);
+        let is_logged =
+            |used: &ResolvedAccess<'_>| used.access.is_write && used.overlaps(variable, indices);
         if self.variables.contains(&variable) && !self.plain.iter().any(is_logged) {
             return Err(self.reject(Some(at), || {
                 let subscripts: String = indices.iter().map(|index| format!("[{index}]")).collect();
@@ -216,7 +261,9 @@ impl<'r> StepMatcher<'r> {
 
     /// Returns `true` if a mapping macro of the logged step may assign `variable`, at any point of the step.
     fn is_exposed_to_macro(&self, model: &Model, variable: VariableId) -> bool {
-        self.mapped.iter().any(|used| used.variables(model).any(|own| own == variable))
+        self.mapped
+            .iter()
+            .any(|used| used.variables(model).any(|own| own == variable))
     }
 
     /// Returns `true` if the path has read or written the logged value of `used`, whose variable a macro may have changed.
@@ -231,11 +278,15 @@ impl<'r> StepMatcher<'r> {
         }
         self.is_isolated()
             || unknown.contains(&used.variable)
-            || self.path.observed.iter().any(|(variable, is_write, whole)| {
-                *variable == used.variable
-                    && (*is_write || !used.access.is_write)
-                    && part(whole, &used.indices) == Ok(recorded)
-            })
+            || self
+                .path
+                .observed
+                .iter()
+                .any(|(variable, is_write, whole)| {
+                    *variable == used.variable
+                        && (*is_write || !used.access.is_write)
+                        && part(whole, &used.indices) == Ok(recorded)
+                })
     }
 
     /// Makes the final comparison of an execution path with the logged step, once the path has reached its end.
@@ -251,32 +302,56 @@ impl<'r> StepMatcher<'r> {
         self.path.has_ended = true;
         let (program, model) = (after.program, &after.program.model);
         let label = || program.section(process).map(|section| section.span);
-        if let Some(missing) = self.mapped.get(self.path.matched.len()).map(|used| used.access) {
-            return Err(
-                self.reject(label(), || format!("{missing} was recorded, but the model's step ends without it"))
-            );
+        if let Some(missing) = self
+            .mapped
+            .get(self.path.matched.len())
+            .map(|used| used.access)
+        {
+            return Err(self.reject(label(), || {
+                format!("{missing} was recorded, but the model's step ends without it")
+            }));
         }
         let before = |variable| program.value_of(globals, process, variable);
         let mut wrong = None;
         for (n, (used, initial_value)) in self.plain_accesses().enumerate() {
-            let ResolvedAccess { access, variable, indices, .. } = used;
-            let writes = |other: &ResolvedAccess<'_>| other.access.is_write && other.overlaps(*variable, indices);
+            let ResolvedAccess {
+                access,
+                variable,
+                indices,
+                ..
+            } = used;
+            let writes = |other: &ResolvedAccess<'_>| {
+                other.access.is_write && other.overlaps(*variable, indices)
+            };
             // Only the last of several writes is visible after the step.
             let (recorded, whole) = match (initial_value, &access.value) {
                 (Some(read), _) => (read, before(*variable)),
-                (_, Some(written)) if access.is_write && !self.plain[n + 1..].iter().any(writes) => {
+                (_, Some(written))
+                    if access.is_write && !self.plain[n + 1..].iter().any(writes) =>
+                {
                     (written, after.variable(*variable))
                 }
                 _ => continue,
             };
             let found = whole.and_then(|whole| part(whole, indices));
             let is_match = match self.is_exposed_to_macro(model, *variable) {
-                true => self.has_observed(model, used, recorded) || !access.is_write && found == Ok(recorded),
+                true => {
+                    self.has_observed(model, used, recorded)
+                        || !access.is_write && found == Ok(recorded)
+                }
                 false => found == Ok(recorded),
             };
             if !is_match {
-                let write = self.path.written.iter().rfind(|((own, path), _)| used.overlaps(*own, path));
-                wrong = Some((*access, found, write.filter(|_| access.is_write).map(|(_, at)| *at)));
+                let write = self
+                    .path
+                    .written
+                    .iter()
+                    .rfind(|((own, path), _)| used.overlaps(*own, path));
+                wrong = Some((
+                    *access,
+                    found,
+                    write.filter(|_| access.is_write).map(|(_, at)| *at),
+                ));
                 break;
             }
         }
@@ -288,8 +363,15 @@ impl<'r> StepMatcher<'r> {
                 && before(**variable) != after.variable(**variable)
                 && !self.is_exposed_to_macro(model, **variable)
         };
-        if let Some(name) = self.variables.iter().find(is_changed).map(|variable| model.variable(*variable).name) {
-            return Err(self.reject(label(), || format!("the model changes {name}, but no write of it was recorded")));
+        if let Some(name) = self
+            .variables
+            .iter()
+            .find(is_changed)
+            .map(|variable| model.variable(*variable).name)
+        {
+            return Err(self.reject(label(), || {
+                format!("the model changes {name}, but no write of it was recorded")
+            }));
         }
         if let Some(at) = self.path.false_guard {
             self.path.is_complete = true;
@@ -301,7 +383,9 @@ impl<'r> StepMatcher<'r> {
     }
 
     fn writes(&self, variable: VariableId) -> bool {
-        self.plain.iter().any(|used| used.access.is_write && used.variable == variable)
+        self.plain
+            .iter()
+            .any(|used| used.access.is_write && used.variable == variable)
     }
 }
 
@@ -319,19 +403,36 @@ impl Program {
     /// variables and the archetype's parameters are not compared.
     #[must_use]
     pub fn is_reset(&self, process: &Process, first: &Process) -> bool {
-        let locals = &self.model.archetypes[self.model.processes[process.declaration].archetype.index()].locals;
-        let mut volatile = locals.iter().filter(|v| !self.model.variable(**v).is_durable);
+        let locals = &self.model.archetypes
+            [self.model.processes[process.declaration].archetype.index()]
+        .locals;
+        let mut volatile = locals
+            .iter()
+            .filter(|v| !self.model.variable(**v).is_durable);
         process.pc == first.pc && volatile.all(|v| process.locals.get(v) == first.locals.get(v))
     }
 
     /// Sets the unmapped `open` variables among `globals` to the values that a logged step of `process` read from them.
-    pub fn assume_open_reads(&self, globals: &mut [Value], process: &Process, accesses: &[Access], open: &[bool]) {
+    pub fn assume_open_reads(
+        &self,
+        globals: &mut [Value],
+        process: &Process,
+        accesses: &[Access],
+        open: &[bool],
+    ) {
         let none = Effects::default();
         for (used, value) in StepMatcher::new(self, process, accesses, &none).plain_accesses() {
-            let (VariableLocation::Global(at), Some(value)) = (self.location(used.variable), value) else { continue };
+            let (VariableLocation::Global(at), Some(value)) = (self.location(used.variable), value)
+            else {
+                continue;
+            };
             if open[usize::from(at)] {
                 let whole = &mut globals[usize::from(at)];
-                if let Ok(part) = used.indices.iter().try_fold(whole, mpcal_values::operators::value_index_mut) {
+                if let Ok(part) = used
+                    .indices
+                    .iter()
+                    .try_fold(whole, mpcal_values::operators::value_index_mut)
+                {
                     part.clone_from(value);
                 }
             }
@@ -348,7 +449,13 @@ impl Program {
         accesses: &[Access],
         effects: &Effects,
     ) -> Vec<Transition> {
-        self.run_with(globals, process, Some(StepMatcher::new(self, process, accesses, effects))).0.ways
+        self.run_with(
+            globals,
+            process,
+            Some(StepMatcher::new(self, process, accesses, effects)),
+        )
+        .0
+        .ways
     }
 
     /// Replays one logged step of a process, for trace validation. Returns the successors in which the model performs
@@ -367,26 +474,49 @@ impl Program {
     ) -> (Successors, Option<String>) {
         let matcher = StepMatcher::new(self, process, accesses, effects).explaining();
         let (successors, matcher) = self.run_with(globals, process, Some(matcher));
-        (successors, matcher.and_then(StepMatcher::into_mismatch).map(|mismatch| mismatch.describe(None)))
+        (
+            successors,
+            matcher
+                .and_then(StepMatcher::into_mismatch)
+                .map(|mismatch| mismatch.describe(None)),
+        )
     }
 
     /// Returns the current value of the variable, or of the element of it, that `access` reads or writes.
     ///
     /// Returns `None` if the access goes through a mapping macro, or if the value does not exist.
     #[must_use]
-    pub fn plain_value(&self, globals: &[Value], process: &Process, access: &Access) -> Option<Value> {
+    pub fn plain_value(
+        &self,
+        globals: &[Value],
+        process: &Process,
+        access: &Access,
+    ) -> Option<Value> {
         let used = self
             .resolve_accesses(process, std::slice::from_ref(access))
             .next()
             .filter(|used| used.mapping.is_none())?;
-        part(self.value_of(globals, process, used.variable).ok()?, &used.indices).ok().cloned()
+        part(
+            self.value_of(globals, process, used.variable).ok()?,
+            &used.indices,
+        )
+        .ok()
+        .cloned()
     }
 
     /// Returns the value of a global variable, or of a variable of the archetype of `process`.
-    fn value_of<'v>(&self, globals: &'v [Value], process: &'v Process, variable: VariableId) -> Eval<&'v Value> {
+    fn value_of<'v>(
+        &self,
+        globals: &'v [Value],
+        process: &'v Process,
+        variable: VariableId,
+    ) -> Eval<&'v Value> {
         match self.location(variable) {
             VariableLocation::Global(at) => Ok(&globals[usize::from(at)]),
-            _ => process.locals.get(&variable).ok_or_else(|| "the variable is not in scope".into()),
+            _ => process
+                .locals
+                .get(&variable)
+                .ok_or_else(|| "the variable is not in scope".into()),
         }
     }
 
@@ -394,20 +524,37 @@ impl Program {
     fn parameter_names(&self, process: &Process, target: &Referent) -> Vec<Symbol> {
         let instance = &self.model.processes[process.declaration];
         let parameters = &self.model.archetypes[instance.archetype.index()].parameters;
-        let passed = parameters.iter().zip(&instance.arguments).zip(&instance.mappings);
-        let refers_to_target = |((parameter, argument), mapping): &((&VariableId, &Argument), &Option<_>)| {
-            let variable = if let Argument::Ref(global, ..) = argument { global } else { parameter };
-            *variable == target.variable && **mapping == target.mapping
-        };
-        passed.filter(refers_to_target).map(|((parameter, _), _)| self.model.variable(*parameter).name).collect()
+        let passed = parameters
+            .iter()
+            .zip(&instance.arguments)
+            .zip(&instance.mappings);
+        let refers_to_target =
+            |((parameter, argument), mapping): &((&VariableId, &Argument), &Option<_>)| {
+                let variable = if let Argument::Ref(global, ..) = argument {
+                    global
+                } else {
+                    parameter
+                };
+                *variable == target.variable && **mapping == target.mapping
+            };
+        passed
+            .filter(refers_to_target)
+            .map(|((parameter, _), _)| self.model.variable(*parameter).name)
+            .collect()
     }
 }
 
 impl<'r> EvalContext<'r> {
     /// Checks a finished execution path through a critical section against the reads and writes that the running system
     /// logged for the step. Does nothing outside trace validation.
-    pub(super) fn check_logged_step(&mut self, globals: &[Value], process: &Process) -> Result<(), PathStop> {
-        let Some(mut matcher) = self.matcher.take() else { return Ok(()) };
+    pub(super) fn check_logged_step(
+        &mut self,
+        globals: &[Value],
+        process: &Process,
+    ) -> Result<(), PathStop> {
+        let Some(mut matcher) = self.matcher.take() else {
+            return Ok(());
+        };
         let result = matcher.check_complete(globals, process, self);
         self.matcher = Some(matcher);
         result
@@ -417,13 +564,18 @@ impl<'r> EvalContext<'r> {
     /// the distinction, because [`Program::effects`] precomputes the results of mapping macros only for global
     /// variables.
     pub(super) fn is_global(&self, target: &Referent) -> bool {
-        matches!(self.program.location(target.variable), VariableLocation::Global(_))
+        matches!(
+            self.program.location(target.variable),
+            VariableLocation::Global(_)
+        )
     }
 
     /// Abandons the current execution path during trace validation, because it contradicts the step that the running
     /// system logged. `describe` builds the message that explains the mismatch.
     pub(super) fn reject_path(&mut self, at: Span, describe: impl FnOnce() -> String) -> PathStop {
-        self.matcher.as_mut().map_or(PathStop::Blocked, |matcher| matcher.reject(Some(at), describe))
+        self.matcher.as_mut().map_or(PathStop::Blocked, |matcher| {
+            matcher.reject(Some(at), describe)
+        })
     }
 
     /// Checks a write through `parameter` against the logged step. Rejects the current execution path if the logged
@@ -437,10 +589,14 @@ impl<'r> EvalContext<'r> {
         let Referent { variable, mapping } = self.target(parameter);
         match &mut self.matcher {
             Some(matcher)
-                if mapping.is_none() && matcher.variables.contains(&variable) && !matcher.writes(variable) =>
+                if mapping.is_none()
+                    && matcher.variables.contains(&variable)
+                    && !matcher.writes(variable) =>
             {
                 let name = self.program.model.variable(variable).name;
-                Err(matcher.reject(Some(at), || format!("the model writes {name}, but no write of it was recorded")))
+                Err(matcher.reject(Some(at), || {
+                    format!("the model writes {name}, but no write of it was recorded")
+                }))
             }
             _ => Ok(()),
         }
@@ -448,10 +604,16 @@ impl<'r> EvalContext<'r> {
 
     /// Remembers the value of an unmapped `variable` that the path reads or has written, if a macro may change it too.
     pub(super) fn observe(&mut self, variable: VariableId, is_write: bool) {
-        let is_exposed = |matcher: &StepMatcher<'_>| matcher.is_exposed_to_macro(&self.program.model, variable);
+        let is_exposed =
+            |matcher: &StepMatcher<'_>| matcher.is_exposed_to_macro(&self.program.model, variable);
         if self.matcher.as_ref().is_some_and(is_exposed) {
-            let observed = self.variable(variable).ok().map(|whole| (variable, is_write, whole.clone()));
-            self.matcher.iter_mut().for_each(|matcher| matcher.path.observed.extend(observed.clone()));
+            let observed = self
+                .variable(variable)
+                .ok()
+                .map(|whole| (variable, is_write, whole.clone()));
+            self.matcher
+                .iter_mut()
+                .for_each(|matcher| matcher.path.observed.extend(observed.clone()));
         }
     }
 
@@ -463,29 +625,45 @@ impl<'r> EvalContext<'r> {
         indices: Vec<Value>,
     ) -> Result<Eval<Value>, PathStop> {
         self.observe(variable, false);
-        let value = self.variable(variable).and_then(|whole| part(whole, &indices)).cloned();
-        let Some(matcher) = self.matcher.as_ref().filter(|own| own.is_explaining || own.is_isolated()) else {
+        let value = self
+            .variable(variable)
+            .and_then(|whole| part(whole, &indices))
+            .cloned();
+        let Some(matcher) = self
+            .matcher
+            .as_ref()
+            .filter(|own| own.is_explaining || own.is_isolated())
+        else {
             return Ok(value);
         };
-        let (location, mut written) = ((variable, indices), matcher.path.written.iter().map(|(written, _)| written));
+        let (location, mut written) = (
+            (variable, indices),
+            matcher.path.written.iter().map(|(written, _)| written),
+        );
         let is_shared = matcher.variables.contains(&variable)
             || matches!(self.program.location(variable), VariableLocation::Global(_));
         let is_written = written.clone().any(|own| covers(own, &location));
-        let is_unknown = |known: &[Location]| !is_written && !known.iter().any(|own| covers(own, &location));
+        let is_unknown =
+            |known: &[Location]| !is_written && !known.iter().any(|own| covers(own, &location));
         if is_shared && matcher.known.is_some_and(is_unknown) {
             return Ok(Err(self.unknown(variable)));
         }
         // The end of the path would reveal a wrong value too, but by then its consequences may have been blamed.
-        let is_initial =
-            !written.any(|own| own.0 == variable) && !matcher.is_exposed_to_macro(&self.program.model, variable);
-        let logged = matcher
-            .plain_accesses()
-            .find(|(used, logged)| (used.variable, &used.indices) == (variable, &location.1) && logged.is_some());
+        let is_initial = !written.any(|own| own.0 == variable)
+            && !matcher.is_exposed_to_macro(&self.program.model, variable);
+        let logged = matcher.plain_accesses().find(|(used, logged)| {
+            (used.variable, &used.indices) == (variable, &location.1) && logged.is_some()
+        });
         let logged = logged.map(|(used, _)| used.access);
-        self.matcher.iter_mut().for_each(|matcher| matcher.path.read_count += usize::from(logged.is_some()));
-        let is_wrong = |access: &&Access| is_initial && access.value.as_ref() != value.as_ref().ok();
+        self.matcher
+            .iter_mut()
+            .for_each(|matcher| matcher.path.read_count += usize::from(logged.is_some()));
+        let is_wrong =
+            |access: &&Access| is_initial && access.value.as_ref() != value.as_ref().ok();
         match logged.filter(is_wrong).filter(|_| self.mapped.is_none()) {
-            Some(access) => Err(self.reject_path(at, || wrong_value(access, value.as_ref().map_err(Clone::clone)))),
+            Some(access) => Err(self.reject_path(at, || {
+                wrong_value(access, value.as_ref().map_err(Clone::clone))
+            })),
             None => Ok(value),
         }
     }
@@ -504,7 +682,9 @@ impl<'r> EvalContext<'r> {
         indices: &[Value],
         written: Option<&Value>,
     ) -> Result<Option<Value>, PathStop> {
-        let Some(matcher) = &self.matcher else { return Ok(None) };
+        let Some(matcher) = &self.matcher else {
+            return Ok(None);
+        };
         let (count, effects) = (matcher.path.matched.len(), matcher.effects);
         let is_same = |used: &&ResolvedAccess<'_>| {
             used.goes_to(target)
@@ -512,10 +692,17 @@ impl<'r> EvalContext<'r> {
                 && used.access.is_write == written.is_some()
                 && (written.is_none() || written == used.access.value.as_ref())
         };
-        let Some(access) = matcher.mapped.get(count).filter(is_same).map(|used| used.access) else {
+        let Some(access) = matcher
+            .mapped
+            .get(count)
+            .filter(is_same)
+            .map(|used| used.access)
+        else {
             return Err(self.reject_access(at, target, indices, written));
         };
-        self.matcher.iter_mut().for_each(|matcher| matcher.path.matched.push(at));
+        self.matcher
+            .iter_mut()
+            .for_each(|matcher| matcher.path.matched.push(at));
         for (at, value) in effects.0.get(count).into_iter().flatten() {
             self.set_global(*at, value.clone());
         }
@@ -523,16 +710,41 @@ impl<'r> EvalContext<'r> {
     }
 
     /// Rejects the current path because the statement `at` makes an access that is not the next one in the log.
-    fn reject_access(&mut self, at: Span, target: &Referent, indices: &[Value], written: Option<&Value>) -> PathStop {
-        let Some(matcher) = self.matcher.as_ref().filter(|matcher| matcher.is_explaining) else {
+    fn reject_access(
+        &mut self,
+        at: Span,
+        target: &Referent,
+        indices: &[Value],
+        written: Option<&Value>,
+    ) -> PathStop {
+        let Some(matcher) = self
+            .matcher
+            .as_ref()
+            .filter(|matcher| matcher.is_explaining)
+        else {
             return PathStop::Blocked;
         };
-        let recorded = matcher.mapped.get(matcher.path.matched.len()).map(|used| used.access);
+        let recorded = matcher
+            .mapped
+            .get(matcher.path.matched.len())
+            .map(|used| used.access);
         let names = self.program.parameter_names(self.process(), target);
-        let name = names.iter().find(|name| recorded.is_some_and(|own| *own.parameter == ***name)).or(names.first());
-        let index = if let [one] = indices { one.clone() } else { Value::Seq(indices.iter().cloned().collect()) };
+        let name = names
+            .iter()
+            .find(|name| recorded.is_some_and(|own| *own.parameter == ***name))
+            .or(names.first());
+        let index = if let [one] = indices {
+            one.clone()
+        } else {
+            Value::Seq(indices.iter().cloned().collect())
+        };
         let parameter = name.map_or("", |name| name).into();
-        let found = Access { parameter, is_write: written.is_some(), index, value: written.cloned() };
+        let found = Access {
+            parameter,
+            is_write: written.is_some(),
+            index,
+            value: written.cloned(),
+        };
         self.reject_path(at, || match recorded {
             Some(recorded) => format!("{recorded} was recorded, but the model performs {found}"),
             None => format!("the model continues with {found}, which was not recorded"),

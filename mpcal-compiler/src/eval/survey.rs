@@ -47,11 +47,17 @@ impl Survey {
     /// # Errors
     /// Returns a report if the model does not compile, or if its initial state cannot be evaluated.
     pub fn of(compilation: &Compilation) -> Result<Self, String> {
-        let Some(Trees { model, normal }) = compilation.specialized() else { return Err(compilation.report(false)) };
+        let Some(Trees { model, normal }) = compilation.specialized() else {
+            return Err(compilation.report(false));
+        };
         with_stack(|| {
             // The properties are irrelevant here, so one that only the translation can check is no error.
             let program = Program::of(compilation).or_else(|_| {
-                Program::new(model.clone(), normal.clone(), &super::configured_constants(compilation).collect())
+                Program::new(
+                    model.clone(),
+                    normal.clone(),
+                    &super::configured_constants(compilation).collect(),
+                )
             })?;
             Self::of_program(&program).map_err(|fault| fault.message.to_string())
         })
@@ -63,37 +69,62 @@ impl Survey {
         let typed = compilation.typed()?;
         let used = with_stack(|| crate::back::rust::used_constants(&typed.model, &typed.normal));
 
-        let settable = used.into_iter().filter(|id| typed.model.opaque_type(*id).is_none());
-        Some(settable.map(|id| typed.model.constants[id.index()].name.to_string()).collect())
+        let settable = used
+            .into_iter()
+            .filter(|id| typed.model.opaque_type(*id).is_none());
+        Some(
+            settable
+                .map(|id| typed.model.constants[id.index()].name.to_string())
+                .collect(),
+        )
     }
 
     fn of_program(program: &Program) -> Eval<Self> {
         let model = &program.model;
         let all = ProcessStorage::of_instances(model, &program.normal);
-        let state = program.sample_initial()?.0.ok_or("the model has no initial state")?;
+        let state = program
+            .sample_initial()?
+            .0
+            .ok_or("the model has no initial state")?;
         let name_of = |variable| model.variable(variable).name.to_string();
 
         let mut survey = Self::default();
         for process in &state.processes {
             let declaration = &model.processes[process.declaration];
-            let Some(storage) = all.iter().find(|storage| storage.process.span == declaration.span) else { continue };
+            let Some(storage) = all
+                .iter()
+                .find(|storage| storage.process.span == declaration.span)
+            else {
+                continue;
+            };
             let context = EvalContext::new(program, state.globals.clone(), process.clone());
 
             for claim in storage.claims(&all) {
                 for key in keys(&context, &claim.part, &process.id) {
                     let process = survey.processes.len();
                     let variable = name_of(claim.global);
-                    survey.claims.push(SurveyedClaim { process, variable, key, is_written: claim.is_written });
+                    survey.claims.push(SurveyedClaim {
+                        process,
+                        variable,
+                        key,
+                        is_written: claim.is_written,
+                    });
                 }
             }
-            survey.processes.push((declaration.name.to_string(), process.id.clone()));
+            survey
+                .processes
+                .push((declaration.name.to_string(), process.id.clone()));
 
             for parameter in &storage.parameters {
                 let binding = crate::back::rust::snake(&name_of(parameter.parameter));
                 let prefixed = format!("{}_{binding}", crate::back::rust::snake(&declaration.name));
-                survey.resources.extend([name_of(parameter.parameter), binding, prefixed]);
+                survey
+                    .resources
+                    .extend([name_of(parameter.parameter), binding, prefixed]);
                 survey.resources.extend(parameter.global.map(name_of));
-                survey.links.extend(parameter.delivery().and(parameter.global).map(name_of));
+                survey
+                    .links
+                    .extend(parameter.delivery().and(parameter.global).map(name_of));
             }
         }
         Ok(survey)
@@ -108,7 +139,11 @@ fn keys(context: &EvalContext<'_>, part: &Part<'_, '_>, id: &Value) -> Vec<Optio
         Part::Entries(keys) => {
             let values = keys.iter().filter_map(|key| match key {
                 [index] => context.eval(index).ok(),
-                _ => key.iter().map(|index| context.eval(index).ok()).collect::<Option<_>>().map(Value::Seq),
+                _ => key
+                    .iter()
+                    .map(|index| context.eval(index).ok())
+                    .collect::<Option<_>>()
+                    .map(Value::Seq),
             });
             values.map(Some).collect()
         }

@@ -43,14 +43,20 @@ impl Suspects {
     #[must_use]
     pub fn of(program: &Program, compilation: &Compilation) -> Self {
         let typed = compilation.typed().filter(|_| !has_unusual_values(program));
-        Self { cleared: typed.map(|typed| cleared(typed, compilation)).unwrap_or_default() }
+        Self {
+            cleared: typed
+                .map(|typed| cleared(typed, compilation))
+                .unwrap_or_default(),
+        }
     }
 
     /// Returns `true` if TLC and this interpreter may compute different results for the critical section that `process`
     /// executes next.
     #[must_use]
     pub fn contains(&self, program: &Program, process: &Process) -> bool {
-        program.section(process).is_some_and(|section| !self.cleared.contains(&section.span))
+        program
+            .section(process)
+            .is_some_and(|section| !self.cleared.contains(&section.span))
     }
 }
 
@@ -70,10 +76,17 @@ fn has_unusual_values(program: &Program) -> bool {
         ExprKind::ModelValue(name) => is_typed(name),
         _ => false,
     };
-    let bodies = program.model.operators.iter().map(|operator| &operator.body);
+    let bodies = program
+        .model
+        .operators
+        .iter()
+        .map(|operator| &operator.body);
     let mut roots = bodies.chain(program.process_expressions().into_iter().map(|(e, _)| e));
     roots.any(|e| e.any(&mut |e| is_unusual_literal(e)))
-        || program.constants.iter().any(|value| any_part(value, &is_unusual))
+        || program
+            .constants
+            .iter()
+            .any(|value| any_part(value, &is_unusual))
 }
 
 /// Returns `true` if TLC gives a type to the model value with this name, as it does to `K_one`.
@@ -83,22 +96,39 @@ fn is_typed(name: &str) -> bool {
 
 /// Finds the critical sections that TLC and this interpreter should evaluate identically, and returns their spans. A
 /// section qualifies if it uses no construct on which the two are known to differ.
-fn cleared(TypedModel { model, normal, types }: &TypedModel, compilation: &Compilation) -> HashSet<Span> {
+fn cleared(
+    TypedModel {
+        model,
+        normal,
+        types,
+    }: &TypedModel,
+    compilation: &Compilation,
+) -> HashSet<Span> {
     let order_independent = order_independent_choices(model);
-    let origins: Vec<_> = model.operators.iter().map(|o| OperatorOrigin::of(o, compilation.sources())).collect();
+    let origins: Vec<_> = model
+        .operators
+        .iter()
+        .map(|o| OperatorOrigin::of(o, compilation.sources()))
+        .collect();
     let is_mixed = |e: &Expr| !types.of(e.id).is_comparable(&types.records);
     let is_scalar = |e: &Expr| {
-        matches!(types.of(e.id), Type::Int | Type::Bool | Type::Str | Type::Atom | Type::Enum(_) | Type::Opaque(_))
+        matches!(
+            types.of(e.id),
+            Type::Int | Type::Bool | Type::Str | Type::Atom | Type::Enum(_) | Type::Opaque(_)
+        )
     };
     let is_literal = |e: &Expr| matches!(e.kind, ExprKind::Int(-16..=16));
-    let filtering = Transitive::new(model, |e| matches!(e.kind, ExprKind::Filter(..)).then_some(()));
+    let filtering = Transitive::new(model, |e| {
+        matches!(e.kind, ExprKind::Filter(..)).then_some(())
+    });
     let may_differ = |e: &Expr| match &e.kind {
         ExprKind::Set(elements) => elements.len() > 1 && is_mixed(e),
         ExprKind::Map(..) => is_mixed(e),
         ExprKind::Choose(_, predicate) => {
             // A fold is written `CHOOSE x \in S : TRUE`. TLC's order for folding a bag is unknown even for numbers.
             let is_ordered = matches!(types.of(e.id), Type::Int | Type::Bool);
-            !order_independent.contains(&e.id) && (!is_ordered || matches!(predicate.kind, ExprKind::Bool(true)))
+            !order_independent.contains(&e.id)
+                && (!is_ordered || matches!(predicate.kind, ExprKind::Bool(true)))
         }
         ExprKind::Builtin(op, arguments) => match op.id {
             Op::ToString => !is_scalar(&arguments[0]),
@@ -106,14 +136,21 @@ fn cleared(TypedModel { model, normal, types }: &TypedModel, compilation: &Compi
             Op::Times => !arguments.iter().any(is_literal),
             Op::Power => true,
             // Generated code refuses to compare a scalar with a value of another kind, as TLC does.
-            Op::Equal | Op::NotEqual => !arguments.iter().any(is_scalar) && arguments.iter().any(is_mixed),
+            Op::Equal | Op::NotEqual => {
+                !arguments.iter().any(is_scalar) && arguments.iter().any(is_mixed)
+            }
             // Generated code tests the condition of a filter only for the given element.
             Op::In | Op::NotIn | Op::SubsetEq if !filtering.of(&arguments[1]).is_empty() => true,
-            Op::In | Op::NotIn | Op::SubsetEq | Op::Difference | Op::Intersection => arguments.iter().any(is_mixed),
+            Op::In | Op::NotIn | Op::SubsetEq | Op::Difference | Op::Intersection => {
+                arguments.iter().any(is_mixed)
+            }
             Op::Union | Op::BigUnion | Op::Merge | Op::BagPlus | Op::BagUnion => is_mixed(e),
             _ => false,
         },
-        ExprKind::Call(id, _) => matches!(origins[id.index()], OperatorOrigin::Shift | OperatorOrigin::Overridden),
+        ExprKind::Call(id, _) => matches!(
+            origins[id.index()],
+            OperatorOrigin::Shift | OperatorOrigin::Overridden
+        ),
         _ => false,
     };
     let has_alternatives = |e: &Expr| match &e.kind {
@@ -130,24 +167,42 @@ fn cleared(TypedModel { model, normal, types }: &TypedModel, compilation: &Compi
     let mut macros = HashSet::new();
     for mapping in &types.mappings {
         let mut steps = mapping.read.iter().chain(&mapping.write);
-        steps
-            .by_ref()
-            .for_each(|step| step.each(&mut |step| macros.extend(mapping.mapping.filter(|_| is_suspect(step)))));
+        steps.by_ref().for_each(|step| {
+            step.each(&mut |step| macros.extend(mapping.mapping.filter(|_| is_suspect(step))))
+        });
     }
     let is_mapped_by_suspect = |parameter: &VariableId| {
         let of_instances = model.processes.iter().any(|process| {
-            let mut mapped = model.archetypes[process.archetype.index()].parameters.iter().zip(&process.mappings);
-            mapped.any(|(own, via)| own == parameter && via.is_some_and(|via| macros.contains(&via)))
+            let mut mapped = model.archetypes[process.archetype.index()]
+                .parameters
+                .iter()
+                .zip(&process.mappings);
+            mapped
+                .any(|(own, via)| own == parameter && via.is_some_and(|via| macros.contains(&via)))
         });
-        of_instances || !macros.is_empty() && model.procedures.iter().any(|p| p.parameters.contains(parameter))
+        of_instances
+            || !macros.is_empty()
+                && model
+                    .procedures
+                    .iter()
+                    .any(|p| p.parameters.contains(parameter))
     };
     let (mut all, mut suspects) = (HashSet::new(), HashSet::new());
-    for section in normal.archetypes.iter().chain(&normal.procedures).flat_map(|body| &body.sections) {
+    for section in normal
+        .archetypes
+        .iter()
+        .chain(&normal.procedures)
+        .flat_map(|body| &body.sections)
+    {
         let mut found = false;
-        section.block.each_expr(&mut |e| found |= !differing.of(e).is_empty());
+        section
+            .block
+            .each_expr(&mut |e| found |= !differing.of(e).is_empty());
         section.block.each_step(&mut |step| {
             found |= match step {
-                Step::Read { parameter, .. } | Step::Write { parameter, .. } => is_mapped_by_suspect(parameter),
+                Step::Read { parameter, .. } | Step::Write { parameter, .. } => {
+                    is_mapped_by_suspect(parameter)
+                }
                 step => is_suspect(step),
             };
         });
@@ -163,6 +218,8 @@ fn any_part(value: &Value, test: &dyn Fn(&Value) -> bool) -> bool {
             Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => false,
             Value::Set(set) => set.iter().any(|x| any_part(x, test)),
             Value::Seq(items) => items.iter().any(|x| any_part(x, test)),
-            Value::Function(f) => f.iter().any(|(key, x)| any_part(&key, test) || any_part(x, test)),
+            Value::Function(f) => f
+                .iter()
+                .any(|(key, x)| any_part(&key, test) || any_part(x, test)),
         }
 }

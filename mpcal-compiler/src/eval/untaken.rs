@@ -76,37 +76,81 @@ impl ArmTable {
         let (first, label) = (self.arms.len(), section.label);
         section.block.each_step(&mut |step| match step {
             Step::If(condition, then, otherwise) => {
-                let then = (address(then), Branch::of_if(condition, true), !is_dead_end(then));
+                let then = (
+                    address(then),
+                    Branch::of_if(condition, true),
+                    !is_dead_end(then),
+                );
                 let is_reported = !otherwise.is_empty() && !is_dead_end(otherwise);
-                self.add(label, vec![then, (address(otherwise), Branch::of_if(condition, false), is_reported)]);
+                self.add(
+                    label,
+                    vec![
+                        then,
+                        (
+                            address(otherwise),
+                            Branch::of_if(condition, false),
+                            is_reported,
+                        ),
+                    ],
+                );
             }
             Step::Either(arms) => {
-                let arm = |at| (address(&arms[at]), Branch::of_steps(arms, at), !is_dead_end(&arms[at]));
+                let arm = |at| {
+                    (
+                        address(&arms[at]),
+                        Branch::of_steps(arms, at),
+                        !is_dead_end(&arms[at]),
+                    )
+                };
                 self.add(label, (0..arms.len()).map(arm).collect());
             }
             _ => {}
         });
         section.block.each(&mut |block| match &block.end {
             End::If(condition, then, otherwise) => {
-                let then = (address(&**then), Branch::of_if(condition, true), !is_dead_end(&then.steps));
+                let then = (
+                    address(&**then),
+                    Branch::of_if(condition, true),
+                    !is_dead_end(&then.steps),
+                );
                 let is_exit = section.is_loop && std::ptr::eq(block, &section.block);
                 let is_empty = otherwise.steps.is_empty() && matches!(otherwise.end, End::Goto(_));
                 let is_reported = (is_exit || !is_empty) && !is_dead_end(&otherwise.steps);
-                self.add(label, vec![then, (address(&**otherwise), Branch::of_if(condition, false), is_reported)]);
+                self.add(
+                    label,
+                    vec![
+                        then,
+                        (
+                            address(&**otherwise),
+                            Branch::of_if(condition, false),
+                            is_reported,
+                        ),
+                    ],
+                );
             }
             End::Either(arms) if environment.is_added(arms) => {
                 // Environment steps count as steps of the label, so this branch shows whether its own code runs.
-                let own = Branch { at: section.span, arm: Arm::Either(0) };
+                let own = Branch {
+                    at: section.span,
+                    arm: Arm::Either(0),
+                };
                 let arm = |at| (address(&arms[at]), (at == 0).then_some(own), true);
                 self.add(label, (0..arms.len()).map(arm).collect());
             }
             End::Either(arms) => {
-                let arm = |at| (address(&arms[at]), Branch::of_blocks(arms, at), !is_dead_end(&arms[at].steps));
+                let arm = |at| {
+                    (
+                        address(&arms[at]),
+                        Branch::of_blocks(arms, at),
+                        !is_dead_end(&arms[at].steps),
+                    )
+                };
                 self.add(label, (0..arms.len()).map(arm).collect());
             }
             End::Goto(_) | End::Return | End::Call(..) => {}
         });
-        self.sections.insert(address(section), first..self.arms.len());
+        self.sections
+            .insert(address(section), first..self.arms.len());
     }
 
     /// Adds the arms of one statement, each as its address, its branch, and `true` if it is reported.
@@ -116,7 +160,14 @@ impl ArmTable {
             self.indices.insert(address, self.arms.len());
             let (is_reported, statement) = (is_reported && branch.is_some(), statement.clone());
             let (is_taken, is_uncertain) = Default::default();
-            self.arms.push(ArmRecord { label, branch, is_reported, statement, is_taken, is_uncertain });
+            self.arms.push(ArmRecord {
+                label,
+                branch,
+                is_reported,
+                statement,
+                is_taken,
+                is_uncertain,
+            });
         }
     }
 }
@@ -125,8 +176,10 @@ impl Program {
     /// Makes [`run`](Self::run) record the branches that its transitions take, outside mapping macros.
     pub fn record_branches(&self) {
         self.arms.get_or_init(|| {
-            let (mut table, bodies) =
-                (ArmTable::default(), self.normal.archetypes.iter().chain(&self.normal.procedures));
+            let (mut table, bodies) = (
+                ArmTable::default(),
+                self.normal.archetypes.iter().chain(&self.normal.procedures),
+            );
             bodies
                 .flat_map(|body| &body.sections)
                 .for_each(|section| table.add_section(section, &self.model.environment));
@@ -146,10 +199,16 @@ impl Program {
 
     /// Returns the arms that may yet be reported at `label`, in the code that `process` can run.
     fn open_arms(&self, process: &Process, label: &str) -> Vec<&ArmRecord> {
-        let Some(table) = self.arms.get() else { return Vec::new() };
-        let sections = self.sections(process).filter(|section| *section.label == *label);
-        let arms = sections.flat_map(|section| &table.arms[table.sections[&address(section)].clone()]);
-        arms.filter(|arm| arm.is_reported && !is_set(&arm.is_taken)).collect()
+        let Some(table) = self.arms.get() else {
+            return Vec::new();
+        };
+        let sections = self
+            .sections(process)
+            .filter(|section| *section.label == *label);
+        let arms =
+            sections.flat_map(|section| &table.arms[table.sections[&address(section)].clone()]);
+        arms.filter(|arm| arm.is_reported && !is_set(&arm.is_taken))
+            .collect()
     }
 
     /// Returns `true` if the critical section of `process` at `label` has a branch that no recorded step has taken.
@@ -160,7 +219,9 @@ impl Program {
 
     /// Notes that steps of `process` at `label` are computed without [`run`](Self::run).
     pub fn skip_step(&self, process: &Process, label: &str) {
-        self.open_arms(process, label).into_iter().for_each(|arm| set(&arm.is_uncertain));
+        self.open_arms(process, label)
+            .into_iter()
+            .for_each(|arm| set(&arm.is_uncertain));
     }
 
     /// Returns the branches that no step has taken since [`record_branches`](Self::record_branches), except those inside
@@ -169,53 +230,86 @@ impl Program {
     pub fn untaken_branches(&self) -> Vec<UntakenBranch> {
         let arms = self.arms();
         let having = |flag: fn(&ArmRecord) -> &AtomicBool| -> HashSet<_> {
-            arms.iter().filter(|arm| is_set(flag(arm))).filter_map(|arm| arm.branch).collect()
+            arms.iter()
+                .filter(|arm| is_set(flag(arm)))
+                .filter_map(|arm| arm.branch)
+                .collect()
         };
-        let (mut settled, uncertain) = (having(|arm| &arm.is_taken), having(|arm| &arm.is_uncertain));
-        let is_reached = |arm: &ArmRecord| arms[arm.statement.clone()].iter().any(|other| is_set(&other.is_taken));
+        let (mut settled, uncertain) =
+            (having(|arm| &arm.is_taken), having(|arm| &arm.is_uncertain));
+        let is_reached = |arm: &ArmRecord| {
+            arms[arm.statement.clone()]
+                .iter()
+                .any(|other| is_set(&other.is_taken))
+        };
         let untaken = |arm: &ArmRecord| {
             let branch = arm.branch.filter(|branch| settled.insert(*branch))?;
-            Some(UntakenBranch { label: arm.label, branch, is_certain: !uncertain.contains(&branch) })
+            Some(UntakenBranch {
+                label: arm.label,
+                branch,
+                is_certain: !uncertain.contains(&branch),
+            })
         };
-        let is_candidate = |arm: &&ArmRecord| arm.is_reported && (is_reached(arm) || is_set(&arm.is_uncertain));
-        arms.iter().filter(is_candidate).filter_map(untaken).collect()
+        let is_candidate =
+            |arm: &&ArmRecord| arm.is_reported && (is_reached(arm) || is_set(&arm.is_uncertain));
+        arms.iter()
+            .filter(is_candidate)
+            .filter_map(untaken)
+            .collect()
     }
 
     /// Returns the source locations of the mapping macros that have blocked some path at a write.
     #[must_use]
     pub fn blocked_writes(&self) -> Vec<Span> {
         let flags = self.model.mapping_macros.iter().zip(&self.blocked_writes);
-        flags.filter(|(_, flag)| is_set(flag)).map(|(mapping, _)| mapping.span).collect()
+        flags
+            .filter(|(_, flag)| is_set(flag))
+            .map(|(mapping, _)| mapping.span)
+            .collect()
     }
 
     /// Returns the record of the branches, for a checkpoint.
     #[must_use]
     pub fn save_branches(&self) -> Vec<bool> {
-        self.arms().iter().flat_map(|arm| [is_set(&arm.is_taken), is_set(&arm.is_uncertain)]).collect()
+        self.arms()
+            .iter()
+            .flat_map(|arm| [is_set(&arm.is_taken), is_set(&arm.is_uncertain)])
+            .collect()
     }
 
     /// Adds a result of [`save_branches`](Self::save_branches) to the record. Returns `false` if it does not fit.
     #[must_use]
     pub fn restore_branches(&self, saved: &[bool]) -> bool {
         let fits = saved.len() == 2 * self.arms().len();
-        let flags = self.arms().iter().flat_map(|arm| [&arm.is_taken, &arm.is_uncertain]);
-        flags.zip(saved).filter(|(_, is_set)| fits && **is_set).for_each(|(flag, _)| set(flag));
+        let flags = self
+            .arms()
+            .iter()
+            .flat_map(|arm| [&arm.is_taken, &arm.is_uncertain]);
+        flags
+            .zip(saved)
+            .filter(|(_, is_set)| fits && **is_set)
+            .for_each(|(flag, _)| set(flag));
         fits
     }
 
     /// Returns the source location of `label` in the code that `process` can run.
     #[must_use]
     pub fn label_span(&self, process: &Process, label: &str) -> Option<Span> {
-        self.sections(process).find(|section| *section.label == *label).map(|section| section.span)
+        self.sections(process)
+            .find(|section| *section.label == *label)
+            .map(|section| section.span)
     }
 }
 
 impl EvalContext<'_> {
     /// Notes that the current path enters `arm`, which is a block or a list of steps of the program.
     pub(super) fn enter_arm<T>(&mut self, arm: &T) {
-        let Some(table) = self.program.arms.get().filter(|_| self.mapped.is_none()) else { return };
+        let Some(table) = self.program.arms.get().filter(|_| self.mapped.is_none()) else {
+            return;
+        };
         let index = table.indices.get(&address(arm)).copied();
-        self.new_arms.extend(index.filter(|at| !is_set(&table.arms[*at].is_taken)));
+        self.new_arms
+            .extend(index.filter(|at| !is_set(&table.arms[*at].is_taken)));
     }
 
     pub(super) fn record_blocked_write(&self, parameter: VariableId) {
@@ -226,6 +320,8 @@ impl EvalContext<'_> {
 
     /// Records the arms of the current path, which has reached the end of its critical section.
     pub(super) fn commit_arms(&self) {
-        self.new_arms.iter().for_each(|at| set(&self.program.arms()[*at].is_taken));
+        self.new_arms
+            .iter()
+            .for_each(|at| set(&self.program.arms()[*at].is_taken));
     }
 }

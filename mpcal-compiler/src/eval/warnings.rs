@@ -57,11 +57,16 @@ impl OperatorOrigin {
         let file = sources.file(definition.span);
         // Take the name from the source text, because module instances and specialization lengthen it.
         let text = &file.text[file.range(definition.span).start..];
-        let name = text.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
+        let name = text
+            .split(|c: char| !c.is_alphanumeric() && c != '_')
+            .next()
+            .unwrap_or_default();
         match community::built_in_name(file) {
             Some(_) if name == "shiftR" => Self::Shift,
             Some(_) => Self::BuiltIn,
-            None if community::is_overridden(file.file_name().trim_end_matches(".tla"), name) => Self::Overridden,
+            None if community::is_overridden(file.file_name().trim_end_matches(".tla"), name) => {
+                Self::Overridden
+            }
             None => Self::User,
         }
     }
@@ -74,7 +79,10 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl Watch {
     /// Returns the order in which TLC evaluates the `CHOOSE` expression `choice`, or the fold that it belongs to.
     pub(super) fn order_of(&self, choice: &Expr) -> ChoiceOrder {
-        let library = self.libraries.iter().find(|(file, _)| (file.start..file.end).contains(&choice.span.start));
+        let library = self
+            .libraries
+            .iter()
+            .find(|(file, _)| (file.start..file.end).contains(&choice.span.start));
         match library.map(|(_, name)| *name) {
             _ if self.order_independent.contains(&choice.id) => ChoiceOrder::Irrelevant,
             Some("BagsExt") => ChoiceOrder::Unsorted,
@@ -93,8 +101,14 @@ impl Watch {
 #[must_use]
 pub fn difference_warning((at, difference): (Location, Difference)) -> Diagnostic {
     let (message, because, help) = difference.texts();
-    let code = if difference == Difference::ChooseOrder { "choose-order" } else { "tlc-difference" };
-    Diagnostic::warning(code, span(at), message).because(because).help(help)
+    let code = if difference == Difference::ChooseOrder {
+        "choose-order"
+    } else {
+        "tlc-difference"
+    };
+    Diagnostic::warning(code, span(at), message)
+        .because(because)
+        .help(help)
 }
 
 fn unrecorded_warning(at: Location) -> Diagnostic {
@@ -121,12 +135,19 @@ impl Program {
 
     pub(super) fn watch_differences(&mut self, compilation: &Compilation) {
         let sources = compilation.sources();
-        let libraries = sources.files().filter_map(|f| Some((f.span(0..f.text.len()), community::built_in_name(f)?)));
+        let libraries = sources
+            .files()
+            .filter_map(|f| Some((f.span(0..f.text.len()), community::built_in_name(f)?)));
         self.watch = Some(Watch {
             recorded: Mutex::default(),
             properties: Mutex::default(),
             libraries: libraries.collect(),
-            origins: self.model.operators.iter().map(|definition| OperatorOrigin::of(definition, sources)).collect(),
+            origins: self
+                .model
+                .operators
+                .iter()
+                .map(|definition| OperatorOrigin::of(definition, sources))
+                .collect(),
             order_independent: order_independent_choices(&self.model),
         });
     }
@@ -135,7 +156,10 @@ impl Program {
     #[must_use]
     pub fn warnings(&self) -> Vec<Diagnostic> {
         let warning = |(at, difference): (_, Option<_>)| {
-            difference.map_or_else(|| unrecorded_warning(at), |difference| difference_warning((at, difference)))
+            difference.map_or_else(
+                || unrecorded_warning(at),
+                |difference| difference_warning((at, difference)),
+            )
         };
         self.differences().into_iter().map(warning).collect()
     }
@@ -146,8 +170,13 @@ impl Program {
     pub fn saved_warnings(&self) -> Option<String> {
         self.watch.as_ref()?;
         let line = |(Location { start, end }, difference)| {
-            let named = Difference::NAMES.iter().find(|(kind, _)| Some(*kind) == difference);
-            format!("{start} {end} {}\n", named.map_or(UNRECORDED, |(_, name)| name))
+            let named = Difference::NAMES
+                .iter()
+                .find(|(kind, _)| Some(*kind) == difference);
+            format!(
+                "{start} {end} {}\n",
+                named.map_or(UNRECORDED, |(_, name)| name)
+            )
         };
         Some(self.differences().into_iter().map(line).collect())
     }
@@ -158,30 +187,54 @@ impl Program {
     pub fn restore_warnings(&self, saved: Option<&str>, sources: &Sources) {
         let Some(watch) = &self.watch else { return };
         let entry = |line: &str| {
-            let [start, end, name] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
-            let span = Span { start: start.parse().ok()?, end: end.parse().ok()? };
+            let [start, end, name] = line.split(' ').collect::<Vec<_>>()[..] else {
+                return None;
+            };
+            let span = Span {
+                start: start.parse().ok()?,
+                end: end.parse().ok()?,
+            };
             let file = sources.file(span);
             let base = file.span(0..0).start;
-            file.text.get(span.start.checked_sub(base)? as usize..span.end.checked_sub(base)? as usize)?;
-            let difference = Difference::NAMES.iter().find(|(_, known)| *known == name).map(|(kind, _)| *kind);
+            file.text.get(
+                span.start.checked_sub(base)? as usize..span.end.checked_sub(base)? as usize,
+            )?;
+            let difference = Difference::NAMES
+                .iter()
+                .find(|(_, known)| *known == name)
+                .map(|(kind, _)| *kind);
             (difference.is_some() || name == UNRECORDED).then_some((location(span), difference))
         };
         let entries = saved.and_then(|saved| saved.lines().map(entry).collect::<Option<Vec<_>>>());
-        let model = self.model.processes.first().map_or_else(Span::default, |process| process.span);
+        let model = self
+            .model
+            .processes
+            .first()
+            .map_or_else(Span::default, |process| process.span);
         lock(&watch.recorded).extend(entries.unwrap_or_else(|| vec![(location(model), None)]));
     }
 
     fn differences(&self) -> BTreeSet<(Location, Option<Difference>)> {
-        let Some(watch) = &self.watch else { return BTreeSet::new() };
+        let Some(watch) = &self.watch else {
+            return BTreeSet::new();
+        };
         let mut found = self.code().expressions.differences();
-        found.extend(lock(&watch.properties).iter().flat_map(|code| code.expressions.differences()));
-        let found = found.into_iter().map(|(at, difference)| (at, Some(difference)));
+        found.extend(
+            lock(&watch.properties)
+                .iter()
+                .flat_map(|code| code.expressions.differences()),
+        );
+        let found = found
+            .into_iter()
+            .map(|(at, difference)| (at, Some(difference)));
         found.chain(lock(&watch.recorded).iter().copied()).collect()
     }
 
     #[cold]
     pub(super) fn record_difference(&self, at: Span, difference: Difference) {
-        self.watch.iter().for_each(|watch| _ = lock(&watch.recorded).insert((location(at), Some(difference))));
+        self.watch
+            .iter()
+            .for_each(|watch| _ = lock(&watch.recorded).insert((location(at), Some(difference))));
     }
 
     /// Records a warning at `selves` if TLC would refuse to compare two process identifiers. It has to compare them,

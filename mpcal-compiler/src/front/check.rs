@@ -70,7 +70,10 @@ pub(crate) fn check(block: &Block, model: &Model, rules: Rules, out: &mut Diagno
 
 /// Returns the body and span of each archetype and procedure, with a flag that is `true` for a procedure.
 fn bodies(model: &Model) -> impl Iterator<Item = (&[Stmt], crate::base::source::Span, bool)> {
-    let archetypes = model.archetypes.iter().map(|a| (&a.body[..], a.span, false));
+    let archetypes = model
+        .archetypes
+        .iter()
+        .map(|a| (&a.body[..], a.span, false));
     archetypes.chain(model.procedures.iter().map(|p| (&p.body[..], p.span, true)))
 }
 
@@ -78,9 +81,15 @@ fn bodies(model: &Model) -> impl Iterator<Item = (&[Stmt], crate::base::source::
 fn inner(s: &Stmt) -> Vec<&[Stmt]> {
     match &s.kind {
         StmtKind::If(_, a, b) => vec![a, b],
-        StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => vec![body],
+        StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
+            vec![body]
+        }
         StmtKind::Either(arms) => arms.iter().map(|a| &a[..]).collect(),
-        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => vec![],
+        StmtKind::Assign(_)
+        | StmtKind::Await(_)
+        | StmtKind::Print(_)
+        | StmtKind::Assert(_)
+        | StmtKind::Skip => vec![],
         StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) | StmtKind::Yield(_) => vec![],
     }
 }

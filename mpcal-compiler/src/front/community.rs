@@ -35,8 +35,14 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
 /// Returns the module name of `file` if it is a built-in module, or `None` if it is a user's file.
 #[cfg(feature = "interpret")]
 pub(crate) fn built_in_name(file: &crate::base::source::Source) -> Option<&'static str> {
-    let name = file.path.strip_prefix("CommunityModules/")?.strip_suffix(".tla")?;
-    MODULES.iter().find(|(known, text)| *known == name && **text == file.text).map(|(name, _)| *name)
+    let name = file
+        .path
+        .strip_prefix("CommunityModules/")?
+        .strip_suffix(".tla")?;
+    MODULES
+        .iter()
+        .find(|(known, text)| *known == name && **text == file.text)
+        .map(|(name, _)| *name)
 }
 
 /// Returns `true` if TLC's Java implementation of the operator behaves differently from its published definition.
@@ -47,6 +53,9 @@ pub(crate) fn is_overridden(module: &str, operator: &str) -> bool {
         ("BagsExt", "FoldBag")
             | ("FiniteSetsExt", "FoldSet")
             | ("Functions", "FoldFunction" | "FoldFunctionOnSet")
-            | ("SequencesExt", "FoldSeq" | "SelectInSubSeq" | "SelectLastInSubSeq")
+            | (
+                "SequencesExt",
+                "FoldSeq" | "SelectInSubSeq" | "SelectLastInSubSeq"
+            )
     )
 }

@@ -80,9 +80,18 @@ impl Configuration {
     /// Adds the entries that an algorithm's configuration may omit: `SPECIFICATION Spec`, and the model value
     /// `defaultInitValue`. Diagnostics about them point to `span`.
     pub(crate) fn add_algorithm_defaults(&mut self, span: Span) {
-        if !self.named.iter().any(|entry| matches!(entry.keyword, "SPECIFICATION" | "INIT" | "NEXT")) {
+        if !self
+            .named
+            .iter()
+            .any(|entry| matches!(entry.keyword, "SPECIFICATION" | "INIT" | "NEXT"))
+        {
             let section = SectionSupport::Checked(Role::Specification);
-            self.named.push(SectionEntry { keyword: "SPECIFICATION", section, name: Symbol::from("Spec"), span });
+            self.named.push(SectionEntry {
+                keyword: "SPECIFICATION",
+                section,
+                name: Symbol::from("Spec"),
+                span,
+            });
         }
         let name = Symbol::from("defaultInitValue");
         if self.replacement(name).is_none() {
@@ -98,15 +107,27 @@ impl Configuration {
     /// Adds the entry `INVARIANT name`. Diagnostics about it point to `span`.
     pub(crate) fn add_invariant(&mut self, name: Symbol, span: Span) {
         let section = SectionSupport::Checked(Role::Invariant);
-        self.named.push(SectionEntry { keyword: "INVARIANT", section, name, span });
+        self.named.push(SectionEntry {
+            keyword: "INVARIANT",
+            section,
+            name,
+            span,
+        });
     }
 
     /// Sets the entry `name = value`. Returns `false`, and changes nothing, if a configuration cannot express `value`.
     #[doc(hidden)]
     pub fn set_value(&mut self, name: &str, value: &Value) -> bool {
-        let Some(by) = literal_of(value).map(ConfiguredValue::Value) else { return false };
+        let Some(by) = literal_of(value).map(ConfiguredValue::Value) else {
+            return false;
+        };
         self.overrides.retain(|one| one.name != name);
-        self.overrides.push(Override { name: name.into(), module: None, by, span: Span::default() });
+        self.overrides.push(Override {
+            name: name.into(),
+            module: None,
+            by,
+            span: Span::default(),
+        });
         true
     }
 
@@ -119,9 +140,10 @@ impl Configuration {
             match &entry.by {
                 ConfiguredValue::Operator(_) => {}
                 ConfiguredValue::Value(value) => pending.push(value),
-                ConfiguredValue::Table(rows) => {
-                    pending.extend(rows.iter().flat_map(|(keys, value)| keys.iter().chain([value])))
-                }
+                ConfiguredValue::Table(rows) => pending.extend(
+                    rows.iter()
+                        .flat_map(|(keys, value)| keys.iter().chain([value])),
+                ),
             }
         }
         pending.reverse();
@@ -140,7 +162,9 @@ impl Configuration {
 
     /// Returns the names and values of the entries `name = value`.
     pub fn values(&self) -> impl Iterator<Item = (String, Value)> + '_ {
-        self.overrides.iter().filter_map(|one| Some((one.name.to_string(), value(one.value()?))))
+        self.overrides
+            .iter()
+            .filter_map(|one| Some((one.name.to_string(), value(one.value()?))))
     }
 }
 
@@ -172,8 +196,12 @@ impl Override {
     /// and for an entry with a module or instance qualifier.
     fn value(&self) -> Option<&Literal> {
         match &self.by {
-            ConfiguredValue::Value(value) if self.module.is_none() && !self.is_qualified() => Some(value),
-            ConfiguredValue::Value(_) | ConfiguredValue::Operator(_) | ConfiguredValue::Table(_) => None,
+            ConfiguredValue::Value(value) if self.module.is_none() && !self.is_qualified() => {
+                Some(value)
+            }
+            ConfiguredValue::Value(_)
+            | ConfiguredValue::Operator(_)
+            | ConfiguredValue::Table(_) => None,
         }
     }
 
@@ -188,15 +216,22 @@ impl Configuration {
     #[must_use]
     pub fn constants(&self) -> String {
         let mut lines = Vec::new();
-        for Override { name, module, by, .. } in &self.overrides {
+        for Override {
+            name, module, by, ..
+        } in &self.overrides
+        {
             // The space keeps a name like `_x` from forming the token `]_`.
-            let module = module.map(|module| format!("[{module}] ")).unwrap_or_default();
+            let module = module
+                .map(|module| format!("[{module}] "))
+                .unwrap_or_default();
             match by {
                 ConfiguredValue::Operator(by) => lines.push(format!("  {name} <- {module}{by}\n")),
-                ConfiguredValue::Value(value) => lines.push(format!("  {name} = {module}{}\n", text(value))),
-                ConfiguredValue::Table(rows) => lines.extend(
-                    rows.iter().map(|(keys, value)| format!("  {name}({}) = {module}{}\n", list(keys), text(value))),
-                ),
+                ConfiguredValue::Value(value) => {
+                    lines.push(format!("  {name} = {module}{}\n", text(value)))
+                }
+                ConfiguredValue::Table(rows) => lines.extend(rows.iter().map(|(keys, value)| {
+                    format!("  {name}({}) = {module}{}\n", list(keys), text(value))
+                })),
             }
         }
         if lines.is_empty() {
@@ -208,12 +243,18 @@ impl Configuration {
 
     /// Returns the replacement that the configuration gives for `name`, ignoring entries with a `[Module]` qualifier.
     pub(crate) fn replacement(&self, name: Symbol) -> Option<&ConfiguredValue> {
-        self.overrides.iter().find(|one| one.name == name && one.module.is_none()).map(|one| &one.by)
+        self.overrides
+            .iter()
+            .find(|one| one.name == name && one.module.is_none())
+            .map(|one| &one.by)
     }
 
     /// Returns the value of an entry `name = value`.
     pub(crate) fn value(&self, name: Symbol) -> Option<&Literal> {
-        self.overrides.iter().filter(|one| one.name == name).find_map(Override::value)
+        self.overrides
+            .iter()
+            .filter(|one| one.name == name)
+            .find_map(Override::value)
     }
 
     /// Reports configuration entries that give a value to a definition in the TLA+ translation, such as `Init` or the
@@ -221,17 +262,32 @@ impl Configuration {
     ///
     /// TLC would replace such a definition. The interpreter cannot, because it does not use the translation.
     pub(crate) fn refuse_translated(&self, names: &TranslatedNames, out: &mut Diagnostics) {
-        const DEFINED: [&str; 7] = ["Init", "Next", "Spec", "vars", "ProcSet", "Terminating", "Termination"];
+        const DEFINED: [&str; 7] = [
+            "Init",
+            "Next",
+            "Spec",
+            "vars",
+            "ProcSet",
+            "Terminating",
+            "Termination",
+        ];
         let is_defined = |name: &Symbol| {
             DEFINED.contains(&&**name)
                 || names.all_labels().any(|(_, label)| label == name)
                 || names.copies.iter().any(|procedure| procedure.name == *name)
         };
-        let values = self.overrides.iter().filter(|one| !matches!(one.by, ConfiguredValue::Operator(_)));
+        let values = self
+            .overrides
+            .iter()
+            .filter(|one| !matches!(one.by, ConfiguredValue::Operator(_)));
         for Override { name, span, .. } in values.filter(|one| is_defined(&one.name)) {
             out.push(
-                Diagnostic::error("configuration", *span, format!("`{name}` is defined by the translation"))
-                    .help("check it with `mpcal-build tlc`, which can give it a value"),
+                Diagnostic::error(
+                    "configuration",
+                    *span,
+                    format!("`{name}` is defined by the translation"),
+                )
+                .help("check it with `mpcal-build tlc`, which can give it a value"),
             );
         }
     }
@@ -241,8 +297,12 @@ impl Configuration {
     pub(crate) fn warn_uncompiled(&self, out: &mut Diagnostics) {
         for Override { name, span, .. } in self.overrides.iter().filter(|one| one.is_qualified()) {
             out.push(
-                Diagnostic::warning("configuration", *span, format!("generated code does not override `{name}`"))
-                    .help(QUALIFIED_HELP),
+                Diagnostic::warning(
+                    "configuration",
+                    *span,
+                    format!("generated code does not override `{name}`"),
+                )
+                .help(QUALIFIED_HELP),
             );
         }
     }
@@ -250,27 +310,55 @@ impl Configuration {
     /// Returns the operators that the configuration lists under keywords such as `INVARIANT` or `PROPERTY`, each with
     /// its keyword's `Role` and its span. Reports the settings that TLC supports but the built-in checker does not.
     pub(crate) fn checked_operators(&self, out: &mut Diagnostics) -> Vec<(Role, Symbol, Span)> {
-        self.overrides.iter().for_each(|one| self.check_override(one, out));
+        self.overrides
+            .iter()
+            .for_each(|one| self.check_override(one, out));
         let mut operators = Vec::new();
-        for SectionEntry { keyword, section, name, span } in &self.named {
+        for SectionEntry {
+            keyword,
+            section,
+            name,
+            span,
+        } in &self.named
+        {
             match section {
                 SectionSupport::Checked(role) => operators.push((*role, *name, *span)),
                 SectionSupport::Unsupported => out.push(
-                    Diagnostic::error("configuration", *span, format!("`{keyword}` is not supported"))
-                        .help("remove it, or check the model with `mpcal-build tlc`"),
+                    Diagnostic::error(
+                        "configuration",
+                        *span,
+                        format!("`{keyword}` is not supported"),
+                    )
+                    .help("remove it, or check the model with `mpcal-build tlc`"),
                 ),
                 SectionSupport::Ignored => out.push(
-                    Diagnostic::warning("configuration", *span, format!("`{keyword}` has no effect"))
-                        .because("it only guides TLC's simulator"),
+                    Diagnostic::warning(
+                        "configuration",
+                        *span,
+                        format!("`{keyword}` has no effect"),
+                    )
+                    .because("it only guides TLC's simulator"),
                 ),
             }
         }
-        let find = |roles: &[Role]| operators.iter().find(|(role, ..)| roles.contains(role)).map(|(.., span)| *span);
-        if let (Some(specification), Some(other)) = (find(&[Role::Specification]), find(&[Role::Init, Role::Next])) {
+        let find = |roles: &[Role]| {
+            operators
+                .iter()
+                .find(|(role, ..)| roles.contains(role))
+                .map(|(.., span)| *span)
+        };
+        if let (Some(specification), Some(other)) = (
+            find(&[Role::Specification]),
+            find(&[Role::Init, Role::Next]),
+        ) {
             out.push(
-                Diagnostic::error("configuration", other, "`INIT` and `NEXT` cannot be combined with `SPECIFICATION`")
-                    .and(specification, "the specification is named here")
-                    .help("remove either `SPECIFICATION`, or `INIT` and `NEXT`"),
+                Diagnostic::error(
+                    "configuration",
+                    other,
+                    "`INIT` and `NEXT` cannot be combined with `SPECIFICATION`",
+                )
+                .and(specification, "the specification is named here")
+                .help("remove either `SPECIFICATION`, or `INIT` and `NEXT`"),
             );
         }
         // Errors in an `ALIAS` are discarded, so it must not be the first to resolve a definition that others use.
@@ -279,7 +367,12 @@ impl Configuration {
     }
 
     fn check_override(&self, one: &Override, out: &mut Diagnostics) {
-        let Override { name, module, by, span } = one;
+        let Override {
+            name,
+            module,
+            by,
+            span,
+        } = one;
         if one.is_qualified() {
             let message = format!("overriding `{name}` is not supported");
             out.push(Diagnostic::error("configuration", *span, message).help(QUALIFIED_HELP));
@@ -290,22 +383,31 @@ impl Configuration {
                     .help("write `defaultInitValue = defaultInitValue`, and give the variables initial values"),
             );
         }
-        let ConfiguredValue::Operator(by) = by else { return };
+        let ConfiguredValue::Operator(by) = by else {
+            return;
+        };
         let is_chained = |next: &&Override| {
-            next.name == *by && next.module == *module && matches!(next.by, ConfiguredValue::Operator(_))
+            next.name == *by
+                && next.module == *module
+                && matches!(next.by, ConfiguredValue::Operator(_))
         };
         if let Some(next) = self.overrides.iter().find(is_chained) {
             out.push(
-                Diagnostic::error("configuration", *span, format!("cannot replace `{name}` by `{by}`"))
-                    .because("TLC refuses a replacement that is itself replaced")
-                    .and(next.span, "it is replaced here")
-                    .help("name the final replacement in both entries"),
+                Diagnostic::error(
+                    "configuration",
+                    *span,
+                    format!("cannot replace `{name}` by `{by}`"),
+                )
+                .because("TLC refuses a replacement that is itself replaced")
+                .and(next.span, "it is replaced here")
+                .help("name the final replacement in both entries"),
             );
         }
     }
 }
 
-const QUALIFIED_HELP: &str = "override the definition in all instances of its module: `Name <- [Module]Other`";
+const QUALIFIED_HELP: &str =
+    "override the definition in all instances of its module: `Name <- [Module]Other`";
 
 impl fmt::Display for Configuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -313,7 +415,9 @@ impl fmt::Display for Configuration {
         for SectionEntry { keyword, name, .. } in &self.named {
             writeln!(f, "{keyword} {name}")?;
         }
-        self.check_deadlock.map_or(Ok(()), |checks| writeln!(f, "CHECK_DEADLOCK {}", text(&Literal::Bool(checks))))
+        self.check_deadlock.map_or(Ok(()), |checks| {
+            writeln!(f, "CHECK_DEADLOCK {}", text(&Literal::Bool(checks)))
+        })
     }
 }
 
@@ -341,7 +445,12 @@ pub(crate) fn configure(model: &mut Model, configuration: &Configuration) {
         constant.given = configuration.value(constant.name).cloned();
     }
     for at in 0..model.operators.len() {
-        let Definition { name, parameters, body, .. } = &model.operators[at];
+        let Definition {
+            name,
+            parameters,
+            body,
+            ..
+        } = &model.operators[at];
         if let (true, Some(value)) = (parameters.is_empty(), configuration.value(*name)) {
             model.operators[at].body = literal(value, body.span, model);
         }
@@ -355,7 +464,12 @@ pub(crate) fn literal(value: &Literal, span: Span, model: &mut Model) -> Expr {
         Literal::Int(n) => ExprKind::Int(*n),
         Literal::Str(text) => ExprKind::Str(*text),
         Literal::Model(name) => ExprKind::ModelValue(*name),
-        Literal::Set(items) => ExprKind::Set(items.iter().map(|item| literal(item, span, model)).collect()),
+        Literal::Set(items) => ExprKind::Set(
+            items
+                .iter()
+                .map(|item| literal(item, span, model))
+                .collect(),
+        ),
     };
     model.expr(kind, span)
 }

@@ -13,14 +13,23 @@ pub(crate) fn annotated_count(source: &Source, out: &mut Diagnostics) -> Option<
     let mut count = None;
     for (start, _) in source.text.to_ascii_lowercase().match_indices("@crash") {
         // A translation copies the comments of its model.
-        let is_copy = [PLUSCAL, TLA].iter().filter_map(|own| find_region(source, *own)).any(|own| own.contains(&start));
+        let is_copy = [PLUSCAL, TLA]
+            .iter()
+            .filter_map(|own| find_region(source, *own))
+            .any(|own| own.contains(&start));
         let before = source.text[..start].rsplit('\n').next().unwrap_or_default();
         if is_copy || before.ends_with(|c: char| c.is_alphanumeric() || "`\"@".contains(c)) {
             continue;
         }
 
-        let text = source.text[start..].split([';', '\n', '*']).next().unwrap_or_default().trim_end();
-        let value = text.strip_prefix(MARKER).and_then(|rest| rest.trim_start_matches([':', ' ']).parse().ok());
+        let text = source.text[start..]
+            .split([';', '\n', '*'])
+            .next()
+            .unwrap_or_default()
+            .trim_end();
+        let value = text
+            .strip_prefix(MARKER)
+            .and_then(|rest| rest.trim_start_matches([':', ' ']).parse().ok());
         let starts_comment = before.trim().is_empty() || before.trim_end().ends_with('*');
 
         if value.is_some() && starts_comment && count.is_none() {

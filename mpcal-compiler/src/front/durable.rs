@@ -21,18 +21,31 @@ pub(crate) fn annotate(block: &mut Block, source: &Source, out: &mut Diagnostics
     let (mut errors, mut is_intended) = (Vec::new(), !block.imports.is_empty());
     for marker in markers {
         let next = tokens.partition_point(|token| token.span.end <= marker.start);
-        if tokens.get(next).is_some_and(|string| string.span.start <= marker.start) {
+        if tokens
+            .get(next)
+            .is_some_and(|string| string.span.start <= marker.start)
+        {
             continue;
         }
         is_intended |= !starts_prose(source, marker);
         let error = Diagnostic::error("durable-annotation", marker, "`@durable` belongs to no declaration")
             .help("write it directly above a global variable, an archetype, or a local variable of an archetype");
         if is_trailing(source, marker, &tokens[..next], tokens.get(next)) {
-            errors.push(error.because("an annotation describes the declaration after it, not the one before it"));
+            errors.push(error.because(
+                "an annotation describes the declaration after it, not the one before it",
+            ));
             continue;
         }
-        let is_keyword = |token: &&Token| matches!(source.slice(token.span), "variable" | "variables" | "archetype");
-        let name = tokens[next..].iter().take(2).find(|token| !is_keyword(token));
+        let is_keyword = |token: &&Token| {
+            matches!(
+                source.slice(token.span),
+                "variable" | "variables" | "archetype"
+            )
+        };
+        let name = tokens[next..]
+            .iter()
+            .take(2)
+            .find(|token| !is_keyword(token));
         match name.and_then(|name| flag_of(block, name.span)) {
             Some(is_durable) => {
                 *is_durable = true;
@@ -52,7 +65,9 @@ pub(crate) fn annotate(block: &mut Block, source: &Source, out: &mut Diagnostics
 /// Returns `true` if a word follows `marker` in its comment, as in `@durable: written to disk`.
 fn starts_prose(source: &Source, marker: Span) -> bool {
     let after = &source.text[source.range(marker).end..];
-    after.trim_start_matches([' ', ':', ',', '-']).starts_with(char::is_alphanumeric)
+    after
+        .trim_start_matches([' ', ':', ',', '-'])
+        .starts_with(char::is_alphanumeric)
 }
 
 /// Returns the occurrences of `@durable` that start a comment, start a line of one, or follow another annotation.
@@ -60,22 +75,36 @@ fn starts_prose(source: &Source, marker: Span) -> bool {
 /// Outside the block, a marker that further words follow is the author's prose.
 fn markers(source: &Source, block: Span) -> Vec<Span> {
     let is_annotation = |at: &usize| {
-        let before = source.text[..*at].rsplit('\n').next().unwrap_or_default().trim_end();
-        let after = source.text[at + MARKER.len()..].lines().next().unwrap_or_default();
-        let is_first = before.is_empty() || before.ends_with('*') || before.ends_with(';') && before.contains('@');
+        let before = source.text[..*at]
+            .rsplit('\n')
+            .next()
+            .unwrap_or_default()
+            .trim_end();
+        let after = source.text[at + MARKER.len()..]
+            .lines()
+            .next()
+            .unwrap_or_default();
+        let is_first = before.is_empty()
+            || before.ends_with('*')
+            || before.ends_with(';') && before.contains('@');
         let is_alone = !after.contains(char::is_alphanumeric);
         let is_word = !after.starts_with(|c: char| c.is_alphanumeric() || c == '_');
         is_first && is_word && (is_alone || source.range(block).contains(at))
     };
     let offsets = source.text.match_indices(MARKER).map(|(at, _)| at);
-    offsets.filter(is_annotation).map(|at| source.span(at..at + MARKER.len())).collect()
+    offsets
+        .filter(is_annotation)
+        .map(|at| source.span(at..at + MARKER.len()))
+        .collect()
 }
 
 /// Returns `true` if the comment with `marker` ends a line of code, as in `x = 0; \* @durable`. The author then means
 /// `x`, so the annotation must not apply to the next declaration.
 fn is_trailing(source: &Source, marker: Span, before: &[Token], next: Option<&Token>) -> bool {
     let is_on_line = |token: &Token| source.line(token.span.start) == source.line(marker.start);
-    let is_code = |token: &Token| is_on_line(token) && !matches!(source.slice(token.span), "variable" | "variables");
+    let is_code = |token: &Token| {
+        is_on_line(token) && !matches!(source.slice(token.span), "variable" | "variables")
+    };
     before.last().is_some_and(is_code) && !next.is_some_and(is_on_line)
 }
 
@@ -93,5 +122,8 @@ fn flag_of(block: &mut Block, name: Span) -> Option<&mut bool> {
             variables.extend(locals);
         }
     }
-    variables.into_iter().find(|variable| variable.name.span == name).map(|variable| &mut variable.is_durable)
+    variables
+        .into_iter()
+        .find(|variable| variable.name.span == name)
+        .map(|variable| &mut variable.is_durable)
 }

@@ -31,7 +31,13 @@ pub(crate) fn load(
     sources: &mut Sources,
     out: &mut Diagnostics,
 ) -> Vec<Module> {
-    let mut cx = ModuleLoader { loader, sources, modules: Vec::new(), state: HashMap::new(), out };
+    let mut cx = ModuleLoader {
+        loader,
+        sources,
+        modules: Vec::new(),
+        state: HashMap::new(),
+        out,
+    };
     if let Some(name) = &own.name {
         cx.state.insert(name.text, LoadState::Open);
     }
@@ -76,14 +82,19 @@ impl ModuleLoader<'_, '_> {
             Some(LoadState::Done) => return,
             Some(LoadState::Open) => {
                 self.out.push(
-                    Diagnostic::error("module-cycle", name.span, format!("module `{}` depends on itself", name.text))
-                        .because("it is already part of this chain of `EXTENDS` and `INSTANCE`"),
+                    Diagnostic::error(
+                        "module-cycle",
+                        name.span,
+                        format!("module `{}` depends on itself", name.text),
+                    )
+                    .because("it is already part of this chain of `EXTENDS` and `INSTANCE`"),
                 );
                 return;
             }
             None if depth > MAX_CHAIN => {
                 let message = format!("a chain of more than {MAX_CHAIN} modules");
-                self.out.push(Diagnostic::error("nesting-too-deep", name.span, message));
+                self.out
+                    .push(Diagnostic::error("nesting-too-deep", name.span, message));
                 return;
             }
             None => {}
@@ -95,12 +106,18 @@ impl ModuleLoader<'_, '_> {
             Ok(None) => return self.not_found(name),
             Err(cause) => {
                 let message = format!("cannot read module `{}`: {cause}", name.text);
-                return self.out.push(Diagnostic::error("module-not-found", name.span, message));
+                return self
+                    .out
+                    .push(Diagnostic::error("module-not-found", name.span, message));
             }
         };
         let Some(source) = self.sources.add(source).cloned() else {
-            let message = format!("the modules are larger than {} MiB together", MAX_BYTES >> 20);
-            self.out.push(Diagnostic::error("module-not-found", name.span, message));
+            let message = format!(
+                "the modules are larger than {} MiB together",
+                MAX_BYTES >> 20
+            );
+            self.out
+                .push(Diagnostic::error("module-not-found", name.span, message));
             return;
         };
         let mut module = syntax::parse_module(&source, self.out);
@@ -109,7 +126,10 @@ impl ModuleLoader<'_, '_> {
         }
         match &module.name {
             Some(found) if found.text != name.text => {
-                let message = format!("the file of module `{}` holds module `{}`", name.text, found.text);
+                let message = format!(
+                    "the file of module `{}` holds module `{}`",
+                    name.text, found.text
+                );
                 self.out.push(
                     Diagnostic::error("module-not-found", found.span, message)
                         .and(name.span, "it is needed here")
@@ -129,13 +149,23 @@ impl ModuleLoader<'_, '_> {
     /// This is not an error, because the block may use nothing from the module: half of the published algorithms extend
     /// the modules of a theorem prover.
     fn not_found(&mut self, name: &Name) {
-        let why = format!("it is not a standard module, and there is no file `{}.tla` beside this one", name.text);
+        let why = format!(
+            "it is not a standard module, and there is no file `{}.tla` beside this one",
+            name.text
+        );
         let help = "if the file is in another directory, add that with `--include DIR` or `Config::include`";
         self.out.push(
-            Diagnostic::warning("module-not-found", name.span, format!("there is no module `{}`", name.text))
-                .because(why)
-                .help(help)
-                .suggest(&name.text, STANDARD_MODULES.iter().copied().chain(community::names())),
+            Diagnostic::warning(
+                "module-not-found",
+                name.span,
+                format!("there is no module `{}`", name.text),
+            )
+            .because(why)
+            .help(help)
+            .suggest(
+                &name.text,
+                STANDARD_MODULES.iter().copied().chain(community::names()),
+            ),
         );
     }
 }

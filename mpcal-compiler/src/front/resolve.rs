@@ -29,8 +29,8 @@ use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::front::configuration::Configuration;
 use crate::ir::resolved::{
-    Archetype, ArchetypeId, Argument, BoundId, Expr, ExprKind, Initial, Model, Procedure, ProcedureId, Process,
-    Variable, VariableId, VariableKind,
+    Archetype, ArchetypeId, Argument, BoundId, Expr, ExprKind, Initial, Model, Procedure,
+    ProcedureId, Process, Variable, VariableId, VariableKind,
 };
 use crate::syntax::ast::{self, Block, Module, Name, ProcessKind};
 use crate::syntax::options::AlgorithmOptions;
@@ -151,7 +151,12 @@ pub(crate) fn resolve(
     let end_is_deadlock = AlgorithmOptions::of(source.model()).no_done_disjunct;
     let mut cx = Resolver {
         source,
-        model: Model { name: block.name.text, is_fair: block.is_fair(), end_is_deadlock, ..Model::default() },
+        model: Model {
+            name: block.name.text,
+            is_fair: block.is_fair(),
+            end_is_deadlock,
+            ..Model::default()
+        },
         own,
         modules,
         envs: Vec::new(),
@@ -192,12 +197,19 @@ pub(crate) fn resolve(
         cx.env = own;
         let is_own = env == own;
         if cx.out.len() == before {
-            if is_own { &mut cx.model.assumes } else { &mut cx.model.extended_assumes }.push(e);
+            if is_own {
+                &mut cx.model.assumes
+            } else {
+                &mut cx.model.extended_assumes
+            }
+            .push(e);
         } else if !is_own || cx.missing_module_here().is_some() {
             // The block does not depend on this assumption, so its errors are discarded.
             cx.out.truncate(before);
-            let unknown =
-                cx.model.expr(ExprKind::Opaque("ASSUME".into(), "it uses a name that cannot be resolved"), assume.span);
+            let unknown = cx.model.expr(
+                ExprKind::Opaque("ASSUME".into(), "it uses a name that cannot be resolved"),
+                assume.span,
+            );
             cx.model.extended_assumes.push(unknown);
         }
     }
@@ -212,7 +224,10 @@ pub(crate) fn resolve(
         // Only the model checker has to support the whole configuration, so errors in overrides are discarded here.
         None => {
             cx.out.truncate(before);
-            cx.overrides.ignored.drain(..).for_each(|warning| cx.out.push(warning));
+            cx.overrides
+                .ignored
+                .drain(..)
+                .for_each(|warning| cx.out.push(warning));
             cx.warn_unknown_properties();
         }
     }
@@ -222,8 +237,12 @@ pub(crate) fn resolve(
 impl<'a> Resolver<'a, '_> {
     fn duplicate(&mut self, name: &Name, first: Span) {
         self.out.push(
-            Diagnostic::error("duplicate-name", name.span, format!("`{}` is defined twice", name.text))
-                .and(first, "first defined here"),
+            Diagnostic::error(
+                "duplicate-name",
+                name.span,
+                format!("`{}` is defined twice", name.text),
+            )
+            .and(first, "first defined here"),
         );
     }
 
@@ -238,7 +257,8 @@ impl<'a> Resolver<'a, '_> {
         for (variable, id) in block.variables.iter().zip(self.model.globals.clone()) {
             self.model.variables[id.index()].initial = self.initial(&variable.initial);
             // Later initializers may refer to this variable.
-            self.scope.push((variable.name.text, ScopeEntry::Variable(id)));
+            self.scope
+                .push((variable.name.text, ScopeEntry::Variable(id)));
         }
         self.scope.clear();
         self.in_global_initial = false;
@@ -247,15 +267,31 @@ impl<'a> Resolver<'a, '_> {
         for (n, p) in block.procedures.iter().enumerate() {
             self.procedures.insert(p.name.text, ProcedureId(n as u32));
             let parameters = self.parameters(&p.parameters);
-            let locals = p.variables.iter().map(|v| self.declare_variable(v, VariableKind::Local)).collect();
+            let locals = p
+                .variables
+                .iter()
+                .map(|v| self.declare_variable(v, VariableKind::Local))
+                .collect();
             let (name, span) = (p.name.text, p.name.span);
-            self.model.procedures.push(Procedure { name, span, parameters, locals, body: Vec::new() });
+            self.model.procedures.push(Procedure {
+                name,
+                span,
+                parameters,
+                locals,
+                body: Vec::new(),
+            });
         }
         self.collect_capturable(block);
-        let hidden: Vec<_> = block.procedures.iter().map(|_| self.hidden_parameters()).collect();
+        let hidden: Vec<_> = block
+            .procedures
+            .iter()
+            .map(|_| self.hidden_parameters())
+            .collect();
         for (n, p) in block.procedures.iter().enumerate() {
-            let (parameters, locals) =
-                (self.model.procedures[n].parameters.clone(), self.model.procedures[n].locals.clone());
+            let (parameters, locals) = (
+                self.model.procedures[n].parameters.clone(),
+                self.model.procedures[n].locals.clone(),
+            );
             let seen: Vec<_> = hidden[n].iter().chain(&parameters).copied().collect();
             self.open(&seen, &locals);
             for (p, id) in p.parameters.iter().zip(&parameters) {
@@ -271,17 +307,32 @@ impl<'a> Resolver<'a, '_> {
         self.propagate_captures(&hidden);
         for a in &block.archetypes {
             let parameters = self.parameters(&a.parameters);
-            let locals: Vec<_> = a.variables.iter().map(|v| self.declare_variable(v, VariableKind::Local)).collect();
+            let locals: Vec<_> = a
+                .variables
+                .iter()
+                .map(|v| self.declare_variable(v, VariableKind::Local))
+                .collect();
             self.open(&parameters, &locals);
             self.initials(&a.variables, &locals);
             let mut body = self.stmts(&a.body);
             self.reject_captures(&mut body, a.name.span);
             self.scope.clear();
             let (name, span) = (a.name.text, a.name.span);
-            self.model.archetypes.push(Archetype { name, span, parameters, locals, body, is_durable: a.is_durable });
+            self.model.archetypes.push(Archetype {
+                name,
+                span,
+                parameters,
+                locals,
+                body,
+                is_durable: a.is_durable,
+            });
         }
-        let archetypes: HashMap<Symbol, usize> =
-            block.archetypes.iter().enumerate().map(|(n, a)| (a.name.text, n)).collect();
+        let archetypes: HashMap<Symbol, usize> = block
+            .archetypes
+            .iter()
+            .enumerate()
+            .map(|(n, a)| (a.name.text, n))
+            .collect();
         self.macros.variables = observed::ProcessVariables::of(block);
         for (position, p) in block.processes.iter().enumerate() {
             self.macros.variables.process = position;
@@ -297,10 +348,17 @@ impl<'a> Resolver<'a, '_> {
     /// Reports duplicate names among the declarations of each kind, and within each archetype and procedure.
     fn check_unique(&mut self, block: &Block) {
         let imports = block.imports.iter().flat_map(|import| &import.names);
-        let (statements, mappings): (Vec<_>, Vec<_>) = imports.partition(|name| ast::is_standard_statement(&name.text));
+        let (statements, mappings): (Vec<_>, Vec<_>) =
+            imports.partition(|name| ast::is_standard_statement(&name.text));
         let kinds: [Vec<&Name>; 5] = [
-            statements.into_iter().chain(block.macros.iter().map(|m| &m.name)).collect(),
-            mappings.into_iter().chain(block.mapping_macros.iter().map(|m| &m.name)).collect(),
+            statements
+                .into_iter()
+                .chain(block.macros.iter().map(|m| &m.name))
+                .collect(),
+            mappings
+                .into_iter()
+                .chain(block.mapping_macros.iter().map(|m| &m.name))
+                .collect(),
             block.archetypes.iter().map(|a| &a.name).collect(),
             block.procedures.iter().map(|p| &p.name).collect(),
             block.variables.iter().map(|v| &v.name).collect(),
@@ -308,9 +366,19 @@ impl<'a> Resolver<'a, '_> {
         let bodies = block
             .archetypes
             .iter()
-            .map(|a| a.parameters.iter().map(|p| &p.name).chain(a.variables.iter().map(|v| &v.name)).collect())
+            .map(|a| {
+                a.parameters
+                    .iter()
+                    .map(|p| &p.name)
+                    .chain(a.variables.iter().map(|v| &v.name))
+                    .collect()
+            })
             .chain(block.procedures.iter().map(|p| {
-                p.parameters.iter().map(|p| &p.name).chain(p.variables.iter().map(|v| &v.name)).collect::<Vec<_>>()
+                p.parameters
+                    .iter()
+                    .map(|p| &p.name)
+                    .chain(p.variables.iter().map(|v| &v.name))
+                    .collect::<Vec<_>>()
             }));
         for names in kinds.into_iter().chain(bodies) {
             let mut seen: HashMap<&str, Span> = HashMap::new();
@@ -341,7 +409,12 @@ impl<'a> Resolver<'a, '_> {
 
     fn parameters(&mut self, list: &[ast::Parameter]) -> Vec<VariableId> {
         list.iter()
-            .map(|p| self.new_variable(&p.name, p.by_ref.map_or(VariableKind::Value, VariableKind::Ref)))
+            .map(|p| {
+                self.new_variable(
+                    &p.name,
+                    p.by_ref.map_or(VariableKind::Value, VariableKind::Ref),
+                )
+            })
             .collect()
     }
 
@@ -349,7 +422,8 @@ impl<'a> Resolver<'a, '_> {
     fn open(&mut self, parameters: &[VariableId], locals: &[VariableId]) {
         self.scope = vec![(Symbol::from("self"), ScopeEntry::SelfId)];
         for id in parameters.iter().chain(locals) {
-            self.scope.push((self.model.variable(*id).name, ScopeEntry::Variable(*id)));
+            self.scope
+                .push((self.model.variable(*id).name, ScopeEntry::Variable(*id)));
         }
     }
 
@@ -367,28 +441,46 @@ impl<'a> Resolver<'a, '_> {
         }
     }
 
-    fn instance(&mut self, p: &ast::Process, i: &ast::Instance, known: &HashMap<Symbol, usize>) -> Option<Process> {
+    fn instance(
+        &mut self,
+        p: &ast::Process,
+        i: &ast::Instance,
+        known: &HashMap<Symbol, usize>,
+    ) -> Option<Process> {
         let selves = self.initial(&p.selves);
         let Some(&n) = known.get(&i.archetype.text) else {
             let name = &i.archetype;
             self.out.push(
-                Diagnostic::error("unknown-archetype", name.span, format!("there is no archetype `{}`", name.text))
-                    .suggest(&name.text, known.keys().map(|k| &**k)),
+                Diagnostic::error(
+                    "unknown-archetype",
+                    name.span,
+                    format!("there is no archetype `{}`", name.text),
+                )
+                .suggest(&name.text, known.keys().map(|k| &**k)),
             );
             return None;
         };
         let parameters = self.model.archetypes[n].parameters.clone();
         if parameters.len() != i.arguments.len() {
             let (takes, gets) = (parameters.len(), i.arguments.len());
-            let message =
-                format!("archetype `{}` expects {}, found {gets}", i.archetype.text, count_of(takes, "argument"));
+            let message = format!(
+                "archetype `{}` expects {}, found {gets}",
+                i.archetype.text,
+                count_of(takes, "argument")
+            );
             let at = self.model.archetypes[n].span;
-            self.out.push(Diagnostic::error("arity", i.archetype.span, message).and(at, "defined here"));
+            self.out.push(
+                Diagnostic::error("arity", i.archetype.span, message).and(at, "defined here"),
+            );
             return None;
         }
         // An argument may read global variables. `argument` looks up the variable of a `ref` separately.
         self.scope = vec![(Symbol::from("self"), ScopeEntry::SelfId)];
-        self.scope.extend(self.globals.iter().map(|(n, id)| (*n, ScopeEntry::Variable(*id))));
+        self.scope.extend(
+            self.globals
+                .iter()
+                .map(|(n, id)| (*n, ScopeEntry::Variable(*id))),
+        );
         // Inside the arguments, the name of the process denotes its identifier.
         self.scope.push((p.name.text, ScopeEntry::SelfId));
         let arguments: Vec<_> = i.arguments.iter().map(|a| self.argument(a)).collect();
@@ -411,9 +503,17 @@ impl<'a> Resolver<'a, '_> {
 
     /// Resolves a plain PlusCal process, which has its own body instead of instantiating an archetype. The body becomes
     /// a generated archetype, with one `ref` parameter for each global variable that the body uses.
-    fn plain_process(&mut self, p: &ast::Process, variables: &[ast::Variable], body: &[ast::Stmt]) -> Process {
+    fn plain_process(
+        &mut self,
+        p: &ast::Process,
+        variables: &[ast::Variable],
+        body: &[ast::Stmt],
+    ) -> Process {
         let selves = self.initial(&p.selves);
-        let locals: Vec<_> = variables.iter().map(|v| self.declare_variable(v, VariableKind::Local)).collect();
+        let locals: Vec<_> = variables
+            .iter()
+            .map(|v| self.declare_variable(v, VariableKind::Local))
+            .collect();
         let globals = self.model.globals.clone();
         self.open(&globals, &locals);
         self.initials(variables, &locals);
@@ -426,10 +526,19 @@ impl<'a> Resolver<'a, '_> {
         self.scope.clear();
         self.replace_early();
         let used = self.captured_by(&body, &[], &parameters[..globals.len()]);
-        let (parameters, arguments): (Vec<_>, Vec<_>) =
-            used.into_iter().map(|n| (parameters[n], Argument::Ref(globals[n], 0, Span::default()))).unzip();
+        let (parameters, arguments): (Vec<_>, Vec<_>) = used
+            .into_iter()
+            .map(|n| (parameters[n], Argument::Ref(globals[n], 0, Span::default())))
+            .unzip();
         let (name, span) = (p.name.text, p.name.span);
-        self.model.archetypes.push(Archetype { name, span, parameters, locals, body, is_durable: false });
+        self.model.archetypes.push(Archetype {
+            name,
+            span,
+            parameters,
+            locals,
+            body,
+            is_durable: false,
+        });
         Process {
             name,
             span: p.span,
@@ -447,7 +556,12 @@ impl<'a> Resolver<'a, '_> {
         match argument {
             ast::Argument::Value(e) => Argument::Value(self.expr(e)),
             ast::Argument::Ref(name, indices) => {
-                let local = self.scope.iter().rev().find(|(n, _)| *n == name.text).map(|(_, e)| *e);
+                let local = self
+                    .scope
+                    .iter()
+                    .rev()
+                    .find(|(n, _)| *n == name.text)
+                    .map(|(_, e)| *e);
                 let found = match local {
                     Some(ScopeEntry::Variable(id)) => Some(id),
                     _ => self.globals.get(&name.text).copied(),
@@ -481,7 +595,12 @@ impl<'a> Resolver<'a, '_> {
 
     /// Returns the names of the variables and parameters in scope, innermost first, followed by the global variables.
     fn variable_names(&self) -> Vec<Symbol> {
-        let local = self.scope.iter().rev().filter(|(_, e)| matches!(e, ScopeEntry::Variable(_))).map(|(n, _)| *n);
+        let local = self
+            .scope
+            .iter()
+            .rev()
+            .filter(|(_, e)| matches!(e, ScopeEntry::Variable(_)))
+            .map(|(n, _)| *n);
         let mut globals: Vec<Symbol> = self.globals.keys().copied().collect();
         globals.sort();
         local.chain(globals).collect()
@@ -492,7 +611,10 @@ impl<'a> Resolver<'a, '_> {
 fn passed(argument: &ast::Argument) -> Option<Symbol> {
     match argument {
         ast::Argument::Ref(name, _) => Some(name.text),
-        ast::Argument::Value(ast::Expr { kind: ast::ExprKind::Name(name), .. }) => Some(*name),
+        ast::Argument::Value(ast::Expr {
+            kind: ast::ExprKind::Name(name),
+            ..
+        }) => Some(*name),
         ast::Argument::Value(_) => None,
     }
 }

@@ -23,11 +23,19 @@ use crate::syntax::region::{has_markers, TLA};
 /// plain PlusCal algorithm. If that fails too, `root` itself is returned.
 pub(crate) fn find_model(root: Source, loader: &ModuleReader<'_>) -> (Source, Vec<Source>) {
     let find = |is_model: fn(&Source) -> bool| {
-        let mut cx = ModelFinder { loader, is_model, reaches: HashMap::new(), model: None, extensions: Vec::new() };
+        let mut cx = ModelFinder {
+            loader,
+            is_model,
+            reaches: HashMap::new(),
+            model: None,
+            extensions: Vec::new(),
+        };
         cx.visit(root.clone(), 0);
         Some((cx.model?, cx.extensions))
     };
-    find(syntax::has_block).or_else(|| find(syntax::has_plain_algorithm)).unwrap_or((root, Vec::new()))
+    find(syntax::has_block)
+        .or_else(|| find(syntax::has_plain_algorithm))
+        .unwrap_or((root, Vec::new()))
 }
 
 /// A depth-first search for the file that contains the MPCal block. It starts at a root module such as `MC.tla`, and
@@ -55,7 +63,10 @@ impl ModelFinder<'_> {
         }
         let module = syntax::parse_module(&source, &mut Diagnostics::default());
         let mut reaches = false;
-        module.extends.iter().for_each(|name| reaches |= self.follow(name.text, depth));
+        module
+            .extends
+            .iter()
+            .for_each(|name| reaches |= self.follow(name.text, depth));
         // Only the root may instantiate the model: a deeper instance would hide names from the configuration.
         if !reaches && depth == 0 {
             reaches = module
@@ -76,7 +87,10 @@ impl ModelFinder<'_> {
         }
         self.reaches.insert(name, false);
         // An unreadable module is reported when the modules are loaded.
-        let file = (self.loader)(&name).ok().flatten().filter(|_| depth < MAX_CHAIN);
+        let file = (self.loader)(&name)
+            .ok()
+            .flatten()
+            .filter(|_| depth < MAX_CHAIN);
         let reaches = file.is_some_and(|file| self.visit(file, depth + 1));
         self.reaches.insert(name, reaches);
         reaches
@@ -101,19 +115,32 @@ pub(crate) fn append(
     let mut checked = own.name.clone();
     let mut merged: Vec<_> = own.name.iter().map(|name| name.text).collect();
     for source in extensions {
-        let Some(source) = sources.add(source) else { continue };
-        let (mut module, is_translation) = (syntax::parse_module(source, out), translation_mark(source).is_some());
+        let Some(source) = sources.add(source) else {
+            continue;
+        };
+        let (mut module, is_translation) = (
+            syntax::parse_module(source, out),
+            translation_mark(source).is_some(),
+        );
         match instance::take(&mut module, &merged) {
             Some(instance) => {
                 let model = instance::units(own, block, loader, sources);
                 instance::substitute(&mut module, &instance, &model, configuration, out);
             }
             None if is_translation => {}
-            None => module.units.iter().for_each(|unit| refuse_variables(unit, out)),
+            None => module
+                .units
+                .iter()
+                .for_each(|unit| refuse_variables(unit, out)),
         }
         merged.extend(module.name.iter().map(|name| name.text));
         checked = module.name.or(checked);
-        own.extends.extend(module.extends.into_iter().filter(|name| !merged.contains(&name.text)));
+        own.extends.extend(
+            module
+                .extends
+                .into_iter()
+                .filter(|name| !merged.contains(&name.text)),
+        );
         // The model's own translation is never used, even if it is in a separate module.
         if !is_translation {
             own.units.extend(module.units);
@@ -145,7 +172,10 @@ pub(crate) fn load_dependencies(
 /// Returns the comment line that marks `source` as a generated file holding a model's TLA+ translation. Returns `None`
 /// if the file has no such line.
 pub(crate) fn translation_mark(source: &Source) -> Option<&str> {
-    source.text.lines().find(|line| line.starts_with(crate::syntax::region::GENERATED))
+    source
+        .text
+        .lines()
+        .find(|line| line.starts_with(crate::syntax::region::GENERATED))
 }
 
 fn refuse_variables(unit: &Unit, out: &mut Diagnostics) {

@@ -46,12 +46,21 @@ const TEMPLATE: &str = r"--mpcal Seam {
 
 /// Expands each `seam` declaration of `block` into ordinary MPCal, by filling in [`TEMPLATE`] and parsing the result. A
 /// seam is an interface to another, separately checked model. Returns one block of declarations per seam.
-pub(crate) fn parse(block: &Block, modules: &[Module], sources: &mut Sources, out: &mut Diagnostics) -> Vec<Block> {
+pub(crate) fn parse(
+    block: &Block,
+    modules: &[Module],
+    sources: &mut Sources,
+    out: &mut Diagnostics,
+) -> Vec<Block> {
     if out.has_errors() {
         // After an error, the modules may have cyclic dependencies.
         return Vec::new();
     }
-    block.seams.iter().filter_map(|seam| expansion(seam, block.fair, modules, sources, out)).collect()
+    block
+        .seams
+        .iter()
+        .filter_map(|seam| expansion(seam, block.fair, modules, sources, out))
+        .collect()
 }
 
 /// Replaces each `seam` declaration in `block` by ordinary MPCal variables, mapping macros and processes. A seam is an
@@ -75,7 +84,14 @@ fn expansion(
     sources: &mut Sources,
     out: &mut Diagnostics,
 ) -> Option<Block> {
-    let Seam { process, id, module, says, hears, whole } = seam;
+    let Seam {
+        process,
+        id,
+        module,
+        says,
+        hears,
+        whole,
+    } = seam;
     if is_fair {
         out.push(
             Diagnostic::error("seam", *whole, "a seam in a fair algorithm")
@@ -86,13 +102,20 @@ fn expansion(
     let Some(found) = find(modules, module.text) else {
         let message = format!("there is no module `{}`", module.text);
         out.push(
-            Diagnostic::error("seam", module.span, message).help(format!("write it, and `EXTENDS {}`", module.text)),
+            Diagnostic::error("seam", module.span, message)
+                .help(format!("write it, and `EXTENDS {}`", module.text)),
         );
         return None;
     };
-    if let Some(name) = [says, hears].into_iter().find(|name| definition(found, name).is_none()) {
+    if let Some(name) = [says, hears]
+        .into_iter()
+        .find(|name| definition(found, name).is_none())
+    {
         let message = format!("module `{}` does not define `{}`", module.text, name.text);
-        let help = format!("write `{}(said) == …` there: the set of messages that may be sent next", name.text);
+        let help = format!(
+            "write `{}(said) == …` there: the set of messages that may be sent next",
+            name.text
+        );
         out.push(Diagnostic::error("seam", name.span, message).help(help));
         return None;
     }
@@ -101,19 +124,35 @@ fn expansion(
     let path = sources.file(found.name.as_ref()?.span).path.clone();
     let source = sources.add(Source::new(path, text))?.clone();
     let mut block = crate::syntax::parse_algorithm(&source, out)?;
-    for (end, (name, speaks)) in block.mapping_macros.iter_mut().zip([(says, false), (hears, true)]) {
+    for (end, (name, speaks)) in block
+        .mapping_macros
+        .iter_mut()
+        .zip([(says, false), (hears, true)])
+    {
         let id = seam_id(found, &name.text, &|name| find(modules, name));
-        end.seam = Some(SeamEnd { name: module.text, process: process.text, speaks, id });
+        end.seam = Some(SeamEnd {
+            name: module.text,
+            process: process.text,
+            speaks,
+            id,
+        });
         (end.name, end.whole) = (name.clone(), *whole);
     }
     // A failed assertion points at the operator that forbids the message.
-    for stmt in block.mapping_macros.iter_mut().flat_map(|end| end.write.first_mut()) {
+    for stmt in block
+        .mapping_macros
+        .iter_mut()
+        .flat_map(|end| end.write.first_mut())
+    {
         if let StmtKind::Assert(rule) = &mut stmt.kind {
             let operator_span = definition(found, hears)?.name.span;
             (stmt.span, rule.span) = (operator_span, operator_span);
         }
     }
-    block.variables.iter_mut().for_each(|v| v.name = module.clone());
+    block
+        .variables
+        .iter_mut()
+        .for_each(|v| v.name = module.clone());
     for speaker in &mut block.processes {
         speaker.selves = Initial::Value(id.clone());
         (speaker.name, speaker.span, speaker.whole) = (process.clone(), *whole, *whole);
@@ -124,18 +163,22 @@ fn expansion(
 /// Returns the MPCal text that a `seam` declaration expands to, by filling in [`TEMPLATE`]. Each entry of `names` pairs
 /// a placeholder word with the name that replaces it.
 fn with_names(names: &[(&str, &Name)]) -> String {
-    let pieces = TEMPLATE.split_inclusive(|c: char| !c.is_alphanumeric()).map(|piece| {
-        let word = piece.trim_end_matches(|c: char| !c.is_alphanumeric());
-        match names.iter().find(|(replaced, _)| *replaced == word) {
-            Some((_, name)) => format!("{}{}", name.text, &piece[word.len()..]),
-            None => piece.to_owned(),
-        }
-    });
+    let pieces = TEMPLATE
+        .split_inclusive(|c: char| !c.is_alphanumeric())
+        .map(|piece| {
+            let word = piece.trim_end_matches(|c: char| !c.is_alphanumeric());
+            match names.iter().find(|(replaced, _)| *replaced == word) {
+                Some((_, name)) => format!("{}{}", name.text, &piece[word.len()..]),
+                None => piece.to_owned(),
+            }
+        });
     pieces.collect()
 }
 
 fn find(modules: &[Module], name: Symbol) -> Option<&Module> {
-    modules.iter().find(|m| m.name.as_ref().is_some_and(|n| n.text == name))
+    modules
+        .iter()
+        .find(|m| m.name.as_ref().is_some_and(|n| n.text == name))
 }
 
 /// Finds the operator `name` in `module`, where a `seam` declaration gives `name` after `says` or `hears`. The operator

@@ -54,6 +54,10 @@ pub(crate) fn resolve(
     let mut spec = sections::build(&program, root, &overrides, configuration, out);
     sections::check_behaviour(&spec, configuration, start, follow_tlc, out);
     spec.names = name_order::names(files, configuration);
-    spec.dialect = if is_compilable { Dialect::Rust } else { Dialect::Tlc };
+    spec.dialect = if is_compilable {
+        Dialect::Rust
+    } else {
+        Dialect::Tlc
+    };
     Some(spec).filter(|_| !out.has_errors())
 }

@@ -60,10 +60,18 @@ fn entry(standard: Standard) -> (&'static str, RangeInclusive<usize>, Contents) 
         Standard::ReliableLink => (include_str!("standard/reliable_link.mpcal"), 1..=1, Mailbox),
         Standard::BoundedLink => (include_str!("standard/bounded_link.mpcal"), 1..=1, Mailbox),
         Standard::LossyLink => (include_str!("standard/lossy_link.mpcal"), 1..=1, Mailbox),
-        Standard::ReorderingLink => (include_str!("standard/reordering_link.mpcal"), 1..=1, Mailbox),
+        Standard::ReorderingLink => (
+            include_str!("standard/reordering_link.mpcal"),
+            1..=1,
+            Mailbox,
+        ),
         Standard::DurableLink => (include_str!("standard/durable_link.mpcal"), 1..=1, Mailbox),
         Standard::Broadcast => (include_str!("standard/broadcast.mpcal"), 0..=0, Mailboxes),
-        Standard::LossyBroadcast => (include_str!("standard/lossy_broadcast.mpcal"), 0..=0, Mailboxes),
+        Standard::LossyBroadcast => (
+            include_str!("standard/lossy_broadcast.mpcal"),
+            0..=0,
+            Mailboxes,
+        ),
         Standard::Timer => (include_str!("standard/timer.mpcal"), 0..=1, Bool),
         Standard::Timeout => (include_str!("standard/timeout.mpcal"), 0..=1, Bool),
         Standard::FailureDetector => (include_str!("standard/failure_detector.mpcal"), 1..=1, Bool),
@@ -78,7 +86,10 @@ fn entry(standard: Standard) -> (&'static str, RangeInclusive<usize>, Contents) 
 
 /// Returns the standard mapping macro with this name.
 pub(crate) fn find(name: &str) -> Option<Standard> {
-    Standard::ALL.iter().copied().find(|standard| standard.name() == name)
+    Standard::ALL
+        .iter()
+        .copied()
+        .find(|standard| standard.name() == name)
 }
 
 /// Returns the requirements of a macro on the variable that it maps.
@@ -89,10 +100,16 @@ pub(crate) fn requirements(standard: Standard) -> Requirements {
 
 /// Parses a standard mapping macro. The spans of the result belong to no file of the compilation.
 pub(crate) fn parse(standard: Standard) -> MappingMacro {
-    let source = Source::new(standard.name(), format!("--mpcal Standard {{\n{}\n}}", entry(standard).0));
+    let source = Source::new(
+        standard.name(),
+        format!("--mpcal Standard {{\n{}\n}}", entry(standard).0),
+    );
     let mut problems = Diagnostics::default();
-    let block = crate::syntax::parse_algorithm(&source, &mut problems).filter(|_| !problems.has_errors());
-    block.and_then(|mut block| block.mapping_macros.pop()).expect("each standard file holds a valid mapping macro")
+    let block =
+        crate::syntax::parse_algorithm(&source, &mut problems).filter(|_| !problems.has_errors());
+    block
+        .and_then(|mut block| block.mapping_macros.pop())
+        .expect("each standard file holds a valid mapping macro")
 }
 
 /// An item that a model can `import`, with its documentation.
@@ -114,8 +131,15 @@ pub struct Importable {
 impl Importable {
     /// Returns all items of the standard library.
     pub fn all() -> impl Iterator<Item = Self> {
-        let macros = Standard::ALL.iter().map(|standard| Self { name: standard.name(), text: entry(*standard).0 });
-        let statements = [(RESTART, RESTART_TEXT), (HOLD, HOLD_TEXT), (FAULT, FAULT_TEXT)];
+        let macros = Standard::ALL.iter().map(|standard| Self {
+            name: standard.name(),
+            text: entry(*standard).0,
+        });
+        let statements = [
+            (RESTART, RESTART_TEXT),
+            (HOLD, HOLD_TEXT),
+            (FAULT, FAULT_TEXT),
+        ];
         macros.chain(statements.map(|(name, text)| Self { name, text }))
     }
 
@@ -156,7 +180,11 @@ mod tests {
             assert_eq!(&*parse(*standard).name.text, standard.name());
         }
         for item in Importable::all() {
-            assert!(item.header().contains(item.name()) && !item.documentation().is_empty(), "{}", item.name());
+            assert!(
+                item.header().contains(item.name()) && !item.documentation().is_empty(),
+                "{}",
+                item.name()
+            );
         }
     }
 }

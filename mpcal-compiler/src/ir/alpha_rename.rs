@@ -45,7 +45,12 @@ pub(crate) struct AlphaRenamer<'m> {
 impl<'m> AlphaRenamer<'m> {
     /// Creates a renamer without any substitutions.
     pub(crate) fn new(model: &'m mut Model) -> Self {
-        Self { model, renamed: HashMap::new(), substitutions: HashMap::new(), operator_arguments: HashMap::new() }
+        Self {
+            model,
+            renamed: HashMap::new(),
+            substitutions: HashMap::new(),
+            operator_arguments: HashMap::new(),
+        }
     }
 
     /// Returns the id that the bound name `b` has in the copied expression, and allocates that id on the first call.
@@ -67,7 +72,12 @@ impl<'m> AlphaRenamer<'m> {
     ///
     /// `taken` holds the spellings that are already in use. The new parameters avoid them, and are then added to
     /// `taken`.
-    pub(crate) fn capture(&mut self, free: &[FreeName], taken: &mut HashSet<Symbol>, span: Span) -> Vec<BoundId> {
+    pub(crate) fn capture(
+        &mut self,
+        free: &[FreeName],
+        taken: &mut HashSet<Symbol>,
+        span: Span,
+    ) -> Vec<BoundId> {
         free.iter()
             .map(|f| {
                 let name: Symbol = match f {
@@ -77,7 +87,11 @@ impl<'m> AlphaRenamer<'m> {
                     FreeName::MappedVariable => Symbol::from("variable"),
                     FreeName::MappedValue => Symbol::from("value"),
                 };
-                let name = if &*name == "@" { Symbol::from("old") } else { name };
+                let name = if &*name == "@" {
+                    Symbol::from("old")
+                } else {
+                    name
+                };
                 let b = self.fresh_bound(&name, taken, span);
                 self.substitutions.insert(*f, b);
                 b
@@ -87,7 +101,12 @@ impl<'m> AlphaRenamer<'m> {
 
     /// Declares a new bound name that does not clash with any name in `taken`, and returns its id. The new name is
     /// `name` or a variation of it, and is added to `taken`.
-    pub(crate) fn fresh_bound(&mut self, name: &str, taken: &mut HashSet<Symbol>, span: Span) -> BoundId {
+    pub(crate) fn fresh_bound(
+        &mut self,
+        name: &str,
+        taken: &mut HashSet<Symbol>,
+        span: Span,
+    ) -> BoundId {
         let name = Symbol::from(fresh_name(name, |n| !taken.contains(n)));
         taken.insert(name);
         self.model.new_bound(name, span, 0)
@@ -101,7 +120,10 @@ impl<'m> AlphaRenamer<'m> {
             bound.extend(bound_by(e));
             false
         });
-        bound.into_iter().map(|b| self.model.bound(b).name).collect()
+        bound
+            .into_iter()
+            .map(|b| self.model.bound(b).name)
+            .collect()
     }
 
     /// Returns a copy of `e` with fresh ids and with the substitutions applied.
@@ -132,18 +154,39 @@ impl<'m> AlphaRenamer<'m> {
                 *b = self.renamed.get(b).copied().unwrap_or(*b);
             }
             ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => {
-                b.names = b.names.clone().into_iter().map(|n| self.rename(n)).collect();
+                b.names = b
+                    .names
+                    .clone()
+                    .into_iter()
+                    .map(|n| self.rename(n))
+                    .collect();
             }
-            ExprKind::Map(_, list) | ExprKind::Function(list, _) | ExprKind::Quantified(_, list, _) => {
+            ExprKind::Map(_, list)
+            | ExprKind::Function(list, _)
+            | ExprKind::Quantified(_, list, _) => {
                 for b in list {
-                    b.names = b.names.clone().into_iter().map(|n| self.rename(n)).collect();
+                    b.names = b
+                        .names
+                        .clone()
+                        .into_iter()
+                        .map(|n| self.rename(n))
+                        .collect();
                 }
             }
-            ExprKind::Lambda(names, _) => *names = names.clone().into_iter().map(|n| self.rename(n)).collect(),
+            ExprKind::Lambda(names, _) => {
+                *names = names.clone().into_iter().map(|n| self.rename(n)).collect()
+            }
             ExprKind::Let(definitions, _) => {
-                for LetDefinition { bound, parameters, .. } in definitions {
+                for LetDefinition {
+                    bound, parameters, ..
+                } in definitions
+                {
                     *bound = self.rename(*bound);
-                    *parameters = parameters.clone().into_iter().map(|n| self.rename(n)).collect();
+                    *parameters = parameters
+                        .clone()
+                        .into_iter()
+                        .map(|n| self.rename(n))
+                        .collect();
                 }
             }
             ExprKind::Except(_, updates) => {
@@ -160,16 +203,27 @@ impl<'m> AlphaRenamer<'m> {
     ///
     /// Empty `args` mean that `F` is passed on as an argument instead of being called. The result is then a reference
     /// to `to`. If `to` has captured values, the result is instead a `LAMBDA` that calls `to` with those values.
-    fn apply_replacement(&mut self, to: &Replacement, mut args: Vec<Expr>, arity: usize, span: Span) -> ExprKind {
+    fn apply_replacement(
+        &mut self,
+        to: &Replacement,
+        mut args: Vec<Expr>,
+        arity: usize,
+        span: Span,
+    ) -> ExprKind {
         args.iter_mut().for_each(|a| self.rename_in_place(a));
         match to {
             Replacement::Builtin(op) if args.is_empty() => ExprKind::BuiltinRef(op),
             Replacement::Builtin(op) if op.id == Op::And => ExprKind::And(args),
             Replacement::Builtin(op) if op.id == Op::Or => ExprKind::Or(args),
             Replacement::Builtin(op) => ExprKind::Builtin(op, args),
-            Replacement::Operator(id, captured) if args.is_empty() && captured.is_empty() => ExprKind::OperatorRef(*id),
+            Replacement::Operator(id, captured) if args.is_empty() && captured.is_empty() => {
+                ExprKind::OperatorRef(*id)
+            }
             Replacement::Operator(id, captured) => {
-                let mut all: Vec<_> = captured.iter().map(|c| self.model.expr(c.kind.clone(), span)).collect();
+                let mut all: Vec<_> = captured
+                    .iter()
+                    .map(|c| self.model.expr(c.kind.clone(), span))
+                    .collect();
                 if !args.is_empty() {
                     all.extend(args);
                     return ExprKind::Call(*id, all);
@@ -180,9 +234,15 @@ impl<'m> AlphaRenamer<'m> {
                         taken.insert(self.model.bound(b).name);
                     }
                 }
-                let names: Vec<_> =
-                    (1..=arity).map(|n| self.fresh_bound(&format!("item{n}"), &mut taken, span)).collect();
-                all.extend(names.iter().map(|n| self.model.expr(ExprKind::Bound(*n), span)).collect::<Vec<_>>());
+                let names: Vec<_> = (1..=arity)
+                    .map(|n| self.fresh_bound(&format!("item{n}"), &mut taken, span))
+                    .collect();
+                all.extend(
+                    names
+                        .iter()
+                        .map(|n| self.model.expr(ExprKind::Bound(*n), span))
+                        .collect::<Vec<_>>(),
+                );
                 let call = self.model.expr(ExprKind::Call(*id, all), span);
                 ExprKind::Lambda(names, Box::new(call))
             }

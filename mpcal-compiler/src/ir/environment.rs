@@ -59,26 +59,38 @@ pub(crate) struct Environment {
 impl Environment {
     /// Returns the marker that `step` stands for, if any.
     pub(crate) fn marker(&self, step: &Step) -> Option<Marker> {
-        let Step::Await(condition) = step else { return None };
+        let Step::Await(condition) = step else {
+            return None;
+        };
         self.markers.get(&condition.id).copied()
     }
 
     /// Returns `true` if `steps` contain `marker` at any depth.
     pub(crate) fn contains(&self, steps: &[Step], marker: Marker) -> bool {
-        let is_inside = |step: &Step| step.inner().into_iter().any(|inner| self.contains(inner, marker));
-        steps.iter().any(|step| self.marker(step) == Some(marker) || is_inside(step))
+        let is_inside = |step: &Step| {
+            step.inner()
+                .into_iter()
+                .any(|inner| self.contains(inner, marker))
+        };
+        steps
+            .iter()
+            .any(|step| self.marker(step) == Some(marker) || is_inside(step))
     }
 
     /// Removes all markers from `steps`.
     pub(crate) fn strip(&self, steps: &mut Vec<Step>) {
         steps.retain(|step| self.marker(step).is_none());
-        steps.iter_mut().flat_map(Step::inner_mut).for_each(|inner| self.strip(inner));
+        steps
+            .iter_mut()
+            .flat_map(Step::inner_mut)
+            .for_each(|inner| self.strip(inner));
     }
 
     /// Removes the markers from the mapping macros of `normal`, and keeps the original blocks in `marked`.
     pub(crate) fn extract(&mut self, normal: &mut Normal) {
         for (id, body) in (0..).map(MappingMacroId).zip(&mut normal.mapping_macros) {
-            let has = |marker| self.contains(&body.read, marker) || self.contains(&body.write, marker);
+            let has =
+                |marker| self.contains(&body.read, marker) || self.contains(&body.write, marker);
             if has(Marker::Hold) || has(Marker::Fault) {
                 self.marked.insert(id, body.clone());
                 self.strip(&mut body.read);
@@ -90,11 +102,16 @@ impl Environment {
     /// Returns the added global variables.
     #[cfg(feature = "interpret")]
     pub(crate) fn variables(&self) -> impl Iterator<Item = VariableId> + '_ {
-        self.faults_ended.into_iter().chain(self.held.iter().copied())
+        self.faults_ended
+            .into_iter()
+            .chain(self.held.iter().copied())
     }
 
     /// Returns `true` if `arms` are those of an added `either`: the model's own code, and then environment steps.
-    #[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only the interpreter reports branches"))]
+    #[cfg_attr(
+        not(feature = "interpret"),
+        allow(dead_code, reason = "only the interpreter reports branches")
+    )]
     pub(crate) fn is_added(&self, arms: &[Block]) -> bool {
         let last = arms.last().and_then(|arm| arm.steps.last());
         matches!(last, Some(Step::Read { bound, .. }) if self.hold_reads.contains(bound))
@@ -112,6 +129,9 @@ impl Model {
     ) -> Option<Substitute> {
         // Lowering copies variables, and a copy keeps the span of its declaration.
         let resource = mapping.map(|mapping| (self.variable(variable).span, mapping));
-        self.environment.substitutes.get(&(bound, resource)).copied()
+        self.environment
+            .substitutes
+            .get(&(bound, resource))
+            .copied()
     }
 }

@@ -79,19 +79,38 @@ impl Layout {
         kind.hash(&mut hasher);
         let has_dynamic_part = match &kind {
             LayoutKind::Value => true,
-            LayoutKind::Bool | LayoutKind::Int | LayoutKind::Str | LayoutKind::Model | LayoutKind::Constant(_) => false,
+            LayoutKind::Bool
+            | LayoutKind::Int
+            | LayoutKind::Str
+            | LayoutKind::Model
+            | LayoutKind::Constant(_) => false,
             LayoutKind::Opaque(_) => false,
             LayoutKind::Seq(part) | LayoutKind::Set(part) => part.has_dynamic_part,
             LayoutKind::Function(key, value) => key.has_dynamic_part || value.has_dynamic_part,
-            LayoutKind::Tuple(parts) | LayoutKind::OneOf(parts) => parts.iter().any(|part| part.has_dynamic_part),
+            LayoutKind::Tuple(parts) | LayoutKind::OneOf(parts) => {
+                parts.iter().any(|part| part.has_dynamic_part)
+            }
             LayoutKind::Record(fields) => fields.iter().any(|field| field.layout.has_dynamic_part),
         };
-        Self { kind: Rc::new(kind), hash: hasher.finish(), has_dynamic_part, span }
+        Self {
+            kind: Rc::new(kind),
+            hash: hasher.finish(),
+            has_dynamic_part,
+            span,
+        }
     }
 
     /// Returns the union of `parts`, with nested unions flattened.
     pub(crate) fn one_of(parts: impl IntoIterator<Item = Self>) -> Self {
-        Self::new(LayoutKind::OneOf(parts.into_iter().flat_map(|part| part.variants().to_vec()).collect()), None)
+        Self::new(
+            LayoutKind::OneOf(
+                parts
+                    .into_iter()
+                    .flat_map(|part| part.variants().to_vec())
+                    .collect(),
+            ),
+            None,
+        )
     }
 
     /// Returns the variants of a union. Any other layout is its own only variant.
@@ -118,13 +137,17 @@ impl Layout {
     /// Returns `true` if all values are among a fixed set of constants, so that a field of this layout can tell the
     /// variants of a record apart.
     pub(crate) fn is_tag(&self) -> bool {
-        self.variants().iter().all(|variant| matches!(*variant.kind, LayoutKind::Constant(_)))
+        self.variants()
+            .iter()
+            .all(|variant| matches!(*variant.kind, LayoutKind::Constant(_)))
     }
 
     /// Describes the layout briefly. A record shows its field names, and the values of the fields that are constant.
     pub(crate) fn text(&self) -> String {
         let list = |mut parts: Vec<String>, separator: &str| {
-            if let Some(count) = (1..parts.len()).find(|count| parts[..*count].concat().len() > MAX_LIST_BYTES) {
+            if let Some(count) =
+                (1..parts.len()).find(|count| parts[..*count].concat().len() > MAX_LIST_BYTES)
+            {
                 parts.truncate(count);
                 parts.push("...".to_owned());
             }
@@ -142,12 +165,24 @@ impl Layout {
             LayoutKind::Seq(item) => format!("Seq({})", item.text()),
             LayoutKind::Set(element) => format!("Set({})", element.text()),
             LayoutKind::Function(key, value) => format!("({} -> {})", key.text(), value.text()),
-            LayoutKind::Tuple(items) => format!("<<{}>>", list(items.iter().map(Self::text).collect(), ", ")),
+            LayoutKind::Tuple(items) => {
+                format!("<<{}>>", list(items.iter().map(Self::text).collect(), ", "))
+            }
             LayoutKind::OneOf(variants) => list(variants.iter().map(Self::text).collect(), " | "),
             LayoutKind::Record(fields) => {
-                let (tags, others): (Vec<_>, Vec<_>) = fields.iter().partition(|field| field.constant().is_some());
-                let tags = tags.iter().map(|field| format!("{} |-> {}", field.name, field.layout.text()));
-                format!("[{}]", list(tags.chain(others.iter().map(|field| field.name.to_string())).collect(), ", "))
+                let (tags, others): (Vec<_>, Vec<_>) =
+                    fields.iter().partition(|field| field.constant().is_some());
+                let tags = tags
+                    .iter()
+                    .map(|field| format!("{} |-> {}", field.name, field.layout.text()));
+                format!(
+                    "[{}]",
+                    list(
+                        tags.chain(others.iter().map(|field| field.name.to_string()))
+                            .collect(),
+                        ", "
+                    )
+                )
             }
         }
     }

@@ -56,8 +56,14 @@ impl ObservedLocal {
     /// Returns the declaration of the variable in the process's archetype.
     pub(crate) fn variable(self, model: &Model) -> VariableId {
         let archetype = &model.archetypes[model.processes[self.process].archetype.index()];
-        let mut variables = archetype.locals.iter().chain(&archetype.parameters).copied();
-        variables.find(|id| model.variable(*id).name == self.name).expect("the name was resolved")
+        let mut variables = archetype
+            .locals
+            .iter()
+            .chain(&archetype.parameters)
+            .copied();
+        variables
+            .find(|id| model.variable(*id).name == self.name)
+            .expect("the name was resolved")
     }
 
     fn text(self) -> String {

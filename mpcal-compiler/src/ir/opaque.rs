@@ -31,12 +31,18 @@ impl Model {
     /// Returns the opaque type whose set is the constant `id`, if that constant has a `@rust` annotation.
     #[must_use]
     pub fn opaque_type(&self, id: ConstantId) -> Option<&OpaqueType> {
-        self.annotations.opaque.iter().find(|opaque| opaque.constant == id)
+        self.annotations
+            .opaque
+            .iter()
+            .find(|opaque| opaque.constant == id)
     }
 
     /// Returns the opaque type whose set contains the model value `name` in the configuration.
     #[must_use]
     pub fn opaque_type_of_sample(&self, name: Symbol) -> Option<&OpaqueType> {
-        self.annotations.opaque.iter().find(|opaque| opaque.samples.contains(&name))
+        self.annotations
+            .opaque
+            .iter()
+            .find(|opaque| opaque.samples.contains(&name))
     }
 }

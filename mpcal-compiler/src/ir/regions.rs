@@ -51,7 +51,11 @@ impl Regions {
     /// Opens a region inside the current one. It contains the expressions whose ids start at `next_expr`.
     pub(crate) fn enter(&mut self, kind: RegionKind, span: Span, next_expr: u32) {
         self.expressions.resize(next_expr as usize, self.current);
-        self.list.push(Region { kind, span, parent: self.current });
+        self.list.push(Region {
+            kind,
+            span,
+            parent: self.current,
+        });
         self.current = Some(RegionId(self.list.len() as u32 - 1));
     }
 
@@ -65,14 +69,16 @@ impl Regions {
     pub(crate) fn inherit(&mut self, copy: ExprId, original: ExprId) {
         // During name resolution, a copy belongs to the region in which it is made.
         if let (None, Some(region)) = (self.current, self.of_id(original)) {
-            self.expressions.resize(self.expressions.len().max(copy.0 as usize + 1), None);
+            self.expressions
+                .resize(self.expressions.len().max(copy.0 as usize + 1), None);
             self.expressions[copy.0 as usize] = Some(region);
         }
     }
 
     /// Puts the read that binds `bound` into the region of the expression `origin`.
     pub(crate) fn add_read(&mut self, bound: BoundId, origin: ExprId) {
-        self.reads.extend(self.of_id(origin).map(|region| (bound, region)));
+        self.reads
+            .extend(self.of_id(origin).map(|region| (bound, region)));
     }
 
     pub(crate) fn get(&self, id: RegionId) -> &Region {
@@ -103,7 +109,9 @@ impl Regions {
             return self.reads.get(bound).copied();
         }
         if let Step::Either(arms) = step {
-            return self.get(arms.iter().find_map(|arm| self.branch(arm, None))?).parent;
+            return self
+                .get(arms.iter().find_map(|arm| self.branch(arm, None))?)
+                .parent;
         }
         let mut found = None;
         step.each_expr(&mut |e| found = found.or_else(|| self.of_expr(e)));
@@ -124,8 +132,12 @@ impl Regions {
     /// Returns the region of the `either` branch that consists of `steps` and `end`, or `None` if the branch has no
     /// expression.
     pub(crate) fn branch(&self, steps: &[Step], end: Option<&End>) -> Option<RegionId> {
-        let first = steps.iter().find_map(|step| self.of_step(step)).or_else(|| self.of_end(end?))?;
-        self.ancestors(first).find(|id| matches!(self.get(*id).kind, RegionKind::Branch))
+        let first = steps
+            .iter()
+            .find_map(|step| self.of_step(step))
+            .or_else(|| self.of_end(end?))?;
+        self.ancestors(first)
+            .find(|id| matches!(self.get(*id).kind, RegionKind::Branch))
     }
 
     /// Returns the macro calls that contain `id`, outermost first.

@@ -6,7 +6,9 @@ pub(crate) mod overlap;
 use std::collections::BTreeMap;
 
 use super::normal::{Body, End, Normal, Step};
-use super::resolved::{Argument, Expr, ExprKind, MappingMacroId, Model, ProcedureId, Process, Standard, VariableId};
+use super::resolved::{
+    Argument, Expr, ExprKind, MappingMacroId, Model, ProcedureId, Process, Standard, VariableId,
+};
 use super::storage::{Backing, ParameterStorage, ProcessStorage};
 
 /// The arguments of `Requests(Choices, Accepted)`, as they appear in the macro's `read` block.
@@ -21,23 +23,43 @@ pub(crate) struct RequestSets<'m> {
 impl<'m> RequestSets<'m> {
     /// Returns `None` unless `mapping` is an expansion of `Requests`.
     pub(crate) fn of(model: &Model, normal: &'m Normal, mapping: MappingMacroId) -> Option<Self> {
-        model.mapping_macros[mapping.index()].standard.filter(|standard| *standard == Standard::Requests)?;
+        model.mapping_macros[mapping.index()]
+            .standard
+            .filter(|standard| *standard == Standard::Requests)?;
         Self::in_block(&normal.mapping_macros[mapping.index()].read)
     }
 
     pub(crate) fn in_block(read: &'m [Step]) -> Option<Self> {
         Some(Self {
-            request: read.iter().find_map(|step| if let Step::Yield(e) = step { Some(e) } else { None })?,
-            choices: read
-                .iter()
-                .find_map(|step| if let Step::Let { value, .. } = step { Some(value) } else { None })?,
-            test: read.iter().find_map(|step| if let Step::Assert(e) = step { Some(e) } else { None }),
+            request: read.iter().find_map(|step| {
+                if let Step::Yield(e) = step {
+                    Some(e)
+                } else {
+                    None
+                }
+            })?,
+            choices: read.iter().find_map(|step| {
+                if let Step::Let { value, .. } = step {
+                    Some(value)
+                } else {
+                    None
+                }
+            })?,
+            test: read.iter().find_map(|step| {
+                if let Step::Assert(e) = step {
+                    Some(e)
+                } else {
+                    None
+                }
+            }),
         })
     }
 
     /// Returns the declared set of accepted requests, which a generated node enforces.
     pub(crate) fn accepted(&self) -> Option<&'m Expr> {
-        let ExprKind::Builtin(_, operands) = &self.test?.kind else { return None };
+        let ExprKind::Builtin(_, operands) = &self.test?.kind else {
+            return None;
+        };
         operands.last()
     }
 }
@@ -45,7 +67,10 @@ impl<'m> RequestSets<'m> {
 impl<'m> ProcessStorage<'m> {
     /// Returns the parameters that are mapped via `standard`.
     pub(crate) fn mapped_via(&self, standard: Standard) -> Vec<&ParameterStorage<'m>> {
-        self.parameters.iter().filter(|parameter| parameter.backing == Backing::Standard(standard)).collect()
+        self.parameters
+            .iter()
+            .filter(|parameter| parameter.backing == Backing::Standard(standard))
+            .collect()
     }
 }
 
@@ -60,19 +85,28 @@ struct ProcessCode<'m> {
 impl<'m> ProcessCode<'m> {
     fn new(model: &Model, normal: &'m Normal, process: &Process) -> Self {
         let main = &normal.archetypes[process.archetype.index()];
-        let mut code = Self { bodies: BTreeMap::from([(None, main)]), referents: BTreeMap::new() };
+        let mut code = Self {
+            bodies: BTreeMap::from([(None, main)]),
+            referents: BTreeMap::new(),
+        };
 
         let mut pending: Vec<_> = main.sections.iter().collect();
         while let Some(section) = pending.pop() {
             section.block.each(&mut |block| {
-                let End::Call(id, arguments, _) = &block.end else { return };
+                let End::Call(id, arguments, _) = &block.end else {
+                    return;
+                };
                 let body = &normal.procedures[id.index()];
                 if code.bodies.insert(Some(*id), body).is_some() {
                     return;
                 }
 
                 pending.extend(&body.sections);
-                for (parameter, argument) in model.procedures[id.index()].parameters.iter().zip(arguments) {
+                for (parameter, argument) in model.procedures[id.index()]
+                    .parameters
+                    .iter()
+                    .zip(arguments)
+                {
                     if let Argument::Ref(passed, ..) = argument {
                         code.referents.insert(*parameter, code.referent(*passed));
                     }

@@ -10,8 +10,8 @@ mod visit;
 
 pub use mapping::{MappingMacro, Standard};
 pub use properties::{
-    Clause, ClauseBinding, FairAction, FairnessConjunct, Formula, Observation, ObservedName, PropertySet,
-    ResolvedProperty, Role, Specification,
+    Clause, ClauseBinding, FairAction, FairnessConjunct, Formula, Observation, ObservedName,
+    PropertySet, ResolvedProperty, Role, Specification,
 };
 
 use std::collections::HashMap;
@@ -558,7 +558,9 @@ impl Model {
         let definition = &self.operators[id.index()];
         match &definition.body.kind {
             ExprKind::Str(text) if definition.parameters.is_empty() => Some(Tag::Str(*text)),
-            ExprKind::ModelValue(name) if definition.parameters.is_empty() => Some(Tag::Model(*name)),
+            ExprKind::ModelValue(name) if definition.parameters.is_empty() => {
+                Some(Tag::Model(*name))
+            }
             _ => None,
         }
     }
@@ -567,7 +569,9 @@ impl Model {
     #[must_use]
     pub fn constant_tag(&self, id: ConstantId) -> Option<Tag> {
         match &self.constants[id.index()].given {
-            Some(Literal::Model(name)) if self.opaque_type_of_sample(*name).is_none() => Some(Tag::Model(*name)),
+            Some(Literal::Model(name)) if self.opaque_type_of_sample(*name).is_none() => {
+                Some(Tag::Model(*name))
+            }
             _ => None,
         }
     }
@@ -580,7 +584,11 @@ impl Model {
 
     /// Declares a new bound name and returns its id.
     pub fn new_bound(&mut self, name: impl Into<Symbol>, span: Span, arity: usize) -> BoundId {
-        self.bounds.push(Bound { name: name.into(), span, arity });
+        self.bounds.push(Bound {
+            name: name.into(),
+            span,
+            arity,
+        });
         BoundId(self.bounds.len() as u32 - 1)
     }
 
@@ -597,6 +605,10 @@ impl Model {
 
     /// Creates an expression with a fresh id.
     pub fn expr(&mut self, kind: ExprKind, span: Span) -> Expr {
-        Expr { id: self.next_expr(), kind, span }
+        Expr {
+            id: self.next_expr(),
+            kind,
+            span,
+        }
     }
 }

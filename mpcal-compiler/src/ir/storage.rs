@@ -9,7 +9,9 @@ pub(crate) mod uses;
 
 use self::uses::Access;
 use super::normal::Normal;
-use super::resolved::{Argument, Expr, ExprKind, MappingMacroId, Model, Process, Standard, VariableId, VariableKind};
+use super::resolved::{
+    Argument, Expr, ExprKind, MappingMacroId, Model, Process, Standard, VariableId, VariableKind,
+};
 
 /// The guarantee that a link's mailboxes give across a crash.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -29,7 +31,10 @@ impl Delivery {
             Standard::ReliableLink | Standard::BoundedLink => Some(Self::Reliable),
             Standard::LossyLink | Standard::ReorderingLink => Some(Self::Relaxed),
             Standard::DurableLink => Some(Self::Durable),
-            Standard::Broadcast | Standard::LossyBroadcast | Standard::FailureDetector | Standard::Crash => None,
+            Standard::Broadcast
+            | Standard::LossyBroadcast
+            | Standard::FailureDetector
+            | Standard::Crash => None,
             Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => None,
             Standard::Requests | Standard::Replies | Standard::Call => None,
         }
@@ -79,28 +84,47 @@ impl<'m> ProcessStorage<'m> {
         let is_durable = |id: VariableId| model.variable(id).is_durable;
 
         let mut parameters = Vec::new();
-        for ((&parameter, argument), mapping) in
-            archetype.parameters.iter().zip(&process.arguments).zip(&process.mappings)
+        for ((&parameter, argument), mapping) in archetype
+            .parameters
+            .iter()
+            .zip(&process.arguments)
+            .zip(&process.mappings)
         {
-            let VariableKind::Ref(index_count) = model.variable(parameter).kind else { continue };
+            let VariableKind::Ref(index_count) = model.variable(parameter).kind else {
+                continue;
+            };
             let global = match argument {
                 Argument::Ref(global, ..) => Some(*global),
                 Argument::Value(_) => None,
             };
             let backing = match mapping {
-                Some(id) => model.mapping_macros[id.index()].standard.map_or(Backing::Custom, Backing::Standard),
+                Some(id) => model.mapping_macros[id.index()]
+                    .standard
+                    .map_or(Backing::Custom, Backing::Standard),
                 None if global.is_some_and(is_durable) => Backing::Log,
                 None => Backing::Memory,
             };
 
             let accesses = uses::accesses(model, normal, process.archetype, parameter);
-            parameters.push(ParameterStorage { parameter, global, index_count, mapping: *mapping, backing, accesses });
+            parameters.push(ParameterStorage {
+                parameter,
+                global,
+                index_count,
+                mapping: *mapping,
+                backing,
+                accesses,
+            });
         }
 
         Self {
             process,
             is_durable: archetype.is_durable,
-            durable_locals: archetype.locals.iter().copied().filter(|local| is_durable(*local)).collect(),
+            durable_locals: archetype
+                .locals
+                .iter()
+                .copied()
+                .filter(|local| is_durable(*local))
+                .collect(),
             fixed: uses::fixed_variables(model, normal, process.archetype),
             parameters,
         }
@@ -108,8 +132,13 @@ impl<'m> ProcessStorage<'m> {
 
     /// Returns the storage of each process declaration that instantiates an archetype.
     pub(crate) fn of_instances(model: &'m Model, normal: &'m Normal) -> Vec<Self> {
-        let instances = model.processes.iter().filter(|process| model.is_instance(process));
-        instances.map(|process| Self::new(model, normal, process)).collect()
+        let instances = model
+            .processes
+            .iter()
+            .filter(|process| model.is_instance(process));
+        instances
+            .map(|process| Self::new(model, normal, process))
+            .collect()
     }
 
     /// Returns `true` if a crash resets `variable`, which is a local variable or a parameter with an expression as its
@@ -119,14 +148,18 @@ impl<'m> ProcessStorage<'m> {
             None => !self.is_durable && !self.durable_locals.contains(&variable),
             Some(Backing::Memory | Backing::Standard(Standard::Lease)) => true,
             Some(Backing::Standard(Standard::Call)) => !self.recovers(),
-            Some(Backing::Standard(standard)) => Delivery::of(standard).is_some_and(|own| own != Delivery::Durable),
+            Some(Backing::Standard(standard)) => {
+                Delivery::of(standard).is_some_and(|own| own != Delivery::Durable)
+            }
             Some(Backing::Log | Backing::Custom) => false,
         }
     }
 
     /// Returns the storage behind `parameter`, or `None` if that is not a `ref` parameter of the process.
     pub(crate) fn parameter(&self, parameter: VariableId) -> Option<&ParameterStorage<'m>> {
-        self.parameters.iter().find(|known| known.parameter == parameter)
+        self.parameters
+            .iter()
+            .find(|known| known.parameter == parameter)
     }
 
     /// Returns `true` if the process is written to recover from a crash: it has durable state, a durable link or a
@@ -135,9 +168,14 @@ impl<'m> ProcessStorage<'m> {
     /// Such a process logs its calls, because its state may say after a crash that it still has a result to read.
     pub(crate) fn recovers(&self) -> bool {
         let implies_recovery = |parameter: &ParameterStorage<'_>| {
-            matches!(parameter.backing, Backing::Log | Backing::Standard(Standard::DurableLink | Standard::Crash))
+            matches!(
+                parameter.backing,
+                Backing::Log | Backing::Standard(Standard::DurableLink | Standard::Crash)
+            )
         };
-        self.is_durable || !self.durable_locals.is_empty() || self.parameters.iter().any(implies_recovery)
+        self.is_durable
+            || !self.durable_locals.is_empty()
+            || self.parameters.iter().any(implies_recovery)
     }
 }
 
@@ -158,10 +196,14 @@ impl<'m> ParameterStorage<'m> {
         }
 
         let is_self = |e: &Expr| matches!(e.kind, ExprKind::SelfId);
-        let is_own =
-            |e: &Expr| is_self(e) || matches!(&e.kind, ExprKind::Tuple(parts) if parts.first().is_some_and(is_self));
+        let is_own = |e: &Expr| {
+            is_self(e)
+                || matches!(&e.kind, ExprKind::Tuple(parts) if parts.first().is_some_and(is_self))
+        };
         let reads = self.accesses.iter().filter(|access| !access.is_write);
-        let foreign = reads.filter_map(|access| access.indices.first().copied()).filter(|index| !is_own(index));
+        let foreign = reads
+            .filter_map(|access| access.indices.first().copied())
+            .filter(|index| !is_own(index));
         foreign.min_by_key(|index| uses::is_fixed(index, fixed))
     }
 
@@ -174,9 +216,16 @@ impl<'m> ParameterStorage<'m> {
         if self.index_count == 0 {
             return None;
         }
-        let length = if matches!(self.backing, Backing::Standard(_)) { self.index_count } else { 1 };
+        let length = if matches!(self.backing, Backing::Standard(_)) {
+            self.index_count
+        } else {
+            1
+        };
 
-        let local = self.accesses.iter().filter(|access| !access.is_write || self.delivery().is_none());
+        let local = self
+            .accesses
+            .iter()
+            .filter(|access| !access.is_write || self.delivery().is_none());
         local
             .map(|access| access.indices.get(..length))
             .map(|key| key.filter(|key| key.iter().all(|index| uses::is_fixed(index, fixed))))

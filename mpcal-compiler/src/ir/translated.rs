@@ -28,7 +28,10 @@ impl TranslatedNames {
     /// Returns each label as a pair of its name in the model and its name in the PlusCal translation. A label of the
     /// model occurs in several pairs if the translation copies the code that contains it.
     pub(crate) fn all_labels(&self) -> impl Iterator<Item = (&Symbol, &Symbol)> {
-        self.labels.iter().chain(self.copies.iter().map(|copy| &copy.labels)).flatten()
+        self.labels
+            .iter()
+            .chain(self.copies.iter().map(|copy| &copy.labels))
+            .flatten()
     }
 }
 

@@ -51,7 +51,10 @@ impl Record {
     /// Returns the fields that the Rust enum variant for `shape` stores. The discriminant field is left out if the
     /// variant itself determines that field's value.
     pub fn stored_fields<'r>(&'r self, shape: &'r Shape) -> impl Iterator<Item = &'r Symbol> {
-        shape.fields.iter().filter(|f| shape.tag.is_none() || self.tag.as_ref() != Some(f))
+        shape
+            .fields
+            .iter()
+            .filter(|f| shape.tag.is_none() || self.tag.as_ref() != Some(f))
     }
 
     /// Returns `true` if at least one variant of this record type has `field`.
@@ -89,7 +92,9 @@ impl Type {
     /// Returns `true` if any two values of this type can be compared. TLC cannot compare values of different kinds.
     #[must_use]
     pub fn is_comparable(&self, records: &[Record]) -> bool {
-        !self.any(records, MAX_DEPTH, &|t| matches!(t, Type::Value | Type::Kinds(..)))
+        !self.any(records, MAX_DEPTH, &|t| {
+            matches!(t, Type::Value | Type::Kinds(..))
+        })
     }
 
     /// Returns `true` if `f` holds for this type or any type inside it, descending into at most `depth` nested records.
@@ -97,12 +102,20 @@ impl Type {
         let within = |t: &Type| t.any(records, depth, f);
         f(self)
             || match self {
-                Type::Bool | Type::Int | Type::Str | Type::Atom | Type::Enum(_) | Type::Value => false,
+                Type::Bool | Type::Int | Type::Str | Type::Atom | Type::Enum(_) | Type::Value => {
+                    false
+                }
                 Type::Opaque(_) => false,
                 Type::Set(t) | Type::Seq(t) | Type::Optional(_, t) => within(t),
                 Type::Tuple(items) | Type::Kinds(_, items) => items.iter().any(within),
                 Type::Function(k, v) => within(k) || within(v),
-                Type::Record(id) => depth > 0 && records[*id].fields.values().any(|t| t.any(records, depth - 1, f)),
+                Type::Record(id) => {
+                    depth > 0
+                        && records[*id]
+                            .fields
+                            .values()
+                            .any(|t| t.any(records, depth - 1, f))
+                }
             }
     }
 
@@ -111,7 +124,10 @@ impl Type {
     #[must_use]
     pub fn find_same_kind<'t>(kinds: &'t [Type], other: &Type) -> Option<(usize, &'t Type)> {
         let rank = other.rank()?;
-        kinds.iter().enumerate().find(|(_, t)| t.rank() == Some(rank))
+        kinds
+            .iter()
+            .enumerate()
+            .find(|(_, t)| t.rank() == Some(rank))
     }
 
     /// Returns `true` if all values of this type are in the same category, for example all integers or all sets.

@@ -15,8 +15,18 @@ use crate::middle::infer::check_annotation;
 
 /// The tokens that may stand between a `@type` comment and the name that it annotates, such as `VARIABLE` in
 /// `(* @type: Int; *) VARIABLE x`.
-const DECLARATION_PREFIXES: &[&str] =
-    &["VARIABLE", "VARIABLES", "CONSTANT", "CONSTANTS", "LOCAL", "RECURSIVE", "variable", "variables", "ref", ","];
+const DECLARATION_PREFIXES: &[&str] = &[
+    "VARIABLE",
+    "VARIABLES",
+    "CONSTANT",
+    "CONSTANTS",
+    "LOCAL",
+    "RECURSIVE",
+    "variable",
+    "variables",
+    "ref",
+    ",",
+];
 
 /// The marker that starts a type annotation.
 const WORD: &str = "@type:";
@@ -24,20 +34,33 @@ const WORD: &str = "@type:";
 /// Collects the type aliases and the annotations of all declarations in `model`.
 ///
 /// Reports annotations that are malformed or precede no declaration. `block` is the span of the MPCal block.
-pub(crate) fn find(sources: &Sources, model: &Model, block: Span, out: &mut Diagnostics) -> Annotations {
-    let mut annotations = Annotations { opaque: opaque::find(sources, model, out), ..Annotations::default() };
+pub(crate) fn find(
+    sources: &Sources,
+    model: &Model,
+    block: Span,
+    out: &mut Diagnostics,
+) -> Annotations {
+    let mut annotations = Annotations {
+        opaque: opaque::find(sources, model, out),
+        ..Annotations::default()
+    };
     for file in sources.files() {
         collect_aliases(file, &mut annotations, out);
     }
     let mut attached = HashSet::new();
     let constants = model.constants.iter().map(|c| c.span);
     let operators = model.operators.iter().map(|o| o.span);
-    let mut spans: Vec<Span> = constants.chain(operators).chain(model.variables.iter().map(|v| v.span)).collect();
+    let mut spans: Vec<Span> = constants
+        .chain(operators)
+        .chain(model.variables.iter().map(|v| v.span))
+        .collect();
     spans.sort();
     spans.dedup();
     for span in spans {
         let file = sources.file(span);
-        let Some((text, at)) = annotation_above(&file.text[..file.range(span).start], WORD) else { continue };
+        let Some((text, at)) = annotation_above(&file.text[..file.range(span).start], WORD) else {
+            continue;
+        };
         attached.insert(file.span(at..at + WORD.len()));
         match check_annotation(&text, &annotations.aliases) {
             Ok(()) => {
@@ -68,12 +91,21 @@ fn find_markers(file: &Source, block: Span) -> Vec<(Span, bool)> {
     let mut found = Vec::new();
     for (at, _) in file.text.match_indices(WORD) {
         let line = file.text[..at].rsplit('\n').next().unwrap_or_default();
-        let (by_line, by_block) = (line.trim_end().ends_with("\\*"), line.trim_end().ends_with("(*"));
+        let (by_line, by_block) = (
+            line.trim_end().ends_with("\\*"),
+            line.trim_end().ends_with("(*"),
+        );
         if by_line || by_block {
             let rest = &file.text[at..];
-            let rest =
-                if by_line { skip_line_comments(rest) } else { rest.split_once("*)").map_or("", |(_, rest)| rest) };
-            found.push((file.span(at..at + WORD.len()), starts_with_declaration(rest, inside.contains(&at))));
+            let rest = if by_line {
+                skip_line_comments(rest)
+            } else {
+                rest.split_once("*)").map_or("", |(_, rest)| rest)
+            };
+            found.push((
+                file.span(at..at + WORD.len()),
+                starts_with_declaration(rest, inside.contains(&at)),
+            ));
         }
     }
     found
@@ -95,7 +127,10 @@ fn skip_line_comments(mut text: &str) -> &str {
 fn starts_with_declaration(text: &str, in_block: bool) -> bool {
     let mut rest = text.trim_start();
     let mut keyword = false;
-    while let Some(shorter) = DECLARATION_PREFIXES.iter().find_map(|w| rest.strip_prefix(w)) {
+    while let Some(shorter) = DECLARATION_PREFIXES
+        .iter()
+        .find_map(|w| rest.strip_prefix(w))
+    {
         rest = shorter.trim_start();
         keyword = true;
     }
@@ -139,7 +174,10 @@ fn collect_aliases(file: &Source, found: &mut Annotations, out: &mut Diagnostics
                     Err(problem) => out.push(malformed(span, &problem)),
                 }
             }
-            None => out.push(malformed(span, "expected an alias of the form `name = type`")),
+            None => out.push(malformed(
+                span,
+                "expected an alias of the form `name = type`",
+            )),
         }
     }
 }
@@ -149,30 +187,44 @@ fn collect_aliases(file: &Source, found: &mut Annotations, out: &mut Diagnostics
 /// Returns the text from the marker `word` to the next `;`, and the byte offset of the marker.
 fn annotation_above(before: &str, word: &str) -> Option<(String, usize)> {
     let mut rest = before.trim_end();
-    while let Some(shorter) = DECLARATION_PREFIXES.iter().find_map(|w| rest.strip_suffix(w)) {
+    while let Some(shorter) = DECLARATION_PREFIXES
+        .iter()
+        .find_map(|w| rest.strip_suffix(w))
+    {
         rest = shorter.trim_end();
     }
     let start = if let Some(inside) = rest.strip_suffix("*)") {
         let start = inside.rfind("(*")? + 2;
         let comment = &inside[start..];
         // The block is itself a TLA+ comment, but its annotations apply to the declarations inside it.
-        if ["--mpcal", "--algorithm", "--fair"].iter().any(|word| comment.contains(word)) {
+        if ["--mpcal", "--algorithm", "--fair"]
+            .iter()
+            .any(|word| comment.contains(word))
+        {
             return None;
         }
         start
     } else {
-        let lines = rest.split_inclusive('\n').rev().take_while(|l| l.trim_start().starts_with("\\*"));
+        let lines = rest
+            .split_inclusive('\n')
+            .rev()
+            .take_while(|l| l.trim_start().starts_with("\\*"));
         rest.len() - lines.map(str::len).sum::<usize>()
     };
     let at = start + rest[start..].find(word)?;
     let text = &rest[at + word.len()..];
     let text = text.strip_suffix("*)").unwrap_or(text);
-    Some((strip_comment_markers(text.split(';').next().unwrap_or(text)), at))
+    Some((
+        strip_comment_markers(text.split(';').next().unwrap_or(text)),
+        at,
+    ))
 }
 
 /// Joins the lines of a comment into one, removing the `\*` that starts each line.
 fn strip_comment_markers(text: &str) -> String {
-    let lines = text.lines().map(|l| l.trim().trim_start_matches("\\*").trim());
+    let lines = text
+        .lines()
+        .map(|l| l.trim().trim_start_matches("\\*").trim());
     lines.collect::<Vec<_>>().join(" ").trim().to_owned()
 }
 
@@ -183,27 +235,46 @@ mod tests {
     #[test]
     fn finds_annotation_in_preceding_comment() {
         let type_above = |text: &str| annotation_above(text, "@type:").map(|(text, _)| text);
-        assert_eq!(type_above("\\* @type: Int;\nVARIABLE ").as_deref(), Some("Int"));
-        assert_eq!(type_above("x = 1,\n  \\* @type: Int\n  \\*   -> Str;\n  ").as_deref(), Some("Int -> Str"));
-        assert_eq!(type_above("(* @type: Set(Int); *)\nCONSTANTS ").as_deref(), Some("Set(Int)"));
+        assert_eq!(
+            type_above("\\* @type: Int;\nVARIABLE ").as_deref(),
+            Some("Int")
+        );
+        assert_eq!(
+            type_above("x = 1,\n  \\* @type: Int\n  \\*   -> Str;\n  ").as_deref(),
+            Some("Int -> Str")
+        );
+        assert_eq!(
+            type_above("(* @type: Set(Int); *)\nCONSTANTS ").as_deref(),
+            Some("Set(Int)")
+        );
         assert_eq!(type_above("\\* @type: Int;\nx = 1,\n").as_deref(), None);
-        assert_eq!(type_above("(*\n--mpcal A {\n \\* @type: Int;\n variable x;\n}\n*)\n").as_deref(), None);
-        assert_eq!(annotation_above("\\* What it is.\n\\* @type: Int;\n", "@type:"), Some(("Int".to_owned(), 18)));
+        assert_eq!(
+            type_above("(*\n--mpcal A {\n \\* @type: Int;\n variable x;\n}\n*)\n").as_deref(),
+            None
+        );
+        assert_eq!(
+            annotation_above("\\* What it is.\n\\* @type: Int;\n", "@type:"),
+            Some(("Int".to_owned(), 18))
+        );
     }
 
     #[test]
     fn recognizes_declarations_from_text_alone() {
         assert!(
-            starts_with_declaration("VARIABLES\n  x, y\n", false) && starts_with_declaration("Op(a, b) == a\n", true)
+            starts_with_declaration("VARIABLES\n  x, y\n", false)
+                && starts_with_declaration("Op(a, b) == a\n", true)
         );
         assert!(
-            starts_with_declaration("f[x \\in S] == x\n", true) && starts_with_declaration("RECURSIVE Op(_)\n", false)
+            starts_with_declaration("f[x \\in S] == x\n", true)
+                && starts_with_declaration("RECURSIVE Op(_)\n", false)
         );
         assert!(
             !starts_with_declaration("x := 1;", true)
                 && !starts_with_declaration("archetype A() {", true)
                 && !starts_with_declaration("l: skip;", true)
         );
-        assert!(!starts_with_declaration("====", false) && !starts_with_declaration("x = 1)", true));
+        assert!(
+            !starts_with_declaration("====", false) && !starts_with_declaration("x = 1)", true)
+        );
     }
 }

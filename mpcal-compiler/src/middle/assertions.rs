@@ -18,8 +18,8 @@ use crate::ir::alpha_rename::free::{free_names, FreeName};
 use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::normal::{End, Jump, Step};
 use crate::ir::resolved::{
-    Binding, BoundId, Clause, ClauseBinding, Definition, Expr, ExprKind, Formula, Initial, LetDefinition, Model,
-    Observation, OperatorId, VariableId, VariableKind,
+    Binding, BoundId, Clause, ClauseBinding, Definition, Expr, ExprKind, Formula, Initial,
+    LetDefinition, Model, Observation, OperatorId, VariableId, VariableKind,
 };
 use crate::ir::translated::TranslatedNames;
 use crate::ir::trees::CheckableModel;
@@ -30,16 +30,36 @@ use crate::syntax::ast::Quantifier;
 /// Reports an error for a property that is not an invariant, or that no single process can evaluate from its own
 /// variables. `at` is the fallback location for these errors.
 pub(crate) fn insert(checkable: &mut CheckableModel, at: Span, out: &mut Diagnostics) {
-    let CheckableModel { model, normal, names } = checkable;
-    let Some(properties) = model.questions.take() else { return };
-    let (observed, own): (HashMap<_, _>, _) = (properties.observed.iter().copied().collect(), properties.own.index());
+    let CheckableModel {
+        model,
+        normal,
+        names,
+    } = checkable;
+    let Some(properties) = model.questions.take() else {
+        return;
+    };
+    let (observed, own): (HashMap<_, _>, _) = (
+        properties.observed.iter().copied().collect(),
+        properties.own.index(),
+    );
     let stateful = stateful_operators(model, &observed);
-    let mut builder = AssertionBuilder { stateful, model, observed: &observed, used_names: HashSet::new() };
+    let mut builder = AssertionBuilder {
+        stateful,
+        model,
+        observed: &observed,
+        used_names: HashSet::new(),
+    };
     let mut found = Vec::new();
     for property in properties.all {
         for clause in property.clauses {
-            let span = clause.formula.clone().exprs_mut().first().map_or(at, |e| e.span);
-            if !matches!(&clause.formula, Formula::Initially(p) if !p.any(&mut |e| e.kind.is_temporal())) {
+            let span = clause
+                .formula
+                .clone()
+                .exprs_mut()
+                .first()
+                .map_or(at, |e| e.span);
+            if !matches!(&clause.formula, Formula::Initially(p) if !p.any(&mut |e| e.kind.is_temporal()))
+            {
                 let message = format!("`{}` is not an invariant", property.name);
                 out.push(
                     Diagnostic::error("configuration", span, message)
@@ -54,7 +74,10 @@ pub(crate) fn insert(checkable: &mut CheckableModel, at: Span, out: &mut Diagnos
         }
     }
     // These operators have been inlined into the assertions, so replace their definitions with `TRUE`.
-    for operator in std::mem::take(&mut builder.stateful).into_iter().filter(|n| *n >= own) {
+    for operator in std::mem::take(&mut builder.stateful)
+        .into_iter()
+        .filter(|n| *n >= own)
+    {
         let definition = &mut model.operators[operator];
         (definition.parameters, definition.body.kind) = (Vec::new(), ExprKind::Bool(true));
     }
@@ -86,9 +109,15 @@ pub(crate) fn insert(checkable: &mut CheckableModel, at: Span, out: &mut Diagnos
 }
 
 fn not_local_error(name: Symbol, span: Span) -> Diagnostic {
-    Diagnostic::error("configuration", span, format!("no single process can check the invariant `{name}`"))
-        .because("a process can read only its own variables, such as `x[p]` in `\\A p \\in Processes : …`")
-        .help("use `mpcal-build trace check` to check system-wide invariants against the step logs")
+    Diagnostic::error(
+        "configuration",
+        span,
+        format!("no single process can check the invariant `{name}`"),
+    )
+    .because(
+        "a process can read only its own variables, such as `x[p]` in `\\A p \\in Processes : …`",
+    )
+    .help("use `mpcal-build trace check` to check system-wide invariants against the step logs")
 }
 
 /// An invariant that one process can check at run time, because it reads only that process's own state. It is compiled
@@ -117,17 +146,25 @@ impl Assertion {
     /// then `None`.
     fn step_before(&self, end: &End, names: &TranslatedNames, model: &mut Model) -> Option<Step> {
         let label = match end {
-            End::Goto(Jump::Label(label)) => Some(*names.labels[self.process].get(label).unwrap_or(label)),
+            End::Goto(Jump::Label(label)) => {
+                Some(*names.labels[self.process].get(label).unwrap_or(label))
+            }
             End::Goto(Jump::Done) => Some("Done".into()),
             End::Goto(Jump::Error) => Some("Error".into()),
             _ => None,
         };
         let mut arguments = Vec::new();
         for argument in &self.arguments {
-            let kind = if *argument == FreeName::MappedValue { ExprKind::Str(label?) } else { argument.kind() };
+            let kind = if *argument == FreeName::MappedValue {
+                ExprKind::Str(label?)
+            } else {
+                argument.kind()
+            };
             arguments.push(model.expr(kind, self.span));
         }
-        Some(Step::Assert(model.expr(ExprKind::Call(self.operator, arguments), self.span)))
+        Some(Step::Assert(
+            model.expr(ExprKind::Call(self.operator, arguments), self.span),
+        ))
     }
 }
 
@@ -153,12 +190,23 @@ impl AssertionBuilder<'_> {
     /// Builds a runtime assertion for `clause`, one conjunct of the invariant `name`. The assertion belongs to the
     /// first process that can evaluate the conjunct from its own variables. Returns `None` if there is no such process.
     fn assertion(&mut self, name: Symbol, clause: &Clause) -> Option<Assertion> {
-        let Formula::Initially(holds) = &clause.formula else { return None };
+        let Formula::Initially(holds) = &clause.formula else {
+            return None;
+        };
         let (mut aliases, mut given) = (HashMap::new(), Vec::new());
         for one in &clause.given {
             match one {
-                ClauseBinding::Is(name, Expr { kind: ExprKind::Bound(of), .. }) => {
-                    aliases.insert(FreeName::Bound(*name), *aliases.get(&FreeName::Bound(*of)).unwrap_or(of));
+                ClauseBinding::Is(
+                    name,
+                    Expr {
+                        kind: ExprKind::Bound(of),
+                        ..
+                    },
+                ) => {
+                    aliases.insert(
+                        FreeName::Bound(*name),
+                        *aliases.get(&FreeName::Bound(*of)).unwrap_or(of),
+                    );
                 }
                 other => given.push(other.clone()),
             }
@@ -166,7 +214,11 @@ impl AssertionBuilder<'_> {
         for process in 0..self.model.processes.len() {
             for (binder, given) in self.candidate_binders(process, &given) {
                 let mut holds = self.quantified(given, holds.clone());
-                holds = AlphaRenamer { substitutions: aliases.clone(), ..AlphaRenamer::new(self.model) }.copy(&holds);
+                holds = AlphaRenamer {
+                    substitutions: aliases.clone(),
+                    ..AlphaRenamer::new(self.model)
+                }
+                .copy(&holds);
                 self.inline_stateful(&mut holds)?;
                 if self.is_local(process, &binder, &holds) {
                     return Some(self.build(name, process, binder, holds));
@@ -184,24 +236,43 @@ impl AssertionBuilder<'_> {
     ///
     /// If the declaration `process` has a single process rather than a set, no such name is needed. The only candidate
     /// is then `None`.
-    fn candidate_binders(&self, process: usize, given: &[ClauseBinding]) -> Vec<(ProcessBinder, Vec<ClauseBinding>)> {
+    fn candidate_binders(
+        &self,
+        process: usize,
+        given: &[ClauseBinding],
+    ) -> Vec<(ProcessBinder, Vec<ClauseBinding>)> {
         if !matches!(self.model.processes[process].selves, Initial::Element(_)) {
             return vec![(None, given.to_vec())];
         }
         let mut candidates = Vec::new();
         for (at, one) in given.iter().enumerate() {
-            let ClauseBinding::Each(Binding { names, tuple: false, set }) = one else { continue };
+            let ClauseBinding::Each(Binding {
+                names,
+                tuple: false,
+                set,
+            }) = one
+            else {
+                continue;
+            };
             let is_bound = |e: &Expr| matches!(e.kind, ExprKind::Bound(_));
             if self.reads_state(set) || set.any(&mut |e| is_bound(e)) {
                 continue;
             }
             for name in names {
                 let mut remaining = given.to_vec();
-                let others: Vec<_> = names.iter().copied().filter(|other| other != name).collect();
+                let others: Vec<_> = names
+                    .iter()
+                    .copied()
+                    .filter(|other| other != name)
+                    .collect();
                 if others.is_empty() {
                     remaining.remove(at);
                 } else {
-                    remaining[at] = ClauseBinding::Each(Binding { names: others, tuple: false, set: set.clone() });
+                    remaining[at] = ClauseBinding::Each(Binding {
+                        names: others,
+                        tuple: false,
+                        set: set.clone(),
+                    });
                 }
                 candidates.push((Some((*name, (**set).clone())), remaining));
             }
@@ -216,10 +287,17 @@ impl AssertionBuilder<'_> {
         for given in given.into_iter().rev() {
             let inner = Box::new(holds);
             let kind = match given {
-                ClauseBinding::Each(binding) => ExprKind::Quantified(Quantifier::ForAll, vec![binding], inner),
-                ClauseBinding::Is(bound, body) => {
-                    ExprKind::Let(vec![LetDefinition { bound, parameters: Vec::new(), body }], inner)
+                ClauseBinding::Each(binding) => {
+                    ExprKind::Quantified(Quantifier::ForAll, vec![binding], inner)
                 }
+                ClauseBinding::Is(bound, body) => ExprKind::Let(
+                    vec![LetDefinition {
+                        bound,
+                        parameters: Vec::new(),
+                        body,
+                    }],
+                    inner,
+                ),
             };
             holds = self.model.expr(kind, span);
         }
@@ -234,8 +312,16 @@ impl AssertionBuilder<'_> {
             if !self.stateful.contains(&id.index()) {
                 break;
             }
-            let (definition, arguments) = (self.model.operators[id.index()].clone(), std::mem::take(arguments));
-            if definition.recursive || definition.parameters.iter().any(|p| self.model.bound(*p).arity > 0) {
+            let (definition, arguments) = (
+                self.model.operators[id.index()].clone(),
+                std::mem::take(arguments),
+            );
+            if definition.recursive
+                || definition
+                    .parameters
+                    .iter()
+                    .any(|p| self.model.bound(*p).arity > 0)
+            {
                 return None;
             }
             let mut fresh = AlphaRenamer::new(self.model);
@@ -245,17 +331,29 @@ impl AssertionBuilder<'_> {
                     ExprKind::Bound(name) => name,
                     _ => {
                         let bound = fresh.rename(*parameter);
-                        values.push(LetDefinition { bound, parameters: Vec::new(), body });
+                        values.push(LetDefinition {
+                            bound,
+                            parameters: Vec::new(),
+                            body,
+                        });
                         bound
                     }
                 };
-                fresh.substitutions.insert(FreeName::Bound(*parameter), bound);
+                fresh
+                    .substitutions
+                    .insert(FreeName::Bound(*parameter), bound);
             }
             let body = fresh.copy(&definition.body);
-            e.kind = if values.is_empty() { body.kind } else { ExprKind::Let(values, Box::new(body)) };
+            e.kind = if values.is_empty() {
+                body.kind
+            } else {
+                ExprKind::Let(values, Box::new(body))
+            };
         }
         let mut is_possible = Some(());
-        e.each_child_mut(&mut |child| is_possible = is_possible.and_then(|()| self.inline_stateful(child)));
+        e.each_child_mut(&mut |child| {
+            is_possible = is_possible.and_then(|()| self.inline_stateful(child))
+        });
         is_possible
     }
 
@@ -271,7 +369,9 @@ impl AssertionBuilder<'_> {
     ///    name `binder` ranges over the identifiers of `process`.
     fn is_local(&self, process: usize, binder: &ProcessBinder, holds: &Expr) -> bool {
         let name = binder.as_ref().map(|(name, _)| *name);
-        let mut applies = binder.as_ref().is_some_and(|(_, set)| self.is_identifier_set(process, set));
+        let mut applies = binder
+            .as_ref()
+            .is_some_and(|(_, set)| self.is_identifier_set(process, set));
         let reads_locally = self.all_accesses(holds, name, &mut |meaning| {
             let is_own = matches!(meaning, Observation::OfProcess(n, _) if n == process);
             applies |= is_own;
@@ -284,7 +384,12 @@ impl AssertionBuilder<'_> {
     ///
     /// `name` is the quantified name that stands for that process, so each read must have the form `x[name]`. If `name`
     /// is `None`, each read must be a plain `x`. In addition, the callback `accept` must approve each variable `x`.
-    fn all_accesses(&self, e: &Expr, name: Option<BoundId>, accept: &mut dyn FnMut(Observation) -> bool) -> bool {
+    fn all_accesses(
+        &self,
+        e: &Expr,
+        name: Option<BoundId>,
+        accept: &mut dyn FnMut(Observation) -> bool,
+    ) -> bool {
         match self.local_access(e, name) {
             Some(meaning) => accept(meaning),
             None if matches!(e.kind, ExprKind::Variable(_)) => false,
@@ -303,7 +408,9 @@ impl AssertionBuilder<'_> {
     fn local_access(&self, e: &Expr, name: Option<BoundId>) -> Option<Observation> {
         let of = match (name, &e.kind) {
             (None, _) => e,
-            (Some(name), ExprKind::Index(of, index)) if matches!(index.kind, ExprKind::Bound(b) if b == name) => of,
+            (Some(name), ExprKind::Index(of, index)) if matches!(index.kind, ExprKind::Bound(b) if b == name) => {
+                of
+            }
             _ => return None,
         };
         match of.kind {
@@ -315,7 +422,9 @@ impl AssertionBuilder<'_> {
     /// Returns `true` if the process declaration with index `process` has the form `process (p \in S)`, and `set` names
     /// the same constant or operator as `S`.
     fn is_identifier_set(&self, process: usize, set: &Expr) -> bool {
-        let Initial::Element(all) = &self.model.processes[process].selves else { return false };
+        let Initial::Element(all) = &self.model.processes[process].selves else {
+            return false;
+        };
         match (&all.kind, &set.kind) {
             (ExprKind::Constant(a), ExprKind::Constant(b)) => a == b,
             (ExprKind::Call(a, none), ExprKind::Call(b, _)) => a == b && none.is_empty(),
@@ -329,7 +438,13 @@ impl AssertionBuilder<'_> {
     /// Every process that runs the same archetype calls the operator, but the invariant may not apply to all of them.
     /// The operator is therefore `TRUE` in processes of other declarations, and in processes outside the set that the
     /// invariant quantifies over (`binder`).
-    fn build(&mut self, name: Symbol, process: usize, binder: ProcessBinder, mut holds: Expr) -> Assertion {
+    fn build(
+        &mut self,
+        name: Symbol,
+        process: usize,
+        binder: ProcessBinder,
+        mut holds: Expr,
+    ) -> Assertion {
         let (span, mut variables, mut reads_pc) = (holds.span, HashSet::new(), false);
         let self_name = binder.as_ref().map(|(name, _)| *name);
         replace(&mut holds, &mut |e| match self.local_access(e, self_name) {
@@ -341,22 +456,40 @@ impl AssertionBuilder<'_> {
                 reads_pc = true;
                 Some(ExprKind::MappedValue)
             }
-            None => matches!(e.kind, ExprKind::Bound(b) if Some(b) == self_name).then_some(ExprKind::SelfId),
+            None => matches!(e.kind, ExprKind::Bound(b) if Some(b) == self_name)
+                .then_some(ExprKind::SelfId),
         });
         let own = &self.model.processes[process];
-        let is_shared = self.model.processes.iter().filter(|other| other.archetype == own.archetype).count() > 1;
+        let is_shared = self
+            .model
+            .processes
+            .iter()
+            .filter(|other| other.archetype == own.archetype)
+            .count()
+            > 1;
         let mut conditions = Vec::new();
         match own.selves.clone() {
             Initial::Element(all) if is_shared => conditions.push((Op::In, all)),
             Initial::Value(id) if is_shared => conditions.push((Op::Equal, id)),
             _ => {}
         }
-        conditions
-            .extend(binder.filter(|(_, set)| !self.is_identifier_set(process, set)).map(|(_, set)| (Op::In, set)));
+        conditions.extend(
+            binder
+                .filter(|(_, set)| !self.is_identifier_set(process, set))
+                .map(|(_, set)| (Op::In, set)),
+        );
         for (op, other) in conditions {
-            let (itself, other) = (self.model.expr(ExprKind::SelfId, span), AlphaRenamer::new(self.model).copy(&other));
-            let is_one = self.model.expr(ExprKind::Builtin(op.row(), vec![itself, other]), span);
-            holds = self.model.expr(ExprKind::Builtin(Op::Implies.row(), vec![is_one, holds]), span);
+            let (itself, other) = (
+                self.model.expr(ExprKind::SelfId, span),
+                AlphaRenamer::new(self.model).copy(&other),
+            );
+            let is_one = self
+                .model
+                .expr(ExprKind::Builtin(op.row(), vec![itself, other]), span);
+            holds = self.model.expr(
+                ExprKind::Builtin(Op::Implies.row(), vec![is_one, holds]),
+                span,
+            );
         }
         let arguments = free_names(&holds, &HashSet::new());
         let mut fresh = AlphaRenamer::new(self.model);
@@ -368,7 +501,13 @@ impl AssertionBuilder<'_> {
         let name = if self.used_names.insert(name) {
             name
         } else {
-            fresh_name(&name, |name| self.model.operators.iter().all(|known| *known.name != *name)).into()
+            fresh_name(&name, |name| {
+                self.model
+                    .operators
+                    .iter()
+                    .all(|known| *known.name != *name)
+            })
+            .into()
         };
         self.model.operators.push(Definition {
             name,
@@ -378,7 +517,14 @@ impl AssertionBuilder<'_> {
             recursive: false,
             span,
         });
-        Assertion { process, operator, span, arguments, variables, reads_pc }
+        Assertion {
+            process,
+            operator,
+            span,
+            arguments,
+            variables,
+            reads_pc,
+        }
     }
 }
 
@@ -392,12 +538,18 @@ fn replace(e: &mut Expr, by: &mut dyn FnMut(&Expr) -> Option<ExprKind>) {
 }
 
 /// Returns the indices of the operators that read variables, computed as a fixed point over the call graph.
-fn stateful_operators(model: &Model, observed: &HashMap<VariableId, Observation>) -> HashSet<usize> {
+fn stateful_operators(
+    model: &Model,
+    observed: &HashMap<VariableId, Observation>,
+) -> HashSet<usize> {
     let mut found = HashSet::new();
     loop {
         let known = found.len();
         for (n, definition) in model.operators.iter().enumerate() {
-            if definition.body.any(&mut |e| mentions_state(e, model, observed, &found)) {
+            if definition
+                .body
+                .any(&mut |e| mentions_state(e, model, observed, &found))
+            {
                 found.insert(n);
             }
         }
@@ -414,7 +566,9 @@ fn mentions_state(
     with_state: &HashSet<usize>,
 ) -> bool {
     match &e.kind {
-        ExprKind::Variable(v) => observed.contains_key(v) || model.variable(*v).kind == VariableKind::Global,
+        ExprKind::Variable(v) => {
+            observed.contains_key(v) || model.variable(*v).kind == VariableKind::Global
+        }
         ExprKind::Call(id, _) | ExprKind::OperatorRef(id) => with_state.contains(&id.index()),
         _ => false,
     }

@@ -35,18 +35,34 @@ use crate::ir::resolved::Model;
 use crate::ir::scenario::Scenario;
 
 /// Adds the environment steps to a model. `is_free` accepts the names that the surrounding module leaves to variables.
-pub(crate) fn add_steps(model: &mut Model, normal: &mut Normal, scenario: &Scenario, is_free: &dyn Fn(&str) -> bool) {
+pub(crate) fn add_steps(
+    model: &mut Model,
+    normal: &mut Normal,
+    scenario: &Scenario,
+    is_free: &dyn Fn(&str) -> bool,
+) {
     if model.environment.marked.is_empty() {
         return;
     }
 
     let resources = Resources::of(model, normal);
     let labels = sections(normal).map(|section| section.label).collect();
-    let has_faults = sections(normal).any(|section| !faults::forcible(model, &resources, &section.block).is_empty());
+    let has_faults = sections(normal)
+        .any(|section| !faults::forcible(model, &resources, &section.block).is_empty());
 
-    let Normal { archetypes, procedures, mapping_macros } = normal;
+    let Normal {
+        archetypes,
+        procedures,
+        mapping_macros,
+    } = normal;
     let mut bodies: Vec<&mut Body> = archetypes.iter_mut().chain(procedures).collect();
-    let mut builder = Builder { model, macros: mapping_macros, span: Default::default(), labels, is_free };
+    let mut builder = Builder {
+        model,
+        macros: mapping_macros,
+        span: Default::default(),
+        labels,
+        is_free,
+    };
     if has_faults && !scenario.has_endless_faults {
         faults::guard_faults(&mut builder);
     }
@@ -58,15 +74,26 @@ pub(crate) fn add_steps(model: &mut Model, normal: &mut Normal, scenario: &Scena
 
     // An answer that is held at one label is consumed at any label, so this needs the complete set of held resources.
     for section in bodies.iter_mut().flat_map(|body| &mut body.sections) {
-        section.block.each_mut(&mut |block| held.redirect_accesses(&mut builder, &mut block.steps));
+        section
+            .block
+            .each_mut(&mut |block| held.redirect_accesses(&mut builder, &mut block.steps));
     }
 }
 
 fn sections(normal: &Normal) -> impl Iterator<Item = &Section> {
-    normal.archetypes.iter().chain(&normal.procedures).flat_map(|body| &body.sections)
+    normal
+        .archetypes
+        .iter()
+        .chain(&normal.procedures)
+        .flat_map(|body| &body.sections)
 }
 
-fn add_to_section(builder: &mut Builder<'_>, held: &mut HeldAnswers<'_>, resources: &Resources, section: &mut Section) {
+fn add_to_section(
+    builder: &mut Builder<'_>,
+    held: &mut HeldAnswers<'_>,
+    resources: &Resources,
+    section: &mut Section,
+) {
     let label = section.label;
     let span = section.span;
     let mut extend = |block: &mut Block| {
@@ -77,15 +104,21 @@ fn add_to_section(builder: &mut Builder<'_>, held: &mut HeldAnswers<'_>, resourc
             return false;
         }
 
-        let stay = |steps| Block { steps, end: End::Goto(Jump::Label(label)) };
+        let stay = |steps| Block {
+            steps,
+            end: End::Goto(Jump::Label(label)),
+        };
         let own = std::mem::replace(block, stay(Vec::new()));
-        block.end = End::Either(std::iter::once(own).chain(added.into_iter().map(stay)).collect());
+        block.end = End::Either(
+            std::iter::once(own)
+                .chain(added.into_iter().map(stay))
+                .collect(),
+        );
         true
     };
 
     // A loop whose condition uses no mapping macro gets the steps inside its arms, and so remains a `while`.
-    let is_plain =
-        |step: &Step| matches!(step, Step::Read { parameter, .. } if resources.mapped(*parameter).is_empty());
+    let is_plain = |step: &Step| matches!(step, Step::Read { parameter, .. } if resources.mapped(*parameter).is_empty());
     let is_plain_loop = section.is_loop && section.block.steps.iter().all(is_plain);
     if is_plain_loop {
         for arm in section.block.end.blocks_mut() {

@@ -73,10 +73,16 @@ pub(crate) fn infer(model: &mut Model, normal: &Normal) -> Types {
     }
     let recursive = match recursive.is_empty() {
         true => recursive,
-        false => break_cycles(&model.clone(), recursive, |untyped| infer_with(&mut model.clone(), normal, untyped).1),
+        false => break_cycles(&model.clone(), recursive, |untyped| {
+            infer_with(&mut model.clone(), normal, untyped).1
+        }),
     };
     let (first, _) = infer_with(&mut model.clone(), normal, &recursive);
-    let dynamic = recursive.iter().copied().chain(first.untyped.iter().map(|v| TypedLocation::Variable(*v))).collect();
+    let dynamic = recursive
+        .iter()
+        .copied()
+        .chain(first.untyped.iter().map(|v| TypedLocation::Variable(*v)))
+        .collect();
     let (mut types, _) = infer_with(model, normal, &dynamic);
     for v in first.untyped {
         if !types.untyped.contains(&v) {
@@ -92,10 +98,19 @@ pub(crate) fn infer(model: &mut Model, normal: &Normal) -> Types {
 pub(crate) fn all_dynamic(model: &mut Model, normal: &Normal) -> Types {
     let mut types = infer(model, normal);
     let all = |list: &mut Vec<Type>| list.iter_mut().for_each(|t| *t = Type::Value);
-    for list in [&mut types.exprs, &mut types.variables, &mut types.bounds, &mut types.constants, &mut types.selves] {
+    for list in [
+        &mut types.exprs,
+        &mut types.variables,
+        &mut types.bounds,
+        &mut types.constants,
+        &mut types.selves,
+    ] {
         all(list);
     }
-    let sides = types.refs.values_mut().chain(types.mappings.iter_mut().map(|m| &mut m.types));
+    let sides = types
+        .refs
+        .values_mut()
+        .chain(types.mappings.iter_mut().map(|m| &mut m.types));
     for r in sides {
         all(&mut r.indices);
         (r.read, r.write) = (Type::Value, Type::Value);
@@ -211,7 +226,10 @@ pub struct MappingUse {
 impl Types {
     /// Returns the opaque type that a [`Type::Opaque`] of this model names.
     pub(crate) fn opaque_type(&self, name: Symbol) -> &OpaqueType {
-        self.opaque.iter().find(|opaque| opaque.name == name).expect("every opaque type is listed")
+        self.opaque
+            .iter()
+            .find(|opaque| opaque.name == name)
+            .expect("every opaque type is listed")
     }
 
     /// Returns the type of an expression, or the dynamic type if `id` was allocated after inference.

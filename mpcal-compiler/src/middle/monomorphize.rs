@@ -63,10 +63,18 @@ fn find_polymorphic(model: &mut Model, normal: &mut Normal, types: &Types) -> Ve
     });
     let any = |id: &OperatorId| {
         let definition = &model.operators[id.index()];
-        let mut parameters = definition.parameters.iter().map(|p| &types.bounds[p.index()]);
+        let mut parameters = definition
+            .parameters
+            .iter()
+            .map(|p| &types.bounds[p.index()]);
         parameters.any(has_dynamic_or_union) || has_dynamic_or_union(types.of(definition.body.id))
     };
-    let mut found: Vec<_> = uses.into_iter().filter(|(_, n)| *n > 1).map(|(id, _)| id).filter(any).collect();
+    let mut found: Vec<_> = uses
+        .into_iter()
+        .filter(|(_, n)| *n > 1)
+        .map(|(id, _)| id)
+        .filter(any)
+        .collect();
     found.sort_unstable();
     found
 }
@@ -74,7 +82,13 @@ fn find_polymorphic(model: &mut Model, normal: &mut Normal, types: &Types) -> Ve
 fn has_dynamic_or_union(t: &Type) -> bool {
     match t {
         Type::Value | Type::Kinds(..) => true,
-        Type::Bool | Type::Int | Type::Str | Type::Atom | Type::Enum(_) | Type::Opaque(_) | Type::Record(_) => false,
+        Type::Bool
+        | Type::Int
+        | Type::Str
+        | Type::Atom
+        | Type::Enum(_)
+        | Type::Opaque(_)
+        | Type::Record(_) => false,
         Type::Set(t) | Type::Seq(t) | Type::Optional(_, t) => has_dynamic_or_union(t),
         Type::Tuple(items) => items.iter().any(has_dynamic_or_union),
         Type::Function(k, v) => has_dynamic_or_union(k) || has_dynamic_or_union(v),
@@ -97,19 +111,31 @@ fn split(model: &mut Model, normal: &mut Normal, which: &[OperatorId]) -> Copies
     copies
 }
 
-fn copy_callee(model: &mut Model, owner: Option<OperatorId>, e: &mut Expr, copies: &mut Copies, depth: usize) {
-    let ExprKind::Call(id, _) = &mut e.kind else { return };
+fn copy_callee(
+    model: &mut Model,
+    owner: Option<OperatorId>,
+    e: &mut Expr,
+    copies: &mut Copies,
+    depth: usize,
+) {
+    let ExprKind::Call(id, _) = &mut e.kind else {
+        return;
+    };
     let made: usize = copies.iter().map(|(_, list)| list.len()).sum();
     // A recursive call has the same type as its caller, and so keeps using the same copy.
     if owner == Some(*id) || made >= MAX_COPIES || depth > MAX_DEPTH {
         return;
     }
-    let Some(at) = copies.iter().position(|(of, _)| of == id) else { return };
+    let Some(at) = copies.iter().position(|(of, _)| of == id) else {
+        return;
+    };
     let copy = copy(model, *id);
     copies[at].1.push(copy);
     *id = copy;
     let mut body = model.operators[copy.index()].body.clone();
-    visit(model, Some(copy), &mut body, &mut |model, owner, e| copy_callee(model, owner, e, copies, depth + 1));
+    visit(model, Some(copy), &mut body, &mut |model, owner, e| {
+        copy_callee(model, owner, e, copies, depth + 1)
+    });
     model.operators[copy.index()].body = body;
 }
 
@@ -118,7 +144,11 @@ fn copy(model: &mut Model, id: OperatorId) -> OperatorId {
     let made = OperatorId(model.operators.len() as u32);
     model.operators.push(definition.clone());
     let mut fresh = AlphaRenamer::new(model);
-    let parameters = definition.parameters.iter().map(|p| fresh.rename(*p)).collect();
+    let parameters = definition
+        .parameters
+        .iter()
+        .map(|p| fresh.rename(*p))
+        .collect();
     let mut body = fresh.copy(&definition.body);
     redirect_calls(&mut body, id, made);
     let own = &mut model.operators[made.index()];
@@ -146,7 +176,11 @@ fn merge(model: &mut Model, normal: &mut Normal, copies: &Copies, types: &Types)
         let mut groups: Vec<(Vec<Type>, OperatorId)> = Vec::new();
         for copy in list {
             let definition = &model.operators[copy.index()];
-            let mut signature: Vec<_> = definition.parameters.iter().map(|p| types.bounds[p.index()].clone()).collect();
+            let mut signature: Vec<_> = definition
+                .parameters
+                .iter()
+                .map(|p| types.bounds[p.index()].clone())
+                .collect();
             signature.push(types.of(definition.body.id).clone());
             match groups.iter().find(|(s, _)| *s == signature) {
                 Some((_, known)) => {
@@ -161,9 +195,20 @@ fn merge(model: &mut Model, normal: &mut Normal, copies: &Copies, types: &Types)
             retire(model, *of);
         }
         for (n, (_, id)) in groups.iter().enumerate() {
-            let numbered = if n == 0 { name.to_string() } else { format!("{name}{}", n + 1) };
-            let taken = model.operators.iter().any(|o| *o.name == *numbered && !o.parts.is_empty() && n > 0);
-            model.operators[id.index()].name = if taken { format!("{numbered}Other").into() } else { numbered.into() };
+            let numbered = if n == 0 {
+                name.to_string()
+            } else {
+                format!("{name}{}", n + 1)
+            };
+            let taken = model
+                .operators
+                .iter()
+                .any(|o| *o.name == *numbered && !o.parts.is_empty() && n > 0);
+            model.operators[id.index()].name = if taken {
+                format!("{numbered}Other").into()
+            } else {
+                numbered.into()
+            };
         }
     }
     each_expr(model, normal, &mut |_, _, e| {
@@ -212,14 +257,19 @@ fn each_expr(model: &mut Model, normal: &mut Normal, f: &mut Visitor<'_>) {
         if let Initial::Value(e) | Initial::Element(e) = &mut process.selves {
             visit(model, None, e, f);
         }
-        process.arguments.iter_mut().for_each(|a| argument(model, a, f));
+        process
+            .arguments
+            .iter_mut()
+            .for_each(|a| argument(model, a, f));
         model.processes[n] = process;
     }
     let mut assumes = std::mem::take(&mut model.assumes);
     assumes.iter_mut().for_each(|e| visit(model, None, e, f));
     model.assumes = assumes;
     let bodies = normal.archetypes.iter_mut().chain(&mut normal.procedures);
-    bodies.flat_map(|b| &mut b.sections).for_each(|s| block(model, &mut s.block, f));
+    bodies
+        .flat_map(|b| &mut b.sections)
+        .for_each(|s| block(model, &mut s.block, f));
     for MappingBody { read, write } in &mut normal.mapping_macros {
         steps(model, read, f);
         steps(model, write, f);
@@ -242,5 +292,6 @@ fn block(model: &mut Model, b: &mut Block, f: &mut Visitor<'_>) {
 }
 
 fn steps(model: &mut Model, list: &mut [Step], f: &mut Visitor<'_>) {
-    list.iter_mut().for_each(|s| s.each_mut(&mut |s| s.each_expr_mut(&mut |e| visit(model, None, e, f))));
+    list.iter_mut()
+        .for_each(|s| s.each_mut(&mut |s| s.each_expr_mut(&mut |e| visit(model, None, e, f))));
 }

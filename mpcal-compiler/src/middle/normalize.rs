@@ -15,7 +15,8 @@ use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::free::bound_by;
 use crate::ir::normal::{Block, Body, End, Jump, MappingBody, Normal, Section, Step};
 use crate::ir::resolved::{
-    Argument, BoundId, Expr, ExprKind, Label, MappingMacro, Model, PathStep, Stmt, StmtKind, Target, Update, VariableId,
+    Argument, BoundId, Expr, ExprKind, Label, MappingMacro, Model, PathStep, Stmt, StmtKind,
+    Target, Update, VariableId,
 };
 
 /// Converts `model` to normal form. Each archetype and procedure becomes a list of critical sections that end in
@@ -23,7 +24,13 @@ use crate::ir::resolved::{
 pub(crate) fn normalize(model: &mut Model, out: &mut Diagnostics) -> Normal {
     let archetypes: Vec<_> = model.archetypes.iter().map(|a| a.body.clone()).collect();
     let procedures: Vec<_> = model.procedures.iter().map(|p| p.body.clone()).collect();
-    let blocks = |m: &MappingMacro| if m.is_template { Default::default() } else { (m.read.clone(), m.write.clone()) };
+    let blocks = |m: &MappingMacro| {
+        if m.is_template {
+            Default::default()
+        } else {
+            (m.read.clone(), m.write.clone())
+        }
+    };
     let mappings: Vec<_> = model.mapping_macros.iter().map(blocks).collect();
     let mut cx = Normalizer {
         model,
@@ -37,7 +44,13 @@ pub(crate) fn normalize(model: &mut Model, out: &mut Diagnostics) -> Normal {
     let mut normal = Normal {
         archetypes: archetypes.iter().map(|b| cx.body(b, Jump::Done)).collect(),
         procedures: procedures.iter().map(|b| cx.body(b, Jump::Error)).collect(),
-        mapping_macros: mappings.iter().map(|(r, w)| MappingBody { read: cx.steps(r), write: cx.steps(w) }).collect(),
+        mapping_macros: mappings
+            .iter()
+            .map(|(r, w)| MappingBody {
+                read: cx.steps(r),
+                write: cx.steps(w),
+            })
+            .collect(),
     };
 
     model.environment.extract(&mut normal);
@@ -107,7 +120,9 @@ impl<'s> Normalizer<'s, '_, '_> {
     /// If `rest` is empty, the result is the target of `after`, the terminator that follows those statements. If the
     /// first statement has no label, the result is `Jump::Error`.
     fn schedule_section(&mut self, mut rest: StatementStack<'s>, after: &End) -> Jump {
-        let Some(mut first) = rest.pop() else { return jump_of(after) };
+        let Some(mut first) = rest.pop() else {
+            return jump_of(after);
+        };
         // A block starts with the label of its first statement.
         while let (None, StmtKind::Block(list)) = (&first.label, &first.kind) {
             rest.extend(list.iter().rev());
@@ -116,15 +131,32 @@ impl<'s> Normalizer<'s, '_, '_> {
                 None => return jump_of(after),
             };
         }
-        let Some(label) = &first.label else { return Jump::Error };
+        let Some(label) = &first.label else {
+            return Jump::Error;
+        };
         if self.labels.insert(label.name) {
             let inside = self.inside;
-            self.pending.push(PendingSection { label, first, rest, after: after.clone(), inside });
+            self.pending.push(PendingSection {
+                label,
+                first,
+                rest,
+                after: after.clone(),
+                inside,
+            });
         }
         Jump::Label(label.name)
     }
 
-    fn section(&mut self, PendingSection { label, first, mut rest, after, inside }: PendingSection<'s>) -> Section {
+    fn section(
+        &mut self,
+        PendingSection {
+            label,
+            first,
+            mut rest,
+            after,
+            inside,
+        }: PendingSection<'s>,
+    ) -> Section {
         self.inside.clone_from(&inside);
         let is_loop = matches!(first.kind, StmtKind::While(..));
         let block = match &first.kind {
@@ -136,7 +168,10 @@ impl<'s> Normalizer<'s, '_, '_> {
                 let body = self.block(stack_of(body), &again, false);
                 self.inside.clone_from(&inside);
                 let outside = self.block(rest, &after, false);
-                Block { steps, end: End::If(c, Box::new(body), Box::new(outside)) }
+                Block {
+                    steps,
+                    end: End::If(c, Box::new(body), Box::new(outside)),
+                }
             }
             _ => {
                 rest.push(first);
@@ -144,7 +179,14 @@ impl<'s> Normalizer<'s, '_, '_> {
             }
         };
         let (label, modifier, span) = (label.name, label.modifier, label.span);
-        Section { label, modifier, span, is_loop, inside, block }
+        Section {
+            label,
+            modifier,
+            span,
+            is_loop,
+            inside,
+            block,
+        }
     }
 
     /// Returns the terminator that continues execution at the statements `rest`, which is a jump to the label of the
@@ -192,26 +234,48 @@ impl<'s> Normalizer<'s, '_, '_> {
                         }
                         _ => self.block(rest, after, false).end,
                     };
-                    let to = if let End::Goto(jump) = to { Some(jump) } else { None };
-                    return Block { steps, end: End::Call(*id, arguments, to) };
+                    let to = if let End::Goto(jump) = to {
+                        Some(jump)
+                    } else {
+                        None
+                    };
+                    return Block {
+                        steps,
+                        end: End::Call(*id, arguments, to),
+                    };
                 }
                 StmtKind::If(c, a, b) if ends_section(a) || ends_section(b) => {
                     let c = self.purify(c, &mut steps);
                     let after = self.continuation(rest, after);
-                    let (a, b) = (self.block(stack_of(a), &after, false), self.block(stack_of(b), &after, false));
-                    return Block { steps, end: End::If(c, Box::new(a), Box::new(b)) };
+                    let (a, b) = (
+                        self.block(stack_of(a), &after, false),
+                        self.block(stack_of(b), &after, false),
+                    );
+                    return Block {
+                        steps,
+                        end: End::If(c, Box::new(a), Box::new(b)),
+                    };
                 }
                 StmtKind::Either(arms) if arms.iter().any(|a| ends_section(a)) => {
                     let after = self.continuation(rest, after);
-                    let arms = arms.iter().map(|a| self.block(stack_of(a), &after, false)).collect();
-                    return Block { steps, end: End::Either(arms) };
+                    let arms = arms
+                        .iter()
+                        .map(|a| self.block(stack_of(a), &after, false))
+                        .collect();
+                    return Block {
+                        steps,
+                        end: End::Either(arms),
+                    };
                 }
                 StmtKind::With(bound, element, value, body) if ends_section(body) => {
                     self.binding(*bound, *element, value, &mut steps);
                     let after = self.continuation(std::mem::take(&mut rest), after);
                     let inner = self.block(stack_of(body), &after, false);
                     steps.extend(inner.steps);
-                    return Block { steps, end: inner.end };
+                    return Block {
+                        steps,
+                        end: inner.end,
+                    };
                 }
                 StmtKind::Block(list) => {
                     rest.extend(list.iter().rev());
@@ -228,7 +292,10 @@ impl<'s> Normalizer<'s, '_, '_> {
                 return Block { steps, end };
             }
         }
-        Block { steps, end: after.clone() }
+        Block {
+            steps,
+            end: after.clone(),
+        }
     }
 
     fn steps(&mut self, list: &[Stmt]) -> Vec<Step> {
@@ -241,7 +308,15 @@ impl<'s> Normalizer<'s, '_, '_> {
 
     fn binding(&mut self, bound: BoundId, element: bool, value: &Expr, out: &mut Vec<Step>) {
         let value = self.purify(value, out);
-        out.push(if element { Step::Pick { bound, set: value } } else { Step::Let { bound, value, author: true } });
+        out.push(if element {
+            Step::Pick { bound, set: value }
+        } else {
+            Step::Let {
+                bound,
+                value,
+                author: true,
+            }
+        });
     }
 
     /// Converts the statement `s` to normal-form statements (`Step`s), and appends them to `out`. `s` must contain no
@@ -256,7 +331,10 @@ impl<'s> Normalizer<'s, '_, '_> {
             StmtKind::Assign(list) => {
                 // Evaluate all values and indices before the first assignment takes effect.
                 let values: Vec<_> = list.iter().map(|(_, e)| self.purify(e, out)).collect();
-                let targets: Vec<_> = list.iter().map(|(t, _)| self.snapshot_target(t, out)).collect();
+                let targets: Vec<_> = list
+                    .iter()
+                    .map(|(t, _)| self.snapshot_target(t, out))
+                    .collect();
                 let values: Vec<_> = values.into_iter().map(|e| self.snapshot(e, out)).collect();
                 self.groups += 1;
                 for (target, value) in targets.iter().zip(values) {
@@ -267,7 +345,9 @@ impl<'s> Normalizer<'s, '_, '_> {
                 let c = self.purify(c, out);
                 out.push(Step::If(c, self.steps(a), self.steps(b)));
             }
-            StmtKind::Either(arms) => out.push(Step::Either(arms.iter().map(|a| self.steps(a)).collect())),
+            StmtKind::Either(arms) => {
+                out.push(Step::Either(arms.iter().map(|a| self.steps(a)).collect()))
+            }
             StmtKind::With(bound, element, value, body) => {
                 self.binding(*bound, *element, value, out);
                 for s in body {
@@ -299,16 +379,34 @@ impl<'s> Normalizer<'s, '_, '_> {
 
     /// Normalizes the assignment `target := value`, and appends the resulting steps to `out`. `at` holds the
     /// statement's span and, for a part of a simultaneous assignment (`||`), the id that all its parts share.
-    fn assign(&mut self, target: &Target, value: Expr, at: (Span, Option<u32>), out: &mut Vec<Step>) {
+    fn assign(
+        &mut self,
+        target: &Target,
+        value: Expr,
+        at: (Span, Option<u32>),
+        out: &mut Vec<Step>,
+    ) {
         let (span, group) = at;
         let step = match target {
             Target::Variable(variable, path) => {
                 let path = self.purify_path(path, out);
-                Step::Assign { variable: *variable, path, value, group, span }
+                Step::Assign {
+                    variable: *variable,
+                    path,
+                    value,
+                    group,
+                    span,
+                }
             }
             Target::Write(parameter, indices) => {
                 let indices = indices.iter().map(|e| self.purify(e, out)).collect();
-                Step::Write { parameter: *parameter, indices, value, group, span }
+                Step::Write {
+                    parameter: *parameter,
+                    indices,
+                    value,
+                    group,
+                    span,
+                }
             }
             Target::Part(parameter, path) => {
                 let path = self.purify_path(path, out);
@@ -338,12 +436,26 @@ impl<'s> Normalizer<'s, '_, '_> {
         let bound = self.model.new_bound(self.read_name(parameter), span, 0);
         let origin = value.id;
         self.model.regions.add_read(bound, origin);
-        out.push(Step::Read { bound, parameter, indices: Vec::new(), span });
+        out.push(Step::Read {
+            bound,
+            parameter,
+            indices: Vec::new(),
+            span,
+        });
         let base = Box::new(self.model.expr(ExprKind::Bound(bound), span));
         let at = self.model.new_bound("@", span, 0);
-        let value = self.model.expr(ExprKind::Except(base, vec![Update { path, at, value }]), span);
+        let value = self.model.expr(
+            ExprKind::Except(base, vec![Update { path, at, value }]),
+            span,
+        );
         self.model.regions.inherit(value.id, origin);
-        Step::Write { parameter, indices: Vec::new(), value, group, span }
+        Step::Write {
+            parameter,
+            indices: Vec::new(),
+            value,
+            group,
+            span,
+        }
     }
 
     fn purify_path(&mut self, path: &[PathStep], out: &mut Vec<Step>) -> Vec<PathStep> {
@@ -361,14 +473,22 @@ impl<'s> Normalizer<'s, '_, '_> {
             cx.snapshot(e, out)
         };
         match target {
-            Target::Write(id, indices) => Target::Write(*id, indices.iter().map(|e| freeze(e, self)).collect()),
-            Target::Variable(id, path) => Target::Variable(*id, self.snapshot_path(path, &mut freeze)),
+            Target::Write(id, indices) => {
+                Target::Write(*id, indices.iter().map(|e| freeze(e, self)).collect())
+            }
+            Target::Variable(id, path) => {
+                Target::Variable(*id, self.snapshot_path(path, &mut freeze))
+            }
             Target::Part(id, path) => Target::Part(*id, self.snapshot_path(path, &mut freeze)),
             Target::Mapped(path) => Target::Mapped(self.snapshot_path(path, &mut freeze)),
         }
     }
 
-    fn snapshot_path(&mut self, path: &[PathStep], freeze: &mut dyn FnMut(&Expr, &mut Self) -> Expr) -> Vec<PathStep> {
+    fn snapshot_path(
+        &mut self,
+        path: &[PathStep],
+        freeze: &mut dyn FnMut(&Expr, &mut Self) -> Expr,
+    ) -> Vec<PathStep> {
         path.iter()
             .map(|s| match s {
                 PathStep::Index(e) => PathStep::Index(freeze(e, self)),
@@ -387,7 +507,11 @@ impl<'s> Normalizer<'s, '_, '_> {
         }
         let (origin, span) = (e.id, e.span);
         let bound = self.model.new_bound("value", span, 0);
-        out.push(Step::Let { bound, value: e, author: false });
+        out.push(Step::Let {
+            bound,
+            value: e,
+            author: false,
+        });
         let name = self.model.expr(ExprKind::Bound(bound), span);
         self.model.regions.inherit(name.id, origin);
         name
@@ -407,15 +531,21 @@ impl<'s> Normalizer<'s, '_, '_> {
     /// `inner` holds the names that are bound around `e`, such as by a quantifier. A read whose index uses one of these
     /// names cannot be hoisted, and is reported as an error.
     fn hoist(&mut self, e: &mut Expr, inner: &mut HashSet<BoundId>, out: &mut Vec<Step>) {
-        let added: Vec<BoundId> = bound_by(e).into_iter().filter(|b| inner.insert(*b)).collect();
+        let added: Vec<BoundId> = bound_by(e)
+            .into_iter()
+            .filter(|b| inner.insert(*b))
+            .collect();
         e.each_child_mut(&mut |child| self.hoist(child, inner, out));
         for bound in added {
             inner.remove(&bound);
         }
-        let ExprKind::Read(parameter, indices) = &mut e.kind else { return };
+        let ExprKind::Read(parameter, indices) = &mut e.kind else {
+            return;
+        };
         let (parameter, indices, span) = (*parameter, std::mem::take(indices), e.span);
-        let uses =
-            |e: &Expr, set: &HashSet<BoundId>| e.any(&mut |x| matches!(x.kind, ExprKind::Bound(b) if set.contains(&b)));
+        let uses = |e: &Expr, set: &HashSet<BoundId>| {
+            e.any(&mut |x| matches!(x.kind, ExprKind::Bound(b) if set.contains(&b)))
+        };
         if indices.iter().any(|e| uses(e, inner)) {
             self.report_under_binder(parameter, span);
         }
@@ -423,7 +553,12 @@ impl<'s> Normalizer<'s, '_, '_> {
         let bound = self.model.new_bound(name, span, 0);
         self.model.regions.add_read(bound, e.id);
         e.kind = ExprKind::Bound(bound);
-        out.push(Step::Read { bound, parameter, indices, span });
+        out.push(Step::Read {
+            bound,
+            parameter,
+            indices,
+            span,
+        });
     }
 
     fn read_name(&self, parameter: VariableId) -> Symbol {
@@ -463,9 +598,16 @@ fn each_label(list: &[Stmt], f: &mut dyn FnMut(Symbol)) {
                 each_label(b, f);
             }
             StmtKind::Either(arms) => arms.iter().for_each(|a| each_label(a, f)),
-            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => each_label(body, f),
-            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => {}
-            StmtKind::Skip | StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) | StmtKind::Yield(_) => {}
+            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
+                each_label(body, f)
+            }
+            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => {
+            }
+            StmtKind::Skip
+            | StmtKind::Return
+            | StmtKind::Goto(..)
+            | StmtKind::Call(..)
+            | StmtKind::Yield(_) => {}
         }
     }
 }
@@ -475,11 +617,17 @@ fn ends_section(list: &[Stmt]) -> bool {
     list.iter().any(|s| {
         s.label.is_some()
             || match &s.kind {
-                StmtKind::Goto(..) | StmtKind::Return | StmtKind::Call(..) | StmtKind::While(..) => true,
+                StmtKind::Goto(..)
+                | StmtKind::Return
+                | StmtKind::Call(..)
+                | StmtKind::While(..) => true,
                 StmtKind::If(_, a, b) => ends_section(a) || ends_section(b),
                 StmtKind::Either(arms) => arms.iter().any(|a| ends_section(a)),
                 StmtKind::With(_, _, _, body) | StmtKind::Block(body) => ends_section(body),
-                StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => false,
+                StmtKind::Assign(_)
+                | StmtKind::Await(_)
+                | StmtKind::Print(_)
+                | StmtKind::Assert(_) => false,
                 StmtKind::Skip | StmtKind::Yield(_) => false,
             }
     })
@@ -489,6 +637,12 @@ fn ends_section(list: &[Stmt]) -> bool {
 #[must_use]
 pub(crate) fn is_stable(e: &Expr) -> bool {
     !e.any(&mut |e| {
-        matches!(e.kind, ExprKind::Variable(_) | ExprKind::Read(..) | ExprKind::MappedVariable | ExprKind::MappedValue)
+        matches!(
+            e.kind,
+            ExprKind::Variable(_)
+                | ExprKind::Read(..)
+                | ExprKind::MappedVariable
+                | ExprKind::MappedValue
+        )
     })
 }

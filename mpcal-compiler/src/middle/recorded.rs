@@ -20,7 +20,8 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Step};
 use crate::ir::resolved::{
-    ArchetypeId, Definition, Expr, ExprKind, Initial, Model, OperatorId, Variable, VariableId, VariableKind,
+    ArchetypeId, Definition, Expr, ExprKind, Initial, Model, OperatorId, Variable, VariableId,
+    VariableKind,
 };
 use crate::ir::trees::Trees;
 
@@ -111,8 +112,13 @@ pub struct TraceSpecification {
 
 /// Removes the assignments to budgets from a block of a mapping macro, because a real run has any number of faults.
 fn keep_budgets(model: &Model, steps: &mut Vec<Step>) {
-    steps.retain(|step| !matches!(step, Step::Assign { variable, .. } if model.is_budget(*variable)));
-    steps.iter_mut().flat_map(Step::inner_mut).for_each(|inner| keep_budgets(model, inner));
+    steps.retain(
+        |step| !matches!(step, Step::Assign { variable, .. } if model.is_budget(*variable)),
+    );
+    steps
+        .iter_mut()
+        .flat_map(Step::inner_mut)
+        .for_each(|inner| keep_budgets(model, inner));
 }
 
 /// Adds guards to the model in `trees`, so that it can take only the steps of a recorded trace. Returns the parameters
@@ -125,12 +131,23 @@ pub(crate) fn instrument(trees: &mut Trees) -> Result<HashSet<(String, String)>,
     if !model.procedures.is_empty() {
         return Err("trace validation with TLC does not support models with procedures");
     }
-    let span = model.archetypes.first().ok_or("the model has no archetype to validate the trace against")?.span;
+    let span = model
+        .archetypes
+        .first()
+        .ok_or("the model has no archetype to validate the trace against")?
+        .span;
     for body in &mut normal.mapping_macros {
-        [&mut body.read, &mut body.write].into_iter().for_each(|steps| keep_budgets(model, steps));
+        [&mut body.read, &mut body.write]
+            .into_iter()
+            .for_each(|steps| keep_budgets(model, steps));
     }
-    let mut instrumenter =
-        TraceInstrumenter { span, taken: VariableId(0), rest: VariableId(0), mapped: Vec::new(), model };
+    let mut instrumenter = TraceInstrumenter {
+        span,
+        taken: VariableId(0),
+        rest: VariableId(0),
+        mapped: Vec::new(),
+        model,
+    };
     instrumenter.taken = instrumenter.variable("recordedTaken", "RecordedStart");
     instrumenter.rest = instrumenter.variable("recordedRest", "RecordedNothing");
     instrumenter.renumber_requests(normal);
@@ -139,8 +156,14 @@ pub(crate) fn instrument(trees: &mut Trees) -> Result<HashSet<(String, String)>,
     for (n, body) in (0..).zip(&mut normal.archetypes) {
         instrumenter.mapped = instrumenter.mapped_parameters(ArchetypeId(n));
         let archetype = instrumenter.model.archetypes[n as usize].name;
-        let name = |parameter: &VariableId| instrumenter.model.variable(*parameter).name.to_string();
-        mapped.extend(instrumenter.mapped.iter().map(|parameter| (archetype.to_string(), name(parameter))));
+        let name =
+            |parameter: &VariableId| instrumenter.model.variable(*parameter).name.to_string();
+        mapped.extend(
+            instrumenter
+                .mapped
+                .iter()
+                .map(|parameter| (archetype.to_string(), name(parameter))),
+        );
         for section in &mut body.sections {
             let label = instrumenter.expr(ExprKind::Str(section.label));
             let steps = std::mem::take(&mut section.block.steps);
@@ -186,9 +209,16 @@ impl TraceInstrumenter<'_> {
 
     fn mapped_parameters(&self, archetype: ArchetypeId) -> Vec<VariableId> {
         let parameters = &self.model.archetypes[archetype.index()].parameters;
-        let instances = self.model.processes.iter().filter(|process| process.archetype == archetype);
+        let instances = self
+            .model
+            .processes
+            .iter()
+            .filter(|process| process.archetype == archetype);
         let mapped = instances.flat_map(|process| parameters.iter().zip(&process.mappings));
-        mapped.filter(|(_, mapping)| mapping.is_some()).map(|(parameter, _)| *parameter).collect()
+        mapped
+            .filter(|(_, mapping)| mapping.is_some())
+            .map(|(parameter, _)| *parameter)
+            .collect()
     }
 
     fn expr(&mut self, kind: ExprKind) -> Expr {
@@ -199,11 +229,22 @@ impl TraceInstrumenter<'_> {
     /// operator of the model, so the first call of each `name` adds a placeholder definition.
     fn call(&mut self, name: &str, arguments: Vec<Expr>) -> Expr {
         let name = Symbol::from(name);
-        let known = self.model.operators.iter().position(|operator| operator.name == name);
+        let known = self
+            .model
+            .operators
+            .iter()
+            .position(|operator| operator.name == name);
         let at = known.unwrap_or_else(|| {
             let body = self.expr(ExprKind::Bool(true));
             let (parts, parameters, span) = (vec![arguments.len()], Vec::new(), self.span);
-            self.model.operators.push(Definition { name, parts, parameters, body, recursive: false, span });
+            self.model.operators.push(Definition {
+                name,
+                parts,
+                parameters,
+                body,
+                recursive: false,
+                span,
+            });
             self.model.operators.len() - 1
         });
         self.expr(ExprKind::Call(OperatorId(at as u32), arguments))
@@ -214,7 +255,13 @@ impl TraceInstrumenter<'_> {
     }
 
     fn assign(&self, variable: VariableId, value: Expr) -> Step {
-        Step::Assign { variable, path: Vec::new(), value, group: None, span: self.span }
+        Step::Assign {
+            variable,
+            path: Vec::new(),
+            value,
+            group: None,
+            span: self.span,
+        }
     }
 
     /// Returns the arguments `recordedTaken, self` for a trace-matching operator. `recordedTaken` counts the recorded
@@ -237,13 +284,22 @@ impl TraceInstrumenter<'_> {
 
     /// Returns the code that checks one read or write of `parameter` against the trace. That code waits until the
     /// next recorded access is identical to this one, and then consumes the recorded access.
-    fn access(&mut self, parameter: VariableId, is_write: bool, mut indices: Vec<Expr>, value: Expr) -> [Step; 2] {
+    fn access(
+        &mut self,
+        parameter: VariableId,
+        is_write: bool,
+        mut indices: Vec<Expr>,
+        value: Expr,
+    ) -> [Step; 2] {
         let name = self.model.variable(parameter).name;
         let index = match indices.len() {
             1 => indices.remove(0),
             _ => self.expr(ExprKind::Tuple(indices)),
         };
-        let (name, is_write) = (self.expr(ExprKind::Str(name)), self.expr(ExprKind::Bool(is_write)));
+        let (name, is_write) = (
+            self.expr(ExprKind::Str(name)),
+            self.expr(ExprKind::Bool(is_write)),
+        );
         let arguments = vec![self.read(self.rest), name, is_write, index, value];
         let is_next = self.call("RecordedHas", arguments);
         let rest = vec![self.read(self.rest)];
@@ -257,21 +313,38 @@ impl TraceInstrumenter<'_> {
         let mut current_group: Option<(u32, usize)> = None;
         for step in steps {
             match step {
-                Step::Read { bound, parameter, ref indices, .. } if self.mapped.contains(&parameter) => {
+                Step::Read {
+                    bound,
+                    parameter,
+                    ref indices,
+                    ..
+                } if self.mapped.contains(&parameter) => {
                     let value = self.expr(ExprKind::Bound(bound));
                     let access = self.access(parameter, false, indices.clone(), value);
                     all.push(step);
                     all.extend(access);
                 }
-                Step::Write { parameter, ref indices, ref value, group, .. } => {
+                Step::Write {
+                    parameter,
+                    ref indices,
+                    ref value,
+                    group,
+                    ..
+                } => {
                     let access = self.access(parameter, true, indices.clone(), value.clone());
-                    let at = current_group.filter(|(of, _)| Some(*of) == group).map_or(all.len(), |(_, at)| at);
+                    let at = current_group
+                        .filter(|(of, _)| Some(*of) == group)
+                        .map_or(all.len(), |(_, at)| at);
                     all.splice(at..at, access);
                     current_group = group.map(|group| (group, at + 2));
                     all.push(step);
                 }
-                Step::If(condition, yes, no) => all.push(Step::If(condition, self.steps(yes), self.steps(no))),
-                Step::Either(arms) => all.push(Step::Either(arms.into_iter().map(|arm| self.steps(arm)).collect())),
+                Step::If(condition, yes, no) => {
+                    all.push(Step::If(condition, self.steps(yes), self.steps(no)))
+                }
+                Step::Either(arms) => all.push(Step::Either(
+                    arms.into_iter().map(|arm| self.steps(arm)).collect(),
+                )),
                 step => all.push(step),
             }
         }
@@ -293,7 +366,11 @@ impl TraceInstrumenter<'_> {
                 let nothing = self.call("RecordedNothing", Vec::new());
                 let arguments = self.position_arguments();
                 let taken = self.call("RecordedTaken", arguments);
-                let end = [Step::Await(is_over), self.assign(self.rest, nothing), self.assign(self.taken, taken)];
+                let end = [
+                    Step::Await(is_over),
+                    self.assign(self.rest, nothing),
+                    self.assign(self.taken, taken),
+                ];
                 block.steps.extend(end);
             }
         }

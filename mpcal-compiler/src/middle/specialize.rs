@@ -52,7 +52,11 @@ pub(crate) fn specialize(model: &mut Model, normal: &mut Normal) {
     program_counter::program_counter(model, normal);
     mirrors::add_mirrors(model, normal);
     globals::pass_globals(model, normal);
-    let mut cx = Specializer { model, copies: HashMap::new(), point_operators: HashMap::new() };
+    let mut cx = Specializer {
+        model,
+        copies: HashMap::new(),
+        point_operators: HashMap::new(),
+    };
     // The operator list is a worklist: specializing one operator can append more.
     let mut n = 0;
     while n < cx.model.operators.len() {
@@ -78,15 +82,22 @@ pub(crate) fn specialize(model: &mut Model, normal: &mut Normal) {
         }
         cx.model.processes[p] = process;
     }
-    let (mut own, mut extended) =
-        (std::mem::take(&mut cx.model.assumes), std::mem::take(&mut cx.model.extended_assumes));
+    let (mut own, mut extended) = (
+        std::mem::take(&mut cx.model.assumes),
+        std::mem::take(&mut cx.model.extended_assumes),
+    );
     own.iter_mut().chain(&mut extended).for_each(|e| cx.expr(e));
     (cx.model.assumes, cx.model.extended_assumes) = (own, extended);
     let mut questions = cx.model.questions.take();
-    questions.iter_mut().flat_map(PropertySet::exprs_mut).for_each(|e| cx.expr(e));
+    questions
+        .iter_mut()
+        .flat_map(PropertySet::exprs_mut)
+        .for_each(|e| cx.expr(e));
     cx.model.questions = questions;
     let bodies = normal.archetypes.iter_mut().chain(&mut normal.procedures);
-    bodies.flat_map(|b| &mut b.sections).for_each(|s| cx.block(&mut s.block));
+    bodies
+        .flat_map(|b| &mut b.sections)
+        .for_each(|s| cx.block(&mut s.block));
     for MappingBody { read, write } in &mut normal.mapping_macros {
         cx.steps(read);
         cx.steps(write);
@@ -123,7 +134,10 @@ impl Specializer<'_> {
         let placeholder = self.placeholder();
         let mut body = std::mem::replace(&mut self.model.operators[n].body, placeholder);
         // Skip a higher-order operator: it is used only through its copies.
-        let plain = self.model.operators[n].parameters.iter().all(|p| self.model.bound(*p).arity == 0);
+        let plain = self.model.operators[n]
+            .parameters
+            .iter()
+            .all(|p| self.model.bound(*p).arity == 0);
         if plain {
             self.expr(&mut body);
         }
@@ -134,7 +148,11 @@ impl Specializer<'_> {
     }
 
     fn placeholder(&self) -> Expr {
-        Expr { id: ExprId(0), kind: ExprKind::Bool(true), span: Span::default() }
+        Expr {
+            id: ExprId(0),
+            kind: ExprKind::Bool(true),
+            span: Span::default(),
+        }
     }
 
     fn block(&mut self, block: &mut Block) {
@@ -165,7 +183,9 @@ impl Specializer<'_> {
         *list = all;
         for step in list {
             step.each_expr_mut(&mut |e| self.expr(e));
-            step.inner_mut().into_iter().for_each(|list| self.steps(list));
+            step.inner_mut()
+                .into_iter()
+                .for_each(|list| self.steps(list));
         }
     }
 
@@ -176,9 +196,15 @@ impl Specializer<'_> {
             }
         }
         if let ExprKind::Constant(id) | ExprKind::CallConstant(id, _) = e.kind {
-            if let Some(by) = self.model.constants[id.index()].replaced.filter(|_| self.model.is_closed) {
-                let args =
-                    if let ExprKind::CallConstant(_, args) = &mut e.kind { std::mem::take(args) } else { Vec::new() };
+            if let Some(by) = self.model.constants[id.index()]
+                .replaced
+                .filter(|_| self.model.is_closed)
+            {
+                let args = if let ExprKind::CallConstant(_, args) = &mut e.kind {
+                    std::mem::take(args)
+                } else {
+                    Vec::new()
+                };
                 e.kind = ExprKind::Call(by, args);
             }
         }
@@ -195,7 +221,10 @@ impl Specializer<'_> {
         match &mut e.kind {
             ExprKind::Call(id, args) => {
                 let id = *id;
-                let higher = self.model.operators[id.index()].parameters.iter().any(|p| self.model.bound(*p).arity > 0);
+                let higher = self.model.operators[id.index()]
+                    .parameters
+                    .iter()
+                    .any(|p| self.model.bound(*p).arity > 0);
                 if higher {
                     let args = std::mem::take(args);
                     e.kind = self.call(id, args, e.span);
@@ -230,8 +259,13 @@ impl Specializer<'_> {
             Fixity::Prefix(..) | Fixity::Postfix(_) => 1,
             Fixity::Call(arity) => arity,
         };
-        let names: Vec<_> = (1..=arity).map(|n| self.model.new_bound(format!("item{n}"), a.span, 0)).collect();
-        let args = names.iter().map(|n| self.model.expr(ExprKind::Bound(*n), a.span)).collect();
+        let names: Vec<_> = (1..=arity)
+            .map(|n| self.model.new_bound(format!("item{n}"), a.span, 0))
+            .collect();
+        let args = names
+            .iter()
+            .map(|n| self.model.expr(ExprKind::Bound(*n), a.span))
+            .collect();
         let call = self.node(ExprKind::Builtin(op, args), a.span);
         a.kind = ExprKind::Lambda(names, Box::new(call));
     }
@@ -240,9 +274,17 @@ impl Specializer<'_> {
     fn eta_expand_local(&mut self, a: &mut Expr, local: BoundId) {
         let arity = self.model.bound(local).arity;
         if arity > 0 && matches!(&a.kind, ExprKind::CallBound(_, args) if args.is_empty()) {
-            let names: Vec<_> = (1..=arity).map(|n| self.model.new_bound(format!("item{n}"), a.span, 0)).collect();
-            let args = names.iter().map(|n| self.model.expr(ExprKind::Bound(*n), a.span)).collect();
-            a.kind = ExprKind::Lambda(names, Box::new(self.node(ExprKind::CallBound(local, args), a.span)));
+            let names: Vec<_> = (1..=arity)
+                .map(|n| self.model.new_bound(format!("item{n}"), a.span, 0))
+                .collect();
+            let args = names
+                .iter()
+                .map(|n| self.model.expr(ExprKind::Bound(*n), a.span))
+                .collect();
+            a.kind = ExprKind::Lambda(
+                names,
+                Box::new(self.node(ExprKind::CallBound(local, args), a.span)),
+            );
         }
     }
 
@@ -282,7 +324,11 @@ impl Specializer<'_> {
 
     /// Resolves `a`, an operator that is passed as an argument. Returns a top-level operator and the values that the
     /// operator captures. A `LAMBDA` is first lifted to a top-level operator.
-    fn resolve_argument(&mut self, a: &Expr, arity: usize) -> Option<(OperatorArgument, Vec<Expr>)> {
+    fn resolve_argument(
+        &mut self,
+        a: &Expr,
+        arity: usize,
+    ) -> Option<(OperatorArgument, Vec<Expr>)> {
         match &a.kind {
             ExprKind::OperatorRef(id) => Some((OperatorArgument::Operator(*id), Vec::new())),
             ExprKind::BuiltinRef(op) => {
@@ -308,7 +354,13 @@ impl Specializer<'_> {
 
     /// Adds a top-level operator for a lambda-lifted `body`, and returns its id. The operator takes the captured names
     /// in `free` first, followed by `parameters`.
-    fn define(&mut self, name: &str, free: &[FreeName], parameters: &[BoundId], body: &Expr) -> OperatorId {
+    fn define(
+        &mut self,
+        name: &str,
+        free: &[FreeName],
+        parameters: &[BoundId],
+        body: &Expr,
+    ) -> OperatorId {
         let id = OperatorId(self.model.operators.len() as u32);
         let span = body.span;
         let placeholder = self.placeholder();
@@ -336,14 +388,24 @@ impl Specializer<'_> {
     ///
     /// The operator `given[i]` captures `counts[i]` values from its context. These values become leading parameters of
     /// the copy.
-    fn copy(&mut self, id: OperatorId, given: &[OperatorArgument], counts: &[usize], span: Span) -> OperatorId {
+    fn copy(
+        &mut self,
+        id: OperatorId,
+        given: &[OperatorArgument],
+        counts: &[usize],
+        span: Span,
+    ) -> OperatorId {
         let definition = self.model.operators[id.index()].clone();
         let made = OperatorId(self.model.operators.len() as u32);
         self.copies.insert((id, given.to_vec()), made);
         let names: String = given.iter().map(|g| self.name_fragment(*g)).collect();
         let name = self.unique(&format!("{}With{names}", definition.name));
         let placeholder = self.placeholder();
-        self.model.operators.push(Definition { name, body: placeholder, ..definition.clone() });
+        self.model.operators.push(Definition {
+            name,
+            body: placeholder,
+            ..definition.clone()
+        });
         let mut fresh = AlphaRenamer::new(self.model);
         let mut parameters = Vec::new();
         // The names that the operator binds must not shadow the captured values.
@@ -353,7 +415,9 @@ impl Specializer<'_> {
             if fresh.model.bound(*p).arity == 0 {
                 continue;
             }
-            let (Some(g), Some(count)) = (given.get(at), counts.get(at)) else { break };
+            let (Some(g), Some(count)) = (given.get(at), counts.get(at)) else {
+                break;
+            };
             at += 1;
             let replacement = match g {
                 OperatorArgument::Builtin(id) => Replacement::Builtin(id.row()),
@@ -368,7 +432,10 @@ impl Specializer<'_> {
                         })
                         .collect();
                     parameters.extend(&own);
-                    let captured = own.iter().map(|b| fresh.model.expr(ExprKind::Bound(*b), span)).collect();
+                    let captured = own
+                        .iter()
+                        .map(|b| fresh.model.expr(ExprKind::Bound(*b), span))
+                        .collect();
                     Replacement::Operator(*target, captured)
                 }
             };
@@ -387,15 +454,21 @@ impl Specializer<'_> {
 
     /// Returns an unused operator name, derived from `name`.
     fn unique(&self, name: &str) -> Symbol {
-        Symbol::from(fresh_name(name, |n| self.model.operators.iter().all(|o| *o.name != *n)))
+        Symbol::from(fresh_name(name, |n| {
+            self.model.operators.iter().all(|o| *o.name != *n)
+        }))
     }
 
     /// Returns the text that stands for an operator argument in the name of a specialized copy. For example, `Map`
     /// specialized for the argument `Double` is named `MapWithDouble`, and this returns `Double`.
     fn name_fragment(&self, given: OperatorArgument) -> String {
         match given {
-            OperatorArgument::Operator(id) => self.model.operators[id.index()].name.replace('!', ""),
-            OperatorArgument::Builtin(id) if id.row().name.starts_with(|c: char| c.is_ascii_alphabetic()) => {
+            OperatorArgument::Operator(id) => {
+                self.model.operators[id.index()].name.replace('!', "")
+            }
+            OperatorArgument::Builtin(id)
+                if id.row().name.starts_with(|c: char| c.is_ascii_alphabetic()) =>
+            {
                 id.row().name.to_owned()
             }
             OperatorArgument::Builtin(_) => "Symbol".to_owned(),
@@ -408,7 +481,9 @@ impl Specializer<'_> {
     /// A name that a definition uses from the enclosing scope becomes an extra parameter. All the new operators get the
     /// same extra parameters, so that they can call each other.
     fn lift(&mut self, e: &mut Expr, names: &HashSet<BoundId>) {
-        let ExprKind::Let(definitions, body) = &mut e.kind else { return };
+        let ExprKind::Let(definitions, body) = &mut e.kind else {
+            return;
+        };
         let (definitions, mut body) = (std::mem::take(definitions), (**body).clone());
         let mut all: Vec<FreeName> = Vec::new();
         for d in &definitions {
@@ -426,15 +501,25 @@ impl Specializer<'_> {
                 self.define(&name, &all, &d.parameters, &d.body)
             })
             .collect();
-        let replacements: Vec<(BoundId, OperatorId)> = definitions.iter().map(|d| d.bound).zip(ids.clone()).collect();
+        let replacements: Vec<(BoundId, OperatorId)> = definitions
+            .iter()
+            .map(|d| d.bound)
+            .zip(ids.clone())
+            .collect();
         // When the lifted operators call each other, they pass on their own capture parameters.
         for (id, d) in ids.iter().zip(&definitions) {
             let own = self.model.operators[id.index()].parameters.clone();
-            let captured: Vec<_> = own.iter().take(all.len()).map(|b| ExprKind::Bound(*b)).collect();
+            let captured: Vec<_> = own
+                .iter()
+                .take(all.len())
+                .map(|b| ExprKind::Bound(*b))
+                .collect();
             let placeholder = self.placeholder();
-            let mut inside = std::mem::replace(&mut self.model.operators[id.index()].body, placeholder);
+            let mut inside =
+                std::mem::replace(&mut self.model.operators[id.index()].body, placeholder);
             self.redirect(&mut inside, &replacements, &captured);
-            self.model.operators[id.index()].recursive = mentions_call(&inside, *id) || !d.parameters.is_empty();
+            self.model.operators[id.index()].recursive =
+                mentions_call(&inside, *id) || !d.parameters.is_empty();
             self.model.operators[id.index()].body = inside;
         }
         let captured: Vec<_> = all.iter().map(|f| f.kind()).collect();
@@ -453,14 +538,31 @@ impl Specializer<'_> {
         };
         match to.iter().find(|(b, _)| *b == bound) {
             Some((_, id)) => {
-                let mut args: Vec<_> = captured.iter().map(|k| self.node(k.clone(), e.span)).collect();
+                let mut args: Vec<_> = captured
+                    .iter()
+                    .map(|k| self.node(k.clone(), e.span))
+                    .collect();
                 // An operator that is passed as an argument is eta-expanded, because it gets its arguments later.
-                let later = if own.is_empty() { self.model.bound(bound).arity } else { 0 };
-                let names: Vec<_> = (1..=later).map(|n| self.model.new_bound(format!("item{n}"), e.span, 0)).collect();
+                let later = if own.is_empty() {
+                    self.model.bound(bound).arity
+                } else {
+                    0
+                };
+                let names: Vec<_> = (1..=later)
+                    .map(|n| self.model.new_bound(format!("item{n}"), e.span, 0))
+                    .collect();
                 args.extend(own);
-                args.extend(names.iter().map(|n| self.model.expr(ExprKind::Bound(*n), e.span)));
+                args.extend(
+                    names
+                        .iter()
+                        .map(|n| self.model.expr(ExprKind::Bound(*n), e.span)),
+                );
                 let call = ExprKind::Call(*id, args);
-                e.kind = if later == 0 { call } else { ExprKind::Lambda(names, Box::new(self.node(call, e.span))) };
+                e.kind = if later == 0 {
+                    call
+                } else {
+                    ExprKind::Lambda(names, Box::new(self.node(call, e.span)))
+                };
             }
             None => {
                 if let ExprKind::CallBound(_, args) = &mut e.kind {
@@ -476,14 +578,19 @@ impl Specializer<'_> {
     /// Does nothing unless the operator `id` defines a recursive function that has no helper yet.
     fn recursive_function(&mut self, id: OperatorId) {
         let definition = self.model.operators[id.index()].clone();
-        let ExprKind::Function(bindings, body) = &definition.body.kind else { return };
+        let ExprKind::Function(bindings, body) = &definition.body.kind else {
+            return;
+        };
         if self.point_operators.contains_key(&id) || !mentions_call(body, id) {
             return;
         }
         let value = OperatorId(self.model.operators.len() as u32);
         self.point_operators.insert(id, value);
         let span = definition.span;
-        let names: Vec<BoundId> = bindings.iter().flat_map(|b| b.names.iter().copied()).collect();
+        let names: Vec<BoundId> = bindings
+            .iter()
+            .flat_map(|b| b.names.iter().copied())
+            .collect();
         // `fAt` is a `CASE` guarded by domain membership, so it fails for an argument outside the domain.
         let mut tests = Vec::new();
         for b in bindings {
@@ -495,17 +602,30 @@ impl Specializer<'_> {
                 b.names.iter().map(|n| one(self, *n)).collect()
             };
             for e in elements {
-                tests.push(self.node(ExprKind::Builtin(Op::In.row(), vec![e, (*b.set).clone()]), span));
+                tests.push(self.node(
+                    ExprKind::Builtin(Op::In.row(), vec![e, (*b.set).clone()]),
+                    span,
+                ));
             }
         }
         let guard = self.node(ExprKind::And(tests), span);
         let case = self.node(ExprKind::Case(vec![(guard, (**body).clone())], None), span);
-        let parameters: Vec<_> = definition.parameters.iter().chain(&names).copied().collect();
+        let parameters: Vec<_> = definition
+            .parameters
+            .iter()
+            .chain(&names)
+            .copied()
+            .collect();
         let name = format!("{}At", definition.name);
         let made = self.define(&name, &[], &parameters, &case);
         self.model.operators[made.index()].recursive = true;
         // Redefine the function itself in terms of `fAt`.
-        let all = definition.parameters.iter().chain(&names).map(|b| ExprKind::Bound(*b)).collect::<Vec<_>>();
+        let all = definition
+            .parameters
+            .iter()
+            .chain(&names)
+            .map(|b| ExprKind::Bound(*b))
+            .collect::<Vec<_>>();
         let args = all.into_iter().map(|k| self.node(k, span)).collect();
         let call = self.node(ExprKind::Call(made, args), span);
         let whole = ExprKind::Function(bindings.clone(), Box::new(call));
@@ -518,7 +638,9 @@ impl Specializer<'_> {
     /// parameters.
     fn apply_recursive(&mut self, id: OperatorId, args: &[Expr], index: &Expr) -> Option<ExprKind> {
         let definition = &self.model.operators[id.index()];
-        let ExprKind::Function(bindings, body) = &definition.body.kind else { return None };
+        let ExprKind::Function(bindings, body) = &definition.body.kind else {
+            return None;
+        };
         let count: usize = bindings.iter().map(|b| b.names.len()).sum();
         let value = match self.point_operators.get(&id) {
             Some(value) => *value,
@@ -530,7 +652,9 @@ impl Specializer<'_> {
         };
         let mut all = args.to_vec();
         match (&index.kind, count) {
-            (_, 1) if !bindings_are_tuple(&self.model.operators[id.index()]) => all.push(index.clone()),
+            (_, 1) if !bindings_are_tuple(&self.model.operators[id.index()]) => {
+                all.push(index.clone())
+            }
             (ExprKind::Tuple(items), n) if items.len() == n => all.extend(items.iter().cloned()),
             _ => return None,
         }
@@ -547,18 +671,27 @@ fn bindings_are_tuple(definition: &Definition) -> bool {
 /// `names` are the parameters, and `args` are the arguments of the call. `args` must end with `names`, and any earlier
 /// argument must be a plain name from outside the `LAMBDA`.
 fn is_eta(names: &[BoundId], args: &[Expr]) -> bool {
-    let Some(captured_count) = args.len().checked_sub(names.len()) else { return false };
+    let Some(captured_count) = args.len().checked_sub(names.len()) else {
+        return false;
+    };
     let (captured, forwarded) = args.split_at(captured_count);
 
     let is_name = |argument: &Expr, name: &BoundId| matches!(argument.kind, ExprKind::Bound(own) if own == *name);
-    let is_outer =
-        |argument: &Expr| FreeName::of(argument).is_some() && !names.iter().any(|name| is_name(argument, name));
-    forwarded.iter().zip(names).all(|(argument, name)| is_name(argument, name)) && captured.iter().all(is_outer)
+    let is_outer = |argument: &Expr| {
+        FreeName::of(argument).is_some() && !names.iter().any(|name| is_name(argument, name))
+    };
+    forwarded
+        .iter()
+        .zip(names)
+        .all(|(argument, name)| is_name(argument, name))
+        && captured.iter().all(is_outer)
 }
 
 fn builtin(name: &str, arity: usize) -> Option<&'static Operator> {
     match arity {
-        1 => operators::prefix(name).or_else(|| operators::postfix(name)).or_else(|| operators::call(name)),
+        1 => operators::prefix(name)
+            .or_else(|| operators::postfix(name))
+            .or_else(|| operators::call(name)),
         _ => operators::infix(name).or_else(|| operators::call(name)),
     }
 }

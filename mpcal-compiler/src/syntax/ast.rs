@@ -36,7 +36,10 @@ pub(crate) struct Module {
 
 /// A declaration or definition in a module, a `define` section or a `LET`. The TLA+ grammar calls this a unit.
 #[derive(Clone, Debug)]
-#[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only the model checker reads the fields"))]
+#[cfg_attr(
+    not(feature = "interpret"),
+    allow(dead_code, reason = "only the model checker reads the fields")
+)]
 pub(crate) enum Unit {
     /// A declaration of constants with their arities: `CONSTANT C, Op(_, _)`.
     Constants(Vec<(Name, usize)>),
@@ -60,7 +63,10 @@ pub(crate) enum Unit {
 
 /// An assumption, axiom or theorem, without its proof: `THEOREM Name == e`.
 #[derive(Clone, Debug)]
-#[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only the model checker reads the fields"))]
+#[cfg_attr(
+    not(feature = "interpret"),
+    allow(dead_code, reason = "only the model checker reads the fields")
+)]
 pub(crate) struct Statement {
     /// The name before `==`, if there is one.
     pub name: Option<Name>,
@@ -143,7 +149,10 @@ pub(crate) enum PathSegment {
 
 /// The kind of an expression, with its operands.
 #[derive(Clone, Debug)]
-#[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only the model checker reads the fields"))]
+#[cfg_attr(
+    not(feature = "interpret"),
+    allow(dead_code, reason = "only the model checker reads the fields")
+)]
 pub(crate) enum ExprKind {
     /// An integer literal: `12` or `\hFF`.
     Number(i64),
@@ -264,7 +273,8 @@ impl Block {
     /// the algorithm has a single body instead of processes, and that body is marked `fair`.
     #[must_use]
     pub(crate) fn is_fair(&self) -> bool {
-        let alone = |p: &Process| matches!(p.selves, Initial::None) && p.fairness != Fairness::Unfair;
+        let alone =
+            |p: &Process| matches!(p.selves, Initial::None) && p.fairness != Fairness::Unfair;
         self.fair || self.processes.iter().any(alone)
     }
 }

@@ -19,13 +19,17 @@ use super::tokens::{name, symbol, wildcards, word, ParseContext, Res, Tokens};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
 use crate::syntax::ast::{
-    Archetype, Block, Fairness, Import, Initial, Instance, Macro, Mapping, MappingMacro, MappingTarget, Name,
-    Parameter, Procedure, Process, ProcessKind, Seam, Stmt, Variable,
+    Archetype, Block, Fairness, Import, Initial, Instance, Macro, Mapping, MappingMacro,
+    MappingTarget, Name, Parameter, Procedure, Process, ProcessKind, Seam, Stmt, Variable,
 };
 
 /// Parses an MPCal block or a PlusCal algorithm, whose declarations may come in any order. Returns `None` if the header
 /// is invalid.
-pub(super) fn parse_block(source: &Source, lexed: &LexerOutput, out: &mut Diagnostics) -> Option<Block> {
+pub(super) fn parse_block(
+    source: &Source,
+    lexed: &LexerOutput,
+    out: &mut Diagnostics,
+) -> Option<Block> {
     parse_with_replacements(source, lexed, out).map(|(block, _)| block)
 }
 
@@ -43,18 +47,29 @@ pub(crate) fn parse_with_replacements(
     block
 }
 
-fn parts(source: &Source, tokens: &[Token], out: &mut Diagnostics) -> Option<(Block, Vec<Replacement>)> {
+fn parts(
+    source: &Source,
+    tokens: &[Token],
+    out: &mut Diagnostics,
+) -> Option<(Block, Vec<Replacement>)> {
     let cx = ParseContext::new(source);
     let start = Tokens::new(&cx, tokens, true);
-    let is_fair = start.is_word("--mpcal") && start.skip(1).is_word("fair") && !start.skip(2).is_symbol("{");
+    let is_fair =
+        start.is_word("--mpcal") && start.skip(1).is_word("fair") && !start.skip(2).is_symbol("{");
     let fair = is_fair || start.is_word("--fair");
     let keyword = |i| match fair {
-        true => alt((terminated(word("--mpcal"), word("fair")), preceded(word("--fair"), word("algorithm")))).parse(i),
+        true => alt((
+            terminated(word("--mpcal"), word("fair")),
+            preceded(word("--fair"), word("algorithm")),
+        ))
+        .parse(i),
         false => alt((word("--mpcal"), word("--algorithm"))).parse(i),
     };
     let header = header::at(&source.text, source.range(start.here()).start);
     let is_p_syntax = header.is_some_and(|header| header.dialect == Dialect::PSyntax);
-    let Ok((mut i, (_, block_name, _))) = (keyword, name, cond(!is_p_syntax, symbol("{"))).parse(start) else {
+    let Ok((mut i, (_, block_name, _))) =
+        (keyword, name, cond(!is_p_syntax, symbol("{"))).parse(start)
+    else {
         start.report_farthest();
         cx.finish(out);
         return None;
@@ -100,8 +115,17 @@ fn parts(source: &Source, tokens: &[Token], out: &mut Diagnostics) -> Option<(Bl
 }
 
 /// The keywords that start a top-level declaration of a block.
-const PARTS: &[&str] =
-    &["define", "macro", "procedure", "mapping", "archetype", "variable", "variables", "fair", "process"];
+const PARTS: &[&str] = &[
+    "define",
+    "macro",
+    "procedure",
+    "mapping",
+    "archetype",
+    "variable",
+    "variables",
+    "fair",
+    "process",
+];
 
 /// Returns `true` if a top-level declaration starts at the next token.
 ///
@@ -109,9 +133,13 @@ const PARTS: &[&str] =
 fn starts_part(i: Tokens<'_>) -> bool {
     let Some(token) = i.first() else { return false };
     match i.text(token) {
-        "import" => i.second().is_some_and(|t| t.kind == TokenKind::Word && !PARTS.contains(&i.text(t))),
+        "import" => i
+            .second()
+            .is_some_and(|t| t.kind == TokenKind::Word && !PARTS.contains(&i.text(t))),
         "mapping" => i.skip(1).is_word("macro"),
-        "archetype" => i.second().is_some_and(|t| t.kind == TokenKind::Word) && i.skip(2).is_symbol("("),
+        "archetype" => {
+            i.second().is_some_and(|t| t.kind == TokenKind::Word) && i.skip(2).is_symbol("(")
+        }
         text => PARTS.contains(&text),
     }
 }
@@ -137,8 +165,17 @@ pub(super) fn cannot_be_statement(i: Tokens<'_>) -> bool {
 pub(super) fn leading_part_span(source: &Source, tokens: &[Token]) -> Option<Span> {
     let cx = ParseContext::new(source);
     let i = Tokens::new(&cx, tokens, true);
-    let starts =
-        ["archetype", "procedure", "macro", "mapping", "define", "process", "fair"].iter().any(|w| i.is_word(w));
+    let starts = [
+        "archetype",
+        "procedure",
+        "macro",
+        "mapping",
+        "define",
+        "process",
+        "fair",
+    ]
+    .iter()
+    .any(|w| i.is_word(w));
     (starts && cannot_be_statement(i)).then(|| tokens[0].span)
 }
 
@@ -150,7 +187,9 @@ fn next_part(mut i: Tokens<'_>, error_at: u32) -> Tokens<'_> {
         match token.kind {
             TokenKind::Symbol("{") => depth += 1,
             TokenKind::Symbol("}") => depth -= 1,
-            TokenKind::Word if depth <= 0 && token.span.start > error_at && starts_part(i) => return i,
+            TokenKind::Word if depth <= 0 && token.span.start > error_at && starts_part(i) => {
+                return i
+            }
             _ => {}
         }
         i = i.skip(1);
@@ -160,11 +199,16 @@ fn next_part(mut i: Tokens<'_>, error_at: u32) -> Tokens<'_> {
 
 /// Parses one top-level declaration and adds it to `block`.
 fn part<'a>(i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
-    let Some(token) = i.first() else { return i.fail("a part of the block") };
+    let Some(token) = i.first() else {
+        return i.fail("a part of the block");
+    };
     let rest = match i.text(token) {
         "import" => {
             let (rest, names) = separated_list1(symbol(","), name).parse(i.skip(1))?;
-            block.imports.push(Import { names, whole: i.span_to(rest) });
+            block.imports.push(Import {
+                names,
+                whole: i.span_to(rest),
+            });
             symbol(";")(rest)?.0
         }
         "define" => {
@@ -172,7 +216,10 @@ fn part<'a>(i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
             let (end, units) = definitions(inside)?;
             let (rest, close) = symbol("}")(end)?;
             block.definitions.extend(units);
-            block.definition_spans.push(Span { start: open.end, end: close.start });
+            block.definition_spans.push(Span {
+                start: open.end,
+                end: close.start,
+            });
             rest
         }
         "macro" => {
@@ -203,7 +250,13 @@ fn part<'a>(i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
         "fair" if skip_fairness(i).is_symbol("{") => {
             let (start, (i, fairness)) = (i, fairness(i));
             let (rest, stmts) = body(i)?;
-            block.processes.push(uniprocess(block, fairness, stmts, token.span, start.span_to(rest)));
+            block.processes.push(uniprocess(
+                block,
+                fairness,
+                stmts,
+                token.span,
+                start.span_to(rest),
+            ));
             rest
         }
         "fair" | "process" => {
@@ -212,7 +265,13 @@ fn part<'a>(i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
         }
         _ if i.is_symbol("{") => {
             let (rest, stmts) = body(i)?;
-            block.processes.push(uniprocess(block, Fairness::Unfair, stmts, token.span, i.span_to(rest)));
+            block.processes.push(uniprocess(
+                block,
+                Fairness::Unfair,
+                stmts,
+                token.span,
+                i.span_to(rest),
+            ));
             rest
         }
         _ => {
@@ -226,9 +285,22 @@ fn part<'a>(i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
 }
 
 /// Creates the only process of a uniprocess algorithm, whose body has no `process` header.
-pub(super) fn uniprocess(block: &Block, fairness: Fairness, body: Vec<Stmt>, span: Span, whole: Span) -> Process {
+pub(super) fn uniprocess(
+    block: &Block,
+    fairness: Fairness,
+    body: Vec<Stmt>,
+    span: Span,
+    whole: Span,
+) -> Process {
     let kind = ProcessKind::Plain(Vec::new(), body);
-    Process { name: block.name.clone(), fairness, selves: Initial::None, kind, span, whole }
+    Process {
+        name: block.name.clone(),
+        fairness,
+        selves: Initial::None,
+        kind,
+        span,
+        whole,
+    }
 }
 
 /// Parses an optional `fair` or `fair+`.
@@ -253,14 +325,28 @@ pub(super) fn semicolons(mut i: Tokens<'_>) -> Tokens<'_> {
 
 fn macro_(start: Tokens<'_>) -> Res<'_, Macro> {
     let (i, macro_name) = name(start.skip(1))?;
-    let (i, parameters) = delimited(symbol("("), separated_list0(symbol(","), name), symbol(")")).parse(i)?;
+    let (i, parameters) =
+        delimited(symbol("("), separated_list0(symbol(","), name), symbol(")")).parse(i)?;
     let (i, stmts) = body(i)?;
-    Ok((i, Macro { name: macro_name, parameters, body: stmts, whole: start.span_to(i) }))
+    Ok((
+        i,
+        Macro {
+            name: macro_name,
+            parameters,
+            body: stmts,
+            whole: start.span_to(i),
+        },
+    ))
 }
 
 /// Parses a parameter list: `(ref x[_], y, z = 1)`.
 pub(super) fn parameters(i: Tokens<'_>) -> Res<'_, Vec<Parameter>> {
-    delimited(symbol("("), separated_list0(symbol(","), parameter), symbol(")")).parse(i)
+    delimited(
+        symbol("("),
+        separated_list0(symbol(","), parameter),
+        symbol(")"),
+    )
+    .parse(i)
 }
 
 fn parameter(i: Tokens<'_>) -> Res<'_, Parameter> {
@@ -268,11 +354,25 @@ fn parameter(i: Tokens<'_>) -> Res<'_, Parameter> {
     if is_ref {
         let (i, found) = name(i.skip(1))?;
         let (i, count) = wildcards(i)?;
-        return Ok((i, Parameter { name: found, by_ref: Some(count), initial: None }));
+        return Ok((
+            i,
+            Parameter {
+                name: found,
+                by_ref: Some(count),
+                initial: None,
+            },
+        ));
     }
     let (i, found) = name(i)?;
     let (i, initial) = opt(preceded(symbol("="), expr)).parse(i)?;
-    Ok((i, Parameter { name: found, by_ref: None, initial }))
+    Ok((
+        i,
+        Parameter {
+            name: found,
+            by_ref: None,
+            initial,
+        },
+    ))
 }
 
 /// Parses zero or more `variables …` declarations.
@@ -310,7 +410,14 @@ pub(super) fn variable(i: Tokens<'_>) -> Res<'_, Variable> {
     let value = preceded(symbol("="), expr).map(Initial::Value);
     let element = preceded(symbol("\\in"), expr).map(Initial::Element);
     let (i, initial) = opt(alt((value, element))).parse(i)?;
-    Ok((i, Variable { name: found, initial: initial.unwrap_or(Initial::None), is_durable: false }))
+    Ok((
+        i,
+        Variable {
+            name: found,
+            initial: initial.unwrap_or(Initial::None),
+            is_durable: false,
+        },
+    ))
 }
 
 fn procedure(start: Tokens<'_>) -> Res<'_, Procedure> {
@@ -318,7 +425,16 @@ fn procedure(start: Tokens<'_>) -> Res<'_, Procedure> {
     let (i, parameters) = parameters(i)?;
     let (i, variables) = optional_variables(i)?;
     let (i, stmts) = body(i)?;
-    Ok((i, Procedure { name: found, parameters, variables, body: stmts, whole: start.span_to(i) }))
+    Ok((
+        i,
+        Procedure {
+            name: found,
+            parameters,
+            variables,
+            body: stmts,
+            whole: start.span_to(i),
+        },
+    ))
 }
 
 fn archetype(start: Tokens<'_>) -> Res<'_, Archetype> {
@@ -326,12 +442,26 @@ fn archetype(start: Tokens<'_>) -> Res<'_, Archetype> {
     let (i, parameters) = parameters(i)?;
     let (i, variables) = optional_variables(i)?;
     let (i, stmts) = body(i)?;
-    Ok((i, Archetype { name: found, parameters, variables, is_durable: false, body: stmts, whole: start.span_to(i) }))
+    Ok((
+        i,
+        Archetype {
+            name: found,
+            parameters,
+            variables,
+            is_durable: false,
+            body: stmts,
+            whole: start.span_to(i),
+        },
+    ))
 }
 
 fn mapping_macro(start: Tokens<'_>) -> Res<'_, MappingMacro> {
     let (i, found) = preceded((word("mapping"), word("macro")), name).parse(start)?;
-    let (i, parameters) = if i.is_symbol("(") { parameters(i)? } else { (i, Vec::new()) };
+    let (i, parameters) = if i.is_symbol("(") {
+        parameters(i)?
+    } else {
+        (i, Vec::new())
+    };
     let (i, _) = symbol("{")(i)?;
     if i.is_word("write") {
         return write_first(start, i, found, parameters);
@@ -339,7 +469,17 @@ fn mapping_macro(start: Tokens<'_>) -> Res<'_, MappingMacro> {
     let (i, read) = mapping_clause(i, &found, "read")?;
     let (i, write) = mapping_clause(i, &found, "write")?;
     let (i, _) = symbol("}")(i)?;
-    Ok((i, MappingMacro { name: found, parameters, seam: None, read, write, whole: start.span_to(i) }))
+    Ok((
+        i,
+        MappingMacro {
+            name: found,
+            parameters,
+            seam: None,
+            read,
+            write,
+            whole: start.span_to(i),
+        },
+    ))
 }
 
 /// Parses the `read { … }` or `write { … }` clause of a mapping macro.
@@ -347,7 +487,11 @@ fn mapping_macro(start: Tokens<'_>) -> Res<'_, MappingMacro> {
 /// A missing clause is reported and treated as empty, so that parsing can continue.
 fn mapping_clause<'a>(i: Tokens<'a>, name: &Name, which: &'static str) -> Res<'a, Vec<Stmt>> {
     if i.is_symbol("}") {
-        let default_body = if which == "read" { "yield $variable;" } else { "yield $value;" };
+        let default_body = if which == "read" {
+            "yield $variable;"
+        } else {
+            "yield $value;"
+        };
         i.cx.report(
             Diagnostic::error("syntax", name.span, format!("mapping macro `{}` has no `{which}`", name.text))
                 .because("a mapping macro must define `read` and then `write`")
@@ -363,7 +507,12 @@ fn mapping_clause<'a>(i: Tokens<'a>, name: &Name, which: &'static str) -> Res<'a
 
 /// Parses the rest of a mapping macro whose first clause is `write`, although `read` must come first. Reports an error
 /// that says the `read` clause is misplaced or missing. `found` is the name of the macro.
-fn write_first<'a>(start: Tokens<'a>, i: Tokens<'a>, found: Name, parameters: Vec<Parameter>) -> Res<'a, MappingMacro> {
+fn write_first<'a>(
+    start: Tokens<'a>,
+    i: Tokens<'a>,
+    found: Name,
+    parameters: Vec<Parameter>,
+) -> Res<'a, MappingMacro> {
     let at = i.here();
     let (i, write) = mapping_clause(i, &found, "write")?;
     if i.is_word("read") {
@@ -371,7 +520,10 @@ fn write_first<'a>(start: Tokens<'a>, i: Tokens<'a>, found: Name, parameters: Ve
             Diagnostic::error(
                 "syntax",
                 i.here(),
-                format!("mapping macro `{}` defines `read` after `write`", found.text),
+                format!(
+                    "mapping macro `{}` defines `read` after `write`",
+                    found.text
+                ),
             )
             .and(at, "`write` must come second")
             .help("write `read { … }` first, then `write { … }`"),
@@ -379,7 +531,17 @@ fn write_first<'a>(start: Tokens<'a>, i: Tokens<'a>, found: Name, parameters: Ve
     }
     let (i, read) = mapping_clause(i, &found, "read")?;
     let (i, _) = symbol("}")(i)?;
-    Ok((i, MappingMacro { name: found, parameters, seam: None, read, write, whole: start.span_to(i) }))
+    Ok((
+        i,
+        MappingMacro {
+            name: found,
+            parameters,
+            seam: None,
+            read,
+            write,
+            whole: start.span_to(i),
+        },
+    ))
 }
 
 fn process<'a>(start: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
@@ -387,24 +549,41 @@ fn process<'a>(start: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
     let value = preceded(symbol("="), expr).map(Initial::Value);
     let element = preceded(symbol("\\in"), expr).map(Initial::Element);
     let inner = (name, alt((value, element)));
-    let (i, (found, selves)) = preceded(word("process"), delimited(symbol("("), inner, symbol(")"))).parse(i)?;
+    let (i, (found, selves)) =
+        preceded(word("process"), delimited(symbol("("), inner, symbol(")"))).parse(i)?;
     let span = start.span_to(i);
     // A seam cannot be `fair`: it makes no guarantee about when the other model sends a message.
     let is_seam = i.is_symbol("==") && i.skip(1).is_word("seam") && fairness == Fairness::Unfair;
     if let (true, Initial::Value(id)) = (is_seam, &selves) {
         let (i, (module, _, says)) = (name, word("says"), name).parse(i.skip(2))?;
         let (i, hears) = preceded(word("hears"), name).parse(i)?;
-        block.seams.push(Seam { process: found, id: id.clone(), module, says, hears, whole: start.span_to(i) });
+        block.seams.push(Seam {
+            process: found,
+            id: id.clone(),
+            module,
+            says,
+            hears,
+            whole: start.span_to(i),
+        });
         return Ok((i, ()));
     }
     let (i, kind) = if i.is_symbol("==") {
-        preceded(word("instance"), instance).map(ProcessKind::Instance).parse(i.skip(1))?
+        preceded(word("instance"), instance)
+            .map(ProcessKind::Instance)
+            .parse(i.skip(1))?
     } else {
         let (i, locals) = optional_variables(i)?;
         let (i, stmts) = body(i)?;
         (i, ProcessKind::Plain(locals, stmts))
     };
-    block.processes.push(Process { name: found, fairness, selves, kind, span, whole: start.span_to(i) });
+    block.processes.push(Process {
+        name: found,
+        fairness,
+        selves,
+        kind,
+        span,
+        whole: start.span_to(i),
+    });
     Ok((i, ()))
 }
 
@@ -421,17 +600,40 @@ fn instance(i: Tokens<'_>) -> Res<'_, Instance> {
         let _ = i.fail::<()>("mapping");
         return i.fail(";");
     }
-    Ok((i, Instance { archetype, arguments, mappings }))
+    Ok((
+        i,
+        Instance {
+            archetype,
+            arguments,
+            mappings,
+        },
+    ))
 }
 
 fn mapping(start: Tokens<'_>) -> Res<'_, Mapping> {
     let i = start.skip(1);
-    let (i, target) =
-        alt((preceded(symbol("@"), position).map(MappingTarget::Position), name.map(MappingTarget::Name))).parse(i)?;
+    let (i, target) = alt((
+        preceded(symbol("@"), position).map(MappingTarget::Position),
+        name.map(MappingTarget::Name),
+    ))
+    .parse(i)?;
     let (i, indices) = wildcards(i)?;
     let (i, via): (_, Name) = preceded(word("via"), name).parse(i)?;
-    let (i, arguments) = if i.is_symbol("(") { arguments(i)? } else { (i, Vec::new()) };
-    Ok((i, Mapping { target, indices, via, arguments, span: start.span_to(i) }))
+    let (i, arguments) = if i.is_symbol("(") {
+        arguments(i)?
+    } else {
+        (i, Vec::new())
+    };
+    Ok((
+        i,
+        Mapping {
+            target,
+            indices,
+            via,
+            arguments,
+            span: start.span_to(i),
+        },
+    ))
 }
 
 /// Parses the argument number in `mapping @2 …`.

@@ -23,13 +23,23 @@ pub(super) fn tuple(start: Tokens<'_>) -> Res<'_, Expr> {
 /// Parses the subscript `v` that completes `[A]_v` (if `is_box` is `true`) or `<<A>>_v`.
 fn action<'a>(start: Tokens<'a>, i: Tokens<'a>, is_box: bool, action: Box<Expr>) -> Res<'a, Expr> {
     let (rest, subscript) = simple(i)?;
-    Ok((rest, node(start, rest, ExprKind::Action(is_box, action, Box::new(subscript)))))
+    Ok((
+        rest,
+        node(
+            start,
+            rest,
+            ExprKind::Action(is_box, action, Box::new(subscript)),
+        ),
+    ))
 }
 
 /// Parses the subscript of an action or fairness condition: a name or a bracketed expression.
 pub(super) fn simple(i: Tokens<'_>) -> Res<'_, Expr> {
     let starts = i.first().is_some_and(|t| {
-        matches!(t.kind, TokenKind::Word | TokenKind::Symbol("(" | "<<" | "{" | "[")) && prefix_operator(i).is_none()
+        matches!(
+            t.kind,
+            TokenKind::Word | TokenKind::Symbol("(" | "<<" | "{" | "[")
+        ) && prefix_operator(i).is_none()
     });
     match primary(i) {
         Ok((rest, e)) if starts && !matches!(e.kind, ExprKind::Subexpression(_)) => Ok((rest, e)),
@@ -53,7 +63,9 @@ pub(super) fn separator_at_level(i: Tokens<'_>, separator: &'static str) -> bool
             TokenKind::Symbol(")" | "]" | "}" | ">>" | "]_" | ">>_") if depth == 0 => return false,
             TokenKind::Symbol(")" | "]" | "}" | ">>" | "]_" | ">>_") => depth -= 1,
             TokenKind::Symbol("\\A" | "\\E" | "\\AA" | "\\EE") if depth == 0 => bound += 1,
-            TokenKind::Word if depth == 0 && matches!(i.text(*token), "CHOOSE" | "LAMBDA") => bound += 1,
+            TokenKind::Word if depth == 0 && matches!(i.text(*token), "CHOOSE" | "LAMBDA") => {
+                bound += 1
+            }
             TokenKind::Symbol(":") if depth == 0 && bound > 0 => bound -= 1,
             TokenKind::Symbol(s) if depth == 0 && bound == 0 && s == separator => return true,
             TokenKind::Separator | TokenKind::ModuleEnd => return false,
@@ -67,7 +79,9 @@ pub(super) fn separator_at_level(i: Tokens<'_>, separator: &'static str) -> bool
 fn starts_binding(i: Tokens<'_>) -> bool {
     let list = |i| separated_list1(symbol(","), name).parse(i);
     let after = if i.is_symbol("<<") {
-        delimited(symbol("<<"), list, symbol(">>")).parse(i).map(|(rest, _)| rest)
+        delimited(symbol("<<"), list, symbol(">>"))
+            .parse(i)
+            .map(|(rest, _)| rest)
     } else {
         name(i).map(|(rest, _)| rest)
     };
@@ -84,9 +98,19 @@ pub(super) fn set(start: Tokens<'_>) -> Res<'_, Expr> {
     }
     let (i, mut items) = separated_list0(symbol(","), expr).parse(i)?;
     if items.len() == 1 && i.is_symbol(":") {
-        let (i, bindings) = delimited(symbol(":"), separated_list1(symbol(","), binding), symbol("}")).parse(i)?;
-        i.cx.set_maps.borrow_mut().push((items[0].span, start.span_to(i).end));
-        return Ok((i, node(start, i, ExprKind::Map(Box::new(items.remove(0)), bindings))));
+        let (i, bindings) = delimited(
+            symbol(":"),
+            separated_list1(symbol(","), binding),
+            symbol("}"),
+        )
+        .parse(i)?;
+        i.cx.set_maps
+            .borrow_mut()
+            .push((items[0].span, start.span_to(i).end));
+        return Ok((
+            i,
+            node(start, i, ExprKind::Map(Box::new(items.remove(0)), bindings)),
+        ));
     }
     let (i, _) = symbol("}")(i)?;
     Ok((i, node(start, i, ExprKind::Set(items))))
@@ -98,22 +122,30 @@ pub(super) fn bracket(start: Tokens<'_>) -> Res<'_, Expr> {
     let (i, _) = symbol("[")(start)?;
     if let (Some(a), Some(b)) = (i.first(), i.second()) {
         if a.kind == TokenKind::Word && b.kind == TokenKind::Symbol("|->") {
-            let (i, fields) = terminated(separated_list1(symbol(","), field("|->")), symbol("]")).parse(i)?;
+            let (i, fields) =
+                terminated(separated_list1(symbol(","), field("|->")), symbol("]")).parse(i)?;
             return Ok((i, node(start, i, ExprKind::Record(fields))));
         }
         if a.kind == TokenKind::Word && b.kind == TokenKind::Symbol(":") {
-            let (i, fields) = terminated(separated_list1(symbol(","), field(":")), symbol("]")).parse(i)?;
+            let (i, fields) =
+                terminated(separated_list1(symbol(","), field(":")), symbol("]")).parse(i)?;
             return Ok((i, node(start, i, ExprKind::RecordSet(fields))));
         }
     }
     if separator_at_level(i, "|->") {
-        let (i, bindings) = terminated(separated_list1(symbol(","), binding), symbol("|->")).parse(i)?;
+        let (i, bindings) =
+            terminated(separated_list1(symbol(","), binding), symbol("|->")).parse(i)?;
         let (i, body) = terminated(boxed, symbol("]")).parse(i)?;
         return Ok((i, node(start, i, ExprKind::Function(bindings, body))));
     }
     let (i, e) = boxed(i)?;
     if i.is_word("EXCEPT") {
-        let (i, updates) = delimited(word("EXCEPT"), separated_list1(symbol(","), update), symbol("]")).parse(i)?;
+        let (i, updates) = delimited(
+            word("EXCEPT"),
+            separated_list1(symbol(","), update),
+            symbol("]"),
+        )
+        .parse(i)?;
         return Ok((i, node(start, i, ExprKind::Except(e, updates))));
     }
     if i.is_symbol("->") {
@@ -148,7 +180,8 @@ pub(super) fn access_path(mut i: Tokens<'_>) -> Res<'_, Vec<PathSegment>> {
     let mut path = Vec::new();
     loop {
         if i.is_symbol("[") {
-            let (rest, args) = delimited(symbol("["), separated_list1(symbol(","), expr), symbol("]")).parse(i)?;
+            let (rest, args) =
+                delimited(symbol("["), separated_list1(symbol(","), expr), symbol("]")).parse(i)?;
             path.push(PathSegment::Index(args));
             i = rest;
         } else if i.is_symbol(".") {
@@ -163,9 +196,21 @@ pub(super) fn access_path(mut i: Tokens<'_>) -> Res<'_, Vec<PathSegment>> {
 
 /// Parses a binding: `x, y \in S` or `<<x, y>> \in S`.
 pub(super) fn binding(i: Tokens<'_>) -> Res<'_, Binding> {
-    let tuple = delimited(symbol("<<"), separated_list1(symbol(","), name), symbol(">>")).map(|names| (names, true));
+    let tuple = delimited(
+        symbol("<<"),
+        separated_list1(symbol(","), name),
+        symbol(">>"),
+    )
+    .map(|names| (names, true));
     let plain = separated_list1(symbol(","), name).map(|names| (names, false));
     let (i, (names, tuple)) = alt((tuple, plain)).parse(i)?;
     let (i, set) = preceded(symbol("\\in"), boxed).parse(i)?;
-    Ok((i, Binding { names, tuple, set: Some(set) }))
+    Ok((
+        i,
+        Binding {
+            names,
+            tuple,
+            set: Some(set),
+        },
+    ))
 }

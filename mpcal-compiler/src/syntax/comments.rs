@@ -10,17 +10,34 @@ pub(crate) fn above(sources: &Sources, span: Span) -> Vec<String> {
     let file = sources.file(span);
     let mut before = file.text.get(..file.range(span).start).unwrap_or_default();
     let mut comments = Vec::new();
-    while let Some((earlier, _)) = before.rsplit_once('\n').filter(|(_, line)| line.trim().is_empty()) {
+    while let Some((earlier, _)) = before
+        .rsplit_once('\n')
+        .filter(|(_, line)| line.trim().is_empty())
+    {
         let line = earlier.rfind('\n').map_or(0, |at| at + 1);
         let start = if earlier[line..].trim_start().starts_with("\\*") {
             line
         } else {
-            let Some(inside) = earlier.trim_end_matches([' ', '\t', '\r']).strip_suffix("*)") else { break };
-            let Some(start) = inside.rfind("(*").filter(|at| !inside[*at + 2..].contains("*)")) else { break };
+            let Some(inside) = earlier
+                .trim_end_matches([' ', '\t', '\r'])
+                .strip_suffix("*)")
+            else {
+                break;
+            };
+            let Some(start) = inside
+                .rfind("(*")
+                .filter(|at| !inside[*at + 2..].contains("*)"))
+            else {
+                break;
+            };
             start
         };
         before = &earlier[..start];
-        if before.rsplit('\n').next().is_some_and(|code| !code.trim().is_empty()) {
+        if before
+            .rsplit('\n')
+            .next()
+            .is_some_and(|code| !code.trim().is_empty())
+        {
             break;
         }
         comments.push(&earlier[start..]);
@@ -32,7 +49,9 @@ pub(crate) fn above(sources: &Sources, span: Span) -> Vec<String> {
 ///
 /// These are the comments after the opening brace or, in a branch without braces, above the first statement.
 pub(crate) fn of_branch(sources: &Sources, span: Span) -> Vec<String> {
-    let Some(mut rest) = sources.slice(span).strip_prefix('{') else { return above(sources, span) };
+    let Some(mut rest) = sources.slice(span).strip_prefix('{') else {
+        return above(sources, span);
+    };
     let mut comments = Vec::new();
     loop {
         rest = rest.trim_start();
@@ -41,7 +60,9 @@ pub(crate) fn of_branch(sources: &Sources, span: Span) -> Vec<String> {
             Some("(*") => rest[2..].find("*)").map(|at| at + 4),
             Some(_) | None => None,
         };
-        let Some((comment, after)) = end.map(|end| rest.split_at(end)) else { return prose(comments.into_iter()) };
+        let Some((comment, after)) = end.map(|end| rest.split_at(end)) else {
+            return prose(comments.into_iter());
+        };
         comments.push(comment);
         rest = after;
     }
@@ -51,8 +72,15 @@ fn prose<'t>(comments: impl Iterator<Item = &'t str>) -> Vec<String> {
     let mut lines = Vec::new();
     let mut in_annotation = false;
     for line in comments.flat_map(str::lines).map(str::trim) {
-        let line = line.strip_prefix("\\*").or_else(|| line.strip_prefix("(*")).unwrap_or(line);
-        let line = line.strip_suffix("*)").unwrap_or(line).trim_matches('*').trim();
+        let line = line
+            .strip_prefix("\\*")
+            .or_else(|| line.strip_prefix("(*"))
+            .unwrap_or(line);
+        let line = line
+            .strip_suffix("*)")
+            .unwrap_or(line)
+            .trim_matches('*')
+            .trim();
         if line.starts_with('@') || in_annotation {
             in_annotation = (in_annotation || line.starts_with("@type")) && !line.contains(';');
         } else if line.contains(char::is_alphanumeric) {
@@ -74,19 +102,39 @@ mod tests {
 
     fn at(text: &str, start: &str, find: fn(&Sources, Span) -> Vec<String>) -> Vec<String> {
         let sources = Sources::new(Source::new("m.tla", text));
-        find(&sources, sources.model().span(text.find(start).unwrap()..text.len()))
+        find(
+            &sources,
+            sources.model().span(text.find(start).unwrap()..text.len()),
+        )
     }
 
     #[test]
     fn only_adjacent_comments_describe_code() {
-        assert_eq!(at("\\* far\n\n  \\* one\n  (* two\n   * three *)\n  x", "x", above), ["one", "two", "three"]);
+        assert_eq!(
+            at(
+                "\\* far\n\n  \\* one\n  (* two\n   * three *)\n  x",
+                "x",
+                above
+            ),
+            ["one", "two", "three"]
+        );
         assert_eq!(at("a; \\* of a\nb; (* of b *)\nx", "x", above), [""; 0]);
         assert_eq!(at("\\* of a\na; x", "x", above), [""; 0]);
-        assert_eq!(at("\\* one\n\\* @type: Int\n\\*  -> Int;\n\\* @durable\nx", "x", above), ["one"]);
+        assert_eq!(
+            at(
+                "\\* one\n\\* @type: Int\n\\*  -> Int;\n\\* @durable\nx",
+                "x",
+                above
+            ),
+            ["one"]
+        );
     }
 
     #[test]
     fn a_branch_starts_with_its_comment() {
-        assert_eq!(at("or { \\* one\n (* two *) x; \\* three\n }", "{", of_branch), ["one", "two"]);
+        assert_eq!(
+            at("or { \\* one\n (* two *) x; \\* three\n }", "{", of_branch),
+            ["one", "two"]
+        );
     }
 }

@@ -8,8 +8,8 @@ use crate::base::diagnostic::{count_of, Diagnostic, Diagnostics};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{
-    is_standard_statement, AssignmentTarget, Binding, Block, Expr, ExprKind, Initial, Macro, Name, PathSegment, Stmt,
-    StmtKind, Unit,
+    is_standard_statement, AssignmentTarget, Binding, Block, Expr, ExprKind, Initial, Macro, Name,
+    PathSegment, Stmt, StmtKind, Unit,
 };
 
 /// A call of a macro, which expansion has replaced with the macro's body.
@@ -28,11 +28,28 @@ pub(crate) struct MacroUse {
 /// Returns `false`, and expands nothing, if a macro is recursive. After any other error the result is `true`, because
 /// the rest of the block can still be checked.
 pub(crate) fn expand(block: &mut Block, out: &mut Diagnostics) -> bool {
-    let macros: HashMap<Symbol, Macro> = block.macros.iter().map(|m| (m.name.text, m.clone())).collect();
-    let imports = block.imports.iter().flat_map(|import| &import.names).map(|name| name.text);
+    let macros: HashMap<Symbol, Macro> = block
+        .macros
+        .iter()
+        .map(|m| (m.name.text, m.clone()))
+        .collect();
+    let imports = block
+        .imports
+        .iter()
+        .flat_map(|import| &import.names)
+        .map(|name| name.text);
     let imported = imports.filter(|name| is_standard_statement(name)).collect();
-    let mut expander = Expander { macros: &macros, names: names_in_macros(&block.macros), imported, out };
-    let recursive = block.macros.iter().filter(|m| expander.check_recursion(m)).count();
+    let mut expander = Expander {
+        macros: &macros,
+        names: names_in_macros(&block.macros),
+        imported,
+        out,
+    };
+    let recursive = block
+        .macros
+        .iter()
+        .filter(|m| expander.check_recursion(m))
+        .count();
     if recursive > 0 {
         return false;
     }
@@ -58,8 +75,16 @@ pub(crate) fn expand(block: &mut Block, out: &mut Diagnostics) -> bool {
 fn names_in_macros(macros: &[Macro]) -> HashSet<Symbol> {
     let (map, free, seen, reserved, mut out) = Default::default();
     // A substitution of nothing only collects names.
-    let mut collector = Substitution { map, free, reserved: &reserved, seen, out: &mut out };
-    macros.iter().for_each(|m| collector.stmts(&mut m.body.clone()));
+    let mut collector = Substitution {
+        map,
+        free,
+        reserved: &reserved,
+        seen,
+        out: &mut out,
+    };
+    macros
+        .iter()
+        .for_each(|m| collector.stmts(&mut m.body.clone()));
     collector.seen
 }
 
@@ -81,9 +106,13 @@ impl Expander<'_, '_> {
             for (callee, at) in macro_uses(&m.body) {
                 if callee == start.name.text {
                     self.out.push(
-                        Diagnostic::error("macro-recursive", start.name.span, format!("macro `{callee}` uses itself"))
-                            .and(at, "here")
-                            .help("use a procedure"),
+                        Diagnostic::error(
+                            "macro-recursive",
+                            start.name.span,
+                            format!("macro `{callee}` uses itself"),
+                        )
+                        .and(at, "here")
+                        .help("use a procedure"),
                     );
                     return true;
                 }
@@ -105,8 +134,17 @@ impl Expander<'_, '_> {
             StmtKind::Macro(name, args) => {
                 let (name, args) = (name.clone(), std::mem::take(args));
                 stmt.expands = self.macros.get(&name.text).map(|m| {
-                    let arguments = m.parameters.iter().zip(&args).map(|(p, a)| (p.text, a.span)).collect();
-                    Box::new(MacroUse { name: name.text, declaration: m.whole, arguments })
+                    let arguments = m
+                        .parameters
+                        .iter()
+                        .zip(&args)
+                        .map(|(p, a)| (p.text, a.span))
+                        .collect();
+                    Box::new(MacroUse {
+                        name: name.text,
+                        declaration: m.whole,
+                        arguments,
+                    })
                 });
                 stmt.kind = self.expansion(&name, args);
                 move_label_inside(stmt);
@@ -119,8 +157,13 @@ impl Expander<'_, '_> {
             }
             StmtKind::While(_, s) | StmtKind::With(_, s) => self.stmt(s),
             StmtKind::Either(list) | StmtKind::Block(list) => self.stmts(list),
-            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => {}
-            StmtKind::Skip | StmtKind::Return | StmtKind::Goto(_) | StmtKind::Call(..) | StmtKind::Yield(_) => {}
+            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => {
+            }
+            StmtKind::Skip
+            | StmtKind::Return
+            | StmtKind::Goto(_)
+            | StmtKind::Call(..)
+            | StmtKind::Yield(_) => {}
         }
         move_label_to_loop(stmt);
     }
@@ -128,9 +171,16 @@ impl Expander<'_, '_> {
     fn expansion(&mut self, name: &Name, args: Vec<Expr>) -> StmtKind {
         let Some(m) = self.macros.get(&name.text) else {
             let known = self.macros.keys().map(|k| &**k);
-            let error = Diagnostic::error("unknown-macro", name.span, format!("there is no macro `{}`", name.text));
+            let error = Diagnostic::error(
+                "unknown-macro",
+                name.span,
+                format!("there is no macro `{}`", name.text),
+            );
             self.out.push(match is_standard_statement(&name.text) {
-                true => error.help(format!("write `import {};` at the start of the block", name.text)),
+                true => error.help(format!(
+                    "write `import {};` at the start of the block",
+                    name.text
+                )),
                 false => error.suggest(&name.text, known),
             });
             return StmtKind::Skip;
@@ -142,13 +192,22 @@ impl Expander<'_, '_> {
                 count_of(m.parameters.len(), "argument"),
                 args.len()
             );
-            self.out.push(Diagnostic::error("arity", name.span, message).and(m.name.span, "defined here"));
+            self.out.push(
+                Diagnostic::error("arity", name.span, message).and(m.name.span, "defined here"),
+            );
             return StmtKind::Skip;
         }
         let free = args.iter().flat_map(names_in).collect();
         let map = m.parameters.iter().map(|p| p.text).zip(args).collect();
         let mut body = m.body.clone();
-        Substitution { map, free, reserved: &self.names, seen: HashSet::new(), out: self.out }.stmts(&mut body);
+        Substitution {
+            map,
+            free,
+            reserved: &self.names,
+            seen: HashSet::new(),
+            out: self.out,
+        }
+        .stmts(&mut body);
         self.stmts(&mut body);
         StmtKind::Block(body)
     }
@@ -169,8 +228,12 @@ fn move_label_to_loop(stmt: &mut Stmt) {
     let mut innermost = &mut *stmt;
     while starts_with_loop(innermost) {
         move_label_inside(innermost);
-        let StmtKind::Block(body) = &mut innermost.kind else { return };
-        let Some(first) = body.first_mut() else { return };
+        let StmtKind::Block(body) = &mut innermost.kind else {
+            return;
+        };
+        let Some(first) = body.first_mut() else {
+            return;
+        };
         innermost = first;
     }
 }
@@ -186,7 +249,9 @@ fn macro_uses(stmts: &[Stmt]) -> Vec<(Symbol, Span)> {
     while let Some(s) = todo.pop() {
         match &s.kind {
             StmtKind::Macro(name, _) => found.push((name.text, name.span)),
-            StmtKind::If(_, then, otherwise) => todo.extend(std::iter::once(&**then).chain(otherwise.as_deref())),
+            StmtKind::If(_, then, otherwise) => {
+                todo.extend(std::iter::once(&**then).chain(otherwise.as_deref()))
+            }
             StmtKind::While(_, s) | StmtKind::With(_, s) => todo.push(s),
             StmtKind::Either(list) | StmtKind::Block(list) => todo.extend(list),
             _ => {}
@@ -210,7 +275,9 @@ fn head_name(kind: &ExprKind) -> Option<Symbol> {
         ExprKind::Apply(name, _) => Some(name.text),
         ExprKind::Qualified(parts) => parts.first().map(|(instance, _)| instance.text),
         ExprKind::Prefix("-", _) => Some(Symbol::from("prefix -")),
-        ExprKind::Prefix(op, _) | ExprKind::Infix(op, ..) | ExprKind::Postfix(op, _) => Some(Symbol::from(*op)),
+        ExprKind::Prefix(op, _) | ExprKind::Infix(op, ..) | ExprKind::Postfix(op, _) => {
+            Some(Symbol::from(*op))
+        }
         _ => None,
     }
 }
@@ -230,7 +297,16 @@ pub(crate) fn children(kind: &mut ExprKind) -> Vec<&mut Expr> {
         bindings.iter_mut().filter_map(|b| b.set.as_deref_mut())
     }
     fn path(steps: &mut [PathSegment]) -> impl Iterator<Item = &mut Expr> {
-        steps.iter_mut().filter_map(|s| if let PathSegment::Index(list) = s { Some(list) } else { None }).flatten()
+        steps
+            .iter_mut()
+            .filter_map(|s| {
+                if let PathSegment::Index(list) = s {
+                    Some(list)
+                } else {
+                    None
+                }
+            })
+            .flatten()
     }
     match kind {
         ExprKind::Number(_) | ExprKind::String(_) | ExprKind::Name(_) | ExprKind::At => Vec::new(),
@@ -239,22 +315,32 @@ pub(crate) fn children(kind: &mut ExprKind) -> Vec<&mut Expr> {
         | ExprKind::Junction(_, list)
         | ExprKind::Tuple(list)
         | ExprKind::Set(list) => list.iter_mut().collect(),
-        ExprKind::Prefix(_, a) | ExprKind::Postfix(_, a) | ExprKind::Field(a, _) | ExprKind::Lambda(_, a) => vec![a],
+        ExprKind::Prefix(_, a)
+        | ExprKind::Postfix(_, a)
+        | ExprKind::Field(a, _)
+        | ExprKind::Lambda(_, a) => vec![a],
         ExprKind::Labelled(_, _, a) => vec![a],
         ExprKind::Qualified(parts) => parts.iter_mut().flat_map(|(_, args)| args).collect(),
-        ExprKind::TooLarge | ExprKind::Decimal | ExprKind::Subexpression(_) | ExprKind::Temporal(..) => Vec::new(),
+        ExprKind::TooLarge
+        | ExprKind::Decimal
+        | ExprKind::Subexpression(_)
+        | ExprKind::Temporal(..) => Vec::new(),
         ExprKind::Infix(_, a, b)
         | ExprKind::FunctionSet(a, b)
         | ExprKind::Action(_, a, b)
         | ExprKind::Fair(_, a, b) => vec![a, b],
         ExprKind::Index(a, list) => std::iter::once(&mut **a).chain(list).collect(),
-        ExprKind::Filter(b, p) | ExprKind::Choose(b, p) => {
-            sets(std::slice::from_mut(b)).chain(std::iter::once(&mut **p)).collect()
-        }
-        ExprKind::Map(e, bindings) | ExprKind::Function(bindings, e) | ExprKind::Quantified(_, bindings, e) => {
+        ExprKind::Filter(b, p) | ExprKind::Choose(b, p) => sets(std::slice::from_mut(b))
+            .chain(std::iter::once(&mut **p))
+            .collect(),
+        ExprKind::Map(e, bindings)
+        | ExprKind::Function(bindings, e)
+        | ExprKind::Quantified(_, bindings, e) => {
             sets(bindings).chain(std::iter::once(&mut **e)).collect()
         }
-        ExprKind::Record(fields) | ExprKind::RecordSet(fields) => fields.iter_mut().map(|(_, e)| e).collect(),
+        ExprKind::Record(fields) | ExprKind::RecordSet(fields) => {
+            fields.iter_mut().map(|(_, e)| e).collect()
+        }
         ExprKind::Except(base, updates) => {
             let mut list = vec![&mut **base];
             for (steps, value) in updates {
@@ -277,7 +363,9 @@ pub(crate) fn children(kind: &mut ExprKind) -> Vec<&mut Expr> {
                         list.extend(d.domain.iter_mut().flat_map(|b| sets(b)));
                         list.push(&mut d.body);
                     }
-                    Unit::Instance(instance) => list.extend(instance.with.iter_mut().map(|(_, e)| e)),
+                    Unit::Instance(instance) => {
+                        list.extend(instance.with.iter_mut().map(|(_, e)| e))
+                    }
                     Unit::Constants(_) | Unit::Variables(_) | Unit::Recursive(_) => {}
                     Unit::Assume(_) | Unit::Module(_) | Unit::Statement(_) | Unit::Opaque => {}
                 }
@@ -339,7 +427,9 @@ impl Substitution<'_> {
                 self.stmt(body);
                 self.map = saved;
             }
-            StmtKind::Await(e) | StmtKind::Print(e) | StmtKind::Assert(e) | StmtKind::Yield(e) => self.expr(e),
+            StmtKind::Await(e) | StmtKind::Print(e) | StmtKind::Assert(e) | StmtKind::Yield(e) => {
+                self.expr(e)
+            }
             StmtKind::Macro(_, args) => args.iter_mut().for_each(|e| self.expr(e)),
             StmtKind::Call(_, args) => {
                 for a in args {
@@ -347,7 +437,11 @@ impl Substitution<'_> {
                         crate::syntax::ast::Argument::Value(e) => self.expr(e),
                         crate::syntax::ast::Argument::Ref(name, _) => {
                             self.seen.insert(name.text);
-                            if let Some(Expr { kind: ExprKind::Name(n), .. }) = self.map.get(&name.text) {
+                            if let Some(Expr {
+                                kind: ExprKind::Name(n),
+                                ..
+                            }) = self.map.get(&name.text)
+                            {
                                 name.text = *n;
                             }
                         }
@@ -355,7 +449,11 @@ impl Substitution<'_> {
                 }
             }
             StmtKind::Goto(name) => {
-                if let Some(Expr { kind: ExprKind::Name(n), .. }) = self.map.get(&name.text) {
+                if let Some(Expr {
+                    kind: ExprKind::Name(n),
+                    ..
+                }) = self.map.get(&name.text)
+                {
                     name.text = *n;
                 }
             }
@@ -372,13 +470,18 @@ impl Substitution<'_> {
             }
         }
         self.seen.insert(place.name.text);
-        let Some(argument) = self.map.get(&place.name.text) else { return };
+        let Some(argument) = self.map.get(&place.name.text) else {
+            return;
+        };
         let mut prefix = Vec::new();
         let mut at = argument;
         loop {
             match &at.kind {
                 ExprKind::Name(n) => {
-                    place.name = Name { text: *n, span: place.name.span };
+                    place.name = Name {
+                        text: *n,
+                        span: place.name.span,
+                    };
                     prefix.reverse();
                     prefix.append(&mut place.path);
                     place.path = prefix;
@@ -394,9 +497,13 @@ impl Substitution<'_> {
                 }
                 _ => {
                     self.out.push(
-                        Diagnostic::error("not-assignable", argument.span, "the macro assigns this argument")
-                            .because("only a variable can be assigned")
-                            .and(place.span, "assigned here"),
+                        Diagnostic::error(
+                            "not-assignable",
+                            argument.span,
+                            "the macro assigns this argument",
+                        )
+                        .because("only a variable can be assigned")
+                        .and(place.span, "assigned here"),
                     );
                     return;
                 }
@@ -415,12 +522,23 @@ impl Substitution<'_> {
             let stem = if is_identifier { &*name.text } else { "Op" };
             // The numbers restart with each call, so that the uses of a macro can share their generated code.
             let mut candidates = (1..).map(|number| Symbol::from(format!("{stem}_{number}")));
-            let is_unused =
-                |name: &Symbol| ![&self.free, self.reserved, &self.seen].iter().any(|used| used.contains(name));
-            let renamed = candidates.find(is_unused).expect("only finitely many names are in use");
+            let is_unused = |name: &Symbol| {
+                ![&self.free, self.reserved, &self.seen]
+                    .iter()
+                    .any(|used| used.contains(name))
+            };
+            let renamed = candidates
+                .find(is_unused)
+                .expect("only finitely many names are in use");
             self.seen.insert(renamed);
             let kind = ExprKind::Name(renamed);
-            self.map.insert(name.text, Expr { kind, span: name.span });
+            self.map.insert(
+                name.text,
+                Expr {
+                    kind,
+                    span: name.span,
+                },
+            );
             name.text = renamed;
         }
     }
@@ -437,8 +555,12 @@ impl Substitution<'_> {
         self.rename_operator(e);
         let saved = self.map.clone();
         match &mut e.kind {
-            ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => self.bindings(std::slice::from_mut(b)),
-            ExprKind::Map(_, bindings) | ExprKind::Function(bindings, _) | ExprKind::Quantified(_, bindings, _) => {
+            ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => {
+                self.bindings(std::slice::from_mut(b))
+            }
+            ExprKind::Map(_, bindings)
+            | ExprKind::Function(bindings, _)
+            | ExprKind::Quantified(_, bindings, _) => {
                 self.bindings(bindings);
             }
             ExprKind::Lambda(names, _) => names.iter_mut().for_each(|n| self.bind(n)),
@@ -465,12 +587,21 @@ impl Substitution<'_> {
     /// is a macro parameter, or a bound name that was renamed to avoid capture.
     fn rename_operator(&self, e: &mut Expr) {
         let replacement = head_name(&e.kind).and_then(|name| self.map.get(&name));
-        let Some(&Expr { kind: ExprKind::Name(text), .. }) = replacement else { return };
+        let Some(&Expr {
+            kind: ExprKind::Name(text),
+            ..
+        }) = replacement
+        else {
+            return;
+        };
         match &mut e.kind {
             ExprKind::Apply(name, _) => name.text = text,
             ExprKind::Qualified(parts) => parts[0].0.text = text,
             symbolic => {
-                let operands = children(symbolic).into_iter().map(|operand| operand.clone()).collect();
+                let operands = children(symbolic)
+                    .into_iter()
+                    .map(|operand| operand.clone())
+                    .collect();
                 *symbolic = ExprKind::Apply(Name { text, span: e.span }, operands);
             }
         }
@@ -499,8 +630,12 @@ impl Substitution<'_> {
                         None => {}
                     }
                     let saved = self.map.clone();
-                    d.parameters.iter_mut().for_each(|(name, _)| self.bind(name));
-                    d.domain.iter_mut().for_each(|bindings| self.bindings(bindings));
+                    d.parameters
+                        .iter_mut()
+                        .for_each(|(name, _)| self.bind(name));
+                    d.domain
+                        .iter_mut()
+                        .for_each(|bindings| self.bindings(bindings));
                     self.expr(&mut d.body);
                     self.map = saved;
                     if renamed.is_none() && d.domain.is_none() {
@@ -509,7 +644,10 @@ impl Substitution<'_> {
                 }
                 Unit::Instance(instance) => {
                     let saved = self.map.clone();
-                    instance.parameters.iter_mut().for_each(|(name, _)| self.bind(name));
+                    instance
+                        .parameters
+                        .iter_mut()
+                        .for_each(|(name, _)| self.bind(name));
                     instance.with.iter_mut().for_each(|(_, e)| self.expr(e));
                     self.map = saved;
                     instance.name.iter_mut().for_each(|name| self.bind(name));
@@ -541,7 +679,9 @@ impl Substitution<'_> {
 fn binding_sets(kind: &ExprKind) -> std::ops::Range<usize> {
     match kind {
         ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => 0..usize::from(b.set.is_some()),
-        ExprKind::Map(_, bindings) | ExprKind::Function(bindings, _) | ExprKind::Quantified(_, bindings, _) => {
+        ExprKind::Map(_, bindings)
+        | ExprKind::Function(bindings, _)
+        | ExprKind::Quantified(_, bindings, _) => {
             0..bindings.iter().filter(|b| b.set.is_some()).count()
         }
         _ => 0..0,

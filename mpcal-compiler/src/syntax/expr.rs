@@ -10,7 +10,9 @@ use super::brackets::{binding, bracket, separator_at_level, set, simple, tuple};
 use super::lex::{Token, TokenKind};
 use super::module::let_definitions;
 use super::reference::reference;
-use super::tokens::{any_word, measure_height, name, nested, record_height, symbol, word, Res, Tokens};
+use super::tokens::{
+    any_word, measure_height, name, nested, record_height, symbol, word, Res, Tokens,
+};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::{self, Fixity, Op};
 use crate::base::source::Span;
@@ -28,7 +30,10 @@ pub(super) fn boxed(i: Tokens<'_>) -> Res<'_, Box<Expr>> {
 
 /// Creates an expression that spans the tokens consumed between `start` and `rest`.
 pub(super) fn node(start: Tokens<'_>, rest: Tokens<'_>, kind: ExprKind) -> Expr {
-    Expr { kind, span: start.span_to(rest) }
+    Expr {
+        kind,
+        span: start.span_to(rest),
+    }
 }
 
 /// An operator with the lower and upper bounds of its precedence. In TLA+, a precedence is a range.
@@ -37,12 +42,20 @@ type PrecedenceRange = (&'static operators::Operator, u8, u8);
 /// Returns the infix operator at the next token, with its precedence, or `None` if the token is not an infix operator.
 /// Inside the MPCal block, `||` and `:=` belong to assignments and do not count as operators.
 fn infix_operator(i: Tokens<'_>) -> Option<PrecedenceRange> {
-    let Some(Token { kind: TokenKind::Symbol(s), .. }) = i.first() else { return None };
+    let Some(Token {
+        kind: TokenKind::Symbol(s),
+        ..
+    }) = i.first()
+    else {
+        return None;
+    };
     if i.in_block && (s == "||" || s == ":=") {
         return None;
     }
     let operator = operators::infix(s)?;
-    let Fixity::Infix(low, high, _) = operator.fixity else { return None };
+    let Fixity::Infix(low, high, _) = operator.fixity else {
+        return None;
+    };
     Some((operator, low, high))
 }
 
@@ -53,7 +66,8 @@ fn binds_tighter(i: Tokens<'_>, left: PrecedenceRange, next: PrecedenceRange) ->
     if next.1 > left.2 {
         return true;
     }
-    let associative = matches!(next.0.fixity, Fixity::Infix(_, _, true)) && std::ptr::eq(left.0, next.0);
+    let associative =
+        matches!(next.0.fixity, Fixity::Infix(_, _, true)) && std::ptr::eq(left.0, next.0);
     if next.2 >= left.1 && !associative {
         conflict(i, left.0, next.0);
     }
@@ -65,7 +79,10 @@ fn conflict(i: Tokens<'_>, left: &operators::Operator, right: &operators::Operat
         Diagnostic::error(
             "operator-precedence",
             i.here(),
-            format!("`{}` and `{}` have the same precedence", left.name, right.name),
+            format!(
+                "`{}` and `{}` have the same precedence",
+                left.name, right.name
+            ),
         )
         .because("it is not defined which of the two binds tighter")
         .help("add parentheses"),
@@ -94,11 +111,17 @@ fn infix(start: Tokens<'_>, left: Option<PrecedenceRange>) -> Res<'_, Expr> {
             // `R \X S \X T` is a set of triples, whereas `(R \X S) \X T` is a set of pairs.
             (Some("\\X"), ExprKind::Product(mut items)) if next.0.id == Op::Product => {
                 items.push(right);
-                Expr { kind: ExprKind::Product(items), span: e.span }
+                Expr {
+                    kind: ExprKind::Product(items),
+                    span: e.span,
+                }
             }
             (_, kind) if is_junction && i.cx.is_verbatim => {
                 let operands = vec![Expr { kind, span: e.span }, right];
-                Expr { kind: ExprKind::Junction(next.0.id == Op::And, operands), span: e.span }
+                Expr {
+                    kind: ExprKind::Junction(next.0.id == Op::And, operands),
+                    span: e.span,
+                }
             }
             (_, kind) => join(next.0.name, Expr { kind, span: e.span }, right),
         };
@@ -120,7 +143,16 @@ fn join(op: &'static str, left: Expr, right: Expr) -> Expr {
                     items.push(right);
                     ExprKind::Junction(and, items)
                 }
-                kind => ExprKind::Junction(and, vec![Expr { kind, span: left.span }, right]),
+                kind => ExprKind::Junction(
+                    and,
+                    vec![
+                        Expr {
+                            kind,
+                            span: left.span,
+                        },
+                        right,
+                    ],
+                ),
             }
         }
         "\\X" => ExprKind::Product(vec![left, right]),
@@ -142,16 +174,25 @@ pub(super) fn prefix_operator(i: Tokens<'_>) -> Option<&'static operators::Opera
 
 /// Parses an operand, including its prefix and postfix operators.
 fn operand(start: Tokens<'_>, left: Option<PrecedenceRange>) -> Res<'_, Expr> {
-    if let Some(Token { kind: TokenKind::Symbol(s @ ("/\\" | "\\/")), .. }) = start.first() {
+    if let Some(Token {
+        kind: TokenKind::Symbol(s @ ("/\\" | "\\/")),
+        ..
+    }) = start.first()
+    {
         return nested(start, |i| junction(i, s));
     }
     if let Some(i) = label(start) {
         return labelled(start, i, left);
     }
     if let Some(op) = prefix_operator(start).filter(|op| op.id != Op::Negate || !is_nonfix(start)) {
-        let Fixity::Prefix(low, high) = op.fixity else { return start.fail("an expression") };
+        let Fixity::Prefix(low, high) = op.fixity else {
+            return start.fail("an expression");
+        };
         let (rest, e) = nested(start.skip(1), |i| infix(i, Some((op, low, high))))?;
-        return Ok((rest, node(start, rest, ExprKind::Prefix(op.name, Box::new(e)))));
+        return Ok((
+            rest,
+            node(start, rest, ExprKind::Prefix(op.name, Box::new(e))),
+        ));
     }
     let (first, mut height) = measure_height(start, primary);
     let (mut i, mut e) = first?;
@@ -159,7 +200,8 @@ fn operand(start: Tokens<'_>, left: Option<PrecedenceRange>) -> Res<'_, Expr> {
         record_height(i, height)?;
         let kind = if i.is_symbol("[") && !i.skip(1).is_word("_") {
             let args = separated_list1(symbol(","), expr);
-            let (read, inside) = measure_height(i, |i| delimited(symbol("["), args, symbol("]")).parse(i));
+            let (read, inside) =
+                measure_height(i, |i| delimited(symbol("["), args, symbol("]")).parse(i));
             let (rest, args) = read?;
             height = height.max(inside);
             i = rest;
@@ -219,20 +261,44 @@ fn labelled<'a>(start: Tokens<'a>, i: Tokens<'a>, left: Option<PrecedenceRange>)
         return rest.fail("an operator that binds tighter than the one before the label");
     }
     if !start.cx.is_verbatim {
-        return Ok((rest, Expr { span: start.span_to(rest), ..e }));
+        return Ok((
+            rest,
+            Expr {
+                span: start.span_to(rest),
+                ..e
+            },
+        ));
     }
     let (_, label) = name(start)?;
-    let words = start.all()[1..start.all().len() - i.all().len()].iter().filter(|t| t.kind == TokenKind::Word);
-    let parameters = words.map(|t| Name { text: Symbol::from(i.text(*t)), span: t.span }).collect();
-    Ok((rest, node(start, rest, ExprKind::Labelled(label, parameters, Box::new(e)))))
+    let words = start.all()[1..start.all().len() - i.all().len()]
+        .iter()
+        .filter(|t| t.kind == TokenKind::Word);
+    let parameters = words
+        .map(|t| Name {
+            text: Symbol::from(i.text(*t)),
+            span: t.span,
+        })
+        .collect();
+    Ok((
+        rest,
+        node(
+            start,
+            rest,
+            ExprKind::Labelled(label, parameters, Box::new(e)),
+        ),
+    ))
 }
 
 /// Parses a junction list: items bulleted by `/\` or `\/` in the same column.
 fn junction<'a>(start: Tokens<'a>, bullet: &'static str) -> Res<'a, Expr> {
-    let Some(first) = start.first() else { return start.fail("an expression") };
+    let Some(first) = start.first() else {
+        return start.fail("an expression");
+    };
     let mut i = start;
     let mut items = Vec::new();
-    while i.first().is_some_and(|t| t.column == first.column && matches!(t.kind, TokenKind::Symbol(s) if s == bullet)) {
+    while i.first().is_some_and(|t| {
+        t.column == first.column && matches!(t.kind, TokenKind::Symbol(s) if s == bullet)
+    }) {
         let (rest, item) = expr(i.skip(1).with_column(first.column))?;
         items.push(item);
         i = rest.with_column(start.column);
@@ -240,28 +306,51 @@ fn junction<'a>(start: Tokens<'a>, bullet: &'static str) -> Res<'a, Expr> {
     if items.len() == 1 && !i.cx.is_verbatim {
         return Ok((i, items.remove(0)));
     }
-    Ok((i, node(start, i, ExprKind::Junction(bullet == "/\\", items))))
+    Ok((
+        i,
+        node(start, i, ExprKind::Junction(bullet == "/\\", items)),
+    ))
 }
 
 /// Parses a primary expression: a literal, a name, a bracketed expression, or a form that starts with a keyword.
 pub(super) fn primary(i: Tokens<'_>) -> Res<'_, Expr> {
-    let Some(token) = i.first() else { return i.fail("an expression") };
+    let Some(token) = i.first() else {
+        return i.fail("an expression");
+    };
     match token.kind {
         TokenKind::Number => number(i, token),
         TokenKind::String => {
             let text = i.text(token);
             let value = unescape(&text[1..text.len() - 1]);
-            Ok((i.skip(1), Expr { kind: ExprKind::String(Symbol::from(value)), span: token.span }))
+            Ok((
+                i.skip(1),
+                Expr {
+                    kind: ExprKind::String(Symbol::from(value)),
+                    span: token.span,
+                },
+            ))
         }
         TokenKind::Symbol(s) => match s {
             "(" => {
                 let (rest, e) = delimited(symbol("("), expr, symbol(")")).parse(i)?;
-                Ok((rest, Expr { span: i.span_to(rest), ..e }))
+                Ok((
+                    rest,
+                    Expr {
+                        span: i.span_to(rest),
+                        ..e
+                    },
+                ))
             }
             "<<" => tuple(i),
             "{" => set(i),
             "[" => bracket(i),
-            "@" => Ok((i.skip(1), Expr { kind: ExprKind::At, span: token.span })),
+            "@" => Ok((
+                i.skip(1),
+                Expr {
+                    kind: ExprKind::At,
+                    span: token.span,
+                },
+            )),
             "\\A" => quantified(i, Quantifier::ForAll),
             "\\E" => quantified(i, Quantifier::Exists),
             "\\AA" | "\\EE" => {
@@ -290,11 +379,16 @@ pub(super) fn primary(i: Tokens<'_>) -> Res<'_, Expr> {
 /// Parses an operator symbol that is applied with function call syntax (the nonfix form): `+(a, b)` or `^+(a)`.
 fn nonfix<'a>(start: Tokens<'a>, s: &'static str) -> Res<'a, Expr> {
     let s = if s == "-." { "-" } else { s };
-    let (i, args) = delimited(symbol("("), separated_list1(symbol(","), expr), symbol(")")).parse(start.skip(1))?;
+    let (i, args) = delimited(symbol("("), separated_list1(symbol(","), expr), symbol(")"))
+        .parse(start.skip(1))?;
     let mut args = args.into_iter();
     let kind = match (args.next(), args.next(), args.next()) {
-        (Some(a), Some(b), None) if operators::infix(s).is_some() => return Ok((i, join_as(start, i, s, a, b))),
-        (Some(a), None, None) if operators::postfix(s).is_some() => ExprKind::Postfix(s, Box::new(a)),
+        (Some(a), Some(b), None) if operators::infix(s).is_some() => {
+            return Ok((i, join_as(start, i, s, a, b)))
+        }
+        (Some(a), None, None) if operators::postfix(s).is_some() => {
+            ExprKind::Postfix(s, Box::new(a))
+        }
         (Some(a), None, None) if operators::prefix(s).is_some() => ExprKind::Prefix(s, Box::new(a)),
         _ => return start.fail("an expression"),
     };
@@ -302,7 +396,10 @@ fn nonfix<'a>(start: Tokens<'a>, s: &'static str) -> Res<'a, Expr> {
 }
 
 fn join_as(start: Tokens<'_>, rest: Tokens<'_>, s: &'static str, a: Expr, b: Expr) -> Expr {
-    Expr { span: start.span_to(rest), ..join(s, a, b) }
+    Expr {
+        span: start.span_to(rest),
+        ..join(s, a, b)
+    }
 }
 
 /// Parses a fairness condition: `WF_v(A)` or `SF_<<v, w>>(A)`.
@@ -317,13 +414,28 @@ fn fairness(start: Tokens<'_>) -> Res<'_, Expr> {
     // `v(A)` was parsed as an operator application, so its argument is the action.
     let kind = match subscript.kind {
         ExprKind::Apply(name, mut args) if args.len() == 1 => {
-            let subscript = Expr { kind: ExprKind::Name(name.text), span: name.span };
+            let subscript = Expr {
+                kind: ExprKind::Name(name.text),
+                span: name.span,
+            };
             fair(subscript, args.remove(0))
         }
         ExprKind::Qualified(mut parts) if parts.last().is_some_and(|(_, args)| args.len() == 1) => {
             let (last, args) = parts.last_mut().expect("a qualified name has parts");
-            let (span, action) = (Span { end: last.span.end, ..subscript.span }, args.remove(0));
-            fair(Expr { kind: ExprKind::Qualified(parts), span }, action)
+            let (span, action) = (
+                Span {
+                    end: last.span.end,
+                    ..subscript.span
+                },
+                args.remove(0),
+            );
+            fair(
+                Expr {
+                    kind: ExprKind::Qualified(parts),
+                    span,
+                },
+                action,
+            )
         }
         _ => return i.fail("("),
     };
@@ -333,7 +445,13 @@ fn fairness(start: Tokens<'_>) -> Res<'_, Expr> {
 fn number<'a>(i: Tokens<'a>, token: Token) -> Res<'a, Expr> {
     let text = i.text(token);
     if text.contains('.') {
-        return Ok((i.skip(1), Expr { kind: ExprKind::Decimal, span: token.span }));
+        return Ok((
+            i.skip(1),
+            Expr {
+                kind: ExprKind::Decimal,
+                span: token.span,
+            },
+        ));
     }
     let value = match text.as_bytes() {
         [b'\\', b'b' | b'B', ..] => i64::from_str_radix(&text[2..], 2),
@@ -345,7 +463,13 @@ fn number<'a>(i: Tokens<'a>, token: Token) -> Res<'a, Expr> {
         Ok(value) => ExprKind::Number(value),
         Err(_) => ExprKind::TooLarge,
     };
-    Ok((i.skip(1), Expr { kind, span: token.span }))
+    Ok((
+        i.skip(1),
+        Expr {
+            kind,
+            span: token.span,
+        },
+    ))
 }
 
 pub(super) fn unescape(text: &str) -> String {
@@ -369,23 +493,48 @@ pub(super) fn unescape(text: &str) -> String {
 
 fn quantified(start: Tokens<'_>, quantifier: Quantifier) -> Res<'_, Expr> {
     let i = start.skip(1);
-    let bounded = separated_list1(symbol(","), name).parse(i).map_or(true, |(rest, _)| !rest.is_symbol(":"));
+    let bounded = separated_list1(symbol(","), name)
+        .parse(i)
+        .map_or(true, |(rest, _)| !rest.is_symbol(":"));
     let (i, bindings) = if bounded {
         separated_list1(symbol(","), binding).parse(i)?
     } else {
-        separated_list1(symbol(","), name).map(|names| vec![Binding { names, tuple: false, set: None }]).parse(i)?
+        separated_list1(symbol(","), name)
+            .map(|names| {
+                vec![Binding {
+                    names,
+                    tuple: false,
+                    set: None,
+                }]
+            })
+            .parse(i)?
     };
     let (i, body) = preceded(symbol(":"), boxed).parse(i)?;
-    Ok((i, node(start, i, ExprKind::Quantified(quantifier, bindings, body))))
+    Ok((
+        i,
+        node(start, i, ExprKind::Quantified(quantifier, bindings, body)),
+    ))
 }
 
 fn choose(start: Tokens<'_>) -> Res<'_, Expr> {
     let (i, _) = word("CHOOSE")(start)?;
-    let tuple = delimited(symbol("<<"), separated_list1(symbol(","), name), symbol(">>")).map(|names| (names, true));
+    let tuple = delimited(
+        symbol("<<"),
+        separated_list1(symbol(","), name),
+        symbol(">>"),
+    )
+    .map(|names| (names, true));
     let (i, (names, tuple)) = alt((tuple, name.map(|n| (vec![n], false)))).parse(i)?;
     let (i, set) = opt(preceded(symbol("\\in"), boxed)).parse(i)?;
     let (i, body) = preceded(symbol(":"), boxed).parse(i)?;
-    Ok((i, node(start, i, ExprKind::Choose(Binding { names, tuple, set }, body))))
+    Ok((
+        i,
+        node(
+            start,
+            i,
+            ExprKind::Choose(Binding { names, tuple, set }, body),
+        ),
+    ))
 }
 
 /// Parses an `IF` expression. A chain of `ELSE IF` is parsed in a loop, so it does not count as nesting.
@@ -444,7 +593,12 @@ fn let_in(start: Tokens<'_>) -> Res<'_, Expr> {
 }
 
 pub(super) fn lambda(start: Tokens<'_>) -> Res<'_, Expr> {
-    let (i, names) = delimited(word("LAMBDA"), separated_list1(symbol(","), name), symbol(":")).parse(start)?;
+    let (i, names) = delimited(
+        word("LAMBDA"),
+        separated_list1(symbol(","), name),
+        symbol(":"),
+    )
+    .parse(start)?;
     let (i, body) = boxed(i)?;
     Ok((i, node(start, i, ExprKind::Lambda(names, body))))
 }

@@ -28,13 +28,24 @@ pub(crate) struct Header {
 }
 
 /// The keywords that may follow the name of an algorithm in P-syntax.
-const FIRST_KEYWORDS: [&str; 8] = ["variable", "variables", "define", "macro", "procedure", "process", "fair", "begin"];
+const FIRST_KEYWORDS: [&str; 8] = [
+    "variable",
+    "variables",
+    "define",
+    "macro",
+    "procedure",
+    "process",
+    "fair",
+    "begin",
+];
 
 /// Returns the header of the block to compile: the first MPCal block, or else the first PlusCal algorithm.
 pub(crate) fn find(source: &Source) -> Option<Header> {
     mpcal_blocks(&source.text).next().or_else(|| {
         // An algorithm that was generated from an MPCal block must not replace that block when its header has a typo.
-        let generated = find_region(source, PLUSCAL).filter(|_| source.text.contains("--mpcal")).unwrap_or(0..0);
+        let generated = find_region(source, PLUSCAL)
+            .filter(|_| source.text.contains("--mpcal"))
+            .unwrap_or(0..0);
         all(&source.text).find(|header| !generated.contains(&header.range.start))
     })
 }
@@ -46,9 +57,19 @@ pub(super) fn mpcal_blocks(text: &str) -> impl Iterator<Item = Header> + '_ {
 
 /// Returns each header in `text` that is not in a line comment.
 fn all(text: &str) -> impl Iterator<Item = Header> + '_ {
-    let starts = text.match_indices("--").map(|(at, _)| at).filter(|at| !text[..*at].ends_with('-'));
-    let is_commented = |at: usize| text[..at].rsplit('\n').next().is_some_and(|line| line.contains("\\*"));
-    starts.filter_map(|start| at(text, start)).filter(move |header| !is_commented(header.range.start))
+    let starts = text
+        .match_indices("--")
+        .map(|(at, _)| at)
+        .filter(|at| !text[..*at].ends_with('-'));
+    let is_commented = |at: usize| {
+        text[..at]
+            .rsplit('\n')
+            .next()
+            .is_some_and(|line| line.contains("\\*"))
+    };
+    starts
+        .filter_map(|start| at(text, start))
+        .filter(move |header| !is_commented(header.range.start))
 }
 
 /// Returns the header that starts at the byte offset `start`, if there is one.
@@ -57,8 +78,16 @@ pub(super) fn at(text: &str, start: usize) -> Option<Header> {
     // `pcal.trans` searches the whole file for `--fair`, so an MPCal block puts `fair` after its keyword.
     let (rest, is_mpcal) = match strip_word(rest, "mpcal") {
         // In `--mpcal fair {`, the word `fair` is the name of the block.
-        Some(rest) => (strip_word(rest, "fair").filter(|name| !name.starts_with('{')).unwrap_or(rest), true),
-        None => (strip_word(strip_word(rest, "fair").unwrap_or(rest), "algorithm")?, false),
+        Some(rest) => (
+            strip_word(rest, "fair")
+                .filter(|name| !name.starts_with('{'))
+                .unwrap_or(rest),
+            true,
+        ),
+        None => (
+            strip_word(strip_word(rest, "fair").unwrap_or(rest), "algorithm")?,
+            false,
+        ),
     };
     let (name, after) = split_word(rest);
     let next = skip_trivia(after);
@@ -69,15 +98,23 @@ pub(super) fn at(text: &str, start: usize) -> Option<Header> {
         (None, false) if FIRST_KEYWORDS.contains(&split_word(next).0) => (after, Dialect::PSyntax),
         (None, _) => return None,
     };
-    Some(Header { range: start..text.len() - end.len(), dialect })
+    Some(Header {
+        range: start..text.len() - end.len(),
+        dialect,
+    })
 }
 
 /// Strips `word`, and the white space and comments after it, from the start of `text`.
 fn strip_word<'t>(text: &'t str, word: &str) -> Option<&'t str> {
-    text.strip_prefix(word).filter(|rest| rest.starts_with(char::is_whitespace)).map(skip_trivia)
+    text.strip_prefix(word)
+        .filter(|rest| rest.starts_with(char::is_whitespace))
+        .map(skip_trivia)
 }
 
 /// Splits `text` after its leading identifier, which may be empty.
 fn split_word(text: &str) -> (&str, &str) {
-    text.split_at(text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len()))
+    text.split_at(
+        text.find(|c: char| !c.is_alphanumeric() && c != '_')
+            .unwrap_or(text.len()),
+    )
 }

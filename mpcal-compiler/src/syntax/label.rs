@@ -22,19 +22,38 @@ pub(crate) struct Labelling {
 /// Inserts the labels that `pcal.trans` would add. An added label has an empty span at the start of its statement.
 pub(crate) fn add(block: &mut Block, labelling: Labelling) {
     let is_uniprocess = matches!(&block.processes[..], [p] if matches!(p.selves, Initial::None));
-    let taken: HashSet<Symbol> = bodies(block).into_iter().flat_map(labels).map(|label| label.name.text).collect();
+    let taken: HashSet<Symbol> = bodies(block)
+        .into_iter()
+        .flat_map(labels)
+        .map(|label| label.name.text)
+        .collect();
     if !block.archetypes.is_empty() || !(labelling.is_forced || is_uniprocess && taken.is_empty()) {
         return;
     }
     let own: Assigned = block
         .procedures
         .iter()
-        .flat_map(|p| p.parameters.iter().map(|p| &p.name).chain(p.variables.iter().map(|v| &v.name)))
+        .flat_map(|p| {
+            p.parameters
+                .iter()
+                .map(|p| &p.name)
+                .chain(p.variables.iter().map(|v| &v.name))
+        })
         .map(|n| n.text)
         .collect();
     let root = labelling.root.unwrap_or_else(|| Symbol::from("Lbl_"));
-    let mut cx = Adder { count: 0, root, taken, own, procedure: None };
-    let mut all: Vec<_> = block.procedures.iter_mut().map(|p| (Some(p.name.text), &mut p.body)).collect();
+    let mut cx = Adder {
+        count: 0,
+        root,
+        taken,
+        own,
+        procedure: None,
+    };
+    let mut all: Vec<_> = block
+        .procedures
+        .iter_mut()
+        .map(|p| (Some(p.name.text), &mut p.body))
+        .collect();
     let procedure_count = all.len();
     for p in &mut block.processes {
         if let ProcessKind::Plain(_, body) = &mut p.kind {
@@ -55,7 +74,12 @@ pub(crate) fn bodies(block: &Block) -> Vec<&[Stmt]> {
         ProcessKind::Plain(_, body) => Some(&body[..]),
         ProcessKind::Instance(_) => None,
     });
-    block.procedures.iter().map(|p| &p.body[..]).chain(processes).collect()
+    block
+        .procedures
+        .iter()
+        .map(|p| &p.body[..])
+        .chain(processes)
+        .collect()
 }
 
 /// Returns the statements that are nested directly inside `s`.
@@ -64,7 +88,9 @@ pub(crate) fn inner(s: &Stmt) -> Vec<&Stmt> {
         StmtKind::If(_, a, b) => std::iter::once(&**a).chain(b.as_deref()).collect(),
         StmtKind::While(_, s) | StmtKind::With(_, s) => vec![s],
         StmtKind::Either(list) | StmtKind::Block(list) => list.iter().collect(),
-        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => Vec::new(),
+        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => {
+            Vec::new()
+        }
         StmtKind::Skip | StmtKind::Return | StmtKind::Goto(_) => Vec::new(),
         StmtKind::Call(..) | StmtKind::Macro(..) | StmtKind::Yield(_) => Vec::new(),
     }
@@ -120,15 +146,31 @@ struct Adder {
 
 impl Adder {
     fn body(&mut self, body: &mut [Stmt]) {
-        self.list(body, ListContext { first: true, in_with: false }, &Assigned::new());
+        self.list(
+            body,
+            ListContext {
+                first: true,
+                in_with: false,
+            },
+            &Assigned::new(),
+        );
     }
 
     fn label(&mut self, s: &mut Stmt) {
         while s.label.is_none() {
             self.count += 1;
-            let at = Span { start: s.span.start, end: s.span.start };
-            let name = Name { text: Symbol::from(format!("{}{}", self.root, self.count)), span: at };
-            s.label = (!self.taken.contains(&name.text)).then_some(Label { name, modifier: None });
+            let at = Span {
+                start: s.span.start,
+                end: s.span.start,
+            };
+            let name = Name {
+                text: Symbol::from(format!("{}{}", self.root, self.count)),
+                span: at,
+            };
+            s.label = (!self.taken.contains(&name.text)).then_some(Label {
+                name,
+                modifier: None,
+            });
         }
     }
 
@@ -137,7 +179,12 @@ impl Adder {
     ///
     /// The first result is `true` if the statement after `list` needs a label. The second result holds the variables
     /// that the current step has assigned by the end of `list`.
-    fn list(&mut self, list: &mut [Stmt], context: ListContext, before: &Assigned) -> (bool, Assigned) {
+    fn list(
+        &mut self,
+        list: &mut [Stmt],
+        context: ListContext,
+        before: &Assigned,
+    ) -> (bool, Assigned) {
         let (mut assigned, mut needed, mut labelled) = (before.clone(), context.first, false);
         let mut statements = Vec::new();
         flat(list, false, &mut statements);
@@ -151,13 +198,16 @@ impl Adder {
             }
             calls = matches!(s.kind, StmtKind::Call(..));
             let mut changed = self.changed(s);
-            if let Some((next, false)) =
-                statements.peek().filter(|(next, _)| calls && matches!(next.kind, StmtKind::Return))
+            if let Some((next, false)) = statements
+                .peek()
+                .filter(|(next, _)| calls && matches!(next.kind, StmtKind::Return))
             {
                 changed.extend(self.changed(next));
             }
             let again = changed.iter().any(|v| assigned.contains(v));
-            if (has_label || needed || again || matches!(s.kind, StmtKind::While(..))) && !context.in_with {
+            if (has_label || needed || again || matches!(s.kind, StmtKind::While(..)))
+                && !context.in_with
+            {
                 if !has_label {
                     self.label(s);
                 }
@@ -174,14 +224,24 @@ impl Adder {
                 StmtKind::While(_, body) => {
                     self.list(
                         std::slice::from_mut(body),
-                        ListContext { first: false, in_with: false },
+                        ListContext {
+                            first: false,
+                            in_with: false,
+                        },
                         &Assigned::new(),
                     );
                     false
                 }
                 StmtKind::With(_, body) => {
-                    let around = if context.in_with { before.clone() } else { Assigned::new() };
-                    let inside = ListContext { first: false, in_with: true };
+                    let around = if context.in_with {
+                        before.clone()
+                    } else {
+                        Assigned::new()
+                    };
+                    let inside = ListContext {
+                        first: false,
+                        in_with: true,
+                    };
                     let (leaves, inside) = self.list(std::slice::from_mut(body), inside, &around);
                     assigned = inside;
                     // `pcal.trans` considers only the variables that were assigned before the enclosing list.
@@ -195,8 +255,13 @@ impl Adder {
                     leaves
                 }
                 StmtKind::Goto(_) | StmtKind::Return | StmtKind::Call(..) => true,
-                StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => false,
-                StmtKind::Skip | StmtKind::Macro(..) | StmtKind::Yield(_) | StmtKind::Block(_) => false,
+                StmtKind::Assign(_)
+                | StmtKind::Await(_)
+                | StmtKind::Print(_)
+                | StmtKind::Assert(_) => false,
+                StmtKind::Skip | StmtKind::Macro(..) | StmtKind::Yield(_) | StmtKind::Block(_) => {
+                    false
+                }
             };
         }
         (labelled || needed, assigned)
@@ -212,8 +277,14 @@ impl Adder {
     ) -> bool {
         let (before, mut needed) = (assigned.clone(), false);
         for arm in arms {
-            let (leaves, inside) =
-                self.list(std::slice::from_mut(arm), ListContext { first: false, ..context }, &before);
+            let (leaves, inside) = self.list(
+                std::slice::from_mut(arm),
+                ListContext {
+                    first: false,
+                    ..context
+                },
+                &before,
+            );
             needed |= leaves;
             assigned.extend(inside);
         }
@@ -225,11 +296,21 @@ impl Adder {
         let stack = || std::iter::once(Symbol::from("stack"));
         match &s.kind {
             StmtKind::Assign(list) => list.iter().map(|(place, _)| place.name.text).collect(),
-            StmtKind::Call(callee, _) if Some(&callee.text) != self.procedure.as_ref() => stack().collect(),
-            StmtKind::Call(..) | StmtKind::Return => stack().chain(self.own.iter().copied()).collect(),
-            StmtKind::If(..) | StmtKind::While(..) | StmtKind::Either(_) | StmtKind::With(..) => Assigned::new(),
-            StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => Assigned::new(),
-            StmtKind::Goto(_) | StmtKind::Macro(..) | StmtKind::Yield(_) | StmtKind::Block(_) => Assigned::new(),
+            StmtKind::Call(callee, _) if Some(&callee.text) != self.procedure.as_ref() => {
+                stack().collect()
+            }
+            StmtKind::Call(..) | StmtKind::Return => {
+                stack().chain(self.own.iter().copied()).collect()
+            }
+            StmtKind::If(..) | StmtKind::While(..) | StmtKind::Either(_) | StmtKind::With(..) => {
+                Assigned::new()
+            }
+            StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => {
+                Assigned::new()
+            }
+            StmtKind::Goto(_) | StmtKind::Macro(..) | StmtKind::Yield(_) | StmtKind::Block(_) => {
+                Assigned::new()
+            }
         }
     }
 }

@@ -59,7 +59,10 @@ pub(crate) enum LexerStop {
     /// The text is a TLA+ module. The lexer stops at the `====` that ends the module.
     End,
     /// Like [`Self::End`], but the module's TLA+ translation is not skipped.
-    #[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only the model checker reads translations"))]
+    #[cfg_attr(
+        not(feature = "interpret"),
+        allow(dead_code, reason = "only the model checker reads translations")
+    )]
     EndWithTranslation,
     /// Lex an MPCal or PlusCal block, up to the `}` that matches its first `{`, or up to `end algorithm` in P-syntax.
     BlockEnd,
@@ -78,12 +81,25 @@ fn symbols() -> &'static HashMap<char, Vec<Spelling>> {
     TABLE.get_or_init(|| {
         let mut table: HashMap<char, Vec<Spelling>> = HashMap::new();
         // Only `/\` and `\/` can start a junction list, so `\land` and `\lor` must remain distinct tokens.
-        let canonical = |s, name| if matches!(s, "\\land" | "\\lor") { s } else { name };
-        let operators = OPERATORS.iter().flat_map(|o| o.spellings().map(move |s| (s, canonical(s, o.name))));
-        let punctuation =
-            PUNCTUATION.iter().flat_map(|(name, others)| others.iter().chain([name]).map(|s| (*s, *name)));
+        let canonical = |s, name| {
+            if matches!(s, "\\land" | "\\lor") {
+                s
+            } else {
+                name
+            }
+        };
+        let operators = OPERATORS
+            .iter()
+            .flat_map(|o| o.spellings().map(move |s| (s, canonical(s, o.name))));
+        let punctuation = PUNCTUATION
+            .iter()
+            .flat_map(|(name, others)| others.iter().chain([name]).map(|s| (*s, *name)));
         for (spelling, name) in operators.chain(punctuation) {
-            if let Some(first) = spelling.chars().next().filter(|c| !is_word(*c) && !SETS.contains(c)) {
+            if let Some(first) = spelling
+                .chars()
+                .next()
+                .filter(|c| !is_word(*c) && !SETS.contains(c))
+            {
                 let row = table.entry(first).or_default();
                 if row.iter().all(|(s, _)| *s != spelling) {
                     row.push((spelling, name));
@@ -116,18 +132,31 @@ pub(crate) const END_WRAPPER: &str = "\\* END GENERATED CRASHES";
 /// Returns `true` if `text` starts with the marker comment `marker`, such as `\* BEGIN TRANSLATION`. As in
 /// `pcal.trans`, the comment may have extra stars: `\*** BEGIN TRANSLATION` also matches.
 pub(crate) fn is_marker(text: &str, marker: &str) -> bool {
-    text.strip_prefix("\\*").is_some_and(|rest| rest.trim_start_matches('*').starts_with(&marker["\\*".len()..]))
+    text.strip_prefix("\\*").is_some_and(|rest| {
+        rest.trim_start_matches('*')
+            .starts_with(&marker["\\*".len()..])
+    })
 }
 
 /// Returns the byte offset of each occurrence of `marker` in `text`.
 pub(crate) fn markers<'t>(text: &'t str, marker: &'t str) -> impl Iterator<Item = usize> + 't {
-    text.match_indices("\\*").map(|(at, _)| at).filter(|at| is_marker(&text[*at..], marker))
+    text.match_indices("\\*")
+        .map(|(at, _)| at)
+        .filter(|at| is_marker(&text[*at..], marker))
 }
 
 /// Splits `source` into tokens, starting at the byte offset `start`. The argument `until` says where to stop, for
 /// example at the end of the MPCal block or of the whole text.
-pub(crate) fn lex(source: &Source, start: usize, until: LexerStop, out: &mut Diagnostics) -> LexerOutput {
-    let column = source.text[..start].rfind('\n').map_or(start, |n| start - n - 1) as u32 + 1;
+pub(crate) fn lex(
+    source: &Source,
+    start: usize,
+    until: LexerStop,
+    out: &mut Diagnostics,
+) -> LexerOutput {
+    let column = source.text[..start]
+        .rfind('\n')
+        .map_or(start, |n| start - n - 1) as u32
+        + 1;
     let mut lexer = Lexer {
         source,
         text: &source.text,
@@ -142,7 +171,12 @@ pub(crate) fn lex(source: &Source, start: usize, until: LexerStop, out: &mut Dia
     };
     lexer.run(until);
     warn_spaces(source, &lexer.unportable_spaces, lexer.out);
-    LexerOutput { tokens: lexer.tokens, quoted: lexer.quoted, comments: lexer.comments, unclosed: lexer.unclosed }
+    LexerOutput {
+        tokens: lexer.tokens,
+        quoted: lexer.quoted,
+        comments: lexer.comments,
+        unclosed: lexer.unclosed,
+    }
 }
 
 struct Lexer<'s, 'd> {
@@ -166,12 +200,19 @@ impl<'s> Lexer<'s, '_> {
     fn advance(&mut self, bytes: usize) {
         let passed = &self.text[self.at..self.at + bytes];
         // If the skipped text has several lines, only its last line determines the column.
-        let line = passed.bytes().rposition(|byte| byte == b'\n').map_or(passed, |end| {
-            self.column = 1;
-            &passed[end + 1..]
-        });
+        let line = passed
+            .bytes()
+            .rposition(|byte| byte == b'\n')
+            .map_or(passed, |end| {
+                self.column = 1;
+                &passed[end + 1..]
+            });
         for c in line.chars() {
-            self.column = if c == '\t' { (self.column - 1) / 8 * 8 + 9 } else { self.column + 1 };
+            self.column = if c == '\t' {
+                (self.column - 1) / 8 * 8 + 9
+            } else {
+                self.column + 1
+            };
         }
         self.at += bytes;
     }
@@ -181,28 +222,54 @@ impl<'s> Lexer<'s, '_> {
     }
 
     fn push(&mut self, kind: TokenKind, bytes: usize) {
-        self.tokens.push(Token { kind, span: self.span(bytes), column: self.column });
+        self.tokens.push(Token {
+            kind,
+            span: self.span(bytes),
+            column: self.column,
+        });
         self.advance(bytes);
     }
 
     /// Returns `true` if the last two tokens are `end algorithm`.
     fn is_after_algorithm(&self) -> bool {
-        let last = self.tokens.iter().rev().map(|token| self.source.slice(token.span));
+        let last = self
+            .tokens
+            .iter()
+            .rev()
+            .map(|token| self.source.slice(token.span));
         last.take(2).eq(["algorithm", "end"])
     }
 
     fn run(&mut self, until: LexerStop) {
         let skips_translation = until == LexerStop::End;
-        let until = if until == LexerStop::EndWithTranslation { LexerStop::End } else { until };
-        let header = if until == LexerStop::BlockEnd { header::at(self.text, self.at) } else { None };
+        let until = if until == LexerStop::EndWithTranslation {
+            LexerStop::End
+        } else {
+            until
+        };
+        let header = if until == LexerStop::BlockEnd {
+            header::at(self.text, self.at)
+        } else {
+            None
+        };
         let dialect = header.map_or(Dialect::Mpcal, |header| header.dialect);
-        let block = if dialect == Dialect::Mpcal { "the MPCal block" } else { "the algorithm" };
+        let block = if dialect == Dialect::Mpcal {
+            "the MPCal block"
+        } else {
+            "the algorithm"
+        };
         let is_p_syntax = dialect == Dialect::PSyntax;
-        let missing =
-            if is_p_syntax { "`end algorithm` is missing before this" } else { "a `}` is missing before this" };
+        let missing = if is_p_syntax {
+            "`end algorithm` is missing before this"
+        } else {
+            "a `}` is missing before this"
+        };
         if until == LexerStop::BlockEnd {
             // `--mpcal` and `--algorithm` are single tokens.
-            let keyword = self.rest().find(|c: char| c.is_whitespace()).unwrap_or(self.rest().len());
+            let keyword = self
+                .rest()
+                .find(|c: char| c.is_whitespace())
+                .unwrap_or(self.rest().len());
             self.push(TokenKind::Word, keyword);
         } else if let Some(header) = module_header(self.text).filter(|_| until == LexerStop::End) {
             self.advance(header);
@@ -222,8 +289,12 @@ impl<'s> Lexer<'s, '_> {
                 self.comment();
             } else if in_comment && rest.starts_with("*)") {
                 self.unclosed = Some(
-                    Diagnostic::error("unclosed", self.span(2), format!("the comment ends inside {block}"))
-                        .because(missing),
+                    Diagnostic::error(
+                        "unclosed",
+                        self.span(2),
+                        format!("the comment ends inside {block}"),
+                    )
+                    .because(missing),
                 );
                 return;
             } else if rest.starts_with("\\*") {
@@ -232,7 +303,10 @@ impl<'s> Lexer<'s, '_> {
                 self.comments.push(self.span(length));
                 let line = rest[..length].trim_end();
                 if let Some(at) = line.find('\r') {
-                    warn_stray_return(self.source.span(self.at + at..self.at + line.len()), self.out);
+                    warn_stray_return(
+                        self.source.span(self.at + at..self.at + line.len()),
+                        self.out,
+                    );
                 }
                 if skips_translation && is_marker(line, BEGIN_TRANSLATION) {
                     self.skip_translation(END_TRANSLATION);
@@ -253,7 +327,9 @@ impl<'s> Lexer<'s, '_> {
             } else if let Some(length) = step(rest).filter(|_| until == LexerStop::End) {
                 self.push(TokenKind::Step, length);
             } else if rest.starts_with("$variable") || rest.starts_with("$value") {
-                let length = rest[1..].find(|c| !is_word(c)).map_or(rest.len(), |n| n + 1);
+                let length = rest[1..]
+                    .find(|c| !is_word(c))
+                    .map_or(rest.len(), |n| n + 1);
                 self.push(TokenKind::Word, length);
             } else if until == LexerStop::End && rest.starts_with("----") {
                 let length = rest.len() - rest.trim_start_matches('-').len();
@@ -275,7 +351,9 @@ impl<'s> Lexer<'s, '_> {
                 self.symbol(c);
                 match self.tokens.last().map(|t| t.kind) {
                     Some(TokenKind::Symbol("{")) => depth += 1,
-                    Some(TokenKind::Symbol("}")) if until == LexerStop::BlockEnd && !is_p_syntax => {
+                    Some(TokenKind::Symbol("}"))
+                        if until == LexerStop::BlockEnd && !is_p_syntax =>
+                    {
                         depth = depth.saturating_sub(1);
                         if depth == 0 {
                             return;
@@ -287,8 +365,10 @@ impl<'s> Lexer<'s, '_> {
         }
         if until == LexerStop::BlockEnd {
             let end = self.source.end();
-            self.unclosed =
-                Some(Diagnostic::error("unclosed", end, format!("the file ends inside {block}")).because(missing));
+            self.unclosed = Some(
+                Diagnostic::error("unclosed", end, format!("the file ends inside {block}"))
+                    .because(missing),
+            );
         }
     }
 
@@ -298,7 +378,11 @@ impl<'s> Lexer<'s, '_> {
             self.advance(length);
             return;
         }
-        self.out.push(Diagnostic::error("unclosed", self.span(2), "this comment is never closed"));
+        self.out.push(Diagnostic::error(
+            "unclosed",
+            self.span(2),
+            "this comment is never closed",
+        ));
         self.advance(self.rest().len());
     }
 
@@ -321,7 +405,10 @@ impl<'s> Lexer<'s, '_> {
                 // whose strings are copied into the translation.
                 '*' if escaped && until != LexerStop::BlockEnd => escaped = false,
                 _ if escaped && !matches!(c, '"' | '\\' | 'n' | 't' | 'r' | 'f') => {
-                    escapes.push(self.source.span(self.at + i - 1..self.at + i + c.len_utf8()));
+                    escapes.push(
+                        self.source
+                            .span(self.at + i - 1..self.at + i + c.len_utf8()),
+                    );
                     escaped = false;
                 }
                 '"' if !escaped => {
@@ -332,7 +419,11 @@ impl<'s> Lexer<'s, '_> {
             }
         }
         let Some(length) = length else {
-            self.out.push(Diagnostic::error("unclosed", self.span(1), "this string is never closed"));
+            self.out.push(Diagnostic::error(
+                "unclosed",
+                self.span(1),
+                "this string is never closed",
+            ));
             let rest = self.rest();
             self.advance(rest.find('\n').unwrap_or(rest.len()));
             return;
@@ -359,14 +450,26 @@ impl<'s> Lexer<'s, '_> {
             self.push(TokenKind::Word, length);
         } else if run.contains('_') {
             let message = format!("`{run}` is neither a number nor a name");
-            self.out.push(Diagnostic::error("unexpected-character", self.span(length), message));
+            self.out.push(Diagnostic::error(
+                "unexpected-character",
+                self.span(length),
+                message,
+            ));
             self.push(TokenKind::Unknown, length);
         } else {
             // The dot belongs to the number in `1.5`, but not in `1..5`.
-            let decimals = rest[length..]
-                .strip_prefix('.')
-                .map_or(0, |tail| tail.find(|c: char| !c.is_ascii_digit()).unwrap_or(tail.len()));
-            self.push(TokenKind::Number, if decimals > 0 { length + 1 + decimals } else { length });
+            let decimals = rest[length..].strip_prefix('.').map_or(0, |tail| {
+                tail.find(|c: char| !c.is_ascii_digit())
+                    .unwrap_or(tail.len())
+            });
+            self.push(
+                TokenKind::Number,
+                if decimals > 0 {
+                    length + 1 + decimals
+                } else {
+                    length
+                },
+            );
         }
     }
 
@@ -376,9 +479,15 @@ impl<'s> Lexer<'s, '_> {
     /// A `.` that directly follows an operand, as in `r.5`, does not start a number.
     fn fraction(&self) -> Option<usize> {
         let digits = self.rest().strip_prefix('.')?;
-        let length = digits.find(|c: char| !c.is_ascii_digit()).unwrap_or(digits.len());
+        let length = digits
+            .find(|c: char| !c.is_ascii_digit())
+            .unwrap_or(digits.len());
         let follows_operand = self.tokens.last().is_some_and(|t| match t.kind {
-            TokenKind::Word | TokenKind::Number | TokenKind::String | TokenKind::Step | TokenKind::Unknown => true,
+            TokenKind::Word
+            | TokenKind::Number
+            | TokenKind::String
+            | TokenKind::Step
+            | TokenKind::Unknown => true,
             TokenKind::Symbol(s) => matches!(s, ")" | "]" | "}" | ">>" | "@"),
             TokenKind::Separator | TokenKind::ModuleEnd => false,
         });
@@ -391,7 +500,8 @@ impl<'s> Lexer<'s, '_> {
             row.iter().copied().find(|(s, _)| {
                 // `\in` is not the start of `\index`.
                 let named = s.starts_with('\\') && s.ends_with(|c: char| c.is_ascii_alphabetic());
-                rest.starts_with(s) && !(named && rest[s.len()..].starts_with(|c: char| c.is_ascii_alphanumeric()))
+                rest.starts_with(s)
+                    && !(named && rest[s.len()..].starts_with(|c: char| c.is_ascii_alphanumeric()))
             })
         });
         match found {
@@ -442,9 +552,12 @@ pub(crate) fn skip_trivia(text: &str) -> &str {
 
 /// Returns the byte offset of the first module header, `---- MODULE`.
 pub(crate) fn module_header(text: &str) -> Option<usize> {
-    text.match_indices("----")
-        .map(|(at, _)| at)
-        .find(|at| text[*at..].trim_start_matches('-').trim_start().starts_with("MODULE"))
+    text.match_indices("----").map(|(at, _)| at).find(|at| {
+        text[*at..]
+            .trim_start_matches('-')
+            .trim_start()
+            .starts_with("MODULE")
+    })
 }
 
 /// Returns the length of the binary, octal or hexadecimal literal (`\b101`, `\o17`, `\hFF`) at the start of `rest`.
@@ -464,7 +577,11 @@ fn radix_number(rest: &str) -> Option<usize> {
 fn step(rest: &str) -> Option<usize> {
     let level = rest.strip_prefix('<')?;
     let digits = level.find(|c: char| !c.is_ascii_digit())?;
-    let inner = if digits == 0 && level.starts_with(['*', '+']) { 1 } else { digits };
+    let inner = if digits == 0 && level.starts_with(['*', '+']) {
+        1
+    } else {
+        digits
+    };
     let tail = level[inner..].strip_prefix('>').filter(|_| inner > 0)?;
     let name = tail.trim_start_matches(is_word);
     let dots = name.trim_start_matches('.');

@@ -30,9 +30,23 @@ impl Source {
 /// Such a file does not appear to use CR as its line ending, so the text after the CR stays part of the comment, and
 /// the lexer warns about it. Outside the block the compiler follows SANY, which ends a line at any CR.
 fn has_only_stray_returns(source: &Source) -> bool {
-    let Some(start) = header::find(source).map(|header| header.range.start) else { return false };
-    let block = lex(source, start, lex::LexerStop::BlockEnd, &mut Diagnostics::default());
-    let comments = block.comments.iter().map(|span| source.slice(*span)).filter(|text| text.starts_with("\\*"));
-    let stray_count = comments.filter(|text| text.trim_end().contains('\r')).count();
-    block.unclosed.is_none() && stray_count == source.text.matches('\r').count() - source.text.matches("\r\n").count()
+    let Some(start) = header::find(source).map(|header| header.range.start) else {
+        return false;
+    };
+    let block = lex(
+        source,
+        start,
+        lex::LexerStop::BlockEnd,
+        &mut Diagnostics::default(),
+    );
+    let comments = block
+        .comments
+        .iter()
+        .map(|span| source.slice(*span))
+        .filter(|text| text.starts_with("\\*"));
+    let stray_count = comments
+        .filter(|text| text.trim_end().contains('\r'))
+        .count();
+    block.unclosed.is_none()
+        && stray_count == source.text.matches('\r').count() - source.text.matches("\r\n").count()
 }

@@ -16,7 +16,9 @@ use crate::base::diagnostic::Diagnostics;
 use crate::base::operators::{self, Op};
 use crate::base::source::Source;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Definition, Expr, ExprKind, Module, ModuleInstance, Name, Statement, Unit};
+use crate::syntax::ast::{
+    Definition, Expr, ExprKind, Module, ModuleInstance, Name, Statement, Unit,
+};
 
 /// Parses a whole module. A unit with a syntax error is reported and skipped.
 pub(super) fn parse_module(source: &Source, tokens: &[Token], out: &mut Diagnostics) -> Module {
@@ -43,16 +45,26 @@ pub(super) fn parse_in<'a>(cx: &'a ParseContext<'a>, tokens: &'a [Token]) -> Mod
 
 /// Returns the module name that follows each `INSTANCE` keyword in `tokens`.
 pub(super) fn instantiated(source: &Source, tokens: &[Token]) -> Vec<Name> {
-    let pairs = tokens.windows(2).filter(|pair| source.slice(pair[0].span) == "INSTANCE");
+    let pairs = tokens
+        .windows(2)
+        .filter(|pair| source.slice(pair[0].span) == "INSTANCE");
     let names = pairs.filter(|pair| pair[1].kind == TokenKind::Word);
-    names.map(|pair| Name { text: Symbol::from(source.slice(pair[1].span)), span: pair[1].span }).collect()
+    names
+        .map(|pair| Name {
+            text: Symbol::from(source.slice(pair[1].span)),
+            span: pair[1].span,
+        })
+        .collect()
 }
 
 /// Parses a module from its header to its end: `---- MODULE M ---- EXTENDS A, B … ====`.
 fn module(start: Tokens<'_>) -> Res<'_, Module> {
     let mut header = (separator, word("MODULE"), name, separator);
     let (mut i, (_, _, found, _)) = header.parse(start)?;
-    let mut module = Module { name: Some(found), ..Module::default() };
+    let mut module = Module {
+        name: Some(found),
+        ..Module::default()
+    };
     if i.is_word("EXTENDS") {
         (i, module.extends) = separated_list1(symbol(","), name).parse(i.skip(1))?;
     }
@@ -94,7 +106,10 @@ fn separator(i: Tokens<'_>) -> Res<'_, ()> {
 /// them are optional.
 pub(super) fn definitions(mut i: Tokens<'_>) -> Res<'_, Vec<Unit>> {
     let mut units = Vec::new();
-    while i.first().is_some() && !i.is_symbol("}") && !(i.is_word("end") && i.skip(1).is_word("define")) {
+    while i.first().is_some()
+        && !i.is_symbol("}")
+        && !(i.is_word("end") && i.skip(1).is_word("define"))
+    {
         let (rest, found) = unit(i)?;
         units.push(found);
         i = rest;
@@ -109,7 +124,11 @@ pub(super) fn definitions(mut i: Tokens<'_>) -> Res<'_, Vec<Unit>> {
 pub(super) fn let_definitions(mut i: Tokens<'_>) -> Res<'_, Vec<Unit>> {
     let mut units = Vec::new();
     loop {
-        let (rest, found) = if i.is_word("RECURSIVE") { unit(i)? } else { inner_definition(i)? };
+        let (rest, found) = if i.is_word("RECURSIVE") {
+            unit(i)?
+        } else {
+            inner_definition(i)?
+        };
         if matches!(&found, Unit::Instance(instance) if instance.name.is_none()) {
             return i.fail("a definition");
         }
@@ -123,7 +142,9 @@ pub(super) fn let_definitions(mut i: Tokens<'_>) -> Res<'_, Vec<Unit>> {
 
 /// Parses one unit: a declaration, a definition, an assumption, a theorem or a nested module.
 fn unit(i: Tokens<'_>) -> Res<'_, Unit> {
-    let Some(token) = i.raw_first() else { return i.fail("a definition") };
+    let Some(token) = i.raw_first() else {
+        return i.fail("a definition");
+    };
     if token.kind == TokenKind::Separator {
         return module.map(Unit::Module).parse(i);
     }
@@ -131,15 +152,29 @@ fn unit(i: Tokens<'_>) -> Res<'_, Unit> {
         return definition(i);
     }
     match i.text(token) {
-        "CONSTANT" | "CONSTANTS" => separated_list1(symbol(","), operator_shape).map(Unit::Constants).parse(i.skip(1)),
-        "RECURSIVE" => separated_list1(symbol(","), operator_shape).map(Unit::Recursive).parse(i.skip(1)),
-        "VARIABLE" | "VARIABLES" => separated_list1(symbol(","), name).map(Unit::Variables).parse(i.skip(1)),
+        "CONSTANT" | "CONSTANTS" => separated_list1(symbol(","), operator_shape)
+            .map(Unit::Constants)
+            .parse(i.skip(1)),
+        "RECURSIVE" => separated_list1(symbol(","), operator_shape)
+            .map(Unit::Recursive)
+            .parse(i.skip(1)),
+        "VARIABLE" | "VARIABLES" => separated_list1(symbol(","), name)
+            .map(Unit::Variables)
+            .parse(i.skip(1)),
         keyword @ ("ASSUME" | "ASSUMPTION" | "AXIOM") => {
-            let (rest, (name, body)) = (opt(terminated(name, symbol("=="))), expr).parse(i.skip(1))?;
+            let (rest, (name, body)) =
+                (opt(terminated(name, symbol("=="))), expr).parse(i.skip(1))?;
             if !i.cx.is_verbatim {
                 return Ok((rest, Unit::Assume(body)));
             }
-            Ok((rest, Unit::Statement(Statement { name, body: Some(body), is_assumption: keyword != "AXIOM" })))
+            Ok((
+                rest,
+                Unit::Statement(Statement {
+                    name,
+                    body: Some(body),
+                    is_assumption: keyword != "AXIOM",
+                }),
+            ))
         }
         "THEOREM" | "LEMMA" | "PROPOSITION" | "COROLLARY" => proof::theorem(i.skip(1)),
         "USE" | "HIDE" => proof::use_or_hide(i.skip(1)),
@@ -161,28 +196,48 @@ pub(super) fn operator_shape(i: Tokens<'_>) -> Res<'_, (Name, usize)> {
         };
     }
     if i.is_symbol("-.") {
-        return terminated(operator_symbol, placeholder).map(|found| (found, 1)).parse(i);
+        return terminated(operator_symbol, placeholder)
+            .map(|found| (found, 1))
+            .parse(i);
     }
     if let Some(op) = prefix_operator(i).filter(|op| op.id != Op::Negate) {
-        let found = Name { text: Symbol::from(op.name), span: i.here() };
+        let found = Name {
+            text: Symbol::from(op.name),
+            span: i.here(),
+        };
         return placeholder(i.skip(1)).map(|(rest, _)| (rest, (found, 1)));
     }
     let (i, found) = name(i)?;
     if !i.is_symbol("(") {
         return Ok((i, (found, 0)));
     }
-    let (i, places) = delimited(symbol("("), separated_list1(symbol(","), placeholder), symbol(")")).parse(i)?;
+    let (i, places) = delimited(
+        symbol("("),
+        separated_list1(symbol(","), placeholder),
+        symbol(")"),
+    )
+    .parse(i)?;
     Ok((i, (found, places.len())))
 }
 
 /// Parses an operator symbol that a module may define. The prefix operator `-` is written `-.`.
 fn operator_symbol(i: Tokens<'_>) -> Res<'_, Name> {
     match i.first() {
-        Some(Token { kind: TokenKind::Symbol(s), span, .. }) => {
+        Some(Token {
+            kind: TokenKind::Symbol(s),
+            span,
+            ..
+        }) => {
             let text = if s == "-." { "-" } else { s };
             let known = operators::infix(text).is_some() || operators::postfix(text).is_some();
             if known {
-                Ok((i.skip(1), Name { text: Symbol::from(text), span }))
+                Ok((
+                    i.skip(1),
+                    Name {
+                        text: Symbol::from(text),
+                        span,
+                    },
+                ))
             } else {
                 i.fail("an operator")
             }
@@ -207,17 +262,45 @@ pub(super) fn definition(start: Tokens<'_>) -> Res<'_, Unit> {
     let i = if local { start.skip(1) } else { start };
     if i.is_word("INSTANCE") {
         let (i, (module, with)) = instance(i)?;
-        return Ok((i, Unit::Instance(ModuleInstance { name: None, parameters: Vec::new(), module, with, local })));
+        return Ok((
+            i,
+            Unit::Instance(ModuleInstance {
+                name: None,
+                parameters: Vec::new(),
+                module,
+                with,
+                local,
+            }),
+        ));
     }
     let (i, (defined, parameters, domain)) = head(i)?;
     let (i, _) = symbol("==")(i)?;
     if i.is_word("INSTANCE") && domain.is_none() {
         let (i, (module, with)) = instance(i)?;
-        return Ok((i, Unit::Instance(ModuleInstance { name: Some(defined), parameters, module, with, local })));
+        return Ok((
+            i,
+            Unit::Instance(ModuleInstance {
+                name: Some(defined),
+                parameters,
+                module,
+                with,
+                local,
+            }),
+        ));
     }
     let (i, body) = expr(i)?;
     let span = start.span_to(i);
-    Ok((i, Unit::Definition(Definition { name: defined, parameters, domain, body, local, span })))
+    Ok((
+        i,
+        Unit::Definition(Definition {
+            name: defined,
+            parameters,
+            domain,
+            body,
+            local,
+            span,
+        }),
+    ))
 }
 
 /// Parses `INSTANCE M WITH x <- e`, and returns the module name and the substitutions.
@@ -225,14 +308,24 @@ fn instance(i: Tokens<'_>) -> Res<'_, (Name, Vec<(Name, Expr)>)> {
     let (i, module) = preceded(word("INSTANCE"), name).parse(i)?;
     let target = alt((name, operator_symbol, prefix_symbol));
     let substitution = (target, preceded(symbol("<-"), |i| with_argument(i)));
-    let (i, with) = opt(preceded(word("WITH"), separated_list1(symbol(","), substitution))).parse(i)?;
+    let (i, with) = opt(preceded(
+        word("WITH"),
+        separated_list1(symbol(","), substitution),
+    ))
+    .parse(i)?;
     Ok((i, (module, with.unwrap_or_default())))
 }
 
 /// Parses the name of a prefix operator, which may be a symbol or a keyword.
 fn prefix_symbol(i: Tokens<'_>) -> Res<'_, Name> {
     match prefix_operator(i) {
-        Some(op) => Ok((i.skip(1), Name { text: Symbol::from(op.name), span: i.here() })),
+        Some(op) => Ok((
+            i.skip(1),
+            Name {
+                text: Symbol::from(op.name),
+                span: i.here(),
+            },
+        )),
         None => i.fail("an operator"),
     }
 }
@@ -242,13 +335,25 @@ fn prefix_symbol(i: Tokens<'_>) -> Res<'_, Name> {
 /// Such a symbol must not take the next definition as its operand. For example, if `INSTANCE M WITH A <- ~` is followed
 /// by `y == 2`, the substitution is `~`, not `~ y`.
 fn with_argument(i: Tokens<'_>) -> Res<'_, Expr> {
-    let Ok((rest, found)) = alt((operator_symbol, prefix_symbol)).parse(i) else { return argument(i) };
+    let Ok((rest, found)) = alt((operator_symbol, prefix_symbol)).parse(i) else {
+        return argument(i);
+    };
     match argument(i) {
         Ok((rest, e)) if !rest.is_symbol("==") => Ok((rest, e)),
         Err(nom::Err::Failure(f)) => Err(nom::Err::Failure(f)),
         Ok(_) | Err(_) => {
-            let text = if i.is_symbol("-.") { Symbol::from("prefix -") } else { found.text };
-            Ok((rest, Expr { kind: ExprKind::Name(text), span: found.span }))
+            let text = if i.is_symbol("-.") {
+                Symbol::from("prefix -")
+            } else {
+                found.text
+            };
+            Ok((
+                rest,
+                Expr {
+                    kind: ExprKind::Name(text),
+                    span: found.span,
+                },
+            ))
         }
     }
 }
@@ -266,16 +371,35 @@ fn head(i: Tokens<'_>) -> Res<'_, Head> {
     }
     if let Some(op) = prefix_operator(i).filter(|op| op.id != Op::Negate) {
         let (rest, a) = name(i.skip(1))?;
-        return Ok((rest, (Name { text: Symbol::from(op.name), span: i.here() }, vec![(a, 0)], None)));
+        return Ok((
+            rest,
+            (
+                Name {
+                    text: Symbol::from(op.name),
+                    span: i.here(),
+                },
+                vec![(a, 0)],
+                None,
+            ),
+        ));
     }
     let (i, first) = name(i)?;
     if i.is_symbol("(") {
         let shapes = separated_list0(symbol(","), operator_shape);
         let (i, parameters) = delimited(symbol("("), shapes, symbol(")")).parse(i)?;
-        return if parameters.is_empty() { i.fail("a parameter") } else { Ok((i, (first, parameters, None))) };
+        return if parameters.is_empty() {
+            i.fail("a parameter")
+        } else {
+            Ok((i, (first, parameters, None)))
+        };
     }
     if i.is_symbol("[") {
-        let (i, domain) = delimited(symbol("["), separated_list1(symbol(","), binding), symbol("]")).parse(i)?;
+        let (i, domain) = delimited(
+            symbol("["),
+            separated_list1(symbol(","), binding),
+            symbol("]"),
+        )
+        .parse(i)?;
         return Ok((i, (first, Vec::new(), Some(domain))));
     }
     if i.is_symbol("==") {

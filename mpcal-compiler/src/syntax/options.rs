@@ -43,8 +43,17 @@ type Word<'s> = (&'s str, Span);
 const CODE: &str = "pluscal-option";
 
 /// The option names to suggest for a misspelled option.
-const NAMES: [&str; 9] =
-    ["-wf", "-sf", "-wfNext", "-nof", "-termination", "-noDoneDisjunct", "-nocfg", "-noold", "-lineWidth"];
+const NAMES: [&str; 9] = [
+    "-wf",
+    "-sf",
+    "-wfNext",
+    "-nof",
+    "-termination",
+    "-noDoneDisjunct",
+    "-nocfg",
+    "-noold",
+    "-lineWidth",
+];
 
 impl AlgorithmOptions {
     /// Reads the `PlusCal options (…)` statement of `source`. Invalid options are ignored without a diagnostic.
@@ -71,9 +80,16 @@ impl AlgorithmOptions {
         out: &mut Diagnostics,
     ) {
         let mut argument = |what: &str, is_valid: fn(&str) -> bool, out: &mut Diagnostics| {
-            let found = rest.next().map(|(text, _)| text).filter(|text| is_valid(text));
+            let found = rest
+                .next()
+                .map(|(text, _)| text)
+                .filter(|text| is_valid(text));
             if found.is_none() {
-                out.push(Diagnostic::error(CODE, span, format!("option `{word}` must be followed by {what}")));
+                out.push(Diagnostic::error(
+                    CODE,
+                    span,
+                    format!("option `{word}` must be followed by {what}"),
+                ));
             }
             found
         };
@@ -92,19 +108,27 @@ impl AlgorithmOptions {
             "noDoneDisjunct" => self.no_done_disjunct = true,
             "nocfg" | "noold" if word.starts_with('-') => {}
             "lineWidth" if word.starts_with('-') => {
-                argument("a number of at least 60", |text| text.parse().is_ok_and(|width: i32| width >= 60), out);
+                argument(
+                    "a number of at least 60",
+                    |text| text.parse().is_ok_and(|width: i32| width >= 60),
+                    out,
+                );
             }
             "version" => {
                 argument("a version from 1.5 to 1.12", is_supported_version, out);
             }
             "label" if is_plain => self.labelling.is_forced = true,
-            "label" => out.push(ineffective("remove it; a variable may be assigned several times after one label")),
+            "label" => out.push(ineffective(
+                "remove it; a variable may be assigned several times after one label",
+            )),
             "labelRoot" => {
                 let root = argument("a name", is_label_root, out);
                 if is_plain {
                     self.labelling.root = root.map(Symbol::from);
                 } else {
-                    out.push(ineffective("remove it; added labels are named `Lbl_1`, `Lbl_2` and so on"));
+                    out.push(ineffective(
+                        "remove it; added labels are named `Lbl_1`, `Lbl_2` and so on",
+                    ));
                 }
             }
             "spec" | "myspec" => {
@@ -116,15 +140,30 @@ impl AlgorithmOptions {
                 );
             }
             name => {
-                let error = Diagnostic::error(CODE, span, format!("`{word}` is not a PlusCal option"));
+                let error =
+                    Diagnostic::error(CODE, span, format!("`{word}` is not a PlusCal option"));
                 let dashed = format!("-{name}");
-                out.push(match NAMES.into_iter().find(|known| *known == dashed).or(nearest(&dashed, NAMES)) {
-                    Some(known) => error.help(format!("did you mean `{known}`?")).fix(span, known),
-                    None if word.starts_with('-') => error.help("remove it"),
-                    None => Diagnostic::warning(CODE, span, format!("`{word}` is not a PlusCal option"))
+                out.push(
+                    match NAMES
+                        .into_iter()
+                        .find(|known| *known == dashed)
+                        .or(nearest(&dashed, NAMES))
+                    {
+                        Some(known) => error
+                            .help(format!("did you mean `{known}`?"))
+                            .fix(span, known),
+                        None if word.starts_with('-') => error.help("remove it"),
+                        None => Diagnostic::warning(
+                            CODE,
+                            span,
+                            format!("`{word}` is not a PlusCal option"),
+                        )
                         .because("`pcal.trans` refuses this file")
-                        .help("remove it; if this is prose, reword it to avoid `PlusCal options (`"),
-                });
+                        .help(
+                            "remove it; if this is prose, reword it to avoid `PlusCal options (`",
+                        ),
+                    },
+                );
             }
         }
     }
@@ -132,9 +171,13 @@ impl AlgorithmOptions {
     fn set_fairness(&mut self, option: FairnessOption, span: Span, out: &mut Diagnostics) {
         match self.fairness {
             Some((_, first)) => out.push(
-                Diagnostic::error(CODE, span, "only one of `-wf`, `-sf`, `-wfNext` and `-nof` may be given")
-                    .and(first, "the first is given here")
-                    .help("remove one of the two"),
+                Diagnostic::error(
+                    CODE,
+                    span,
+                    "only one of `-wf`, `-sf`, `-wfNext` and `-nof` may be given",
+                )
+                .and(first, "the first is given here")
+                .help("remove one of the two"),
             ),
             None => self.fairness = Some((option, span)),
         }
@@ -156,8 +199,14 @@ impl AlgorithmOptions {
     /// is as if the author had written the corresponding `fair` keywords.
     pub(crate) fn apply(&self, block: &mut Block) {
         let implied = self.termination.map(|_| FairnessOption::Weak);
-        let Some(option) = self.fairness.map(|(option, _)| option).or(implied) else { return };
-        if block.processes.iter().any(|process| matches!(process.selves, Initial::None)) {
+        let Some(option) = self.fairness.map(|(option, _)| option).or(implied) else {
+            return;
+        };
+        if block
+            .processes
+            .iter()
+            .any(|process| matches!(process.selves, Initial::None))
+        {
             // A uniprocess algorithm can only be weakly fair, and `-nof` does not cancel its `fair`.
             block.fair |= option != FairnessOption::Unfair;
             return;
@@ -167,28 +216,39 @@ impl AlgorithmOptions {
                 (FairnessOption::Unfair, _) => Fairness::Unfair,
                 (FairnessOption::Weak, Fairness::Unfair) => Fairness::Weak,
                 (FairnessOption::Strong, Fairness::Unfair) => Fairness::Strong,
-                (FairnessOption::Weak | FairnessOption::Strong | FairnessOption::WeakNext, declared) => declared,
+                (
+                    FairnessOption::Weak | FairnessOption::Strong | FairnessOption::WeakNext,
+                    declared,
+                ) => declared,
             };
         }
-        block.fair = option == FairnessOption::WeakNext || block.fair && option != FairnessOption::Unfair;
+        block.fair =
+            option == FairnessOption::WeakNext || block.fair && option != FairnessOption::Unfair;
     }
 }
 
 fn is_label_root(text: &str) -> bool {
-    text.starts_with(|c: char| c.is_ascii_alphabetic()) && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+    text.starts_with(|c: char| c.is_ascii_alphabetic())
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// Returns `true` if `text` is a PlusCal version number that `pcal.trans` translates in the same way as the current
 /// version.
 fn is_supported_version(text: &str) -> bool {
-    text.strip_prefix("1.").and_then(|minor| minor.parse().ok()).is_some_and(|minor: u8| (5..=12).contains(&minor))
+    text.strip_prefix("1.")
+        .and_then(|minor| minor.parse().ok())
+        .is_some_and(|minor: u8| (5..=12).contains(&minor))
 }
 
 /// Returns the words between the parentheses of the file's `PlusCal options (…)` statement.
 fn words<'s>(source: &'s Source, out: &mut Diagnostics) -> Vec<Word<'s>> {
     let text = source.text.as_str();
-    let span = |rest: &str, length: usize| source.span(text.len() - rest.len()..text.len() - rest.len() + length);
-    let Some(statement) = find(text) else { return Vec::new() };
+    let span = |rest: &str, length: usize| {
+        source.span(text.len() - rest.len()..text.len() - rest.len() + length)
+    };
+    let Some(statement) = find(text) else {
+        return Vec::new();
+    };
     let keyword = span(statement, "options".len());
     let Some(mut rest) = statement["options".len()..].trim_start().strip_prefix('(') else {
         out.push(
@@ -209,7 +269,11 @@ fn words<'s>(source: &'s Source, out: &mut Diagnostics) -> Vec<Word<'s>> {
                 rest = &rest[length..];
             }
             None => {
-                out.push(Diagnostic::error(CODE, keyword, "the list of options has no closing `)`"));
+                out.push(Diagnostic::error(
+                    CODE,
+                    keyword,
+                    "the list of options has no closing `)`",
+                ));
                 return Vec::new();
             }
         }
@@ -229,7 +293,9 @@ fn find(text: &str) -> Option<&str> {
         if !is_word {
             return None;
         }
-        let next = rest.trim_start_matches(|c| !is_blank(c)).trim_start_matches(is_blank);
+        let next = rest
+            .trim_start_matches(|c| !is_blank(c))
+            .trim_start_matches(is_blank);
         let after = next.strip_prefix("options")?;
         (!after.starts_with(|c: char| c.is_alphanumeric() || c == '_')).then_some(next)
     })

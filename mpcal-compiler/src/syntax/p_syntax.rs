@@ -16,7 +16,9 @@ use super::module::definitions;
 use super::stmt::{self, label, unlabelled, with_binding};
 use super::tokens::{measure_height, name, nested, record_height, symbol, word, Res, Tokens};
 use crate::base::source::Span;
-use crate::syntax::ast::{Block, Expr, Initial, Macro, Procedure, Process, ProcessKind, Stmt, StmtKind, Variable};
+use crate::syntax::ast::{
+    Block, Expr, Initial, Macro, Procedure, Process, ProcessKind, Stmt, StmtKind, Variable,
+};
 
 /// An edit of the source: a span, and the text to put in its place. An empty span inserts the text.
 pub(crate) type Replacement = (Span, &'static str);
@@ -42,7 +44,10 @@ const DELIMITERS: [&str; 14] = [
 /// Parses the declarations that follow the name of an algorithm, and adds them to `block`. Returns the replacements
 /// that convert them to C-syntax, in source order.
 pub(super) fn parse(i: Tokens<'_>, block: &mut Block) -> Vec<Replacement> {
-    let mut parser = PSyntax { replacements: Vec::new(), statement_start: None };
+    let mut parser = PSyntax {
+        replacements: Vec::new(),
+        statement_start: None,
+    };
     parser.insert_after(block.name.span, " {");
     if parser.algorithm(i, block).is_err() {
         i.report_misspelt(parser.statement_start, stmt::KEYWORDS);
@@ -59,7 +64,12 @@ struct PSyntax {
 
 impl PSyntax {
     /// Parses `keyword`, which is written as `braces` in C-syntax.
-    fn keyword<'a>(&mut self, i: Tokens<'a>, keyword: &'static str, braces: &'static str) -> Res<'a, Span> {
+    fn keyword<'a>(
+        &mut self,
+        i: Tokens<'a>,
+        keyword: &'static str,
+        braces: &'static str,
+    ) -> Res<'a, Span> {
         let (i, span) = word(keyword)(i)?;
         self.replacements.push((span, braces));
         Ok((i, span))
@@ -72,19 +82,31 @@ impl PSyntax {
     }
 
     fn insert_after(&mut self, span: Span, text: &'static str) {
-        self.replacements.push((Span { start: span.end, end: span.end }, text));
+        self.replacements.push((
+            Span {
+                start: span.end,
+                end: span.end,
+            },
+            text,
+        ));
     }
 
     fn algorithm<'a>(&mut self, mut i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
         loop {
             (i, ()) = match i.first().map_or("", |token| i.text(token)) {
-                "variable" | "variables" => variables(i).map(|(i, list)| (i, block.variables.extend(list)))?,
-                "define" => self.define(i, block)?,
-                "macro" => self.macro_(i).map(|(i, found)| (i, block.macros.push(found)))?,
-                "procedure" => self.procedure(i).map(|(i, found)| (i, block.procedures.push(found)))?,
-                _ if fairness(i).0.is_word("process") => {
-                    self.process(i).map(|(i, found)| (i, block.processes.push(found)))?
+                "variable" | "variables" => {
+                    variables(i).map(|(i, list)| (i, block.variables.extend(list)))?
                 }
+                "define" => self.define(i, block)?,
+                "macro" => self
+                    .macro_(i)
+                    .map(|(i, found)| (i, block.macros.push(found)))?,
+                "procedure" => self
+                    .procedure(i)
+                    .map(|(i, found)| (i, block.procedures.push(found)))?,
+                _ if fairness(i).0.is_word("process") => self
+                    .process(i)
+                    .map(|(i, found)| (i, block.processes.push(found)))?,
                 _ if block.processes.is_empty() => {
                     for keyword in ["variables", "define", "macro", "procedure", "process"] {
                         let _ = fairness(i).0.fail::<()>(keyword);
@@ -106,7 +128,13 @@ impl PSyntax {
         let (i, _) = self.keyword(i, "begin", "{")?;
         let (i, body) = self.statements(i)?;
         let (i, _) = self.keyword(i, "end", "}")?;
-        block.processes.push(uniprocess(block, fairness, body, start.here(), start.span_to(i)));
+        block.processes.push(uniprocess(
+            block,
+            fairness,
+            body,
+            start.here(),
+            start.span_to(i),
+        ));
         Ok((self.keyword(i, "algorithm", "}")?.0, ()))
     }
 
@@ -115,7 +143,10 @@ impl PSyntax {
         let (i, units) = definitions(i)?;
         let (i, close) = self.end(i, "define")?;
         block.definitions.extend(units);
-        block.definition_spans.push(Span { start: open.end, end: close.start });
+        block.definition_spans.push(Span {
+            start: open.end,
+            end: close.start,
+        });
         Ok((i, ()))
     }
 
@@ -123,13 +154,31 @@ impl PSyntax {
         let names = delimited(symbol("("), separated_list0(symbol(","), name), symbol(")"));
         let (i, (name, parameters)) = (name, names).parse(start.skip(1))?;
         let (i, body) = self.body(i, "macro")?;
-        Ok((i, Macro { name, parameters, body, whole: start.span_to(i) }))
+        Ok((
+            i,
+            Macro {
+                name,
+                parameters,
+                body,
+                whole: start.span_to(i),
+            },
+        ))
     }
 
     fn procedure<'a>(&mut self, start: Tokens<'a>) -> Res<'a, Procedure> {
-        let (i, (name, parameters, variables)) = (name, parameters, variables).parse(start.skip(1))?;
+        let (i, (name, parameters, variables)) =
+            (name, parameters, variables).parse(start.skip(1))?;
         let (i, body) = self.body(i, "procedure")?;
-        Ok((i, Procedure { name, parameters, variables, body, whole: start.span_to(i) }))
+        Ok((
+            i,
+            Procedure {
+                name,
+                parameters,
+                variables,
+                body,
+                whole: start.span_to(i),
+            },
+        ))
     }
 
     fn process<'a>(&mut self, start: Tokens<'a>) -> Res<'a, Process> {
@@ -143,7 +192,17 @@ impl PSyntax {
         let (i, locals) = variables(i)?;
         let (i, body) = self.body(i, "process")?;
         let kind = ProcessKind::Plain(locals, body);
-        Ok((i, Process { name, fairness, selves, kind, span, whole: start.span_to(i) }))
+        Ok((
+            i,
+            Process {
+                name,
+                fairness,
+                selves,
+                kind,
+                span,
+                whole: start.span_to(i),
+            },
+        ))
     }
 
     /// Parses `begin … end construct`.
@@ -160,8 +219,17 @@ impl PSyntax {
             while !is_delimiter(i) {
                 let (start, label) = label(i)?;
                 let (rest, kind) = nested(start, |i| self.statement(i))?;
-                list.push(Stmt { label, kind, span: start.span_to(rest), expands: None });
-                i = if is_delimiter(rest) { rest } else { semicolons(symbol(";")(rest)?.0) };
+                list.push(Stmt {
+                    label,
+                    kind,
+                    span: start.span_to(rest),
+                    expands: None,
+                });
+                i = if is_delimiter(rest) {
+                    rest
+                } else {
+                    semicolons(symbol(";")(rest)?.0)
+                };
                 self.statement_start = None;
             }
             Ok((i, list))
@@ -169,14 +237,27 @@ impl PSyntax {
     }
 
     /// Parses `keyword` and the statements after it as one block.
-    fn branch<'a>(&mut self, start: Tokens<'a>, keyword: &'static str, braces: &'static str) -> Res<'a, Stmt> {
+    fn branch<'a>(
+        &mut self,
+        start: Tokens<'a>,
+        keyword: &'static str,
+        braces: &'static str,
+    ) -> Res<'a, Stmt> {
         let (i, _) = self.keyword(start, keyword, braces)?;
         // As in `pcal.trans`, only the branches of an `if` may be empty.
         if is_delimiter(i) && !matches!(keyword, "then" | "else") {
             return i.fail("a statement");
         }
         let (i, list) = self.statements(i)?;
-        Ok((i, Stmt { label: None, kind: StmtKind::Block(list), span: start.span_to(i), expands: None }))
+        Ok((
+            i,
+            Stmt {
+                label: None,
+                kind: StmtKind::Block(list),
+                span: start.span_to(i),
+                expands: None,
+            },
+        ))
     }
 
     fn statement<'a>(&mut self, i: Tokens<'a>) -> Res<'a, StmtKind> {
@@ -184,7 +265,10 @@ impl PSyntax {
             "if" => self.if_chain(i),
             "while" => {
                 let (i, (condition, body)) = self.guarded(i, "while", "while", "do")?;
-                Ok((self.end(i, "while")?.0, StmtKind::While(condition, Box::new(body))))
+                Ok((
+                    self.end(i, "while")?.0,
+                    StmtKind::While(condition, Box::new(body)),
+                ))
             }
             "either" => {
                 let (mut i, first) = self.branch(i, "either", "either {")?;
@@ -209,7 +293,8 @@ impl PSyntax {
         let (mut i, _) = self.keyword(i, "with", "with (")?;
         let mut bindings = Vec::new();
         loop {
-            let (rest, (binding, separator)) = (with_binding, opt(alt((symbol(";"), symbol(","))))).parse(i)?;
+            let (rest, (binding, separator)) =
+                (with_binding, opt(alt((symbol(";"), symbol(","))))).parse(i)?;
             bindings.push(binding);
             i = rest;
             if separator.is_none() || i.is_word("do") {
@@ -217,7 +302,10 @@ impl PSyntax {
             }
         }
         let (i, body) = self.branch(i, "do", ") {")?;
-        Ok((self.end(i, "with")?.0, StmtKind::With(bindings, Box::new(body))))
+        Ok((
+            self.end(i, "with")?.0,
+            StmtKind::With(bindings, Box::new(body)),
+        ))
     }
 
     /// Parses a condition between `keyword` and `opener`, and the statements after it, as in `while c do …`. In
@@ -231,7 +319,8 @@ impl PSyntax {
     ) -> Res<'a, (Expr, Stmt)> {
         let (start, span) = self.keyword(i, keyword, braces)?;
         let (i, condition) = expr(start)?;
-        let needs_parentheses = !is_parenthesized(&start.all()[..start.all().len() - i.all().len()]);
+        let needs_parentheses =
+            !is_parenthesized(&start.all()[..start.all().len() - i.all().len()]);
         if needs_parentheses {
             self.insert_after(span, " (");
         }
@@ -261,10 +350,18 @@ impl PSyntax {
             (i, otherwise) = (rest, Some(Box::new(last)));
         }
         let (rest, _) = self.end(i, "if")?;
-        let statement = arms.into_iter().rev().fold(otherwise, |otherwise, (from, (condition, then))| {
-            let kind = StmtKind::If(condition, Box::new(then), otherwise);
-            Some(Box::new(Stmt { label: None, kind, span: from.span_to(rest), expands: None }))
-        });
+        let statement =
+            arms.into_iter()
+                .rev()
+                .fold(otherwise, |otherwise, (from, (condition, then))| {
+                    let kind = StmtKind::If(condition, Box::new(then), otherwise);
+                    Some(Box::new(Stmt {
+                        label: None,
+                        kind,
+                        span: from.span_to(rest),
+                        expands: None,
+                    }))
+                });
         statement.map_or_else(|| start.fail("if"), |statement| Ok((rest, statement.kind)))
     }
 }
@@ -273,14 +370,16 @@ impl PSyntax {
 fn is_parenthesized(tokens: &[Token]) -> bool {
     let mut depth = 0;
     let closed = tokens.iter().position(|token| {
-        depth += i32::from(token.kind == TokenKind::Symbol("(")) - i32::from(token.kind == TokenKind::Symbol(")"));
+        depth += i32::from(token.kind == TokenKind::Symbol("("))
+            - i32::from(token.kind == TokenKind::Symbol(")"));
         depth == 0
     });
     closed.is_some_and(|at| at > 0 && at + 1 == tokens.len())
 }
 
 fn is_delimiter(i: Tokens<'_>) -> bool {
-    i.first().is_some_and(|token| token.kind == TokenKind::Word && DELIMITERS.contains(&i.text(token)))
+    i.first()
+        .is_some_and(|token| token.kind == TokenKind::Word && DELIMITERS.contains(&i.text(token)))
 }
 
 /// Parses zero or more declarations such as `variables x = 1, y \in S; z`.
@@ -291,7 +390,11 @@ fn variables(mut i: Tokens<'_>) -> Res<'_, Vec<Variable>> {
         while !is_delimiter(i) {
             let (rest, found) = variable(i)?;
             list.push(found);
-            i = if is_delimiter(rest) { rest } else { alt((symbol(";"), symbol(","))).parse(rest)?.0 };
+            i = if is_delimiter(rest) {
+                rest
+            } else {
+                alt((symbol(";"), symbol(","))).parse(rest)?.0
+            };
         }
     }
     Ok((i, list))

@@ -19,8 +19,12 @@ pub(crate) fn is_portable_space(c: char) -> bool {
 /// Reports white space characters that SANY rejects. All occurrences share one warning, because pasted text may contain
 /// such a character on every line.
 pub(crate) fn warn_spaces(source: &Source, spaces: &[Span], out: &mut Diagnostics) {
-    let Some((first, others)) = spaces.split_first() else { return };
-    let Some(c) = source.slice(*first).chars().next() else { return };
+    let Some((first, others)) = spaces.split_first() else {
+        return;
+    };
+    let Some(c) = source.slice(*first).chars().next() else {
+        return;
+    };
     let name = match c {
         '\u{a0}' | '\u{202f}' => "the no-break space",
         '\u{c}' => "the form feed",
@@ -31,10 +35,14 @@ pub(crate) fn warn_spaces(source: &Source, spaces: &[Span], out: &mut Diagnostic
         count => format!("replace it with an ordinary space, and likewise {count} more after it"),
     };
     out.push(
-        Diagnostic::warning(CODE, *first, format!("{name} U+{:04X} is not white space in TLA+", u32::from(c)))
-            .because("SANY and `pcal.trans` refuse it between tokens")
-            .help(help)
-            .fix(*first, " "),
+        Diagnostic::warning(
+            CODE,
+            *first,
+            format!("{name} U+{:04X} is not white space in TLA+", u32::from(c)),
+        )
+        .because("SANY and `pcal.trans` refuse it between tokens")
+        .help(help)
+        .fix(*first, " "),
     );
 }
 
@@ -53,17 +61,24 @@ pub(crate) fn warn_legacy_strings(source: &Source, out: &mut Diagnostics) {
     if source.legacy_characters().next().is_none() {
         return;
     }
-    let tokens = match syntax::dialect(source).is_some() || lex::module_header(&source.text).is_some() {
-        true => tokens_of(source),
-        false => lex::lex(source, 0, LexerStop::TextEnd, &mut Diagnostics::default()).tokens,
-    };
+    let tokens =
+        match syntax::dialect(source).is_some() || lex::module_header(&source.text).is_some() {
+            true => tokens_of(source),
+            false => lex::lex(source, 0, LexerStop::TextEnd, &mut Diagnostics::default()).tokens,
+        };
     let legacy: Vec<Span> = source.legacy_characters().collect();
-    for string in tokens.iter().filter(|token| token.kind == TokenKind::String).map(|token| token.span) {
+    for string in tokens
+        .iter()
+        .filter(|token| token.kind == TokenKind::String)
+        .map(|token| token.span)
+    {
         let next = legacy.get(legacy.partition_point(|span| span.start < string.start));
         if next.is_some_and(|span| span.start < string.end) {
             out.push(
                 Diagnostic::warning(CODE, string, "this string is not valid UTF-8")
-                    .because("it is read as Windows-1252 (Latin-1), and TLC may read other characters")
+                    .because(
+                        "it is read as Windows-1252 (Latin-1), and TLC may read other characters",
+                    )
                     .help("save the file as UTF-8"),
             );
         }
@@ -72,13 +87,18 @@ pub(crate) fn warn_legacy_strings(source: &Source, out: &mut Diagnostics) {
 
 /// Reports a module whose name differs from that of its file.
 pub(crate) fn warn_module_name(source: &Source, module: &Module, out: &mut Diagnostics) {
-    let (Some(name), Some(stem)) = (&module.name, source.file_name().strip_suffix(".tla")) else { return };
+    let (Some(name), Some(stem)) = (&module.name, source.file_name().strip_suffix(".tla")) else {
+        return;
+    };
     if *name.text != *stem {
         let message = format!("module `{}` is in a file named `{stem}.tla`", name.text);
         out.push(
             Diagnostic::warning("module-name", name.span, message)
                 .because("SANY and TLC require the two names to be equal, including their case")
-                .help(format!("rename the file to `{}.tla`, or rename the module", name.text)),
+                .help(format!(
+                    "rename the file to `{}.tla`, or rename the module",
+                    name.text
+                )),
         );
     }
 }
@@ -86,24 +106,52 @@ pub(crate) fn warn_module_name(source: &Source, module: &Module, out: &mut Diagn
 /// Warns about characters that the standard PlusCal translator, `pcal.trans`, would reject. These are text that is not
 /// UTF-8, and string characters outside printable ASCII. A string is checked only if it appears in `translation`, the
 /// generated PlusCal.
-pub(crate) fn warn_for_pcal_trans(source: &Source, block: Span, translation: &str, out: &mut Diagnostics) {
+pub(crate) fn warn_for_pcal_trans(
+    source: &Source,
+    block: Span,
+    translation: &str,
+    out: &mut Diagnostics,
+) {
     if let Some(span) = source.legacy_characters().next() {
         out.push(
-            Diagnostic::warning(CODE, span, "recent versions of `pcal.trans` refuse a file that is not UTF-8")
-                .because("this is the first character in another encoding")
-                .help("save the file as UTF-8, or translate it with `mpcal-build tla`"),
+            Diagnostic::warning(
+                CODE,
+                span,
+                "recent versions of `pcal.trans` refuse a file that is not UTF-8",
+            )
+            .because("this is the first character in another encoding")
+            .help("save the file as UTF-8, or translate it with `mpcal-build tla`"),
         );
     }
     let is_refused = |c: &char| !matches!(c, ' '..='~' | '\t' | '\r' | '\n');
     if !translation.chars().any(|c| is_refused(&c)) {
         return;
     }
-    let tokens = lex::lex(source, source.range(block).start, LexerStop::BlockEnd, &mut Diagnostics::default()).tokens;
-    for string in tokens.iter().filter(|token| token.kind == TokenKind::String).map(|token| token.span) {
+    let tokens = lex::lex(
+        source,
+        source.range(block).start,
+        LexerStop::BlockEnd,
+        &mut Diagnostics::default(),
+    )
+    .tokens;
+    for string in tokens
+        .iter()
+        .filter(|token| token.kind == TokenKind::String)
+        .map(|token| token.span)
+    {
         let text = source.slice(string);
         // A string in an unused macro or archetype is not translated.
-        let Some(c) = text.chars().find(is_refused).filter(|_| translation.contains(text)) else { continue };
-        let message = format!("`pcal.trans` refuses the character U+{:04X} in a string", u32::from(c));
+        let Some(c) = text
+            .chars()
+            .find(is_refused)
+            .filter(|_| translation.contains(text))
+        else {
+            continue;
+        };
+        let message = format!(
+            "`pcal.trans` refuses the character U+{:04X} in a string",
+            u32::from(c)
+        );
         out.push(
             Diagnostic::warning(CODE, string, message)
                 .because("strings in PlusCal are limited to printable ASCII")

@@ -20,10 +20,21 @@ use crate::syntax::ast::{Statement, Unit};
 pub(super) fn theorem(i: Tokens<'_>) -> Res<'_, Unit> {
     let (i, name) = opt(terminated(name, symbol("=="))).parse(i)?;
     let is_formula = !i.skip(usize::from(i.is_symbol("[]"))).is_word("ASSUME");
-    let (i, body) = if is_formula { expr.map(Some).parse(i)? } else { (statement(i)?.0, None) };
+    let (i, body) = if is_formula {
+        expr.map(Some).parse(i)?
+    } else {
+        (statement(i)?.0, None)
+    };
     let (i, ()) = optional_proof(i.within_proof(true), OUTSIDE)?;
-    let unit =
-        if i.cx.is_verbatim { Unit::Statement(Statement { name, body, is_assumption: false }) } else { Unit::Opaque };
+    let unit = if i.cx.is_verbatim {
+        Unit::Statement(Statement {
+            name,
+            body,
+            is_assumption: false,
+        })
+    } else {
+        Unit::Opaque
+    };
     Ok((i.within_proof(false), unit))
 }
 
@@ -41,7 +52,11 @@ fn statement(i: Tokens<'_>) -> Res<'_, ()> {
         return expr.map(|_| ()).parse(i);
     }
     let (i, _) = separated_list1(symbol(","), |i| nested(i, assumption)).parse(i.skip(1))?;
-    let (i, _) = word("PROVE")(if boxed && i.is_symbol("[]") { i.skip(1) } else { i })?;
+    let (i, _) = word("PROVE")(if boxed && i.is_symbol("[]") {
+        i.skip(1)
+    } else {
+        i
+    })?;
     expr.map(|_| ()).parse(i)
 }
 
@@ -86,7 +101,10 @@ fn step_level(i: Tokens<'_>, level: i32) -> Option<i32> {
 /// Parses a proof if one follows. `level` is the level of the enclosing proof's steps.
 fn optional_proof(i: Tokens<'_>, level: i32) -> Res<'_, ()> {
     let deeper = step_level(i, level).is_some_and(|l| l > level);
-    let starts = deeper || ["PROOF", "BY", "OBVIOUS", "OMITTED"].iter().any(|w| i.is_word(w));
+    let starts = deeper
+        || ["PROOF", "BY", "OBVIOUS", "OMITTED"]
+            .iter()
+            .any(|w| i.is_word(w));
     if starts {
         nested(i, |i| proof(i, level))
     } else {
@@ -95,19 +113,35 @@ fn optional_proof(i: Tokens<'_>, level: i32) -> Res<'_, ()> {
 }
 
 fn proof(start: Tokens<'_>, level: i32) -> Res<'_, ()> {
-    let i = if start.is_word("PROOF") { start.skip(1) } else { start };
+    let i = if start.is_word("PROOF") {
+        start.skip(1)
+    } else {
+        start
+    };
     if i.is_word("OBVIOUS") || i.is_word("OMITTED") {
         return Ok((i.skip(1), ()));
     }
     if i.is_word("BY") {
         let next = i.skip(1);
-        let next = if next.is_word("ONLY") { next.skip(1) } else { next };
+        let next = if next.is_word("ONLY") {
+            next.skip(1)
+        } else {
+            next
+        };
         // The list of facts after `BY` may be empty.
         return Ok(facts(next).unwrap_or((next, ())));
     }
     // `<*>` has the level of the enclosing steps, except directly after `PROOF`, where it starts a deeper level.
     let deeper = start.is_word("PROOF") && i.first().is_some_and(|t| i.text(t).starts_with("<*>"));
-    steps(i, level, if deeper { level.checked_add(1) } else { step_level(i, level) })
+    steps(
+        i,
+        level,
+        if deeper {
+            level.checked_add(1)
+        } else {
+            step_level(i, level)
+        },
+    )
 }
 
 /// Parses the steps of one proof, up to and including `QED`.
@@ -115,7 +149,9 @@ fn proof(start: Tokens<'_>, level: i32) -> Res<'_, ()> {
 /// `first` is the level of the first step, such as 2 for `<2>1.`. It must be greater than `outer`, the level of the
 /// enclosing proof.
 fn steps(mut i: Tokens<'_>, outer: i32, first: Option<i32>) -> Res<'_, ()> {
-    let Some(level) = first.filter(|l| *l > outer) else { return i.fail("a step") };
+    let Some(level) = first.filter(|l| *l > outer) else {
+        return i.fail("a step");
+    };
     loop {
         i = i.skip(1);
         if i.is_word("QED") {
@@ -131,10 +167,24 @@ fn steps(mut i: Tokens<'_>, outer: i32, first: Option<i32>) -> Res<'_, ()> {
 /// Parses the body of a proof step, which follows the step's number.
 fn step(i: Tokens<'_>, level: i32) -> Res<'_, ()> {
     let next = i.skip(1);
-    let Some(token) = i.first() else { return i.fail("a step") };
-    let bounds = |i| separated_list1(symbol(","), binding).parse(i).map(|(rest, _)| (rest, ()));
-    let names = |i| separated_list1(symbol(","), name).parse(i).map(|(rest, _)| (rest, ()));
-    let keyword = if token.kind == TokenKind::Word { i.text(token) } else { "" };
+    let Some(token) = i.first() else {
+        return i.fail("a step");
+    };
+    let bounds = |i| {
+        separated_list1(symbol(","), binding)
+            .parse(i)
+            .map(|(rest, _)| (rest, ()))
+    };
+    let names = |i| {
+        separated_list1(symbol(","), name)
+            .parse(i)
+            .map(|(rest, _)| (rest, ()))
+    };
+    let keyword = if token.kind == TokenKind::Word {
+        i.text(token)
+    } else {
+        ""
+    };
     match keyword {
         "USE" | "HIDE" => facts(next),
         "DEFINE" => definitions(next),
@@ -198,7 +248,10 @@ fn defined(i: Tokens<'_>) -> Res<'_, ()> {
         return name.map(|_| ()).parse(i.skip(1));
     }
     match i.first() {
-        Some(Token { kind: TokenKind::Symbol(s), .. }) if is_operator(s) => Ok((i.skip(1), ())),
+        Some(Token {
+            kind: TokenKind::Symbol(s),
+            ..
+        }) if is_operator(s) => Ok((i.skip(1), ())),
         _ => expr.map(|_| ()).parse(i),
     }
 }

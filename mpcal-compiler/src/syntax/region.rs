@@ -19,14 +19,22 @@ pub(crate) struct Region {
 
 /// The part of a model's file that holds the plain PlusCal generated from the MPCal block. This part lies inside a TLA+
 /// comment.
-pub(crate) const PLUSCAL: Region =
-    Region { begin: "\\* BEGIN PLUSCAL TRANSLATION", end: "\\* END PLUSCAL TRANSLATION" };
+pub(crate) const PLUSCAL: Region = Region {
+    begin: "\\* BEGIN PLUSCAL TRANSLATION",
+    end: "\\* END PLUSCAL TRANSLATION",
+};
 
 /// The region for the TLA+ translation, which has the same markers as `pcal.trans` uses.
-pub(crate) const TLA: Region = Region { begin: BEGIN_TRANSLATION, end: END_TRANSLATION };
+pub(crate) const TLA: Region = Region {
+    begin: BEGIN_TRANSLATION,
+    end: END_TRANSLATION,
+};
 
 /// The region around the [`TLA`] region that adds crashes to the output of `pcal.trans`.
-const WRAPPER: Region = Region { begin: BEGIN_WRAPPER, end: END_WRAPPER };
+const WRAPPER: Region = Region {
+    begin: BEGIN_WRAPPER,
+    end: END_WRAPPER,
+};
 
 /// Returns the text of the file with `translation` between the markers of `region`.
 ///
@@ -43,22 +51,39 @@ pub(crate) fn replace_region(
 ) -> Option<String> {
     let text = &source.text;
     let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
-    let body: String = translation.lines().map(|l| format!("{l}{newline}")).collect();
+    let body: String = translation
+        .lines()
+        .map(|l| format!("{l}{newline}"))
+        .collect();
     // `pcal.trans` appends checksums of its own output to the markers. They would be stale, so the markers are replaced
     // too.
     let with_markers = format!("{}{newline}{body}{}{newline}", region.begin, region.end);
-    if let (TLA, false, Some(at)) = (region, has_markers(source, region), line_after_comment(source, block)) {
-        return Some(format!("{}{newline}{with_markers}{}", &text[..at], &text[at..]));
+    if let (TLA, false, Some(at)) = (
+        region,
+        has_markers(source, region),
+        line_after_comment(source, block),
+    ) {
+        return Some(format!(
+            "{}{newline}{with_markers}{}",
+            &text[..at],
+            &text[at..]
+        ));
     }
     let begin = unique_marker(source, region.begin, region, block, out);
     let end = unique_marker(source, region.end, region, block, out);
     let (begin, end) = (begin?, end?);
     if end < begin {
         let span = source.span(end..end + region.end.len());
-        out.push(Diagnostic::error("markers", span, "the end marker comes before the begin marker"));
+        out.push(Diagnostic::error(
+            "markers",
+            span,
+            "the end marker comes before the begin marker",
+        ));
         return None;
     }
-    let after_begin = text[begin..].find('\n').map_or(text.len(), |n| begin + n + 1);
+    let after_begin = text[begin..]
+        .find('\n')
+        .map_or(text.len(), |n| begin + n + 1);
     let end_line = text[..end].rfind('\n').map_or(0, |n| n + 1);
     if end_line < after_begin {
         let span = source.span(begin..begin + region.begin.len());
@@ -89,8 +114,17 @@ pub(crate) fn with_wrapper(mut text: String, [before, after]: &[String; 2]) -> O
     };
 
     let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
-    let wrapped = format!("{}\n{before}{translation}{after}{}", WRAPPER.begin, WRAPPER.end);
-    text.replace_range(lines, &wrapped.lines().flat_map(|line| [line, newline]).collect::<String>());
+    let wrapped = format!(
+        "{}\n{before}{translation}{after}{}",
+        WRAPPER.begin, WRAPPER.end
+    );
+    text.replace_range(
+        lines,
+        &wrapped
+            .lines()
+            .flat_map(|line| [line, newline])
+            .collect::<String>(),
+    );
     Some(text)
 }
 
@@ -111,7 +145,12 @@ pub(crate) fn without_wrapper(mut text: String) -> String {
 /// Returns the byte range of `region`, up to the end of the line with its end marker.
 fn region_lines(source: &Source, region: Region) -> Option<Range<usize>> {
     let Range { start, end } = find_region(source, region)?;
-    Some(start..source.text[end..].find('\n').map_or(source.text.len(), |length| end + length + 1))
+    Some(
+        start
+            ..source.text[end..]
+                .find('\n')
+                .map_or(source.text.len(), |length| end + length + 1),
+    )
 }
 
 /// Returns the byte offset of the first line after the `(* … *)` comment that encloses the MPCal block `block`.
@@ -130,12 +169,18 @@ fn line_after_comment(source: &Source, block: Span) -> Option<usize> {
         };
         at += 2;
     }
-    Some(source.text[at..].find('\n').map_or(source.text.len(), |n| at + n + 1))
+    Some(
+        source.text[at..]
+            .find('\n')
+            .map_or(source.text.len(), |n| at + n + 1),
+    )
 }
 
 /// Returns `true` if a line of the file starts with the begin or end marker of `region`.
 pub(crate) fn has_markers(source: &Source, region: Region) -> bool {
-    [region.begin, region.end].iter().any(|marker| marker_lines(source, marker).next().is_some())
+    [region.begin, region.end]
+        .iter()
+        .any(|marker| marker_lines(source, marker).next().is_some())
 }
 
 /// Returns the byte range from the begin marker of `region` to the start of its end marker.
@@ -146,8 +191,12 @@ pub(crate) fn find_region(source: &Source, region: Region) -> Option<Range<usize
 
 /// Returns the byte offset of each occurrence of `marker` that starts a line, ignoring indentation.
 fn marker_lines<'s>(source: &'s Source, marker: &'s str) -> impl Iterator<Item = usize> + 's {
-    let starts_line =
-        |at: &usize| source.text[..*at].rsplit('\n').next().is_some_and(|before| before.trim().is_empty());
+    let starts_line = |at: &usize| {
+        source.text[..*at]
+            .rsplit('\n')
+            .next()
+            .is_some_and(|before| before.trim().is_empty())
+    };
     markers(&source.text, marker).filter(starts_line)
 }
 
@@ -155,25 +204,46 @@ fn marker_lines<'s>(source: &'s Source, marker: &'s str) -> impl Iterator<Item =
 ///
 /// Exactly one line of the file must start with the marker. Otherwise this function reports an error and returns
 /// `None`.
-fn unique_marker(source: &Source, marker: &str, region: Region, block: Span, out: &mut Diagnostics) -> Option<usize> {
+fn unique_marker(
+    source: &Source,
+    marker: &str,
+    region: Region,
+    block: Span,
+    out: &mut Diagnostics,
+) -> Option<usize> {
     let found: Vec<usize> = marker_lines(source, marker).collect();
     let span = |at: usize| source.span(at..at + marker.len());
     match found[..] {
         [one] => Some(one),
         [] => {
             let Region { begin, end } = region;
-            let missing = Diagnostic::error("markers", source.end(), format!("the line `{marker}` is missing"))
-                .help(format!("add, inside a comment:\n{begin}\n{end}"));
+            let missing = Diagnostic::error(
+                "markers",
+                source.end(),
+                format!("the line `{marker}` is missing"),
+            )
+            .help(format!("add, inside a comment:\n{begin}\n{end}"));
             // The fix inserts the markers directly after the block, which is still inside the block's comment.
-            let after_block = Span { start: block.end, end: block.end };
+            let after_block = Span {
+                start: block.end,
+                end: block.end,
+            };
             let is_new = !has_markers(source, region);
-            out.push(if is_new { missing.fix(after_block, format!("\n{begin}\n{end}\n")) } else { missing });
+            out.push(if is_new {
+                missing.fix(after_block, format!("\n{begin}\n{end}\n"))
+            } else {
+                missing
+            });
             None
         }
         [first, second, ..] => {
             out.push(
-                Diagnostic::error("markers", span(second), format!("the line `{marker}` appears twice"))
-                    .and(span(first), "and here"),
+                Diagnostic::error(
+                    "markers",
+                    span(second),
+                    format!("the line `{marker}` appears twice"),
+                )
+                .and(span(first), "and here"),
             );
             None
         }

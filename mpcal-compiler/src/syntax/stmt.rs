@@ -10,10 +10,14 @@ use super::block::cannot_be_statement;
 use super::brackets::access_path;
 use super::expr::expr;
 use super::lex::{Token, TokenKind};
-use super::tokens::{measure_height, name, nested, record_height, symbol, wildcards, word, ParseFailure, Res, Tokens};
+use super::tokens::{
+    measure_height, name, nested, record_height, symbol, wildcards, word, ParseFailure, Res, Tokens,
+};
 use crate::base::diagnostic::Diagnostic;
 use crate::base::source::Span;
-use crate::syntax::ast::{Argument, AssignmentTarget, Initial, Label, Name, Stmt, StmtKind, WithBinding};
+use crate::syntax::ast::{
+    Argument, AssignmentTarget, Initial, Label, Name, Stmt, StmtKind, WithBinding,
+};
 
 /// Parses a list of statements in braces: `{ s; s }`.
 pub(super) fn body(i: Tokens<'_>) -> Res<'_, Vec<Stmt>> {
@@ -34,9 +38,13 @@ fn unclosed<'a, T>(i: Tokens<'a>, open: Span) -> Res<'a, T> {
     let here = i.here();
     i.cx.unclosed_body.set(Some(here.start));
     i.cx.report(
-        Diagnostic::error("unclosed", here, format!("`{}` inside a body", i.cx.source.slice(here)))
-            .because("a `}` is missing before this")
-            .and(open, "this may be the unclosed one"),
+        Diagnostic::error(
+            "unclosed",
+            here,
+            format!("`{}` inside a body", i.cx.source.slice(here)),
+        )
+        .because("a `}` is missing before this")
+        .and(open, "this may be the unclosed one"),
     );
     Err(nom::Err::Failure(ParseFailure))
 }
@@ -70,7 +78,12 @@ fn stmts(mut i: Tokens<'_>) -> Res<'_, Vec<Stmt>> {
             Err(_) => {
                 // Keep the label of the invalid statement, so that it remains a valid `goto` target.
                 if let Ok((rest, label @ Some(_))) = label(i) {
-                    list.push(Stmt { label, kind: StmtKind::Skip, span: rest.here(), expands: None });
+                    list.push(Stmt {
+                        label,
+                        kind: StmtKind::Skip,
+                        span: rest.here(),
+                        expands: None,
+                    });
                 }
                 i = recover(i, i.report_misspelt(keyword(i), KEYWORDS));
             }
@@ -79,8 +92,10 @@ fn stmts(mut i: Tokens<'_>) -> Res<'_, Vec<Stmt>> {
 }
 
 /// The keywords that start a statement, as candidates for a spelling suggestion.
-pub(super) const KEYWORDS: &[&str] =
-    &["assert", "await", "call", "either", "goto", "if", "print", "return", "skip", "when", "while", "with", "yield"];
+pub(super) const KEYWORDS: &[&str] = &[
+    "assert", "await", "call", "either", "goto", "if", "print", "return", "skip", "when", "while",
+    "with", "yield",
+];
 
 /// Returns the first token of the next statement, skipping the statement's label if it has one.
 fn keyword(i: Tokens<'_>) -> Option<Token> {
@@ -90,7 +105,10 @@ fn keyword(i: Tokens<'_>) -> Option<Token> {
 /// Returns `true` for a statement that needs no semicolon before a `{`. `pcal.trans` allows this after a macro call
 /// too, but `whle (c) { … }` is more likely to be a typo.
 fn is_keyword_statement(s: &Stmt) -> bool {
-    matches!(s.kind, StmtKind::Skip | StmtKind::Return | StmtKind::Goto(_) | StmtKind::Call(..))
+    matches!(
+        s.kind,
+        StmtKind::Skip | StmtKind::Return | StmtKind::Goto(_) | StmtKind::Call(..)
+    )
 }
 
 /// Returns `true` if the statement ends in a `}`, after which the semicolon is optional.
@@ -132,7 +150,15 @@ fn recover(i: Tokens<'_>, error_at: u32) -> Tokens<'_> {
 fn stmt(start: Tokens<'_>) -> Res<'_, Stmt> {
     let (i, label) = label(start)?;
     let (rest, kind) = nested(i, unlabelled)?;
-    Ok((rest, Stmt { label, kind, span: i.span_to(rest), expands: None }))
+    Ok((
+        rest,
+        Stmt {
+            label,
+            kind,
+            span: i.span_to(rest),
+            expands: None,
+        },
+    ))
 }
 
 fn boxed(i: Tokens<'_>) -> Res<'_, Box<Stmt>> {
@@ -155,7 +181,13 @@ pub(super) fn label(i: Tokens<'_>) -> Res<'_, Option<Label>> {
             i = i.skip(1);
         }
     }
-    Ok((i, Some(Label { name: found, modifier })))
+    Ok((
+        i,
+        Some(Label {
+            name: found,
+            modifier,
+        }),
+    ))
 }
 
 /// Parses a statement that follows its label, if it has one.
@@ -163,7 +195,9 @@ pub(super) fn unlabelled(i: Tokens<'_>) -> Res<'_, StmtKind> {
     if i.is_symbol("{") {
         return body.map(StmtKind::Block).parse(i);
     }
-    let Some(token) = i.first() else { return i.fail("a statement") };
+    let Some(token) = i.first() else {
+        return i.fail("a statement");
+    };
     let next = i.skip(1);
     match i.text(token) {
         "if" => if_stmt(i),
@@ -193,19 +227,26 @@ pub(super) fn unlabelled(i: Tokens<'_>) -> Res<'_, StmtKind> {
         }
         _ if next.is_symbol("(") => {
             let (i, callee) = name(i)?;
-            let (i, args) = delimited(symbol("("), separated_list0(symbol(","), expr), symbol(")")).parse(i)?;
+            let (i, args) =
+                delimited(symbol("("), separated_list0(symbol(","), expr), symbol(")")).parse(i)?;
             Ok((i, StmtKind::Macro(callee, args)))
         }
-        _ => separated_list1(symbol("||"), assignment).map(StmtKind::Assign).parse(i),
+        _ => separated_list1(symbol("||"), assignment)
+            .map(StmtKind::Assign)
+            .parse(i),
     }
 }
 
 /// Parses a label that is written as a string literal, as in `goto "Done"`.
 fn quoted(i: Tokens<'_>) -> Res<'_, Name> {
     match i.first() {
-        Some(t) if t.kind == TokenKind::String => {
-            Ok((i.skip(1), Name { text: i.text(t).trim_matches('"').into(), span: t.span }))
-        }
+        Some(t) if t.kind == TokenKind::String => Ok((
+            i.skip(1),
+            Name {
+                text: i.text(t).trim_matches('"').into(),
+                span: t.span,
+            },
+        )),
         _ => i.fail("a label"),
     }
 }
@@ -216,15 +257,24 @@ fn if_stmt(start: Tokens<'_>) -> Res<'_, StmtKind> {
     let (mut i, mut height) = (start, 0);
     let (rest, otherwise) = loop {
         let arm = (delimited(symbol("("), expr, symbol(")")), boxed);
-        let (read, inside) = measure_height(i.skip(1), |i| (arm, opt((opt(symbol(";")), word("else")))).parse(i));
+        let (read, inside) = measure_height(i.skip(1), |i| {
+            (arm, opt((opt(symbol(";")), word("else")))).parse(i)
+        });
         let (rest, (arm, more)) = read?;
         height = height.max(inside + arms.len() as u16);
         arms.push((i, arm));
         record_height(rest, height.max(arms.len() as u16))?;
-        if more.is_none() && (rest.is_word("elseif") || rest.is_word("elsif")) && rest.skip(1).is_symbol("(") {
+        if more.is_none()
+            && (rest.is_word("elseif") || rest.is_word("elsif"))
+            && rest.skip(1).is_symbol("(")
+        {
             let word = rest.first().map_or(rest.here(), |t| t.span);
-            let message = format!("there is no `{}`", rest.first().map_or("", |t| rest.text(t)));
-            rest.cx.report(Diagnostic::error("syntax", word, message).help("write `else if`"));
+            let message = format!(
+                "there is no `{}`",
+                rest.first().map_or("", |t| rest.text(t))
+            );
+            rest.cx
+                .report(Diagnostic::error("syntax", word, message).help("write `else if`"));
             i = rest;
             continue;
         }
@@ -239,10 +289,18 @@ fn if_stmt(start: Tokens<'_>) -> Res<'_, StmtKind> {
         }
         i = rest;
     };
-    let statement = arms.into_iter().rev().fold(otherwise, |otherwise, (from, (condition, then))| {
-        let kind = StmtKind::If(condition, then, otherwise);
-        Some(Box::new(Stmt { label: None, kind, span: from.span_to(rest), expands: None }))
-    });
+    let statement =
+        arms.into_iter()
+            .rev()
+            .fold(otherwise, |otherwise, (from, (condition, then))| {
+                let kind = StmtKind::If(condition, then, otherwise);
+                Some(Box::new(Stmt {
+                    label: None,
+                    kind,
+                    span: from.span_to(rest),
+                    expands: None,
+                }))
+            });
     match statement {
         Some(statement) => Ok((rest, statement.kind)),
         None => start.fail("if"),
@@ -266,12 +324,20 @@ pub(super) fn with_binding(i: Tokens<'_>) -> Res<'_, WithBinding> {
     let value = preceded(symbol("="), expr).map(Initial::Value);
     let element = preceded(symbol("\\in"), expr).map(Initial::Element);
     let (i, initial) = alt((value, element)).parse(i)?;
-    Ok((i, WithBinding { name: bound, initial }))
+    Ok((
+        i,
+        WithBinding {
+            name: bound,
+            initial,
+        },
+    ))
 }
 
 /// Returns `true` if an assignment comes next. Plain PlusCal allows MPCal keywords such as `yield` as variable names.
 fn is_assignment(i: Tokens<'_>) -> bool {
-    name(i).and_then(|(i, _)| access_path(i)).is_ok_and(|(i, _)| i.is_symbol(":="))
+    name(i)
+        .and_then(|(i, _)| access_path(i))
+        .is_ok_and(|(i, _)| i.is_symbol(":="))
 }
 
 fn assignment(start: Tokens<'_>) -> Res<'_, (AssignmentTarget, crate::syntax::ast::Expr)> {
@@ -279,12 +345,27 @@ fn assignment(start: Tokens<'_>) -> Res<'_, (AssignmentTarget, crate::syntax::as
     let (i, path) = access_path(i)?;
     let span = start.span_to(i);
     let (i, value) = preceded(symbol(":="), expr).parse(i)?;
-    Ok((i, (AssignmentTarget { name: target, path, span }, value)))
+    Ok((
+        i,
+        (
+            AssignmentTarget {
+                name: target,
+                path,
+                span,
+            },
+            value,
+        ),
+    ))
 }
 
 /// Parses the argument list of a procedure call or an archetype instance: `(ref x[_], 1)`.
 pub(super) fn arguments(i: Tokens<'_>) -> Res<'_, Vec<Argument>> {
-    delimited(symbol("("), separated_list0(symbol(","), argument), symbol(")")).parse(i)
+    delimited(
+        symbol("("),
+        separated_list0(symbol(","), argument),
+        symbol(")"),
+    )
+    .parse(i)
 }
 
 fn argument(i: Tokens<'_>) -> Res<'_, Argument> {

@@ -121,7 +121,14 @@ impl<'a> ParseError<Tokens<'a>> for ParseFailure {
 
 impl<'a> Tokens<'a> {
     pub(super) fn new(cx: &'a ParseContext<'a>, tokens: &'a [Token], in_block: bool) -> Self {
-        Self { cx, tokens, column: 0, depth: 0, in_block, in_proof: false }
+        Self {
+            cx,
+            tokens,
+            column: 0,
+            depth: 0,
+            in_block,
+            in_proof: false,
+        }
     }
 
     /// Returns the next token without consuming it, or `None` at the end of the input.
@@ -129,7 +136,10 @@ impl<'a> Tokens<'a> {
     /// Inside a bulleted `/\` or `\/` list, also returns `None` if the token is not to the right of the bullets. Such a
     /// token ends the current list item.
     pub(super) fn first(&self) -> Option<Token> {
-        self.tokens.first().copied().filter(|t| t.column > self.column)
+        self.tokens
+            .first()
+            .copied()
+            .filter(|t| t.column > self.column)
     }
 
     /// Returns the next token, regardless of its column. In contrast, `first` hides a token that is far enough left to
@@ -139,7 +149,10 @@ impl<'a> Tokens<'a> {
     }
 
     pub(super) fn second(&self) -> Option<Token> {
-        self.tokens.get(1).copied().filter(|t| t.column > self.column)
+        self.tokens
+            .get(1)
+            .copied()
+            .filter(|t| t.column > self.column)
     }
 
     pub(super) fn all(&self) -> &'a [Token] {
@@ -152,7 +165,10 @@ impl<'a> Tokens<'a> {
     }
 
     pub(super) fn skip(self, count: usize) -> Self {
-        Self { tokens: &self.tokens[count.min(self.tokens.len())..], ..self }
+        Self {
+            tokens: &self.tokens[count.min(self.tokens.len())..],
+            ..self
+        }
     }
 
     pub(super) fn text(&self, token: Token) -> &'a str {
@@ -160,11 +176,13 @@ impl<'a> Tokens<'a> {
     }
 
     pub(super) fn is_word(&self, word: &str) -> bool {
-        self.first().is_some_and(|t| t.kind == TokenKind::Word && self.text(t) == word)
+        self.first()
+            .is_some_and(|t| t.kind == TokenKind::Word && self.text(t) == word)
     }
 
     pub(super) fn is_symbol(&self, symbol: &str) -> bool {
-        self.first().is_some_and(|t| matches!(t.kind, TokenKind::Symbol(s) if s == symbol))
+        self.first()
+            .is_some_and(|t| matches!(t.kind, TokenKind::Symbol(s) if s == symbol))
     }
 
     /// Returns the span of the next token, or the end of the text if no token is left.
@@ -177,7 +195,10 @@ impl<'a> Tokens<'a> {
         let taken = self.tokens.len() - rest.tokens.len();
         match taken.checked_sub(1).and_then(|last| self.tokens.get(last)) {
             Some(last) => self.here().to(last.span),
-            None => Span { start: self.here().start, end: self.here().start },
+            None => Span {
+                start: self.here().start,
+                end: self.here().start,
+            },
         }
     }
 
@@ -216,13 +237,18 @@ impl<'a> Tokens<'a> {
         let source = self.cx.source;
         let found = self.tokens.iter().find(|t| t.span.start == at);
         let span = found.map_or(Span { start: at, end: at }, |t| t.span);
-        let what = found.map_or("end of file".to_owned(), |t| format!("`{}`", source.slice(t.span)));
+        let what = found.map_or("end of file".to_owned(), |t| {
+            format!("`{}`", source.slice(t.span))
+        });
         expected.sort_unstable();
         let list = alternatives(&expected);
-        let report =
-            Diagnostic::error("syntax", span, format!("unexpected {what}")).because(format!("expected {list}"));
+        let report = Diagnostic::error("syntax", span, format!("unexpected {what}"))
+            .because(format!("expected {list}"));
         let is_word = |t: &Token| t.kind == TokenKind::Word;
-        let words = expected.iter().copied().filter(|e| e.chars().all(char::is_alphabetic));
+        let words = expected
+            .iter()
+            .copied()
+            .filter(|e| e.chars().all(char::is_alphabetic));
         let report = match (found.filter(|t| is_word(t)), word.filter(is_word)) {
             (Some(found), _) if nearest(self.text(*found), words.clone()).is_some() => {
                 report.suggest(self.text(*found), words)
@@ -238,7 +264,13 @@ impl<'a> Tokens<'a> {
 /// Formats the expected tokens as a list for an error message, such as "a name, `,` or `;`".
 fn alternatives(expected: &[&str]) -> String {
     let is_phrase = |e: &str| e.contains([' ', '`']);
-    let quoted = |e: &&str| if is_phrase(e) { (*e).to_owned() } else { format!("`{e}`") };
+    let quoted = |e: &&str| {
+        if is_phrase(e) {
+            (*e).to_owned()
+        } else {
+            format!("`{e}`")
+        }
+    };
     let all: Vec<_> = expected.iter().take(6).map(quoted).collect();
     match all.split_last() {
         _ if expected.len() > 6 => format!("{}, …", all.join(", ")),
@@ -248,17 +280,32 @@ fn alternatives(expected: &[&str]) -> String {
 }
 
 /// Runs `parser` one nesting level deeper, or fails if that would exceed [`MAX_DEPTH`].
-pub(super) fn nested<'a, T>(i: Tokens<'a>, parser: impl FnOnce(Tokens<'a>) -> Res<'a, T>) -> Res<'a, T> {
+pub(super) fn nested<'a, T>(
+    i: Tokens<'a>,
+    parser: impl FnOnce(Tokens<'a>) -> Res<'a, T>,
+) -> Res<'a, T> {
     if i.depth >= i.cx.max_depth() {
         return too_deep(i);
     }
-    let (rest, value) = parser(Tokens { depth: i.depth + 1, ..i })?;
-    Ok((Tokens { depth: i.depth, ..rest }, value))
+    let (rest, value) = parser(Tokens {
+        depth: i.depth + 1,
+        ..i
+    })?;
+    Ok((
+        Tokens {
+            depth: i.depth,
+            ..rest
+        },
+        value,
+    ))
 }
 
 /// Reports that the nesting is too deep, at most once per parse, and returns an unrecoverable error.
 pub(super) fn too_deep<'a, T>(i: Tokens<'a>) -> Res<'a, T> {
-    give_up(i, format!("nested more than {} levels deep", i.cx.max_depth()))
+    give_up(
+        i,
+        format!("nested more than {} levels deep", i.cx.max_depth()),
+    )
 }
 
 fn give_up<'a, T>(i: Tokens<'a>, message: String) -> Res<'a, T> {
@@ -273,7 +320,10 @@ fn give_up<'a, T>(i: Tokens<'a>, message: String) -> Res<'a, T> {
 
 /// Runs `parser`, and returns its result together with the height of the parsed tree. Only nodes that belong to a chain
 /// count towards the height, such as each `+` in `a + b + …`; see [`MAX_CHAIN`].
-pub(super) fn measure_height<'a, T>(i: Tokens<'a>, parser: impl FnOnce(Tokens<'a>) -> Res<'a, T>) -> (Res<'a, T>, u16) {
+pub(super) fn measure_height<'a, T>(
+    i: Tokens<'a>,
+    parser: impl FnOnce(Tokens<'a>) -> Res<'a, T>,
+) -> (Res<'a, T>, u16) {
     let around = i.cx.height.replace(0);
     let result = parser(i);
     (result, i.cx.height.replace(around))
@@ -284,7 +334,10 @@ pub(super) fn measure_height<'a, T>(i: Tokens<'a>, parser: impl FnOnce(Tokens<'a
 /// include it.
 pub(super) fn record_height(i: Tokens<'_>, height: u16) -> Res<'_, ()> {
     if height > i.cx.max_chain() {
-        return give_up(i, format!("a chain of more than {} parts", i.cx.max_chain()));
+        return give_up(
+            i,
+            format!("a chain of more than {} parts", i.cx.max_chain()),
+        );
     }
     i.cx.height.set(height.max(i.cx.height.get()));
     Ok((i, ()))
@@ -293,7 +346,11 @@ pub(super) fn record_height(i: Tokens<'_>, height: u16) -> Res<'_, ()> {
 /// Returns a parser that accepts the operator or punctuation `symbol`.
 pub(super) fn symbol<'a>(symbol: &'static str) -> impl Fn(Tokens<'a>) -> Res<'a, Span> {
     move |i| match i.first() {
-        Some(Token { kind: TokenKind::Symbol(s), span, .. }) if s == symbol => Ok((i.skip(1), span)),
+        Some(Token {
+            kind: TokenKind::Symbol(s),
+            span,
+            ..
+        }) if s == symbol => Ok((i.skip(1), span)),
         _ => i.fail(symbol),
     }
 }
@@ -309,9 +366,13 @@ pub(super) fn word<'a>(word: &'static str) -> impl Fn(Tokens<'a>) -> Res<'a, Spa
 /// Parses an identifier that is not a TLA+ keyword.
 pub(super) fn name(i: Tokens<'_>) -> Res<'_, Name> {
     match i.first() {
-        Some(t) if t.kind == TokenKind::Word && !is_reserved(i.text(t)) => {
-            Ok((i.skip(1), Name { text: Symbol::from(i.text(t)), span: t.span }))
-        }
+        Some(t) if t.kind == TokenKind::Word && !is_reserved(i.text(t)) => Ok((
+            i.skip(1),
+            Name {
+                text: Symbol::from(i.text(t)),
+                span: t.span,
+            },
+        )),
         _ => i.fail("a name"),
     }
 }
@@ -319,9 +380,13 @@ pub(super) fn name(i: Tokens<'_>) -> Res<'_, Name> {
 /// Parses the name of a record field, which may be a keyword.
 pub(super) fn any_word(i: Tokens<'_>) -> Res<'_, Name> {
     match i.first() {
-        Some(t) if t.kind == TokenKind::Word && i.text(t) != "_" => {
-            Ok((i.skip(1), Name { text: Symbol::from(i.text(t)), span: t.span }))
-        }
+        Some(t) if t.kind == TokenKind::Word && i.text(t) != "_" => Ok((
+            i.skip(1),
+            Name {
+                text: Symbol::from(i.text(t)),
+                span: t.span,
+            },
+        )),
         _ => i.fail("a field"),
     }
 }
@@ -339,7 +404,9 @@ pub(super) fn wildcards(mut i: Tokens<'_>) -> Res<'_, usize> {
 /// Returns `true` if `text` is a TLA+ keyword or the placeholder `_`.
 fn is_reserved(text: &str) -> bool {
     static WORDS: OnceLock<HashSet<&'static str>> = OnceLock::new();
-    WORDS.get_or_init(|| RESERVED.split_whitespace().collect()).contains(text)
+    WORDS
+        .get_or_init(|| RESERVED.split_whitespace().collect())
+        .contains(text)
 }
 
 const RESERVED: &str = "
@@ -358,10 +425,16 @@ impl<'a> Input for Tokens<'a> {
         self.tokens.len()
     }
     fn take(&self, index: usize) -> Self {
-        Self { tokens: &self.tokens[..index], ..*self }
+        Self {
+            tokens: &self.tokens[..index],
+            ..*self
+        }
     }
     fn take_from(&self, index: usize) -> Self {
-        Self { tokens: &self.tokens[index..], ..*self }
+        Self {
+            tokens: &self.tokens[index..],
+            ..*self
+        }
     }
     fn take_split(&self, index: usize) -> (Self, Self) {
         (self.take_from(index), self.take(index))

@@ -34,24 +34,50 @@ pub(crate) fn parse(source: &Source, out: &mut Diagnostics) -> VerbatimModule {
     let index = |position| starts.partition_point(|start| *start < position);
     // Inner sets come first. A set that was parsed again after backtracking is listed twice.
     let mut seen = HashSet::new();
-    for (element, end) in cx.set_maps.take().into_iter().filter(|set| seen.insert(*set)) {
+    for (element, end) in cx
+        .set_maps
+        .take()
+        .into_iter()
+        .filter(|set| seen.insert(*set))
+    {
         let first = index(element.start);
         strings[first..index(end)].rotate_left(index(element.end) - first);
     }
     cx.finish(out);
-    let words = distinct(source, of_kind(TokenKind::Word)).map(Arc::from).collect();
-    let strings = distinct(source, strings.into_iter()).map(|text| unescape(&text[1..text.len() - 1]).into()).collect();
-    VerbatimModule { module, words, strings }
+    let words = distinct(source, of_kind(TokenKind::Word))
+        .map(Arc::from)
+        .collect();
+    let strings = distinct(source, strings.into_iter())
+        .map(|text| unescape(&text[1..text.len() - 1]).into())
+        .collect();
+    VerbatimModule {
+        module,
+        words,
+        strings,
+    }
 }
 
-fn distinct<'s>(source: &'s Source, tokens: impl Iterator<Item = &'s Token>) -> impl Iterator<Item = &'s str> {
+fn distinct<'s>(
+    source: &'s Source,
+    tokens: impl Iterator<Item = &'s Token>,
+) -> impl Iterator<Item = &'s str> {
     let mut seen = HashSet::new();
-    tokens.map(|token| source.slice(token.span)).filter(move |text| seen.insert(*text))
+    tokens
+        .map(|token| source.slice(token.span))
+        .filter(move |text| seen.insert(*text))
 }
 
 /// Returns the offset of the end of the first module of `source`.
 pub(crate) fn module_end(source: &Source) -> usize {
-    let tokens = lex(source, 0, LexerStop::EndWithTranslation, &mut Diagnostics::default()).tokens;
-    let end = tokens.last().filter(|token| token.kind == TokenKind::ModuleEnd);
+    let tokens = lex(
+        source,
+        0,
+        LexerStop::EndWithTranslation,
+        &mut Diagnostics::default(),
+    )
+    .tokens;
+    let end = tokens
+        .last()
+        .filter(|token| token.kind == TokenKind::ModuleEnd);
     end.map_or(source.text.len(), |token| source.range(token.span).end)
 }

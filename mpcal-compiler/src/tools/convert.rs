@@ -43,7 +43,9 @@ use crate::syntax::{self, expand};
 pub fn convert(source: &Source) -> Result<String, Vec<Diagnostic>> {
     with_stack(|| {
         let mut out = Diagnostics::default();
-        converted(source, &mut out).filter(|_| !out.has_errors()).ok_or_else(|| out.sorted())
+        converted(source, &mut out)
+            .filter(|_| !out.has_errors())
+            .ok_or_else(|| out.sorted())
     })
 }
 
@@ -51,44 +53,108 @@ fn converted(source: &Source, out: &mut Diagnostics) -> Option<String> {
     syntax::parse(source, out);
     let header = header::find(source).filter(|_| !out.has_errors())?;
     let refuse = |message: &str, help: &str, out: &mut Diagnostics| {
-        out.push(Diagnostic::error("not-convertible", source.span(header.range.clone()), message).help(help));
+        out.push(
+            Diagnostic::error(
+                "not-convertible",
+                source.span(header.range.clone()),
+                message,
+            )
+            .help(help),
+        );
         None
     };
     if header.dialect == Dialect::Mpcal {
-        return refuse("this file has an MPCal block already", "there is nothing to convert", out);
+        return refuse(
+            "this file has an MPCal block already",
+            "there is nothing to convert",
+            out,
+        );
     }
     if module_header(&source.text).is_some_and(|module| module > header.range.start) {
-        return refuse("the algorithm comes before the module", "move it into a comment of the module", out);
+        return refuse(
+            "the algorithm comes before the module",
+            "move it into a comment of the module",
+            out,
+        );
     }
-    let lexed = lex(source, header.range.start, LexerStop::BlockEnd, &mut Diagnostics::default());
+    let lexed = lex(
+        source,
+        header.range.start,
+        LexerStop::BlockEnd,
+        &mut Diagnostics::default(),
+    );
     let (mut block, replacements) = parse_with_replacements(source, &lexed, out)?;
     let labelled = desugared(&block, AlgorithmOptions::of(source).labelling, out)?;
     let added = added_labels(&labelled).unwrap_or_default();
     insert_labels(&mut block, &added);
 
-    let keywords = Span { start: block.span.start, end: lexed.tokens.get(usize::from(block.fair))?.span.end };
-    let mut edits = vec![(keywords, if block.fair { "--mpcal fair" } else { "--mpcal" }.to_owned())];
-    edits.extend(replacements.into_iter().map(|(span, text)| (span, text.to_owned())));
-    edits.extend(added.iter().map(|(at, label)| (Span { start: *at, end: *at }, format!(" {}: ", label.name.text))));
+    let keywords = Span {
+        start: block.span.start,
+        end: lexed.tokens.get(usize::from(block.fair))?.span.end,
+    };
+    let mut edits = vec![(
+        keywords,
+        if block.fair {
+            "--mpcal fair"
+        } else {
+            "--mpcal"
+        }
+        .to_owned(),
+    )];
+    edits.extend(
+        replacements
+            .into_iter()
+            .map(|(span, text)| (span, text.to_owned())),
+    );
+    edits.extend(added.iter().map(|(at, label)| {
+        (
+            Span {
+                start: *at,
+                end: *at,
+            },
+            format!(" {}: ", label.name.text),
+        )
+    }));
     edits.sort_by_key(|(span, _)| (span.start, span.end));
 
     // A shorter header may misalign a junction list that starts on its line, which the second attempt prevents.
     let in_place = (edits.len() == 1).then(|| edited(source, &lexed, &edits, false));
-    let reflowed = || format(&Source::new("converted", edited(source, &lexed, &edits, true))).ok();
+    let reflowed = || {
+        format(&Source::new(
+            "converted",
+            edited(source, &lexed, &edits, true),
+        ))
+        .ok()
+    };
     let check = |text: String| {
         let new = Source::new("converted", text);
         let mut problems = Diagnostics::default();
         let (parsed, tokens) = syntax::parse_block(&new, &mut problems)?;
-        let is_same = is_equivalent((source, &block, &lexed.comments), (&new, &parsed, &tokens.comments));
+        let is_same = is_equivalent(
+            (source, &block, &lexed.comments),
+            (&new, &parsed, &tokens.comments),
+        );
         (is_same && !problems.has_errors()).then_some((new, parsed))
     };
-    let Some((new, parsed)) = in_place.and_then(check).or_else(|| reflowed().and_then(check)) else {
+    let Some((new, parsed)) = in_place
+        .and_then(check)
+        .or_else(|| reflowed().and_then(check))
+    else {
         let help = "this is a bug in mpcal-build; please report it with the model; the file was not changed";
-        return refuse("converting would change this algorithm's code or comments", help, out);
+        return refuse(
+            "converting would change this algorithm's code or comments",
+            help,
+            out,
+        );
     };
     if label_names(&desugared(&parsed, Labelling::default(), out)?) != label_names(&labelled) {
-        let help = "split the macro where the label is needed, or write its body in place of the call";
-        return refuse("the option `-label` adds a label in the middle of a macro", help, out);
+        let help =
+            "split the macro where the label is needed, or write its body in place of the call";
+        return refuse(
+            "the option `-label` adds a label in the middle of a macro",
+            help,
+            out,
+        );
     }
     Some(with_markers(&new, parsed.span, header.dialect))
 }
@@ -96,13 +162,19 @@ fn converted(source: &Source, out: &mut Diagnostics) -> Option<String> {
 /// Returns `block` with its macros expanded and its labels added, or `None` if an error was reported.
 fn desugared(block: &Block, labelling: Labelling, out: &mut Diagnostics) -> Option<Block> {
     let mut block = block.clone();
-    expand::expand(&mut block, out).then_some(()).filter(|()| !out.has_errors())?;
+    expand::expand(&mut block, out)
+        .then_some(())
+        .filter(|()| !out.has_errors())?;
     label::add(&mut block, labelling);
     Some(block)
 }
 
 fn label_names(block: &Block) -> Vec<Symbol> {
-    bodies(block).into_iter().flat_map(labels).map(|label| label.name.text).collect()
+    bodies(block)
+        .into_iter()
+        .flat_map(labels)
+        .map(|label| label.name.text)
+        .collect()
 }
 
 /// Returns the labels that were added to a desugared block, keyed by the source position at which each can be written.
@@ -110,11 +182,26 @@ fn label_names(block: &Block) -> Vec<Symbol> {
 fn added_labels(block: &Block) -> Option<BTreeMap<u32, Label>> {
     let mut added = BTreeMap::new();
     // Each statement comes with the position of the macro call whose expansion it starts, if there is one.
-    let mut todo: Vec<(&Stmt, Option<u32>)> = bodies(block).into_iter().flatten().map(|s| (s, None)).collect();
+    let mut todo: Vec<(&Stmt, Option<u32>)> = bodies(block)
+        .into_iter()
+        .flatten()
+        .map(|s| (s, None))
+        .collect();
     while let Some((s, call)) = todo.pop() {
-        let is_expanded = block.macros.iter().any(|m| (m.whole.start..m.whole.end).contains(&s.span.start));
-        let position = if is_expanded { call } else { Some(s.span.start) };
-        if let Some(label) = s.label.as_ref().filter(|label| label.name.span.start == label.name.span.end) {
+        let is_expanded = block
+            .macros
+            .iter()
+            .any(|m| (m.whole.start..m.whole.end).contains(&s.span.start));
+        let position = if is_expanded {
+            call
+        } else {
+            Some(s.span.start)
+        };
+        if let Some(label) = s
+            .label
+            .as_ref()
+            .filter(|label| label.name.span.start == label.name.span.end)
+        {
             added.insert(position?, label.clone());
         }
         let mut first = position.filter(|_| matches!(s.kind, StmtKind::Block(_)));
@@ -125,7 +212,11 @@ fn added_labels(block: &Block) -> Option<BTreeMap<u32, Label>> {
 
 /// Gives each statement of `block` the label that `added` has for its position.
 fn insert_labels(block: &mut Block, added: &BTreeMap<u32, Label>) {
-    let mut todo: Vec<&mut Stmt> = block.procedures.iter_mut().flat_map(|p| &mut p.body).collect();
+    let mut todo: Vec<&mut Stmt> = block
+        .procedures
+        .iter_mut()
+        .flat_map(|p| &mut p.body)
+        .collect();
     for process in &mut block.processes {
         if let ProcessKind::Plain(_, body) = &mut process.kind {
             todo.extend(body);
@@ -137,11 +228,21 @@ fn insert_labels(block: &mut Block, added: &BTreeMap<u32, Label>) {
             s.label = s.label.take().or_else(|| added.get(&s.span.start).cloned());
         }
         match &mut s.kind {
-            StmtKind::If(_, then, otherwise) => todo.extend([&mut **then].into_iter().chain(otherwise.as_deref_mut())),
+            StmtKind::If(_, then, otherwise) => {
+                todo.extend([&mut **then].into_iter().chain(otherwise.as_deref_mut()))
+            }
             StmtKind::While(_, body) | StmtKind::With(_, body) => todo.push(body),
             StmtKind::Either(list) | StmtKind::Block(list) => todo.extend(list),
-            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => {}
-            StmtKind::Return | StmtKind::Goto(_) | StmtKind::Call(..) | StmtKind::Macro(..) | StmtKind::Yield(_) => {}
+            StmtKind::Assign(_)
+            | StmtKind::Await(_)
+            | StmtKind::Print(_)
+            | StmtKind::Assert(_)
+            | StmtKind::Skip => {}
+            StmtKind::Return
+            | StmtKind::Goto(_)
+            | StmtKind::Call(..)
+            | StmtKind::Macro(..)
+            | StmtKind::Yield(_) => {}
         }
     }
 }
@@ -158,15 +259,24 @@ fn newline(source: &Source) -> &'static str {
 ///
 /// If `keeps_columns` is `true`, the code that follows an edit on its line moves to a new line and keeps its column, so
 /// that junction lists stay aligned.
-fn edited(source: &Source, lexed: &LexerOutput, edits: &[(Span, String)], keeps_columns: bool) -> String {
+fn edited(
+    source: &Source,
+    lexed: &LexerOutput,
+    edits: &[(Span, String)],
+    keeps_columns: bool,
+) -> String {
     let (mut text, mut copied) = (String::new(), 0);
     for (n, (span, replacement)) in edits.iter().enumerate() {
         let range = source.range(*span);
         text.push_str(&source.text[copied..range.start]);
         text.push_str(replacement);
         copied = range.end;
-        let following = &lexed.tokens[lexed.tokens.partition_point(|token| token.span.start < span.end)..];
-        let next = following.iter().find(|token| token.kind != TokenKind::Symbol(";"));
+        let following = &lexed.tokens[lexed
+            .tokens
+            .partition_point(|token| token.span.start < span.end)..];
+        let next = following
+            .iter()
+            .find(|token| token.kind != TokenKind::Symbol(";"));
         let is_kept = |start: u32| edits.get(n + 1).is_none_or(|(edit, _)| start < edit.start);
         if let Some(token) = next.filter(|token| keeps_columns && is_kept(token.span.start)) {
             let gap = &source.text[copied..source.range(token.span).start];
@@ -186,7 +296,10 @@ fn with_markers(source: &Source, block: Span, original: Dialect) -> String {
     }
     let (before, after) = source.text.split_at(source.range(block).end);
     let after = after.trim_start_matches([' ', '\t']);
-    let after = after.strip_prefix(';').filter(|_| original == Dialect::PSyntax).unwrap_or(after);
+    let after = after
+        .strip_prefix(';')
+        .filter(|_| original == Dialect::PSyntax)
+        .unwrap_or(after);
     let newline = newline(source);
     let rest = after.trim_start_matches([' ', '\t']);
     let rest = rest.strip_prefix(newline).unwrap_or(rest);

@@ -46,12 +46,16 @@ const MAX_DEPTH: usize = 20;
 /// its `-tool` option are recognized.
 #[must_use]
 pub fn starts_error(line: &str) -> bool {
-    tool_mode::plain(line).lines().any(|line| error_message(line).is_some())
+    tool_mode::plain(line)
+        .lines()
+        .any(|line| error_message(line).is_some())
 }
 
 /// Returns the message in `line` if the line reports an error in the specification, a bug in TLC or a Java exception.
 fn error_message(line: &str) -> Option<&str> {
-    let is_fault = ["TLC Bug: ", "Exception in thread "].iter().any(|start| line.starts_with(start));
+    let is_fault = ["TLC Bug: ", "Exception in thread "]
+        .iter()
+        .any(|start| line.starts_with(start));
     line.strip_prefix("Error: ").or(is_fault.then_some(line))
 }
 
@@ -85,18 +89,25 @@ pub fn explain(output: &str, origins: &Origins, source: &Source) -> Verdict {
         return classify(output);
     }
     let mut out = String::new();
-    for error in errors.iter().filter(|e| cause.is_none() || !is_exception(e)) {
+    for error in errors
+        .iter()
+        .filter(|e| cause.is_none() || !is_exception(e))
+    {
         let _ = writeln!(out, "error: {error}");
     }
     if let Some(cause) = &cause {
         let _ = writeln!(out, "error: {cause}");
     }
     // An error message may continue on the following lines, up to the start of the counterexample.
-    for line in
-        output.lines().skip_while(|l| !l.starts_with("Error: ")).take_while(|l| !l.starts_with("Error: The beh"))
+    for line in output
+        .lines()
+        .skip_while(|l| !l.starts_with("Error: "))
+        .take_while(|l| !l.starts_with("Error: The beh"))
     {
-        let is_continuation =
-            !line.starts_with("Error: ") && !line.is_empty() && !is_progress(line) && state_header(line).is_none();
+        let is_continuation = !line.starts_with("Error: ")
+            && !line.is_empty()
+            && !is_progress(line)
+            && state_header(line).is_none();
         if is_continuation && states.is_empty() && cause.is_none() {
             let _ = writeln!(out, "       {line}");
         }
@@ -106,8 +117,17 @@ pub fn explain(output: &str, origins: &Origins, source: &Source) -> Verdict {
     }
     if let Some((text, origin)) = evaluation::failed_expression(output, origins, source) {
         let location = format!("{}:{}", source.path, source.line(origin.span.start));
-        let actor = describe_process(origin, process_at(states.last(), origin, origins).as_deref(), &states, origins);
-        let _ = writeln!(out, "       in `{text}`, where {actor} is at {}  ({location})", origin.label);
+        let actor = describe_process(
+            origin,
+            process_at(states.last(), origin, origins).as_deref(),
+            &states,
+            origins,
+        );
+        let _ = writeln!(
+            out,
+            "       in `{text}`, where {actor} is at {}  ({location})",
+            origin.label
+        );
     }
     let mut before: Option<&TlcState> = None;
     for (n, state) in states.iter().enumerate() {
@@ -130,8 +150,12 @@ fn classify(output: &str) -> Verdict {
     let has = |text: &str| output.contains(text);
     // An interrupted search also prints statistics and `Finished in`. These lines therefore mean success only for a
     // simulation, which prints no other final message.
-    let is_simulated = has("Running Random Simulation") && has("\nFinished in ") && has("generated");
-    if output.lines().any(|line| line.starts_with("Model checking completed. No error has been found")) || is_simulated
+    let is_simulated =
+        has("Running Random Simulation") && has("\nFinished in ") && has("generated");
+    if output
+        .lines()
+        .any(|line| line.starts_with("Model checking completed. No error has been found"))
+        || is_simulated
     {
         Verdict::Fine
     } else if has("TLC2 Version") || has("Computing initial states") || has("states generated") {
@@ -144,21 +168,31 @@ fn classify(output: &str) -> Verdict {
 /// Returns `true` if the TLC message `error` is only a heading, such as "The behavior up to this point is:". The report
 /// can omit such a heading, because it shows the details in its own format.
 fn is_preamble(error: &str) -> bool {
-    let starts = ["The behavior up to", "The following behavior", "The error occurred when TLC was evaluating"];
+    let starts = [
+        "The behavior up to",
+        "The following behavior",
+        "The error occurred when TLC was evaluating",
+    ];
     starts.iter().any(|s| error.starts_with(s))
 }
 
 /// Returns `true` if `error` only says that an exception occurred, without giving the cause.
 fn is_exception(error: &str) -> bool {
-    error.starts_with("TLC threw an unexpected exception") || error.starts_with("TLC was unable to fingerprint")
+    error.starts_with("TLC threw an unexpected exception")
+        || error.starts_with("TLC was unable to fingerprint")
 }
 
 /// Returns the identifier and current label of each process. In a single-process algorithm the identifier is empty.
 fn program_counters(state: &TlcState) -> Vec<(String, String)> {
-    let Some((_, pc)) = state.values.iter().find(|(name, _)| name == "pc") else { return Vec::new() };
+    let Some((_, pc)) = state.values.iter().find(|(name, _)| name == "pc") else {
+        return Vec::new();
+    };
     let label = |text: &str| text.trim_matches('"').to_owned();
     match entries(pc) {
-        Some(all) => all.iter().map(|(key, at)| (process_id(key), label(at))).collect(),
+        Some(all) => all
+            .iter()
+            .map(|(key, at)| (process_id(key), label(at)))
+            .collect(),
         None => vec![(String::new(), label(pc))],
     }
 }
@@ -176,7 +210,12 @@ fn process_id(key: &str) -> String {
 /// or several processes are at that label.
 fn process_at(state: Option<&TlcState>, origin: &LabelOrigin, origins: &Origins) -> Option<String> {
     let all = program_counters(state?);
-    let is_there = |label: &String| origins.labels.get(label).is_some_and(|o| o.span == origin.span);
+    let is_there = |label: &String| {
+        origins
+            .labels
+            .get(label)
+            .is_some_and(|o| o.span == origin.span)
+    };
     let mut there = all.into_iter().filter(|(_, label)| is_there(label));
     let (process, _) = there.next()?;
     there.next().is_none().then_some(process)
@@ -186,15 +225,33 @@ fn process_at(state: Option<&TlcState>, origin: &LabelOrigin, origins: &Origins)
 /// process is executing, and `process` is its identifier.
 ///
 /// If the label is in a procedure, the name includes the procedure: `Worker 2 in take`.
-fn describe_process(origin: &LabelOrigin, process: Option<&str>, states: &[TlcState], origins: &Origins) -> String {
+fn describe_process(
+    origin: &LabelOrigin,
+    process: Option<&str>,
+    states: &[TlcState],
+    origins: &Origins,
+) -> String {
     let process = process.unwrap_or("");
-    let with = |name: &str| if process.is_empty() { name.to_owned() } else { format!("{name} {process}") };
+    let with = |name: &str| {
+        if process.is_empty() {
+            name.to_owned()
+        } else {
+            format!("{name} {process}")
+        }
+    };
     if !origin.is_procedure {
         return with(&origin.owner);
     }
     // A process starts outside any procedure, so its label in the initial state identifies its archetype.
-    let first = states.first().map(program_counters).unwrap_or_default().into_iter().find(|(p, _)| p == process);
-    let initial_label = first.and_then(|(_, label)| origins.labels.get(&label)).filter(|o| !o.is_procedure);
+    let first = states
+        .first()
+        .map(program_counters)
+        .unwrap_or_default()
+        .into_iter()
+        .find(|(p, _)| p == process);
+    let initial_label = first
+        .and_then(|(_, label)| origins.labels.get(&label))
+        .filter(|o| !o.is_procedure);
     match initial_label {
         Some(archetype) => format!("{} in {}", with(&archetype.owner), origin.owner),
         None => with(&origin.owner),
@@ -209,7 +266,10 @@ fn explain_assertion(line: &str, origins: &Origins, source: &Source) -> Option<S
     let (_, rest) = line.split_once("Failure of assertion at line ")?;
     let number: usize = rest.split(',').next()?.parse().ok()?;
     let lines: Vec<&str> = source.text.lines().take(number).collect();
-    let failed = lines.get(number.checked_sub(1)?)?.trim().trim_end_matches(';');
+    let failed = lines
+        .get(number.checked_sub(1)?)?
+        .trim()
+        .trim_end_matches(';');
     // Search upwards for the label. Skip lines that are indented more deeply, because they belong to an earlier
     // statement, such as a loop with labels of its own.
     let indent = |l: &str| l.len() - l.trim_start().len();
@@ -219,15 +279,30 @@ fn explain_assertion(line: &str, origins: &Origins, source: &Source) -> Option<S
         outer = if is_outer { indent(l) } else { outer };
         is_outer
     });
-    let label = |l: &&str| l.trim().split_once(':').and_then(|(name, _)| origins.labels.get(name));
+    let label = |l: &&str| {
+        l.trim()
+            .split_once(':')
+            .and_then(|(name, _)| origins.labels.get(name))
+    };
     let origin = enclosing.copied().find_map(|l| label(&l))?;
     let location = format!("{}:{}", source.path, source.line(origin.span.start));
-    Some(format!("That is `{failed}` in {} of {}  ({location})", origin.label, origin.owner))
+    Some(format!(
+        "That is `{failed}` in {} of {}  ({location})",
+        origin.label, origin.owner
+    ))
 }
 
 /// Returns `true` if `line` is one of TLC's progress or statistics messages.
 fn is_progress(line: &str) -> bool {
-    let starts = ["Progress", "Finished", "Checking", "Starting", "Computing", "The number of", "The depth of"];
+    let starts = [
+        "Progress",
+        "Finished",
+        "Checking",
+        "Starting",
+        "Computing",
+        "The number of",
+        "The depth of",
+    ];
     starts.iter().any(|s| line.starts_with(s)) || line.contains("states generated")
 }
 
@@ -239,7 +314,10 @@ fn state_header(line: &str) -> Option<&str> {
         return None;
     }
     let action = action.trim();
-    action.strip_prefix('<').and_then(|a| a.strip_suffix('>')).or(Some(action).filter(|a| *a == "Stuttering"))
+    action
+        .strip_prefix('<')
+        .and_then(|a| a.strip_suffix('>'))
+        .or(Some(action).filter(|a| *a == "Stuttering"))
 }
 
 /// Parses the states of a counterexample from TLC's output.
@@ -257,9 +335,14 @@ fn parse_states(output: &str) -> (Vec<TlcState>, Option<String>) {
                 in_state = false;
                 continue;
             }
-            states.push(TlcState { action: action.to_owned(), values: Vec::new() });
+            states.push(TlcState {
+                action: action.to_owned(),
+                values: Vec::new(),
+            });
             in_state = true;
-        } else if let Some(back) = line.strip_prefix("Back to state ").or_else(|| line.strip_prefix("Back to state: "))
+        } else if let Some(back) = line
+            .strip_prefix("Back to state ")
+            .or_else(|| line.strip_prefix("Back to state: "))
         {
             let number: String = back.chars().take_while(char::is_ascii_digit).collect();
             end = Some(format!("from here it loops back to state {number}"));
@@ -267,11 +350,17 @@ fn parse_states(output: &str) -> (Vec<TlcState>, Option<String>) {
         } else if line.trim().is_empty() {
             in_state = false;
         } else if in_state {
-            let Some(state) = states.last_mut() else { continue };
+            let Some(state) = states.last_mut() else {
+                continue;
+            };
             let conjunct = line.strip_prefix("/\\ ").unwrap_or(line);
             match conjunct.split_once(" = ") {
-                Some((name, value)) if is_name(name) && (line.starts_with("/\\") || state.values.is_empty()) => {
-                    state.values.push((name.to_owned(), normalize_whitespace(value)));
+                Some((name, value))
+                    if is_name(name) && (line.starts_with("/\\") || state.values.is_empty()) =>
+                {
+                    state
+                        .values
+                        .push((name.to_owned(), normalize_whitespace(value)));
                 }
                 _ => {
                     if let Some((_, value)) = state.values.last_mut() {
@@ -322,8 +411,18 @@ fn write_step(
     source: &Source,
     out: &mut String,
 ) {
-    let action: String = state.action.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
-    let old = |name: &str| before.values.iter().find(|(n, _)| n == name).map(|(_, v)| &v[..]);
+    let action: String = state
+        .action
+        .chars()
+        .take_while(|c| c.is_alphanumeric() || *c == '_')
+        .collect();
+    let old = |name: &str| {
+        before
+            .values
+            .iter()
+            .find(|(n, _)| n == name)
+            .map(|(_, v)| &v[..])
+    };
     let mut changes = Vec::new();
     for (name, value) in &state.values {
         if let Some(old) = old(name).filter(|old| old != value) {
@@ -332,10 +431,15 @@ fn write_step(
     }
     // Only the process that took the step changes its `pc`. In a loop with a single label `pc` stays the same, so the
     // fallback below looks for the only process at that label.
-    let pc_change =
-        changes.iter().find(|c| c.path.strip_prefix("pc").is_some_and(|rest| !rest.starts_with(is_name_char)));
+    let pc_change = changes.iter().find(|c| {
+        c.path
+            .strip_prefix("pc")
+            .is_some_and(|rest| !rest.starts_with(is_name_char))
+    });
     let process = pc_change.map(|c| process_id(&c.path["pc".len()..]));
-    let to = pc_change.map(|c| c.new.trim_matches('"')).map(|to| origins.labels.get(to).map_or(to, |o| &o.label));
+    let to = pc_change
+        .map(|c| c.new.trim_matches('"'))
+        .map(|to| origins.labels.get(to).map_or(to, |o| &o.label));
     match origins.labels.get(&action) {
         Some(origin) => {
             let process = process.or_else(|| process_at(Some(before), origin, origins));
@@ -352,7 +456,13 @@ fn write_step(
         let _ = writeln!(out, "       then it is at {to}");
     }
     for c in changes.iter().filter(|c| !is_control(&c.path)) {
-        let _ = writeln!(out, "       {} = {}  (was {})", display_path(&c.path, origins), c.new, c.old);
+        let _ = writeln!(
+            out,
+            "       {} = {}  (was {})",
+            display_path(&c.path, origins),
+            c.new,
+            c.old
+        );
     }
 }
 
@@ -375,21 +485,36 @@ fn write_section(
     let mut changed: Vec<(&str, &str)> = Vec::new();
     for change in changes.iter().filter(|c| !is_control(&c.path)) {
         let name = root_variable(&change.path);
-        let model_name = origins.variables.get(name).map_or(name, |(model_name, _)| model_name);
-        let parameters =
-            origins.bound.iter().filter(|(_, global)| global == model_name).map(|(parameter, _)| &parameter[..]);
-        changed.extend(parameters.chain([model_name]).map(|name| (name, &change.new[..])));
+        let model_name = origins
+            .variables
+            .get(name)
+            .map_or(name, |(model_name, _)| model_name);
+        let parameters = origins
+            .bound
+            .iter()
+            .filter(|(_, global)| global == model_name)
+            .map(|(parameter, _)| &parameter[..]);
+        changed.extend(
+            parameters
+                .chain([model_name])
+                .map(|name| (name, &change.new[..])),
+        );
     }
     let (lines, is_unambiguous) = excerpt::excerpt(origin, origins, source, &changed, to);
     for line in lines {
         let _ = match line {
-            excerpt::ExcerptLine::Shown(number, text) => writeln!(out, "       {number:4} | {text}"),
+            excerpt::ExcerptLine::Shown(number, text) => {
+                writeln!(out, "       {number:4} | {text}")
+            }
             excerpt::ExcerptLine::Omitted(1) => writeln!(out, "        ... | (1 line)"),
             excerpt::ExcerptLine::Omitted(count) => writeln!(out, "        ... | ({count} lines)"),
         };
     }
     if !is_unambiguous {
-        let _ = writeln!(out, "       the changed variables do not identify the branch that was taken");
+        let _ = writeln!(
+            out,
+            "       the changed variables do not identify the branch that was taken"
+        );
     }
 }
 
@@ -428,10 +553,16 @@ struct ValueChange {
 /// Two functions, sequences or records with the same keys are compared entry by entry, recursively. Any other pair of
 /// values is reported as a single change.
 fn differences(path: &str, old: &str, new: &str, depth: usize, out: &mut Vec<ValueChange>) {
-    let whole = || ValueChange { path: path.to_owned(), old: old.to_owned(), new: new.to_owned() };
+    let whole = || ValueChange {
+        path: path.to_owned(),
+        old: old.to_owned(),
+        new: new.to_owned(),
+    };
     match (entries(old), entries(new)) {
         (Some(a), Some(b))
-            if depth < MAX_DEPTH && !a.is_empty() && a.iter().map(|e| &e.0).eq(b.iter().map(|e| &e.0)) =>
+            if depth < MAX_DEPTH
+                && !a.is_empty()
+                && a.iter().map(|e| &e.0).eq(b.iter().map(|e| &e.0)) =>
         {
             for ((key, old), (_, new)) in a.iter().zip(&b).filter(|(x, y)| x.1 != y.1) {
                 differences(&format!("{path}{key}"), old, new, depth + 1, out);
@@ -444,13 +575,22 @@ fn differences(path: &str, old: &str, new: &str, depth: usize, out: &mut Vec<Val
 /// Splits a function, sequence or record, as TLC prints it, into pairs of key and value. Each key is written as an
 /// access: `[1]` or `.name`. Returns `None` for any other kind of value.
 fn entries(value: &str) -> Option<Vec<(String, String)>> {
-    let inside = |open: &str, close: &str| value.strip_prefix(open).and_then(|v| v.strip_suffix(close));
+    let inside =
+        |open: &str, close: &str| value.strip_prefix(open).and_then(|v| v.strip_suffix(close));
     if let Some(items) = inside("<<", ">>") {
         let items = split(items, ",");
-        return Some((1..).zip(items).map(|(n, v): (usize, _)| (format!("[{n}]"), v)).collect());
+        return Some(
+            (1..)
+                .zip(items)
+                .map(|(n, v): (usize, _)| (format!("[{n}]"), v))
+                .collect(),
+        );
     }
     if let Some(fields) = inside("[", "]") {
-        let field = |f: String| f.split_once(" |-> ").map(|(k, v)| (format!(".{}", k.trim()), v.trim().to_owned()));
+        let field = |f: String| {
+            f.split_once(" |-> ")
+                .map(|(k, v)| (format!(".{}", k.trim()), v.trim().to_owned()))
+        };
         return split(fields, ",").into_iter().map(field).collect();
     }
     if let Some(pairs) = inside("(", ")") {
@@ -509,7 +649,10 @@ mod tests {
         let old = r#"(0 :> <<>> @@ 1 :> [a |-> 1, b |-> <<"x, y", 2>>])"#;
         let new = r#"(0 :> <<3>> @@ 1 :> [a |-> 1, b |-> <<"x, y", 4>>])"#;
         differences("net", old, new, 0, &mut changes);
-        let found: Vec<_> = changes.iter().map(|c| format!("{} {} {}", c.path, c.old, c.new)).collect();
+        let found: Vec<_> = changes
+            .iter()
+            .map(|c| format!("{} {} {}", c.path, c.old, c.new))
+            .collect();
         assert_eq!(found, ["net[0] <<>> <<3>>", "net[1].b[2] 2 4"]);
     }
 
@@ -520,15 +663,28 @@ mod tests {
         let mut origins = Origins::default();
         for label in ["loop", "inner", "after"] {
             let (owner, span) = ("A".to_owned(), Default::default());
-            let origin = LabelOrigin { owner, is_procedure: false, label: label.to_owned(), span };
+            let origin = LabelOrigin {
+                owner,
+                is_procedure: false,
+                label: label.to_owned(),
+                span,
+            };
             origins.labels.insert(label.to_owned(), origin);
         }
         let explain_line = |line: usize| {
             let output = format!("Failure of assertion at line {line}, column 7.");
             explain_assertion(&output, &origins, &Source::new("m.tla", text)).unwrap_or_default()
         };
-        assert!(explain_line(5).starts_with("That is `assert x = 1` in inner of A"), "{}", explain_line(5));
-        assert!(explain_line(7).starts_with("That is `assert x = 2` in loop of A"), "{}", explain_line(7));
+        assert!(
+            explain_line(5).starts_with("That is `assert x = 1` in inner of A"),
+            "{}",
+            explain_line(5)
+        );
+        assert!(
+            explain_line(7).starts_with("That is `assert x = 2` in loop of A"),
+            "{}",
+            explain_line(7)
+        );
     }
 
     #[test]
@@ -537,7 +693,11 @@ mod tests {
                     State 2: <go line 3, col 1 to line 4, col 2 of module m>\n/\\ x = << >>\n/\\ y = 2\n\nState 3: Stuttering\n";
         let (states, end) = parse_states(output);
         assert_eq!(states.len(), 2);
-        let values: Vec<_> = states[0].values.iter().map(|(n, v)| format!("{n}={v}")).collect();
+        let values: Vec<_> = states[0]
+            .values
+            .iter()
+            .map(|(n, v)| format!("{n}={v}"))
+            .collect();
         assert_eq!(values, ["x=<<1, 2>>", "y=\"a = b\""]);
         assert!(end.is_some());
     }

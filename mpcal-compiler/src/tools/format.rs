@@ -17,8 +17,8 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Source, Span};
 use crate::base::stack::with_stack;
 use crate::syntax::ast::{
-    Archetype, Argument, Block, Expr, Import, Initial, Instance, Macro, Mapping, MappingMacro, MappingTarget, Name,
-    Parameter, Procedure, Process, ProcessKind, Seam, Variable,
+    Archetype, Argument, Block, Expr, Import, Initial, Instance, Macro, Mapping, MappingMacro,
+    MappingTarget, Name, Parameter, Procedure, Process, ProcessKind, Seam, Variable,
 };
 use crate::syntax::header::{self, Dialect};
 use crate::syntax::{self, lex::LexerOutput};
@@ -48,10 +48,16 @@ const WIDTH: usize = 100;
 /// ```
 pub fn format(source: &Source) -> Result<String, Vec<Diagnostic>> {
     with_stack(|| {
-        if let Some(header) = header::find(source).filter(|header| header.dialect == Dialect::PSyntax) {
-            let error = Diagnostic::error("no-block", source.span(header.range), "only C-syntax can be formatted")
-                .because("this algorithm is written in P-syntax")
-                .help("rewrite it as an MPCal block with `mpcal-build convert`, or leave it as it is");
+        if let Some(header) =
+            header::find(source).filter(|header| header.dialect == Dialect::PSyntax)
+        {
+            let error = Diagnostic::error(
+                "no-block",
+                source.span(header.range),
+                "only C-syntax can be formatted",
+            )
+            .because("this algorithm is written in P-syntax")
+            .help("rewrite it as an MPCal block with `mpcal-build convert`, or leave it as it is");
             return Err(vec![error]);
         }
         let mut out = Diagnostics::default();
@@ -66,8 +72,9 @@ pub fn format(source: &Source) -> Result<String, Vec<Diagnostic>> {
         let text = print(source, &block, &lexed);
         let formatted = Source::new("formatted", text.clone());
         let before = (source, &block, &lexed.comments[..]);
-        let is_same = syntax::parse_block(&formatted, &mut out)
-            .is_some_and(|(block, lexed)| is_equivalent(before, (&formatted, &block, &lexed.comments)));
+        let is_same = syntax::parse_block(&formatted, &mut out).is_some_and(|(block, lexed)| {
+            is_equivalent(before, (&formatted, &block, &lexed.comments))
+        });
         if !is_same || out.has_errors() {
             let error = Diagnostic::error(
                 "internal-error",
@@ -77,7 +84,11 @@ pub fn format(source: &Source) -> Result<String, Vec<Diagnostic>> {
             .help("this is a bug in mpcal-build; please report it with the model; the file was not changed");
             return Err(vec![error]);
         }
-        let newline = if source.text.contains("\r\n") { "\r\n" } else { "\n" };
+        let newline = if source.text.contains("\r\n") {
+            "\r\n"
+        } else {
+            "\n"
+        };
         let range = source.range(block.span);
         let (before, after) = (&source.text[..range.start], &source.text[range.end..]);
         Ok(format!("{before}{}{after}", text.replace('\n', newline)))
@@ -107,15 +118,60 @@ enum BlockItem<'b> {
 /// Returns the top-level items of `block` in source order. Consecutive variable declarations are merged into one item.
 fn block_items(block: &Block) -> Vec<BlockItem<'_>> {
     let mut parts: Vec<(u32, BlockItem<'_>)> = Vec::new();
-    parts.extend(block.imports.iter().map(|i| (i.whole.start, BlockItem::Import(i))));
-    parts.extend(block.definition_spans.iter().map(|s| (s.start, BlockItem::Define(*s))));
-    parts.extend(block.macros.iter().map(|m| (m.name.span.start, BlockItem::Macro(m))));
-    parts.extend(block.procedures.iter().map(|p| (p.name.span.start, BlockItem::Procedure(p))));
-    parts.extend(block.mapping_macros.iter().map(|m| (m.name.span.start, BlockItem::MappingMacro(m))));
-    parts.extend(block.archetypes.iter().map(|a| (a.name.span.start, BlockItem::Archetype(a))));
-    parts.extend(block.variables.iter().map(|v| (v.name.span.start, BlockItem::Variables(vec![v]))));
-    parts.extend(block.processes.iter().map(|p| (p.span.start, BlockItem::Process(p))));
-    parts.extend(block.seams.iter().map(|s| (s.whole.start, BlockItem::Seam(s))));
+    parts.extend(
+        block
+            .imports
+            .iter()
+            .map(|i| (i.whole.start, BlockItem::Import(i))),
+    );
+    parts.extend(
+        block
+            .definition_spans
+            .iter()
+            .map(|s| (s.start, BlockItem::Define(*s))),
+    );
+    parts.extend(
+        block
+            .macros
+            .iter()
+            .map(|m| (m.name.span.start, BlockItem::Macro(m))),
+    );
+    parts.extend(
+        block
+            .procedures
+            .iter()
+            .map(|p| (p.name.span.start, BlockItem::Procedure(p))),
+    );
+    parts.extend(
+        block
+            .mapping_macros
+            .iter()
+            .map(|m| (m.name.span.start, BlockItem::MappingMacro(m))),
+    );
+    parts.extend(
+        block
+            .archetypes
+            .iter()
+            .map(|a| (a.name.span.start, BlockItem::Archetype(a))),
+    );
+    parts.extend(
+        block
+            .variables
+            .iter()
+            .map(|v| (v.name.span.start, BlockItem::Variables(vec![v]))),
+    );
+    parts.extend(
+        block
+            .processes
+            .iter()
+            .map(|p| (p.span.start, BlockItem::Process(p))),
+    );
+    parts.extend(
+        block
+            .seams
+            .iter()
+            .map(|s| (s.whole.start, BlockItem::Seam(s))),
+    );
     parts.sort_by_key(|(at, _)| *at);
     let mut grouped: Vec<BlockItem<'_>> = Vec::new();
     for (_, part) in parts {
@@ -158,7 +214,12 @@ impl Printer<'_> {
             BlockItem::Macro(m) => {
                 self.take(gap);
                 self.take(Gap::Space);
-                self.list(1, &m.parameters, |p, gap, _| p.take(gap), |p| p.take(Gap::SpaceSameIndent));
+                self.list(
+                    1,
+                    &m.parameters,
+                    |p, gap, _| p.take(gap),
+                    |p| p.take(Gap::SpaceSameIndent),
+                );
                 self.rest_of_braces(&m.body, 1);
             }
             BlockItem::Procedure(p) => {
@@ -232,7 +293,13 @@ impl Printer<'_> {
     ///
     /// The callback `item` prints one item. The callback `tail` prints the tokens after the closing parenthesis, which
     /// count towards the width of the line.
-    fn list<T>(&mut self, depth: usize, items: &[T], item: impl Fn(&mut Self, Gap, &T), tail: impl Fn(&mut Self)) {
+    fn list<T>(
+        &mut self,
+        depth: usize,
+        items: &[T],
+        item: impl Fn(&mut Self, Gap, &T),
+        tail: impl Fn(&mut Self),
+    ) {
         let print = |p: &mut Self, first: Gap, rest: Gap, last: Gap| {
             p.take(Gap::None);
             for (n, i) in items.iter().enumerate() {
@@ -295,7 +362,11 @@ impl Printer<'_> {
             for v in list {
                 p.skip_keywords(&v.name);
                 p.variable(gap, &v.initial);
-                p.end_with(if std::ptr::eq(v, last) { ";" } else { separator });
+                p.end_with(if std::ptr::eq(v, last) {
+                    ";"
+                } else {
+                    separator
+                });
             }
         };
         let commented = self.comment_is_next() || self.has_comment_until(end_of(last));

@@ -75,8 +75,14 @@ impl Kind {
             Kind::Archetype => NameCategory::Archetype,
             Kind::Procedure => NameCategory::Procedure,
             Kind::Label => NameCategory::Label,
-            Kind::Constant | Kind::StateVariable | Kind::Operator | Kind::Instance | Kind::Bound => NameCategory::Other,
-            Kind::Macro | Kind::Process | Kind::Global | Kind::Local | Kind::Value | Kind::Ref => NameCategory::Other,
+            Kind::Constant
+            | Kind::StateVariable
+            | Kind::Operator
+            | Kind::Instance
+            | Kind::Bound => NameCategory::Other,
+            Kind::Macro | Kind::Process | Kind::Global | Kind::Local | Kind::Value | Kind::Ref => {
+                NameCategory::Other
+            }
         }
     }
 
@@ -186,7 +192,12 @@ pub struct Names {
 impl Names {
     /// Builds the name index for a model. `own` is the TLA+ module in the model's file, and `block` is the MPCal block
     /// inside it. `modules` holds the other modules that the model depends on.
-    pub(crate) fn build(sources: &Sources, own: &Module, block: Option<&Block>, modules: &[Module]) -> Self {
+    pub(crate) fn build(
+        sources: &Sources,
+        own: &Module,
+        block: Option<&Block>,
+        modules: &[Module],
+    ) -> Self {
         let mut names = Self::default();
         declare::collect_declarations(&mut names, sources, own, block, modules);
         mention::collect_mentions(&mut names, sources);
@@ -199,7 +210,10 @@ impl Names {
     pub fn at(&self, position: u32) -> &[Mention] {
         let touches = |m: &Mention| m.span.start <= position && position <= m.span.end;
         let start = self.mentions.partition_point(|m| m.span.end < position);
-        let count = self.mentions[start..].iter().take_while(|m| touches(m)).count();
+        let count = self.mentions[start..]
+            .iter()
+            .take_while(|m| touches(m))
+            .count();
         let found = &self.mentions[start..start + count];
         // A position between two adjacent tokens, such as `a` and `+` in `a+b`, touches both. The later token wins.
         match found.last() {
@@ -222,7 +236,10 @@ impl Names {
 
     /// Returns the declarations that are in scope at the source offset `position`, including those imported from other
     /// modules.
-    pub fn visible_at(&self, position: u32) -> impl Iterator<Item = (DeclarationId, &Declaration)> + '_ {
+    pub fn visible_at(
+        &self,
+        position: u32,
+    ) -> impl Iterator<Item = (DeclarationId, &Declaration)> + '_ {
         let module = self.module_at(position);
         let all = self.declarations.iter().enumerate();
         all.filter(move |(_, d)| contains(d.scope, position) || self.is_imported(d, module))
@@ -231,15 +248,23 @@ impl Names {
     /// Returns the innermost TLA+ module that contains the source offset `position`.
     fn module_at(&self, position: u32) -> Option<DeclarationId> {
         let whole = |id: &DeclarationId| self.declarations[*id].whole;
-        let enclosing = self.modules.iter().copied().filter(|id| contains(whole(id), position));
+        let enclosing = self
+            .modules
+            .iter()
+            .copied()
+            .filter(|id| contains(whole(id), position));
         enclosing.min_by_key(|id| length(whole(id)))
     }
 
     /// Returns `true` if `module` imports the declaration `d` through `EXTENDS` or an unnamed `INSTANCE`.
     fn is_imported(&self, d: &Declaration, module: Option<DeclarationId>) -> bool {
         let extended = module.and_then(|m| self.visible.get(&m));
-        d.within.is_some_and(|within| extended.is_some_and(|all| all.contains(&within)))
-            && matches!(d.kind, Kind::Constant | Kind::StateVariable | Kind::Operator | Kind::Instance)
+        d.within
+            .is_some_and(|within| extended.is_some_and(|all| all.contains(&within)))
+            && matches!(
+                d.kind,
+                Kind::Constant | Kind::StateVariable | Kind::Operator | Kind::Instance
+            )
     }
 
     /// Returns the declaration that `name` refers to when it is used at the source position `position` in `module`.
@@ -279,7 +304,9 @@ impl Names {
 
 /// Returns the built-in operators that have an alphabetic name, such as `Len`, as opposed to a symbol.
 pub fn standard_operators() -> impl Iterator<Item = &'static Operator> {
-    OPERATORS.iter().filter(|o| o.name.starts_with(|c: char| c.is_ascii_alphabetic()))
+    OPERATORS
+        .iter()
+        .filter(|o| o.name.starts_with(|c: char| c.is_ascii_alphabetic()))
 }
 
 /// Returns `true` if `position` is in `span`. The end is included, because the user may be typing there.

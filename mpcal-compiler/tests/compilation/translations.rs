@@ -8,10 +8,16 @@ use super::compilation;
 /// Returns the lines of a translation from the one that contains `from` up to the one that contains `to`, without the
 /// indentation of the first.
 fn excerpt(translation: Option<&str>, from: &str, to: &str) -> String {
-    let lines = translation.expect("the model is valid").lines().skip_while(|line| !line.contains(from));
+    let lines = translation
+        .expect("the model is valid")
+        .lines()
+        .skip_while(|line| !line.contains(from));
     let lines: Vec<_> = lines.take_while(|line| !line.contains(to)).collect();
     let margin = lines[0].len() - lines[0].trim_start().len();
-    lines.iter().map(|line| format!("{}\n", line.get(margin..).unwrap_or_default())).collect()
+    lines
+        .iter()
+        .map(|line| format!("{}\n", line.get(margin..).unwrap_or_default()))
+        .collect()
 }
 
 #[test]
@@ -105,7 +111,10 @@ fn a_folded_section_grows_linearly() {
         "with (z \\in {1, 2}) { x := x + z; await y < 7; y := y + z; };",
     ] {
         let size = |count: usize| {
-            let model = compilation(&format!("variables x = 0, y = 1; {{ l: {} }}", statements.repeat(count)));
+            let model = compilation(&format!(
+                "variables x = 0, y = 1; {{ l: {} }}",
+                statements.repeat(count)
+            ));
             model.pluscal().map(str::len).expect("the model is valid")
         };
         assert!(size(80) * 10 <= size(40) * 22, "{statements}");
@@ -127,9 +136,19 @@ fn a_macro_that_ends_a_deep_branch_becomes_an_action() {
 #[test]
 fn a_block_without_processes_defines_every_action_of_next() {
     let endless = compilation("variables x = 0; { l: while (TRUE) { x := 1 - x; } }");
-    assert!(endless.tla().is_some_and(|tla| tla.contains("\nNext == x' = 1 - x\n")), "{:?}", endless.tla());
+    assert!(
+        endless
+            .tla()
+            .is_some_and(|tla| tla.contains("\nNext == x' = 1 - x\n")),
+        "{:?}",
+        endless.tla()
+    );
     let calling = compilation("procedure P() { p: return; } { l: call P(); }");
-    assert!(calling.tla().is_some_and(|tla| tla.contains("\nP == p\n")), "{:?}", calling.tla());
+    assert!(
+        calling.tla().is_some_and(|tla| tla.contains("\nP == p\n")),
+        "{:?}",
+        calling.tla()
+    );
 }
 
 #[test]
@@ -177,7 +196,10 @@ fn the_outcomes_of_a_chunk_do_not_shadow_a_parameter() {
         "Add(1); ".repeat(40)
     ));
     let text = model.pluscal().expect("the model is valid");
-    assert!(text.contains("Add(s, outcomes)") && text.contains("outcomes2 \\in"), "{text}");
+    assert!(
+        text.contains("Add(s, outcomes)") && text.contains("outcomes2 \\in"),
+        "{text}"
+    );
     assert!(!text.contains("outcomes \\in"), "{text}");
 }
 
@@ -190,7 +212,10 @@ fn an_inlined_read_does_not_shadow_a_bound_name() {
         process (p = 1) == instance A(ref all) mapping all via Positive;",
     );
     for text in [model.pluscal(), model.tla()].map(|text| text.expect("the model is valid")) {
-        assert!(text.contains("{i \\in 1..3 : i \\in {i2 \\in all : i2 > 0}}"), "{text}");
+        assert!(
+            text.contains("{i \\in 1..3 : i \\in {i2 \\in all : i2 > 0}}"),
+            "{text}"
+        );
     }
 }
 

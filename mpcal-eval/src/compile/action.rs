@@ -85,7 +85,11 @@ impl Mode {
 
     /// Returns the mode for a term that may run after any other.
     pub(super) fn inner(self) -> Self {
-        Self { is_unwritten: false, is_outermost: false, ..self }
+        Self {
+            is_unwritten: false,
+            is_outermost: false,
+            ..self
+        }
     }
 }
 
@@ -94,7 +98,9 @@ impl Action {
         location: Location,
         enumerate: impl Fn(&mut Machine, Continuation<'_>) -> Eval<bool> + Send + Sync + 'static,
     ) -> Self {
-        Self::Branch(Box::new(move |m, next| enumerate(m, next).map_err(|failed| m.locate(failed, location))))
+        Self::Branch(Box::new(move |m, next| {
+            enumerate(m, next).map_err(|failed| m.locate(failed, location))
+        }))
     }
 
     /// Calls `next` for each solution until it returns `true`, and returns `true` if it did.
@@ -117,7 +123,9 @@ fn run_all(actions: &[Action], m: &mut Machine, next: Continuation<'_>) -> Eval<
                 (Action::Test(test), _) if test.truth(m)? => {}
                 (Action::Test(_), _) => return Ok(false),
                 (Action::Branch(enumerate), []) => return enumerate(m, next),
-                (Action::Branch(enumerate), rest) => return enumerate(m, &|m| run_all(rest, m, next)),
+                (Action::Branch(enumerate), rest) => {
+                    return enumerate(m, &|m| run_all(rest, m, next))
+                }
             }
         }
         next(m)
@@ -128,11 +136,19 @@ fn run_all(actions: &[Action], m: &mut Machine, next: Continuation<'_>) -> Eval<
 }
 
 fn conjunction(location: Location, actions: Vec<Action>) -> Action {
-    if actions.iter().any(|action| matches!(action, Action::Branch(_))) {
+    if actions
+        .iter()
+        .any(|action| matches!(action, Action::Branch(_)))
+    {
         return Action::branch(location, move |m, next| run_all(&actions, m, next));
     }
-    let tests =
-        actions.into_iter().filter_map(|action| if let Action::Test(test) = action { Some(test) } else { None });
+    let tests = actions.into_iter().filter_map(|action| {
+        if let Action::Test(test) = action {
+            Some(test)
+        } else {
+            None
+        }
+    });
     Action::Test(junction(location, false, tests.collect()))
 }
 
@@ -155,10 +171,19 @@ fn choice(
 
 /// Returns the action that runs the first of `arms` whose guard is true.
 fn selection(location: Location, arms: Vec<(Code, Action)>) -> Action {
-    if arms.iter().any(|(_, action)| matches!(action, Action::Branch(_))) {
+    if arms
+        .iter()
+        .any(|(_, action)| matches!(action, Action::Branch(_)))
+    {
         return Action::branch(location, move |m, next| select(m, &arms)?.run(m, next));
     }
-    let test = |(guard, action)| if let Action::Test(test) = action { Some((guard, test)) } else { None };
+    let test = |(guard, action)| {
+        if let Action::Test(test) = action {
+            Some((guard, test))
+        } else {
+            None
+        }
+    };
     let arms: Vec<_> = arms.into_iter().filter_map(test).collect();
     Action::Test(Code::at(location, move |m| select(m, &arms)?.run(m)))
 }
@@ -176,13 +201,25 @@ fn select<'a, T>(m: &mut Machine, arms: &'a [(Code, T)]) -> Eval<&'a T> {
 impl<'s> Compiler<'s> {
     /// Compiles the conjunction of `parts` as the initial predicate or the next-state relation with this name.
     pub(crate) fn relation(&mut self, name: &Arc<str>, parts: &[Scoped<'s>], goal: Goal) -> Action {
-        let location = parts.first().map(|part| part.term.location).unwrap_or_default();
+        let location = parts
+            .first()
+            .map(|part| part.term.location)
+            .unwrap_or_default();
         if goal == Goal::Successors {
             self.action_name = name.clone();
             self.subactions.relation = parts.first().copied();
-            self.labels.push(Label { name: name.clone(), location, is_innermost: true });
+            self.labels.push(Label {
+                name: name.clone(),
+                location,
+                is_innermost: true,
+            });
         }
-        let compile = |own: &mut Self| parts.iter().map(|part| own.alternative(*part, Mode::new(goal))).collect();
+        let compile = |own: &mut Self| {
+            parts
+                .iter()
+                .map(|part| own.alternative(*part, Mode::new(goal)))
+                .collect()
+        };
         conjunction(location, self.in_new_epoch(false, compile))
     }
 
@@ -191,14 +228,23 @@ impl<'s> Compiler<'s> {
             return Action::Test(code);
         }
 
-        self.enumerated.extend((mode.goal == Goal::Successors).then(|| address(t.term)));
+        self.enumerated
+            .extend((mode.goal == Goal::Successors).then(|| address(t.term)));
         if self.level(t) < mode.goal.level() && !self.needs_backtracking(t, mode) {
-            return Action::Test(if mode.goal == Goal::Successors { self.guard(t) } else { self.value(t) });
+            return Action::Test(if mode.goal == Goal::Successors {
+                self.guard(t)
+            } else {
+                self.value(t)
+            });
         }
         let (location, always) = (t.term.location, || Code::Constant(ValueId::TRUE));
         match &t.term.kind {
-            TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => self.referenced_action(t, mode),
-            TermKind::Builtin(builtin, operands) => self.builtin_action(t, *builtin, operands, mode),
+            TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => {
+                self.referenced_action(t, mode)
+            }
+            TermKind::Builtin(builtin, operands) => {
+                self.builtin_action(t, *builtin, operands, mode)
+            }
             TermKind::Exists(binders, body) => {
                 let (bounds, body) = self.bounds(t, binders, body);
                 let body = self.alternative(body, mode);
@@ -206,15 +252,23 @@ impl<'s> Compiler<'s> {
                     bounds.any_reclaiming(m, |m| body.run(m, next))
                 })
             }
-            TermKind::ForAll(binders, body) => self.universal_action(t, binders, body, mode.inner()),
+            TermKind::ForAll(binders, body) => {
+                self.universal_action(t, binders, body, mode.inner())
+            }
             TermKind::Case(arms, other) => {
-                let mode = Mode { is_outermost: false, ..mode };
+                let mode = Mode {
+                    is_outermost: false,
+                    ..mode
+                };
                 let (mut compiled, mut probes) = (Vec::new(), Vec::new());
                 let guarded = arms.iter().map(|(guard, result)| (Some(guard), result));
                 for (guard, result) in guarded.chain(other.as_deref().map(|other| (None, other))) {
                     let guard = guard.map_or_else(always, |guard| self.value(t.with(guard)));
                     let action = self.action(t.with(result), mode);
-                    compiled.push((guard, self.probe_branch(result, action, mode.goal, &mut probes)));
+                    compiled.push((
+                        guard,
+                        self.probe_branch(result, action, mode.goal, &mut probes),
+                    ));
                 }
                 self.report_branches(probes, other.as_deref(), false);
                 selection(location, compiled)
@@ -223,11 +277,29 @@ impl<'s> Compiler<'s> {
         }
     }
 
-    fn builtin_action(&mut self, t: Scoped<'s>, builtin: Builtin, operands: &'s [Term], mode: Mode) -> Action {
+    fn builtin_action(
+        &mut self,
+        t: Scoped<'s>,
+        builtin: Builtin,
+        operands: &'s [Term],
+        mode: Mode,
+    ) -> Action {
         let (location, operand) = (t.term.location, |at: usize| t.with(&operands[at]));
-        let (nested, always) = (Mode { is_outermost: false, ..mode }, || Code::Constant(ValueId::TRUE));
-        let is_assignment = matches!(builtin, Builtin::Equal | Builtin::In | Builtin::SubsetOrEqual);
-        if let Some(variable) = is_assignment.then(|| self.target(operand(0), mode.goal)).flatten() {
+        let (nested, always) = (
+            Mode {
+                is_outermost: false,
+                ..mode
+            },
+            || Code::Constant(ValueId::TRUE),
+        );
+        let is_assignment = matches!(
+            builtin,
+            Builtin::Equal | Builtin::In | Builtin::SubsetOrEqual
+        );
+        if let Some(variable) = is_assignment
+            .then(|| self.target(operand(0), mode.goal))
+            .flatten()
+        {
             return match builtin {
                 Builtin::Equal => Action::Test(self.assignment(t, variable, operand(1), mode.goal)),
                 _ => self.choice(t, variable, operand(1), builtin == Builtin::SubsetOrEqual),
@@ -236,19 +308,27 @@ impl<'s> Compiler<'s> {
         match builtin {
             Builtin::And => {
                 let (mut mode, mut actions) = (nested, Vec::new());
-                let last_output = operands.iter().rposition(|part| self.summary(t.with(part)).has_output);
+                let last_output = operands
+                    .iter()
+                    .rposition(|part| self.summary(t.with(part)).has_output);
                 for (at, part) in operands.iter().map(|part| t.with(part)).enumerate() {
                     mode.precedes_output = nested.precedes_output || Some(at) < last_output;
                     let action = self.action(part, mode);
                     let is_branch = matches!(action, Action::Branch(_));
-                    actions.push(if is_branch { self.memoized_action(part, action, mode) } else { action });
-                    let is_unchanged = matches!(part.term.kind, TermKind::Builtin(Builtin::Unchanged, _));
+                    actions.push(if is_branch {
+                        self.memoized_action(part, action, mode)
+                    } else {
+                        action
+                    });
+                    let is_unchanged =
+                        matches!(part.term.kind, TermKind::Builtin(Builtin::Unchanged, _));
                     mode.is_unwritten &= is_unchanged || self.level(part) < Level::Action;
                 }
                 conjunction(location, actions)
             }
             Builtin::Or => {
-                let (mut parts, mut probes, first_count) = (Vec::new(), Vec::new(), self.named_count);
+                let (mut parts, mut probes, first_count) =
+                    (Vec::new(), Vec::new(), self.named_count);
                 for part in operands {
                     let named_count = self.named_count;
                     let mut action = self.action(t.with(part), mode);
@@ -270,16 +350,23 @@ impl<'s> Compiler<'s> {
                     self.probe_branch(&operands[1], then, mode.goal, &mut Vec::new())
                 }
                 condition => {
-                    let otherwise = operands.get(2).map_or(Action::Test(always()), |e| self.action(t.with(e), nested));
+                    let otherwise = operands
+                        .get(2)
+                        .map_or(Action::Test(always()), |e| self.action(t.with(e), nested));
                     if matches!(condition, Code::Constant(ValueId::FALSE)) {
-                        let Some(term) = operands.get(2) else { return otherwise };
+                        let Some(term) = operands.get(2) else {
+                            return otherwise;
+                        };
                         return self.probe_branch(term, otherwise, mode.goal, &mut Vec::new());
                     }
                     let (mut arms, mut probes) = (Vec::new(), Vec::new());
                     let then = self.action(operand(1), nested);
                     for (at, guard, action) in [(1, condition, then), (2, always(), otherwise)] {
                         arms.push(match builtin {
-                            Builtin::If => (guard, self.probe_branch(&operands[at], action, mode.goal, &mut probes)),
+                            Builtin::If => (
+                                guard,
+                                self.probe_branch(&operands[at], action, mode.goal, &mut probes),
+                            ),
                             _ => (guard, action),
                         });
                     }
@@ -294,11 +381,18 @@ impl<'s> Compiler<'s> {
                 location,
                 mode.goal,
                 Arc::default(),
-                vec![self.alternative(operand(0), mode), Action::Test(self.keep_unchanged(operand(1)))],
+                vec![
+                    self.alternative(operand(0), mode),
+                    Action::Test(self.keep_unchanged(operand(1))),
+                ],
             ),
-            Builtin::ActionAndChange => {
-                conjunction(location, vec![self.action(operand(0), nested), Action::Test(self.changed(operand(1)))])
-            }
+            Builtin::ActionAndChange => conjunction(
+                location,
+                vec![
+                    self.action(operand(0), nested),
+                    Action::Test(self.changed(operand(1))),
+                ],
+            ),
             Builtin::Compose => self.composition(location, operand(0), operand(1)),
             _ => Action::Test(self.value(t)),
         }
@@ -310,7 +404,10 @@ impl<'s> Compiler<'s> {
         if let Some((callee, arguments)) = call.clone().filter(|(callee, _)| callee.is_recursive) {
             return self.call_action(t, callee, arguments, mode);
         }
-        let name = call.as_ref().and_then(|(callee, _)| callee.definition).map_or(&self.action_name, |own| &own.name);
+        let name = call
+            .as_ref()
+            .and_then(|(callee, _)| callee.definition)
+            .map_or(&self.action_name, |own| &own.name);
         let name = name.clone();
         let outer_name = std::mem::replace(&mut self.action_name, name);
         let (action, cells) = self.with_cells(|own| match own.unfold(t, mode.goal.level()) {
@@ -326,10 +423,17 @@ impl<'s> Compiler<'s> {
                 action.run(m, next)
             }),
         };
-        match call.and_then(|(callee, arguments)| Some((callee.definition?, arguments))).filter(|_| mode.is_outermost) {
-            Some((definition, arguments)) => {
-                self.labelled(t, definition, arguments, action, self.named_count == named_count)
-            }
+        match call
+            .and_then(|(callee, arguments)| Some((callee.definition?, arguments)))
+            .filter(|_| mode.is_outermost)
+        {
+            Some((definition, arguments)) => self.labelled(
+                t,
+                definition,
+                arguments,
+                action,
+                self.named_count == named_count,
+            ),
             None => action,
         }
     }
@@ -344,26 +448,48 @@ impl<'s> Compiler<'s> {
         is_innermost: bool,
     ) -> Action {
         (self.named_count, self.labels[0].is_innermost) = (self.named_count + 1, false);
-        let own = Label { name: definition.name.clone(), location: definition.body.location, is_innermost };
-        let known = self.labels.iter().position(|label| label.location == own.location && label.name == own.name);
+        let own = Label {
+            name: definition.name.clone(),
+            location: definition.body.location,
+            is_innermost,
+        };
+        let known = self
+            .labels
+            .iter()
+            .position(|label| label.location == own.location && label.name == own.name);
         let label = known.unwrap_or(self.labels.len()) as u32;
         self.labels.extend(known.is_none().then_some(own));
         let argument = |argument: &'s Term| {
             let summary = self.summary(t.with(argument));
-            (summary.level < Level::Action && !summary.is_impure).then(|| self.value(t.with(argument)))
+            (summary.level < Level::Action && !summary.is_impure)
+                .then(|| self.value(t.with(argument)))
         };
         let arguments: Vec<_> = arguments.iter().map(argument).collect();
         Action::Branch(Box::new(move |m, next| {
             let outer = std::mem::replace(&mut m.state.label, label);
-            let is_done = if m.memo.is_tracing { trace(m, &arguments, &action, next) } else { action.run(m, next) };
+            let is_done = if m.memo.is_tracing {
+                trace(m, &arguments, &action, next)
+            } else {
+                action.run(m, next)
+            };
             // After an error, the label stays as the name of the action that failed.
-            m.state.label = if is_done.is_ok() { outer } else { m.state.label };
+            m.state.label = if is_done.is_ok() {
+                outer
+            } else {
+                m.state.label
+            };
             is_done
         }))
     }
 
     /// Compiles `\A x \in S : A`, which is the conjunction of the actions for all elements.
-    fn universal_action(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term, mode: Mode) -> Action {
+    fn universal_action(
+        &mut self,
+        t: Scoped<'s>,
+        binders: &'s [Binder],
+        body: &'s Term,
+        mode: Mode,
+    ) -> Action {
         let ((bounds, body), frame) = self.framed(|own| {
             let (bounds, body) = own.bounds(t, binders, body);
             (bounds, own.action(body, mode))
@@ -371,7 +497,9 @@ impl<'s> Compiler<'s> {
         let body = match body {
             Action::Test(test) => {
                 let all = move |m: &mut Machine| {
-                    Ok(ValueId::boolean(!bounds.any_conjunct::<false>(m, |m| Ok(!test.truth(m)?))?))
+                    Ok(ValueId::boolean(
+                        !bounds.any_conjunct::<false>(m, |m| Ok(!test.truth(m)?))?,
+                    ))
                 };
                 return Action::Test(Code::at(t.term.location, all));
             }
@@ -385,7 +513,9 @@ impl<'s> Compiler<'s> {
             body: &Action,
             next: Continuation<'_>,
         ) -> Eval<bool> {
-            let Some((first, rest)) = frames.split_first() else { return next(m) };
+            let Some((first, rest)) = frames.split_first() else {
+                return next(m);
+            };
             m.descend()?;
             frame.preserve(m, |m| {
                 m.locals[frame.locals.clone()].copy_from_slice(first);
@@ -409,8 +539,12 @@ impl<'s> Compiler<'s> {
     }
 
     fn memoized_action(&mut self, t: Scoped<'s>, action: Action, mode: Mode) -> Action {
-        let Some(site) = mode.is_unwritten.then(|| self.site(t)).flatten() else { return action };
-        Action::Branch(Box::new(move |m, next| solutions::memoized(m, &site, &action, next)))
+        let Some(site) = mode.is_unwritten.then(|| self.site(t)).flatten() else {
+            return action;
+        };
+        Action::Branch(Box::new(move |m, next| {
+            solutions::memoized(m, &site, &action, next)
+        }))
     }
 }
 
@@ -428,12 +562,23 @@ fn disjunction(location: Location, goal: Goal, flags: Arc<[Flag]>, parts: Vec<Ac
 
 /// Runs `action` with its arguments in [`Machine::traced_arguments`].
 #[cold]
-fn trace(m: &mut Machine, arguments: &[Option<Code>], action: &Action, next: Continuation<'_>) -> Eval<bool> {
+fn trace(
+    m: &mut Machine,
+    arguments: &[Option<Code>],
+    action: &Action,
+    next: Continuation<'_>,
+) -> Eval<bool> {
     let mut traced = Vec::new();
     for argument in arguments {
-        let value = argument.as_ref().map(|code| m.catch(|m| code.forced(m))).transpose()?;
+        let value = argument
+            .as_ref()
+            .map(|code| m.catch(|m| code.forced(m)))
+            .transpose()?;
         traced.push(match value.and_then(Result::ok) {
-            Some(value) => (m.excerpt(value), m.keeps_arguments.then(|| m.store.to_value(value))),
+            Some(value) => (
+                m.excerpt(value),
+                m.keeps_arguments.then(|| m.store.to_value(value)),
+            ),
             None => ("…".to_owned(), None),
         });
     }

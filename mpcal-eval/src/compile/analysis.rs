@@ -89,15 +89,24 @@ fn each_bound(term: &Term, mut visit: impl FnMut(LocalId)) {
         TermKind::Let(definitions, _) => {
             for (id, definition) in definitions {
                 visit(*id);
-                definition.parameters.iter().for_each(|parameter| visit(parameter.id));
+                definition
+                    .parameters
+                    .iter()
+                    .for_each(|parameter| visit(parameter.id));
             }
         }
         TermKind::Except(_, updates) => updates.iter().for_each(|update| visit(update.old)),
         TermKind::ForAll(binders, _)
         | TermKind::Exists(binders, _)
         | TermKind::Map(binders, _)
-        | TermKind::Function(binders, _) => binders.iter().flat_map(|b| &b.names).copied().for_each(visit),
-        TermKind::Choose(binder, ..) | TermKind::Filter(binder, _) => binder.names.iter().copied().for_each(visit),
+        | TermKind::Function(binders, _) => binders
+            .iter()
+            .flat_map(|b| &b.names)
+            .copied()
+            .for_each(visit),
+        TermKind::Choose(binder, ..) | TermKind::Filter(binder, _) => {
+            binder.names.iter().copied().for_each(visit)
+        }
         _ => {}
     }
 }
@@ -105,7 +114,10 @@ fn each_bound(term: &Term, mut visit: impl FnMut(LocalId)) {
 /// Returns `true` for a quantifier or another form that evaluates its body for each element of a set.
 pub(super) fn is_loop(term: &Term) -> bool {
     use TermKind::{Choose, Exists, Filter, ForAll, Function, Map};
-    matches!(term.kind, ForAll(..) | Exists(..) | Map(..) | Function(..) | Choose(..) | Filter(..))
+    matches!(
+        term.kind,
+        ForAll(..) | Exists(..) | Map(..) | Function(..) | Choose(..) | Filter(..)
+    )
 }
 
 fn callees(term: &Term, found: &mut Vec<usize>) {
@@ -119,14 +131,25 @@ fn callees(term: &Term, found: &mut Vec<usize>) {
 pub(super) fn substitutions_of(term: &Term) -> impl Iterator<Item = DefinitionId> + '_ {
     let operands = match &term.kind {
         TermKind::Builtin(Builtin::Enabled, operands) => &operands[1..],
-        TermKind::Builtin(Builtin::WeakFairness | Builtin::StrongFairness, operands) => &operands[2..],
+        TermKind::Builtin(Builtin::WeakFairness | Builtin::StrongFairness, operands) => {
+            &operands[2..]
+        }
         _ => &[],
     };
-    operands.iter().filter_map(|operand| if let TermKind::Call(id, _) = operand.kind { Some(id) } else { None })
+    operands.iter().filter_map(|operand| {
+        if let TermKind::Call(id, _) = operand.kind {
+            Some(id)
+        } else {
+            None
+        }
+    })
 }
 
 fn substitutions(spec: &Spec) -> Vec<DefinitionId> {
-    let (mut found, mut stack) = (Vec::new(), spec.definitions.iter().map(|d| &d.body).collect::<Vec<_>>());
+    let (mut found, mut stack) = (
+        Vec::new(),
+        spec.definitions.iter().map(|d| &d.body).collect::<Vec<_>>(),
+    );
     while let Some(term) = stack.pop() {
         found.extend(substitutions_of(term));
         term.each_child(|child| stack.push(child));
@@ -152,8 +175,14 @@ impl Analysis {
             callees(&definition.body, &mut edges[at]);
             edges[at].sort_unstable();
             edges[at].dedup();
-            edges[at].iter().for_each(|callee| callers[*callee].push(at));
-            let mut depths = definition.parameters.iter().map(|parameter| (parameter.id, (0, false))).collect();
+            edges[at]
+                .iter()
+                .for_each(|callee| callers[*callee].push(at));
+            let mut depths = definition
+                .parameters
+                .iter()
+                .map(|parameter| (parameter.id, (0, false)))
+                .collect();
             own.count_uses(&definition.body, 0, &mut depths);
         }
         // Callees come before their callers. The definitions that remain are recursive, or call one that is.
@@ -177,9 +206,20 @@ impl Analysis {
             own.is_recursive[*at] = seen.contains(at);
         }
         while let Some(at) = changed.pop() {
-            let summary = Summary { has_loop: true, size: MAX_SIZE, ..own.summarize(spec, &spec.definitions[at].body) };
-            let summary = if own.is_recursive[at] { summary } else { own.summarize(spec, &spec.definitions[at].body) };
-            let summary = Summary { size: summary.size, ..summary.join(own.definitions[at]) };
+            let summary = Summary {
+                has_loop: true,
+                size: MAX_SIZE,
+                ..own.summarize(spec, &spec.definitions[at].body)
+            };
+            let summary = if own.is_recursive[at] {
+                summary
+            } else {
+                own.summarize(spec, &spec.definitions[at].body)
+            };
+            let summary = Summary {
+                size: summary.size,
+                ..summary.join(own.definitions[at])
+            };
             if std::mem::replace(&mut own.definitions[at], summary) != summary {
                 changed.extend(&callers[at]);
             }
@@ -206,7 +246,12 @@ impl Analysis {
                 bound.extend(definitions.iter().map(|(id, _)| (*id, (depth, false))));
                 for (_, definition) in definitions {
                     let inner = depth + u32::from(!definition.parameters.is_empty());
-                    bound.extend(definition.parameters.iter().map(|parameter| (parameter.id, (inner, false))));
+                    bound.extend(
+                        definition
+                            .parameters
+                            .iter()
+                            .map(|parameter| (parameter.id, (inner, false))),
+                    );
                     self.count_uses(&definition.body, inner, bound);
                 }
                 return self.count_uses(body, depth, bound);
@@ -228,16 +273,33 @@ impl Analysis {
 
     /// Returns the summary of a term, given that of its direct subterms.
     fn complete(&self, spec: &Spec, term: &Term, parts: Summary) -> Summary {
-        let node = Summary { size: 1, has_loop: is_loop(term), ..Summary::default() };
-        let primed = |level| Summary { level, has_prime: true, ..node };
+        let node = Summary {
+            size: 1,
+            has_loop: is_loop(term),
+            ..Summary::default()
+        };
+        let primed = |level| Summary {
+            level,
+            has_prime: true,
+            ..node
+        };
         parts.join(match &term.kind {
-            TermKind::Variable(_) => Summary { level: Level::State, ..node },
+            TermKind::Variable(_) => Summary {
+                level: Level::State,
+                ..node
+            },
             TermKind::Call(id, _) if self.substitutions.binary_search(id).is_ok() => {
-                self.definition(*id).join(Summary { level: Level::State, ..node })
+                self.definition(*id).join(Summary {
+                    level: Level::State,
+                    ..node
+                })
             }
             TermKind::Call(id, _) => match self.definition(*id) {
                 // TLC evaluates a constant definition once, even if its value is random.
-                callee if callee.level == Level::Constant && spec.definitions[id.0 as usize].parameters.is_empty() => {
+                callee
+                    if callee.level == Level::Constant
+                        && spec.definitions[id.0 as usize].parameters.is_empty() =>
+                {
                     node
                 }
                 callee => callee.join(node),
@@ -266,11 +328,22 @@ impl Analysis {
                 | Builtin::StrongFairness,
                 _,
             ) => primed(Level::Temporal),
-            TermKind::Builtin(Builtin::WithCounter(_), _) => Summary { is_impure: true, level: Level::State, ..node },
+            TermKind::Builtin(Builtin::WithCounter(_), _) => Summary {
+                is_impure: true,
+                level: Level::State,
+                ..node
+            },
             TermKind::Builtin(Builtin::Native(id), _) => match library::native(*id).effect {
                 Effect::Cheap => node,
-                Effect::Pure => Summary { has_loop: true, ..node },
-                Effect::Impure => Summary { is_impure: true, has_output: library::native(*id).has_output(), ..node },
+                Effect::Pure => Summary {
+                    has_loop: true,
+                    ..node
+                },
+                Effect::Impure => Summary {
+                    is_impure: true,
+                    has_output: library::native(*id).has_output(),
+                    ..node
+                },
                 Effect::Stateful => Summary {
                     is_impure: true,
                     has_output: library::native(*id).has_output(),
@@ -299,7 +372,10 @@ impl Analysis {
         if self.term(spec, term).free.binary_search(&id).is_err() {
             return false;
         }
-        let mut is_found = matches!(term.kind, TermKind::Builtin(Builtin::Prime | Builtin::Unchanged, _));
+        let mut is_found = matches!(
+            term.kind,
+            TermKind::Builtin(Builtin::Prime | Builtin::Unchanged, _)
+        );
         term.each_child(|child| is_found = is_found || self.is_primed(spec, child, id));
         is_found
     }
@@ -313,12 +389,17 @@ impl Analysis {
         let mut strict = |term: &Term| self.is_strict(spec, term, id, depth);
         match &term.kind {
             TermKind::Local(used, _) => *used == id,
-            TermKind::Builtin(Builtin::If, parts) => strict(&parts[0]) || strict(&parts[1]) && strict(&parts[2]),
-            TermKind::Builtin(Builtin::And | Builtin::Or | Builtin::Implies | Builtin::Assert, parts) => {
-                parts.first().is_some_and(strict)
+            TermKind::Builtin(Builtin::If, parts) => {
+                strict(&parts[0]) || strict(&parts[1]) && strict(&parts[2])
             }
+            TermKind::Builtin(
+                Builtin::And | Builtin::Or | Builtin::Implies | Builtin::Assert,
+                parts,
+            ) => parts.first().is_some_and(strict),
             TermKind::Builtin(_, parts) => parts.iter().any(strict),
-            TermKind::Record(fields) | TermKind::RecordSet(fields) => fields.iter().any(|(_, value)| strict(value)),
+            TermKind::Record(fields) | TermKind::RecordSet(fields) => {
+                fields.iter().any(|(_, value)| strict(value))
+            }
             TermKind::Case(arms, _) => strict(&arms[0].0),
             TermKind::Except(base, _) => strict(base),
             TermKind::ForAll(binders, _)
@@ -335,12 +416,18 @@ impl Analysis {
             }
             TermKind::Call(callee, arguments) => {
                 let callee = &spec.definitions[callee.0 as usize];
-                arguments.iter().zip(&callee.parameters).any(|(argument, parameter)| {
-                    self.is_strict(spec, argument, id, depth)
-                        && self.is_strict(spec, &callee.body, parameter.id, depth + 1)
-                })
+                arguments
+                    .iter()
+                    .zip(&callee.parameters)
+                    .any(|(argument, parameter)| {
+                        self.is_strict(spec, argument, id, depth)
+                            && self.is_strict(spec, &callee.body, parameter.id, depth + 1)
+                    })
             }
-            TermKind::Literal(_) | TermKind::Variable(_) | TermKind::Lambda(..) | TermKind::Unsupported(_) => false,
+            TermKind::Literal(_)
+            | TermKind::Variable(_)
+            | TermKind::Lambda(..)
+            | TermKind::Unsupported(_) => false,
         }
     }
 
@@ -360,7 +447,10 @@ impl Analysis {
         free.sort_unstable();
         free.dedup();
         each_bound(term, |id| free.retain(|name| *name != id));
-        let facts = Rc::new(TermFacts { summary: self.complete(spec, term, parts), free });
+        let facts = Rc::new(TermFacts {
+            summary: self.complete(spec, term, parts),
+            free,
+        });
         self.terms.insert(address(term), facts.clone());
         facts
     }

@@ -59,12 +59,20 @@ impl<'s> Compiler<'s> {
             return self.variable_of(t);
         }
         let (head, _) = self.with_cells(|own| own.head(t));
-        let TermKind::Builtin(Builtin::Prime, operand) = &head.term.kind else { return None };
+        let TermKind::Builtin(Builtin::Prime, operand) = &head.term.kind else {
+            return None;
+        };
         self.in_new_epoch(true, |own| own.variable_of(head.with(&operand[0])))
     }
 
     /// Compiles the formula `t`, which equates `variable` with `value`.
-    pub(super) fn assignment(&mut self, t: Scoped<'s>, variable: usize, value: Scoped<'s>, goal: Goal) -> Code {
+    pub(super) fn assignment(
+        &mut self,
+        t: Scoped<'s>,
+        variable: usize,
+        value: Scoped<'s>,
+        goal: Goal,
+    ) -> Code {
         let update = (goal != Goal::Initial && variable < self.spec.variables.len())
             .then(|| self.update_in_place(variable, value, &mut { MAX_UNFOLDED_CELLS }))
             .flatten();
@@ -76,7 +84,9 @@ impl<'s> Compiler<'s> {
             }
             match &update {
                 Some(update) => _ = update.run(m)?,
-                None => value.run(m).and_then(|value| m.write_node(variable, value))?,
+                None => value
+                    .run(m)
+                    .and_then(|value| m.write_node(variable, value))?,
             }
             mark_assigned(m, variable);
             Ok(ValueId::TRUE)
@@ -85,7 +95,12 @@ impl<'s> Compiler<'s> {
 
     /// Compiles code that changes the next value of `variable` from its current value to `value`. Returns `None` unless
     /// `value` is the variable, an `EXCEPT` of it, or a choice with such a branch.
-    fn update_in_place(&mut self, variable: usize, value: Scoped<'s>, budget: &mut u32) -> Option<Code> {
+    fn update_in_place(
+        &mut self,
+        variable: usize,
+        value: Scoped<'s>,
+        budget: &mut u32,
+    ) -> Option<Code> {
         let (code, cells) = self.with_cells(|own| {
             let t = own.head_within(value, budget);
             own.count_term(t).ok()?;
@@ -93,24 +108,39 @@ impl<'s> Compiler<'s> {
                 own.update_in_place(variable, t, budget).unwrap_or_else(|| {
                     let value = own.value(t);
                     Code::new(move |m| {
-                        value.run(m).and_then(|value| m.write_node(variable, value)).map(|()| ValueId::TRUE)
+                        value
+                            .run(m)
+                            .and_then(|value| m.write_node(variable, value))
+                            .map(|()| ValueId::TRUE)
                     })
                 })
             };
             match &t.term.kind {
-                TermKind::Variable(own_variable) if *own_variable == variable => Some(Code::Constant(ValueId::TRUE)),
-                TermKind::Builtin(Builtin::If, operands) => Some(own.conditional(t, operands, branch)),
+                TermKind::Variable(own_variable) if *own_variable == variable => {
+                    Some(Code::Constant(ValueId::TRUE))
+                }
+                TermKind::Builtin(Builtin::If, operands) => {
+                    Some(own.conditional(t, operands, branch))
+                }
                 TermKind::Case(arms, other) => Some(own.case(t, arms, other.as_deref(), branch)),
                 TermKind::Except(base, updates) => {
-                    let (base, updates) =
-                        (own.update_in_place(variable, t.with(base), budget)?, own.updates(updates, t.scope));
-                    let depth = updates.iter().map(|update| update.keys.len()).max().unwrap_or(0);
+                    let (base, updates) = (
+                        own.update_in_place(variable, t.with(base), budget)?,
+                        own.updates(updates, t.scope),
+                    );
+                    let depth = updates
+                        .iter()
+                        .map(|update| update.keys.len())
+                        .max()
+                        .unwrap_or(0);
                     own.update_depths[variable] = own.update_depths[variable].max(depth);
                     Some(Code::at(t.term.location, move |m| {
                         base.run(m)?;
                         for update in &updates {
                             update.with_keys(m, |m, keys| {
-                                m.update_variable(variable, keys, &|m, old| update.new_value(m, old))
+                                m.update_variable(variable, keys, &|m, old| {
+                                    update.new_value(m, old)
+                                })
                             })?;
                         }
                         Ok(ValueId::TRUE)
@@ -123,15 +153,27 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles the formula `t`, which says that `variable` is an element of `set`, or a subset if `is_subset` is `true`.
-    pub(super) fn choice(&mut self, t: Scoped<'s>, variable: usize, set: Scoped<'s>, is_subset: bool) -> Action {
+    pub(super) fn choice(
+        &mut self,
+        t: Scoped<'s>,
+        variable: usize,
+        set: Scoped<'s>,
+        is_subset: bool,
+    ) -> Action {
         let (test, set) = (self.value(t), self.value(set));
         Action::branch(t.term.location, move |m, next| {
             if m.state.is_assigned(variable) {
                 return Ok(test.truth(m)? && next(m)?);
             }
             let set = set.run(m).and_then(|set| m.as_set(set))?;
-            let (set, mark) =
-                (if is_subset { m.store.symbolic(Symbolic::PowerSet, &[set]) } else { set }, m.state.mark());
+            let (set, mark) = (
+                if is_subset {
+                    m.store.symbolic(Symbolic::PowerSet, &[set])
+                } else {
+                    set
+                },
+                m.state.mark(),
+            );
             m.any_reclaiming(set, |m, element| {
                 let is_done = m.write_node(variable, element).and_then(|()| {
                     mark_assigned(m, variable);

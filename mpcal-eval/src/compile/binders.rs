@@ -30,10 +30,22 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles the binders of the term `t`, and returns them with `body` in their scope.
-    pub(super) fn bounds(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> (Bounds, Scoped<'s>) {
+    pub(super) fn bounds(
+        &mut self,
+        t: Scoped<'s>,
+        binders: &'s [Binder],
+        body: &'s Term,
+    ) -> (Bounds, Scoped<'s>) {
         let mut scope = t.scope;
-        let bounds =
-            binders.iter().map(|binder| (self.pattern(binder, &mut scope), self.value(t.with(&binder.set)))).collect();
+        let bounds = binders
+            .iter()
+            .map(|binder| {
+                (
+                    self.pattern(binder, &mut scope),
+                    self.value(t.with(&binder.set)),
+                )
+            })
+            .collect();
         (Bounds(bounds), Scoped { term: body, scope })
     }
 
@@ -55,7 +67,9 @@ impl<'s> Compiler<'s> {
                 let (bounds, body) = self.bounds(t, binders, body);
                 let body = self.loop_body(body);
                 Code::at(location, move |m| {
-                    Ok(ValueId::boolean(bounds.any_reclaiming(m, |m| Ok(body.truth(m)? == is_exists))? == is_exists))
+                    Ok(ValueId::boolean(
+                        bounds.any_reclaiming(m, |m| Ok(body.truth(m)? == is_exists))? == is_exists,
+                    ))
                 })
             }
             TermKind::Map(binders, body) => {
@@ -66,7 +80,8 @@ impl<'s> Compiler<'s> {
                     bounds.any_reclaiming(m, |m| {
                         let element = body.part(m)?;
                         m.stack.push(element);
-                        m.check_size((m.stack.len() - start) as u64 / 16).map(|()| false)
+                        m.check_size((m.stack.len() - start) as u64 / 16)
+                            .map(|()| false)
                     })?;
                     Ok(m.finish_set(start))
                 })
@@ -81,21 +96,33 @@ impl<'s> Compiler<'s> {
         }
     }
 
-    fn choose(&mut self, t: Scoped<'s>, binder: &'s Binder, body: &'s Term, order: ChoiceOrder) -> Code {
+    fn choose(
+        &mut self,
+        t: Scoped<'s>,
+        binder: &'s Binder,
+        body: &'s Term,
+        order: ChoiceOrder,
+    ) -> Code {
         let (mut scope, location) = (t.scope, t.term.location);
-        let (pattern, set) = (self.pattern(binder, &mut scope), self.value(t.with(&binder.set)));
+        let (pattern, set) = (
+            self.pattern(binder, &mut scope),
+            self.value(t.with(&binder.set)),
+        );
         let may_warn = self.machine.is_watching && !self.summary(t).is_impure;
         let body = self.loop_body(Scoped { term: body, scope });
         Code::at(location, move |m| {
             let (set, mut chosen) = (set.run(m)?, ValueId::NONE);
-            let holds = |m: &mut Machine, element| pattern.bind(m, element).and_then(|()| body.truth(m));
+            let holds =
+                |m: &mut Machine, element| pattern.bind(m, element).and_then(|()| body.truth(m));
             let is_found = m.any_reclaiming(set, |m, element| {
                 chosen = element;
                 holds(m, element)
             })?;
             if !is_found {
                 let set = m.excerpt(set);
-                return Err(m.fail(format!("no element of {set} satisfies the condition of this CHOOSE")));
+                return Err(m.fail(format!(
+                    "no element of {set} satisfies the condition of this CHOOSE"
+                )));
             }
 
             m.check_filter(set)?;
@@ -119,21 +146,42 @@ impl<'s> Compiler<'s> {
             let body = Scoped { term: body, scope };
             (pattern, own.loop_body(body), own.facts(body))
         });
-        facts.locals.retain(|local| !frame.locals.contains(&(*local as usize)));
-        let closure =
-            Arc::new(Closure { pattern, body: code, captured: facts.locals, cells: facts.cells, frame, is_eager });
+        facts
+            .locals
+            .retain(|local| !frame.locals.contains(&(*local as usize)));
+        let closure = Arc::new(Closure {
+            pattern,
+            body: code,
+            captured: facts.locals,
+            cells: facts.cells,
+            frame,
+            is_eager,
+        });
         self.machine.closures.push(closure.clone());
         (closure, self.machine.closures.len() - 1)
     }
 
     /// Returns the pattern for the argument of a function with these binders, and the scope of its body.
     fn argument_pattern(&mut self, binders: &[Binder], mut scope: Scope) -> (Pattern, Scope) {
-        let mut patterns: Vec<_> = binders.iter().map(|binder| self.pattern(binder, &mut scope)).collect();
-        (if patterns.len() == 1 { patterns.remove(0) } else { Pattern::Tuple(patterns) }, scope)
+        let mut patterns: Vec<_> = binders
+            .iter()
+            .map(|binder| self.pattern(binder, &mut scope))
+            .collect();
+        (
+            if patterns.len() == 1 {
+                patterns.remove(0)
+            } else {
+                Pattern::Tuple(patterns)
+            },
+            scope,
+        )
     }
 
     fn domain(&mut self, t: Scoped<'s>, binders: &'s [Binder]) -> Code {
-        let mut sets: Vec<_> = binders.iter().map(|binder| self.value(t.with(&binder.set))).collect();
+        let mut sets: Vec<_> = binders
+            .iter()
+            .map(|binder| self.value(t.with(&binder.set)))
+            .collect();
         if sets.len() == 1 {
             return sets.remove(0);
         }
@@ -174,12 +222,18 @@ impl<'s> Compiler<'s> {
 
             if is_tested && m.is_strict {
                 // The generated Rust evaluates the condition only for the tested element.
-                if is_listed && m.is_watching && !summary.is_impure && m.catch(|m| build(m, set))?.is_err() {
+                if is_listed
+                    && m.is_watching
+                    && !summary.is_impure
+                    && m.catch(|m| build(m, set))?.is_err()
+                {
                     m.notice(Difference::SkippedElement);
                 }
             } else if is_listed {
                 return build(m, set);
-            } else if !is_tested && (!m.defers_elements(set) || summary.is_impure && m.size(set) != Size::Infinite) {
+            } else if !is_tested
+                && (!m.defers_elements(set) || summary.is_impure && m.size(set) != Size::Infinite)
+            {
                 match m.catch(|m| build(m, set))? {
                     Ok(filtered) => return Ok(filtered),
                     Err(error) if summary.is_impure || m.is_strict => {
@@ -190,17 +244,34 @@ impl<'s> Compiler<'s> {
             }
 
             let items = m.capture(set, index);
-            Ok(m.store.closure(Symbolic::Filter, &items, summary.level > Level::Constant || summary.is_impure))
+            Ok(m.store.closure(
+                Symbolic::Filter,
+                &items,
+                summary.level > Level::Constant || summary.is_impure,
+            ))
         })
     }
 
     /// Compiles `[x \in S |-> body]`. The function is symbolic if `is_lazy` is `true`, if its domain is large, or if it
     /// has no value at some point, because TLC evaluates a function only where it is applied.
-    pub(super) fn function(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term, is_lazy: bool) -> Code {
+    pub(super) fn function(
+        &mut self,
+        t: Scoped<'s>,
+        binders: &'s [Binder],
+        body: &'s Term,
+        is_lazy: bool,
+    ) -> Code {
         let (domain, summary) = (self.domain(t, binders), self.summary(t));
-        let is_eager = !is_lazy && !binders.iter().any(|binder| self.is_symbolic_in_tlc(t.with(&binder.set)));
+        let is_eager = !is_lazy
+            && !binders
+                .iter()
+                .any(|binder| self.is_symbolic_in_tlc(t.with(&binder.set)));
         let (closure, index) = self.closure(t, binders, body, is_eager);
-        let laziness = if is_eager { Laziness::IfApplied } else { Laziness::IfUnused };
+        let laziness = if is_eager {
+            Laziness::IfApplied
+        } else {
+            Laziness::IfUnused
+        };
         let tabulate = move |m: &mut Machine, domain| {
             let (start, domain) = (m.stack.len(), m.explicit_set(domain)?);
             m.any_reclaiming(domain, |m, key| {
@@ -216,19 +287,29 @@ impl<'s> Compiler<'s> {
             if !is_lazy && (domain.is_set() || !m.defers_elements(domain)) {
                 match m.catch(|m| tabulate(m, domain))? {
                     Ok(function) => return Ok(function),
-                    Err(error) if summary.is_impure || m.is_strict => return Err(m.raise_lazy(error, laziness)),
+                    Err(error) if summary.is_impure || m.is_strict => {
+                        return Err(m.raise_lazy(error, laziness))
+                    }
                     Err(_) => {}
                 }
             }
             let items = m.capture(domain, index);
-            Ok(m.store.closure(Symbolic::Function, &items, summary.level > Level::Constant))
+            Ok(m.store
+                .closure(Symbolic::Function, &items, summary.level > Level::Constant))
         })
     }
 
     /// Compiles the term `t`, which is `function[key]` or `function.key`.
-    pub(super) fn application(&mut self, t: Scoped<'s>, function: Scoped<'s>, key: Scoped<'s>) -> Code {
+    pub(super) fn application(
+        &mut self,
+        t: Scoped<'s>,
+        function: Scoped<'s>,
+        key: Scoped<'s>,
+    ) -> Code {
         let location = t.term.location;
-        let is_recursive = self.callee(function).is_some_and(|(callee, _)| callee.is_recursive);
+        let is_recursive = self
+            .callee(function)
+            .is_some_and(|(callee, _)| callee.is_recursive);
 
         // TLC builds a whole function before it selects a field. That would not end inside a recursive one.
         if let Some(name) = field_name(t.term, key.term).filter(|_| !is_recursive) {
@@ -236,7 +317,11 @@ impl<'s> Compiler<'s> {
             let record = self.value(function);
             return Code::at(location, move |m| {
                 let record = record.run(m)?;
-                let record = if record.kind() == Kind::Symbolic { m.force(record)? } else { record };
+                let record = if record.kind() == Kind::Symbolic {
+                    m.force(record)?
+                } else {
+                    record
+                };
                 m.apply(record, name)
             });
         }
@@ -264,7 +349,8 @@ impl<'s> Compiler<'s> {
             return self.value(function);
         }
 
-        if let Some(table @ Code::Constant(_)) = summary.is_constant().then(|| self.value(function)) {
+        if let Some(table @ Code::Constant(_)) = summary.is_constant().then(|| self.value(function))
+        {
             return table;
         }
 
@@ -284,7 +370,9 @@ impl<'s> Compiler<'s> {
     /// Compiles the term `t`, which is `DOMAIN function`.
     pub(super) fn domain_of(&mut self, t: Scoped<'s>, function: Scoped<'s>) -> Code {
         // TLC caches a local name, so the function stays unbuilt if its first use has only applied it.
-        let is_built = self.passed_binding(function).is_none_or(|binding| !self.applied.contains(&binding));
+        let is_built = self
+            .passed_binding(function)
+            .is_none_or(|binding| !self.applied.contains(&binding));
         let function = self.value(function);
 
         Code::at(t.term.location, move |m| {
@@ -297,11 +385,20 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles the value of the function `t` at the argument in the local `argument`.
-    pub(super) fn function_at(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term, argument: u32) -> Code {
+    pub(super) fn function_at(
+        &mut self,
+        t: Scoped<'s>,
+        binders: &'s [Binder],
+        body: &'s Term,
+        argument: u32,
+    ) -> Code {
         let domain = self.domain(t, binders);
         let (pattern, scope) = self.argument_pattern(binders, t.scope);
         let (inner, facts) = (Scoped { term: body, scope }, self.facts(t));
-        let names: Vec<_> = binders.iter().flat_map(|binder| binder.names.iter().copied()).collect();
+        let names: Vec<_> = binders
+            .iter()
+            .flat_map(|binder| binder.names.iter().copied())
+            .collect();
         let body = match &body.kind {
             // In `f[i \in S] == [j \in T |-> … f[i][j - 1] …]`, building `f[i]` would need `f[i]`.
             TermKind::Function(binders, value) if applies_to(value, &names) => {
@@ -314,11 +411,17 @@ impl<'s> Compiler<'s> {
             bind_argument(m, &pattern, domain, key)?;
             body.run(m)
         };
-        if facts.summary.is_impure || !facts.summary.has_loop || facts.locals.len() >= Site::MAX_LOCALS {
+        if facts.summary.is_impure
+            || !facts.summary.has_loop
+            || facts.locals.len() >= Site::MAX_LOCALS
+        {
             return Code::new(code);
         }
         let locals = facts.locals.into_iter().chain([argument]).collect();
-        let site = Site { table: self.machine.memo.add_table(), locals };
+        let site = Site {
+            table: self.machine.memo.add_table(),
+            locals,
+        };
         Code::new(move |m| m.memoized(&site, &code))
     }
 
@@ -336,13 +439,20 @@ impl<'s> Compiler<'s> {
                 if let TermKind::Function(binders, body) = &function.term.kind {
                     let (key, domain) = (own.value(key), own.domain(function, binders));
                     let (pattern, scope) = own.argument_pattern(binders, function.scope);
-                    return Some((key, domain, pattern, own.action(Scoped { term: body, scope }, mode.inner())));
+                    return Some((
+                        key,
+                        domain,
+                        pattern,
+                        own.action(Scoped { term: body, scope }, mode.inner()),
+                    ));
                 }
                 function = own.unfold(function, mode.goal.level())?;
             }
             None
         });
-        let Some((key, domain, pattern, body)) = parts else { return Action::Test(self.value(t)) };
+        let Some((key, domain, pattern, body)) = parts else {
+            return Action::Test(self.value(t));
+        };
         Action::branch(t.term.location, move |m, next| {
             m.empty_cells(&cells);
             let (key, domain) = (key.forced(m)?, domain.run(m)?);
@@ -354,7 +464,9 @@ impl<'s> Compiler<'s> {
 
 /// Returns the name if the `application` with this `key` is written `r.name`.
 fn field_name<'t>(application: &Term, key: &'t Term) -> Option<&'t Value> {
-    let TermKind::Literal(name @ Value::Str(_)) = &key.kind else { return None };
+    let TermKind::Literal(name @ Value::Str(_)) = &key.kind else {
+        return None;
+    };
     (key.location == application.location).then_some(name)
 }
 
@@ -363,17 +475,21 @@ fn field_name<'t>(application: &Term, key: &'t Term) -> Option<&'t Value> {
 fn bind_argument(m: &mut Machine, pattern: &Pattern, domain: ValueId, key: ValueId) -> Eval<()> {
     if !m.contains(domain, key)? {
         let (key, domain) = (m.excerpt(key), m.excerpt(domain));
-        return Err(m.fail(format!("{key} is not in the domain of the function, which is {domain}")));
+        return Err(m.fail(format!(
+            "{key} is not in the domain of the function, which is {domain}"
+        )));
     }
     pattern.bind(m, key)
 }
 
 /// Returns `true` if `term` contains `f[names][j]`, where `f` is the name of a definition.
 fn applies_to(term: &Term, names: &[LocalId]) -> bool {
-    let is_name = |key: &Term, name: &LocalId| matches!(&key.kind, TermKind::Local(id, _) if id == name);
+    let is_name =
+        |key: &Term, name: &LocalId| matches!(&key.kind, TermKind::Local(id, _) if id == name);
     let is_key = |key: &Term| match (&key.kind, names) {
         (TermKind::Builtin(Builtin::Tuple, keys), _) => {
-            keys.len() == names.len() && keys.iter().zip(names).all(|(key, name)| is_name(key, name))
+            keys.len() == names.len()
+                && keys.iter().zip(names).all(|(key, name)| is_name(key, name))
         }
         (_, [name]) => is_name(key, name),
         _ => false,
@@ -387,7 +503,9 @@ fn applies_to(term: &Term, names: &[LocalId]) -> bool {
     }
     let mut is_found = operands(term)
         .and_then(|outer| operands(&outer[0]))
-        .is_some_and(|inner| matches!(inner[0].kind, TermKind::Call(..) | TermKind::Local(..)) && is_key(&inner[1]));
+        .is_some_and(|inner| {
+            matches!(inner[0].kind, TermKind::Call(..) | TermKind::Local(..)) && is_key(&inner[1])
+        });
     term.each_child(|child| is_found = is_found || applies_to(child, names));
     is_found
 }

@@ -16,7 +16,11 @@ fn any_element<const RECLAIMS: bool>(
     set: ValueId,
     visit: impl FnMut(&mut Machine, ValueId) -> Eval<bool>,
 ) -> Eval<bool> {
-    let is_done = if RECLAIMS { m.any_reclaiming(set, visit)? } else { m.any(set, visit)? };
+    let is_done = if RECLAIMS {
+        m.any_reclaiming(set, visit)?
+    } else {
+        m.any(set, visit)?
+    };
     if is_done {
         m.check_filter(set)?;
     }
@@ -27,13 +31,21 @@ impl Bounds {
     /// Binds the names to each combination of elements and calls `visit`, until it returns `true`. Returns `true` if it
     /// did. As in TLC, the first name changes fastest.
     #[inline(always)]
-    pub(super) fn any(&self, m: &mut Machine, visit: impl FnMut(&mut Machine) -> Eval<bool>) -> Eval<bool> {
+    pub(super) fn any(
+        &self,
+        m: &mut Machine,
+        visit: impl FnMut(&mut Machine) -> Eval<bool>,
+    ) -> Eval<bool> {
         self.enumerate::<false>(m, visit)
     }
 
     /// Enumerates like [`any`](Self::any), for a `visit` that obeys the rules of [`Machine::any_reclaiming`].
     #[inline(always)]
-    pub(super) fn any_reclaiming(&self, m: &mut Machine, visit: impl FnMut(&mut Machine) -> Eval<bool>) -> Eval<bool> {
+    pub(super) fn any_reclaiming(
+        &self,
+        m: &mut Machine,
+        visit: impl FnMut(&mut Machine) -> Eval<bool>,
+    ) -> Eval<bool> {
         self.enumerate::<true>(m, visit)
     }
 
@@ -50,7 +62,8 @@ impl Bounds {
             let mut count = 1;
             for set in &mut *sets {
                 *set = m.as_set(*set)?;
-                is_reordered = is_reordered && m.size(*set).is_at_most(MAX_CONJUNCTS / count.max(1) as u64);
+                is_reordered =
+                    is_reordered && m.size(*set).is_at_most(MAX_CONJUNCTS / count.max(1) as u64);
                 if is_reordered {
                     *set = m.explicit_set(*set)?;
                     m.check_sortable(*set)?;
@@ -78,7 +91,11 @@ impl Bounds {
         for ((pattern, _), set) in self.0.iter().zip(sets) {
             let len = m.store.len(*set);
             let at;
-            (index, at) = if index < len { (0, index) } else { (index / len, index % len) };
+            (index, at) = if index < len {
+                (0, index)
+            } else {
+                (index / len, index % len)
+            };
             pattern.bind(m, m.store.item(*set, at))?;
         }
         Ok(())
@@ -102,7 +119,11 @@ impl Bounds {
 
     /// Evaluates every set, and runs `work` on them. Returns `false` instead if one is empty.
     #[inline(always)]
-    fn with_sets(&self, m: &mut Machine, work: impl FnOnce(&mut Machine, &mut [ValueId]) -> Eval<bool>) -> Eval<bool> {
+    fn with_sets(
+        &self,
+        m: &mut Machine,
+        work: impl FnOnce(&mut Machine, &mut [ValueId]) -> Eval<bool>,
+    ) -> Eval<bool> {
         let mut few = [ValueId::NONE; 4];
         let mut many = Vec::new();
         let sets = few.get_mut(..self.0.len()).unwrap_or_else(|| {
@@ -114,7 +135,10 @@ impl Bounds {
         }
 
         if sets.contains(&m.store.empty_set) {
-            return sets.iter().try_for_each(|set| m.check_enumerable(*set)).map(|()| false);
+            return sets
+                .iter()
+                .try_for_each(|set| m.check_enumerable(*set))
+                .map(|()| false);
         }
         work(m, sets)
     }
@@ -125,7 +149,9 @@ impl Bounds {
         sets: &[ValueId],
         visit: &mut impl FnMut(&mut Machine) -> Eval<bool>,
     ) -> Eval<bool> {
-        let Some((last, others)) = sets.split_last() else { return visit(m) };
+        let Some((last, others)) = sets.split_last() else {
+            return visit(m);
+        };
         any_element::<RECLAIMS>(m, *last, |m, element| {
             self.0[others.len()].0.bind(m, element)?;
             if others.is_empty() {

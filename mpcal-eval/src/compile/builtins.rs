@@ -39,7 +39,11 @@ fn symbolic(location: Location, form: Symbolic, first: Option<ValueId>, sets: Ve
     })
 }
 
-fn unary(location: Location, a: Code, f: impl Fn(&mut Machine, ValueId) -> Eval + Send + Sync + 'static) -> Code {
+fn unary(
+    location: Location,
+    a: Code,
+    f: impl Fn(&mut Machine, ValueId) -> Eval + Send + Sync + 'static,
+) -> Code {
     Code::at(location, move |m| a.run(m).and_then(|a| f(m, a)))
 }
 
@@ -62,7 +66,9 @@ fn comparison(
     operands: [Code; 2],
     f: impl Fn(&i64, &i64) -> bool + Send + Sync + Copy + 'static,
 ) -> Code {
-    binary(location, operands, move |m, a, b| Ok(ValueId::boolean(f(&m.as_integer(a)?, &m.as_integer(b)?))))
+    binary(location, operands, move |m, a, b| {
+        Ok(ValueId::boolean(f(&m.as_integer(a)?, &m.as_integer(b)?)))
+    })
 }
 
 const OVERFLOW: &str = "integer overflow";
@@ -83,7 +89,9 @@ fn arithmetic(
 }
 
 fn divide(a: i64, b: i64) -> Result<i64, &'static str> {
-    let quotient = a.checked_div(b).ok_or(if b == 0 { "division by zero" } else { OVERFLOW })?;
+    let quotient = a
+        .checked_div(b)
+        .ok_or(if b == 0 { "division by zero" } else { OVERFLOW })?;
     Ok(quotient - i64::from(a % b != 0 && (a < 0) != (b < 0)))
 }
 
@@ -92,7 +100,10 @@ fn power(a: i64, b: i64) -> Result<i64, &'static str> {
         (_, ..0) => Err("negative exponent"),
         (0, 0) => Err("undefined power"),
         (-1..=1, _) => Ok(a.pow(if b == 0 { 0 } else { 2 - (b % 2) as u32 })),
-        _ => u32::try_from(b).ok().and_then(|b| a.checked_pow(b)).ok_or(OVERFLOW),
+        _ => u32::try_from(b)
+            .ok()
+            .and_then(|b| a.checked_pow(b))
+            .ok_or(OVERFLOW),
     }
 }
 
@@ -105,7 +116,9 @@ fn length(m: &mut Machine, value: ValueId) -> Eval {
     }
     Ok(ValueId::index(match m.force(value)? {
         text if text.kind() == Kind::String => library::units(m, text).len(),
-        other => m.explicit_sequence(other).map(|sequence| m.store.len(sequence))?,
+        other => m
+            .explicit_sequence(other)
+            .map(|sequence| m.store.len(sequence))?,
     }))
 }
 
@@ -114,16 +127,30 @@ impl<'s> Compiler<'s> {
         [0, 1].map(|at| self.value(t.with(&operands[at])))
     }
 
-    pub(super) fn builtin(&mut self, t: Scoped<'s>, builtin: Builtin, operands: &'s [Term]) -> Code {
+    pub(super) fn builtin(
+        &mut self,
+        t: Scoped<'s>,
+        builtin: Builtin,
+        operands: &'s [Term],
+    ) -> Code {
         let (location, operand) = (t.term.location, |at: usize| t.with(&operands[at]));
         let constant = |own: &mut Self, form| Code::Constant(own.machine.store.symbolic(form, &[]));
         match builtin {
-            Builtin::And | Builtin::Or => junction(location, builtin == Builtin::Or, self.values(operands, t.scope)),
-            Builtin::Not => unary(location, self.value(operand(0)), |m, a| Ok(ValueId::boolean(!m.as_boolean(a)?))),
+            Builtin::And | Builtin::Or => junction(
+                location,
+                builtin == Builtin::Or,
+                self.values(operands, t.scope),
+            ),
+            Builtin::Not => unary(location, self.value(operand(0)), |m, a| {
+                Ok(ValueId::boolean(!m.as_boolean(a)?))
+            }),
             Builtin::Implies => {
                 let [a, b] = self.pair(t, operands);
-                let Some(flag) = self.probes.get(ProbeKind::Antecedent, operands[0].location) else {
-                    return Code::at(location, move |m| Ok(ValueId::boolean(!a.truth(m)? || b.truth(m)?)));
+                let Some(flag) = self.probes.get(ProbeKind::Antecedent, operands[0].location)
+                else {
+                    return Code::at(location, move |m| {
+                        Ok(ValueId::boolean(!a.truth(m)? || b.truth(m)?))
+                    });
                 };
                 Code::at(location, move |m| {
                     if !a.truth(m)? {
@@ -137,19 +164,27 @@ impl<'s> Compiler<'s> {
                 Ok(ValueId::boolean(m.as_boolean(a)? == m.as_boolean(b)?))
             }),
             Builtin::If => self.conditional(t, operands, &mut Self::value),
-            Builtin::Equal => binary(location, self.pair(t, operands), |m, a, b| m.equal(a, b).map(ValueId::boolean)),
-            Builtin::NotEqual => {
-                binary(location, self.pair(t, operands), |m, a, b| Ok(ValueId::boolean(!m.equal(a, b)?)))
+            Builtin::Equal => binary(location, self.pair(t, operands), |m, a, b| {
+                m.equal(a, b).map(ValueId::boolean)
+            }),
+            Builtin::NotEqual => binary(location, self.pair(t, operands), |m, a, b| {
+                Ok(ValueId::boolean(!m.equal(a, b)?))
+            }),
+            Builtin::In | Builtin::NotIn => {
+                self.membership(t, operand(0), operand(1), builtin == Builtin::In)
             }
-            Builtin::In | Builtin::NotIn => self.membership(t, operand(0), operand(1), builtin == Builtin::In),
             Builtin::SubsetOrEqual => self.inclusion(t, operand(0), operand(1)),
             Builtin::Set => {
                 let elements = self.values(operands, t.scope);
-                Code::at(location, move |m| push_forced(m, &elements).map(|start| m.finish_set(start)))
+                Code::at(location, move |m| {
+                    push_forced(m, &elements).map(|start| m.finish_set(start))
+                })
             }
             Builtin::Tuple => {
                 let elements = self.values(operands, t.scope);
-                Code::at(location, move |m| push_forced(m, &elements).map(|start| m.finish_sequence(start)))
+                Code::at(location, move |m| {
+                    push_forced(m, &elements).map(|start| m.finish_sequence(start))
+                })
             }
             Builtin::Apply => self.application(t, operand(0), operand(1)),
             Builtin::Domain => self.domain_of(t, operand(0)),
@@ -157,17 +192,40 @@ impl<'s> Compiler<'s> {
                 let codes = self.pair(t, operands);
                 self.union(t, operands, codes)
             }
-            Builtin::Intersection => binary(location, self.pair(t, operands), Machine::intersection),
+            Builtin::Intersection => {
+                binary(location, self.pair(t, operands), Machine::intersection)
+            }
             Builtin::Difference => binary(location, self.pair(t, operands), Machine::difference),
             Builtin::BigUnion => {
                 let code = self.big_union(t, operand(0));
                 self.memoized(t, code)
             }
-            Builtin::PowerSet => symbolic(location, Symbolic::PowerSet, None, self.values(operands, t.scope)),
-            Builtin::FunctionSet => symbolic(location, Symbolic::FunctionSet, None, self.values(operands, t.scope)),
-            Builtin::Sequences => symbolic(location, Symbolic::Sequences, None, self.values(operands, t.scope)),
-            Builtin::Product => product(location, ValueId::SEQUENCE, self.values(operands, t.scope)),
-            Builtin::Booleans => Code::Constant(self.machine.store.sorted_set(&[ValueId::FALSE, ValueId::TRUE])),
+            Builtin::PowerSet => symbolic(
+                location,
+                Symbolic::PowerSet,
+                None,
+                self.values(operands, t.scope),
+            ),
+            Builtin::FunctionSet => symbolic(
+                location,
+                Symbolic::FunctionSet,
+                None,
+                self.values(operands, t.scope),
+            ),
+            Builtin::Sequences => symbolic(
+                location,
+                Symbolic::Sequences,
+                None,
+                self.values(operands, t.scope),
+            ),
+            Builtin::Product => {
+                product(location, ValueId::SEQUENCE, self.values(operands, t.scope))
+            }
+            Builtin::Booleans => Code::Constant(
+                self.machine
+                    .store
+                    .sorted_set(&[ValueId::FALSE, ValueId::TRUE]),
+            ),
             Builtin::Strings => constant(self, Symbolic::Strings),
             Builtin::Naturals => constant(self, Symbolic::Naturals),
             Builtin::Integers => constant(self, Symbolic::Integers),
@@ -185,22 +243,31 @@ impl<'s> Compiler<'s> {
             | Builtin::StrongFairness
             | Builtin::Always
             | Builtin::Eventually
-            | Builtin::LeadsTo => Code::failing(location, "a temporal formula has no value in a state or a step"),
-            Builtin::Add => arithmetic(location, self.pair(t, operands), "+", |a, b| a.checked_add(b).ok_or(OVERFLOW)),
-            Builtin::Subtract => {
-                arithmetic(location, self.pair(t, operands), "-", |a, b| a.checked_sub(b).ok_or(OVERFLOW))
-            }
-            Builtin::Multiply => {
-                arithmetic(location, self.pair(t, operands), "*", |a, b| a.checked_mul(b).ok_or(OVERFLOW))
-            }
+            | Builtin::LeadsTo => Code::failing(
+                location,
+                "a temporal formula has no value in a state or a step",
+            ),
+            Builtin::Add => arithmetic(location, self.pair(t, operands), "+", |a, b| {
+                a.checked_add(b).ok_or(OVERFLOW)
+            }),
+            Builtin::Subtract => arithmetic(location, self.pair(t, operands), "-", |a, b| {
+                a.checked_sub(b).ok_or(OVERFLOW)
+            }),
+            Builtin::Multiply => arithmetic(location, self.pair(t, operands), "*", |a, b| {
+                a.checked_mul(b).ok_or(OVERFLOW)
+            }),
             Builtin::Divide => arithmetic(location, self.pair(t, operands), "\\div", divide),
             Builtin::Modulo => arithmetic(location, self.pair(t, operands), "%", |a, b| {
-                (b > 0).then(|| a.rem_euclid(b)).ok_or("the divisor is not positive")
+                (b > 0)
+                    .then(|| a.rem_euclid(b))
+                    .ok_or("the divisor is not positive")
             }),
             Builtin::Power => arithmetic(location, self.pair(t, operands), "^", power),
             Builtin::Negate => {
                 let operands = [Code::Constant(ValueId::index(0)), self.value(operand(0))];
-                arithmetic(location, operands, "-", |a, b| a.checked_sub(b).ok_or(OVERFLOW))
+                arithmetic(location, operands, "-", |a, b| {
+                    a.checked_sub(b).ok_or(OVERFLOW)
+                })
             }
             Builtin::Less => comparison(location, self.pair(t, operands), i64::lt),
             Builtin::LessOrEqual => comparison(location, self.pair(t, operands), i64::le),
@@ -220,7 +287,10 @@ impl<'s> Compiler<'s> {
                         return Ok(ValueId::TRUE);
                     }
                     let message = m.force(message)?;
-                    Err(m.fail_as(ErrorKind::Assertion, format!("assertion failed: {}", m.store.text(message))))
+                    Err(m.fail_as(
+                        ErrorKind::Assertion,
+                        format!("assertion failed: {}", m.store.text(message)),
+                    ))
                 })
             }
             Builtin::WithCounter(counter) => self.counted(counter as usize, operand(0)),
@@ -244,7 +314,13 @@ impl<'s> Compiler<'s> {
             Code::Constant(ValueId::FALSE) => branch(2),
             condition => {
                 let (then, otherwise) = (branch(1), branch(2));
-                Code::at(t.term.location, move |m| if condition.truth(m)? { then.run(m) } else { otherwise.run(m) })
+                Code::at(t.term.location, move |m| {
+                    if condition.truth(m)? {
+                        then.run(m)
+                    } else {
+                        otherwise.run(m)
+                    }
+                })
             }
         }
     }
@@ -258,7 +334,9 @@ impl<'s> Compiler<'s> {
                 let body = self.value(body);
                 Code::at(location, move |m| {
                     let start = m.stack.len();
-                    bounds.any_reclaiming(m, |m| body.run(m).map(|set| m.stack.push(set)).map(|()| false))?;
+                    bounds.any_reclaiming(m, |m| {
+                        body.run(m).map(|set| m.stack.push(set)).map(|()| false)
+                    })?;
                     m.finish_union(start)
                 })
             }
@@ -266,7 +344,9 @@ impl<'s> Compiler<'s> {
                 let parts = self.values(parts, sets.scope);
                 Code::at(location, move |m| {
                     let start = m.stack.len();
-                    parts.iter().try_for_each(|part| part.run(m).map(|set| m.stack.push(set)))?;
+                    parts
+                        .iter()
+                        .try_for_each(|part| part.run(m).map(|set| m.stack.push(set)))?;
                     m.finish_union(start)
                 })
             }
@@ -295,7 +375,13 @@ impl<'s> Compiler<'s> {
                 return Ok(result);
             }
             // Another thread may have stored its result first.
-            let stored = m.run.cached.lock().entry(key).or_insert(m.store.to_value(result)).clone();
+            let stored = m
+                .run
+                .cached
+                .lock()
+                .entry(key)
+                .or_insert(m.store.to_value(result))
+                .clone();
             Ok(m.store.intern_value(&stored))
         })
     }
@@ -323,14 +409,21 @@ impl<'s> Compiler<'s> {
                 (local, scope) = self.bind_local(*id, scope);
                 parameters.push(local);
             }
-            operators.push(Operator { parameters, body: self.value(Scoped { term, scope }) });
+            operators.push(Operator {
+                parameters,
+                body: self.value(Scoped { term, scope }),
+            });
         }
         let (run, is_forced) = (native.run, native.passing == Passing::Forced);
         let code = Code::at(t.term.location, move |m| {
             let mut arguments = [ValueId::NONE; MAX_PARAMETERS];
             for (argument, code) in arguments.iter_mut().zip(&values) {
                 let value = code.run(m)?;
-                *argument = if is_forced { m.force(value)? } else { m.resolve(value)? };
+                *argument = if is_forced {
+                    m.force(value)?
+                } else {
+                    m.resolve(value)?
+                };
             }
             m.work += 1;
             run(m, &arguments[..values.len()], &operators)
@@ -345,7 +438,9 @@ impl<'s> Compiler<'s> {
 
 /// Returns the code for a disjunction if `stop` is `true`, and for a conjunction otherwise.
 pub(super) fn junction(location: Location, stop: bool, mut operands: Vec<Code>) -> Code {
-    operands.retain(|operand| !matches!(operand, Code::Constant(value) if *value == ValueId::boolean(!stop)));
+    operands.retain(
+        |operand| !matches!(operand, Code::Constant(value) if *value == ValueId::boolean(!stop)),
+    );
     if operands.is_empty() {
         return Code::Constant(ValueId::boolean(!stop));
     }

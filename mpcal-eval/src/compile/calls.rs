@@ -45,7 +45,12 @@ struct Subroutine<B> {
 impl<B> Subroutine<B> {
     /// Evaluates `arguments` and runs `work` on the body, with the parameters assigned.
     #[inline(always)]
-    fn call<T>(&self, m: &mut Machine, arguments: &[Code], work: impl FnOnce(&mut Machine, &B) -> Eval<T>) -> Eval<T> {
+    fn call<T>(
+        &self,
+        m: &mut Machine,
+        arguments: &[Code],
+        work: impl FnOnce(&mut Machine, &B) -> Eval<T>,
+    ) -> Eval<T> {
         let (body, frame) = self.body(m)?;
         let start = m.stack.len();
         for (argument, parameter) in arguments.iter().zip(&self.parameters) {
@@ -53,7 +58,10 @@ impl<B> Subroutine<B> {
             m.stack.push(value);
         }
         let enter = |m: &mut Machine| {
-            self.parameters.iter().zip(&m.stack[start..]).for_each(|(local, value)| m.locals[*local as usize] = *value);
+            self.parameters
+                .iter()
+                .zip(&m.stack[start..])
+                .for_each(|(local, value)| m.locals[*local as usize] = *value);
             m.stack.truncate(start);
             work(m, body)
         };
@@ -69,7 +77,9 @@ impl<B> Subroutine<B> {
     #[inline(always)]
     fn body(&self, m: &mut Machine) -> Eval<&(B, Frame)> {
         // Only constant folding can get here too early, and it gives up on this kind of error.
-        self.body.get().ok_or_else(|| m.fail_as(ErrorKind::Stopped, "the operator is not compiled yet"))
+        self.body
+            .get()
+            .ok_or_else(|| m.fail_as(ErrorKind::Stopped, "the operator is not compiled yet"))
     }
 }
 
@@ -103,19 +113,29 @@ impl<'s> Compiler<'s> {
             }
         }
         self.scoped(|own| {
-            let body = own.unfold(t, Level::Temporal).expect("every other reference can be unfolded");
+            let body = own
+                .unfold(t, Level::Temporal)
+                .expect("every other reference can be unfolded");
             own.value(body)
         })
     }
 
     /// Returns `true` if a call of a non-recursive operator should use a subroutine, and doing so keeps its meaning.
-    fn is_worth_sharing(&mut self, t: Scoped<'s>, callee: &Callee<'s>, arguments: &'s [Term]) -> bool {
+    fn is_worth_sharing(
+        &mut self,
+        t: Scoped<'s>,
+        callee: &Callee<'s>,
+        arguments: &'s [Term],
+    ) -> bool {
         let body = self.analysis.term(self.spec, callee.body.term).summary;
         let may_be_evaluated = |(argument, parameter): (&'s Term, &LocalId)| {
             let summary = self.summary(t.with(argument));
             let is_operator = matches!(argument.kind, TermKind::Lambda(..));
             // An expensive argument is evaluated only if the operator would evaluate it anyway.
-            let is_needed = !summary.has_loop || self.analysis.is_strict(self.spec, callee.body.term, *parameter, 0);
+            let is_needed = !summary.has_loop
+                || self
+                    .analysis
+                    .is_strict(self.spec, callee.body.term, *parameter, 0);
             !is_operator
                 && !summary.is_impure
                 && is_needed
@@ -123,30 +143,54 @@ impl<'s> Compiler<'s> {
                 && (!body.has_prime || summary.level == Level::Constant)
         };
         let is_top_level = matches!(t.term.kind, TermKind::Call(..));
-        let is_shareable =
-            callee.definition.is_some() && arguments.iter().zip(&*callee.parameters).all(may_be_evaluated);
+        let is_shareable = callee.definition.is_some()
+            && arguments
+                .iter()
+                .zip(&*callee.parameters)
+                .all(may_be_evaluated);
         // A `LET` operator may get its primes from the names around it.
         is_shareable && body.size > MAX_INLINED_SIZE && (is_top_level || !self.summary(t).has_prime)
     }
 
     /// Decides how the arguments of a call are passed. Arguments at or above the level `by_name` are not evaluated.
-    fn plan(&mut self, t: Scoped<'s>, callee: Callee<'s>, arguments: &'s [Term], by_name: Level) -> CallPlan<'s> {
+    fn plan(
+        &mut self,
+        t: Scoped<'s>,
+        callee: Callee<'s>,
+        arguments: &'s [Term],
+        by_name: Level,
+    ) -> CallPlan<'s> {
         let body = self.analysis.term(self.spec, callee.body.term).summary;
         let has_prime = body.has_prime || by_name < Level::Action;
         // `ENABLED` gives the primed variables of an argument other values.
-        let by_name = if body.has_enabled { by_name.min(Level::Action) } else { by_name };
+        let by_name = if body.has_enabled {
+            by_name.min(Level::Action)
+        } else {
+            by_name
+        };
         let (mut key, mut has_scope) = (vec![address(callee.body.term)], false);
         if let TermKind::Local(id, _) = &t.term.kind {
             key.push(self.scopes.find(*id, t.scope));
             has_scope = true;
         }
         let mut plan = Vec::new();
-        for (argument, parameter) in arguments.iter().map(|argument| t.with(argument)).zip(&*callee.parameters) {
-            let is_primed = body.has_prime && self.analysis.is_primed(self.spec, callee.body.term, *parameter);
-            let identity = match (&argument.term.kind, has_prime.then(|| self.variable_of(argument)).flatten()) {
+        for (argument, parameter) in arguments
+            .iter()
+            .map(|argument| t.with(argument))
+            .zip(&*callee.parameters)
+        {
+            let is_primed = body.has_prime
+                && self
+                    .analysis
+                    .is_primed(self.spec, callee.body.term, *parameter);
+            let identity = match (
+                &argument.term.kind,
+                has_prime.then(|| self.variable_of(argument)).flatten(),
+            ) {
                 (TermKind::Lambda(..), _) => self.operator_identity(argument),
                 (_, Some(variable)) => vec![variable],
-                _ if self.level(argument) >= by_name.max(Level::Action) && by_name < Level::Temporal
+                _ if self.level(argument) >= by_name.max(Level::Action)
+                    && by_name < Level::Temporal
                     || is_primed && self.level(argument) == Level::State =>
                 {
                     self.passed_binding(argument)
@@ -158,17 +202,27 @@ impl<'s> Compiler<'s> {
             plan.push((argument, !identity.is_empty()));
             key.extend([identity.len()].into_iter().chain(identity));
         }
-        key.push(if has_scope { self.scopes.epoch as usize } else { usize::MAX });
+        key.push(if has_scope {
+            self.scopes.epoch as usize
+        } else {
+            usize::MAX
+        });
         let (quantified, depth) = &self.scopes.quantified;
         let is_primed = usize::from(self.scopes.prime_depth > *depth);
         key.extend(quantified.iter().map(|id| 2 * id.0 as usize + is_primed));
-        CallPlan { callee, key, arguments: plan }
+        CallPlan {
+            callee,
+            key,
+            arguments: plan,
+        }
     }
 
     /// Returns the variable that `t` stands for, if it is one.
     pub(super) fn variable_of(&mut self, t: Scoped<'s>) -> Option<usize> {
         let (head, _) = self.with_cells(|own| own.head(t));
-        let TermKind::Variable(variable) = head.term.kind else { return self.auxiliary_variable(head) };
+        let TermKind::Variable(variable) = head.term.kind else {
+            return self.auxiliary_variable(head);
+        };
         Some(variable)
     }
 
@@ -179,8 +233,19 @@ impl<'s> Compiler<'s> {
         register: impl FnOnce(&mut Instances, Arc<Subroutine<B>>),
         compile: impl FnOnce(&mut Self, Scoped<'s>) -> B,
     ) -> Option<Arc<Subroutine<B>>> {
-        let CallPlan { callee, key, arguments } = plan;
-        if self.instances.open.iter().filter(|open| **open == key[0]).count() >= MAX_SPECIALIZATIONS {
+        let CallPlan {
+            callee,
+            key,
+            arguments,
+        } = plan;
+        if self
+            .instances
+            .open
+            .iter()
+            .filter(|open| **open == key[0])
+            .count()
+            >= MAX_SPECIALIZATIONS
+        {
             return None;
         }
         self.instances.open.push(key[0]);
@@ -191,15 +256,30 @@ impl<'s> Compiler<'s> {
                     scope = own.bind_by_name(*id, *argument, scope, Level::Constant);
                 } else {
                     let is_derived = callee.is_recursive && own.level(*argument) > Level::Constant;
-                    let binding = Binding::Local(own.new_local(), is_derived.then_some(own.scopes.prime_depth));
+                    let binding = Binding::Local(
+                        own.new_local(),
+                        is_derived.then_some(own.scopes.prime_depth),
+                    );
                     parameters.push(own.machine.locals.len() as u32 - 1);
                     scope = own.scopes.bind(*id, binding, scope);
                 }
             }
-            let subroutine =
-                Arc::new(Subroutine { parameters, is_recursive: callee.is_recursive, body: OnceLock::new() });
+            let subroutine = Arc::new(Subroutine {
+                parameters,
+                is_recursive: callee.is_recursive,
+                body: OnceLock::new(),
+            });
             register(&mut own.instances, subroutine.clone());
-            (subroutine, compile(own, Scoped { term: callee.body.term, scope }))
+            (
+                subroutine,
+                compile(
+                    own,
+                    Scoped {
+                        term: callee.body.term,
+                        scope,
+                    },
+                ),
+            )
         });
         self.instances.open.pop();
         let _ = subroutine.body.set((body, frame));
@@ -213,19 +293,27 @@ impl<'s> Compiler<'s> {
         let compile = |((argument, _), parameter): (&(Scoped<'s>, bool), &LocalId)| {
             let summary = self.summary(*argument);
             // A local may hold a thunk.
-            let may_be_slow = (summary.has_loop || summary.has_locals) && !summary.is_impure && !summary.has_prime;
+            let may_be_slow = (summary.has_loop || summary.has_locals)
+                && !summary.is_impure
+                && !summary.has_prime;
             if has_enabled {
                 // A place refers to a side of the step, and `ENABLED` changes the meaning of the sides.
                 let code = self.value(*argument);
                 Code::new(move |m| code.forced(m))
-            } else if allows_thunks && may_be_slow && !self.analysis.is_strict(self.spec, body, *parameter, 0) {
+            } else if allows_thunks
+                && may_be_slow
+                && !self.analysis.is_strict(self.spec, body, *parameter, 0)
+            {
                 self.optimistic(*argument)
             } else {
                 self.value(*argument)
             }
         };
         let arguments = plan.arguments.iter().zip(&*plan.callee.parameters);
-        arguments.filter(|((_, is_by_name), _)| !is_by_name).map(compile).collect()
+        arguments
+            .filter(|((_, is_by_name), _)| !is_by_name)
+            .map(compile)
+            .collect()
     }
 
     /// Compiles an argument that is passed as a thunk once one of its evaluations has been abandoned.
@@ -244,21 +332,31 @@ impl<'s> Compiler<'s> {
         })
     }
 
-    fn call_subroutine(&mut self, t: Scoped<'s>, callee: Callee<'s>, arguments: &'s [Term]) -> Code {
+    fn call_subroutine(
+        &mut self,
+        t: Scoped<'s>,
+        callee: Callee<'s>,
+        arguments: &'s [Term],
+    ) -> Code {
         let plan = self.plan(t, callee, arguments, Level::Temporal);
         let is_function = plan.callee.is_recursive && arguments.is_empty();
         let compile = |own: &mut Self, body: Scoped<'s>| match &body.term.kind {
             // The body may use the function as a whole, so its value must not need the body.
-            TermKind::Function(binders, value) if is_function => own.function(body, binders, value, true),
+            TermKind::Function(binders, value) if is_function => {
+                own.function(body, binders, value, true)
+            }
             _ => own.memoized_body(body),
         };
-        let register = |all: &mut Instances, subroutine| _ = all.values.insert(plan.key.clone(), subroutine);
+        let register =
+            |all: &mut Instances, subroutine| _ = all.values.insert(plan.key.clone(), subroutine);
         let known = self.instances.values.get(&plan.key).cloned();
         let Some(subroutine) = known.or_else(|| self.instantiate(&plan, register, compile)) else {
             return too_deep(t);
         };
         let arguments = self.evaluated_arguments(&plan, true);
-        Code::at(t.term.location, move |m| subroutine.call(m, &arguments, |m, body| body.run(m)))
+        Code::at(t.term.location, move |m| {
+            subroutine.call(m, &arguments, |m, body| body.run(m))
+        })
     }
 
     /// Compiles the body of a subroutine or a loop, with a memo table unless it has one already.
@@ -271,9 +369,14 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles `function[key]` as a call if `function` names a function definition that is better evaluated at one point.
-    pub(super) fn apply_definition(&mut self, mut function: Scoped<'s>, key: Scoped<'s>) -> Option<Code> {
+    pub(super) fn apply_definition(
+        &mut self,
+        mut function: Scoped<'s>,
+        key: Scoped<'s>,
+    ) -> Option<Code> {
         let (callee, binders, value) = loop {
-            if !matches!(&function.term.kind, TermKind::Call(_, none) | TermKind::Local(_, none) if none.is_empty()) {
+            if !matches!(&function.term.kind, TermKind::Call(_, none) | TermKind::Local(_, none) if none.is_empty())
+            {
                 return None;
             }
             if let Some((callee, _)) = self.callee(function) {
@@ -292,16 +395,28 @@ impl<'s> Compiler<'s> {
         let (body, is_recursive) = (plan.callee.body, plan.callee.is_recursive);
         let subroutine = match self.instances.values.get(&plan.key) {
             Some(known) => known.clone(),
-            None if self.instances.open.iter().filter(|open| **open == plan.key[0]).count() >= MAX_SPECIALIZATIONS => {
+            None if self
+                .instances
+                .open
+                .iter()
+                .filter(|open| **open == plan.key[0])
+                .count()
+                >= MAX_SPECIALIZATIONS =>
+            {
                 return Some(too_deep(function));
             }
             None => {
                 self.instances.open.push(plan.key[0]);
                 let ((subroutine, code), frame) = self.framed(|own| {
                     let parameter = own.new_local();
-                    let subroutine =
-                        Arc::new(Subroutine { parameters: vec![parameter], is_recursive, body: OnceLock::new() });
-                    own.instances.values.insert(plan.key.clone(), subroutine.clone());
+                    let subroutine = Arc::new(Subroutine {
+                        parameters: vec![parameter],
+                        is_recursive,
+                        body: OnceLock::new(),
+                    });
+                    own.instances
+                        .values
+                        .insert(plan.key.clone(), subroutine.clone());
                     (subroutine, own.function_at(body, binders, value, parameter))
                 });
                 self.instances.open.pop();
@@ -310,7 +425,9 @@ impl<'s> Compiler<'s> {
             }
         };
         let arguments = [self.value(key)];
-        Some(Code::at(key.term.location, move |m| subroutine.call(m, &arguments, |m, body| body.run(m))))
+        Some(Code::at(key.term.location, move |m| {
+            subroutine.call(m, &arguments, |m, body| body.run(m))
+        }))
     }
 
     /// Compiles a call of a recursive operator as an action.
@@ -321,11 +438,15 @@ impl<'s> Compiler<'s> {
         arguments: &'s [Term],
         mode: Mode,
     ) -> Action {
-        let (plan, mode) = (self.plan(t, callee, arguments, mode.goal.level()), mode.inner());
+        let (plan, mode) = (
+            self.plan(t, callee, arguments, mode.goal.level()),
+            mode.inner(),
+        );
         let key = (plan.key.clone(), mode);
         let known = self.instances.actions.get(&key).cloned();
         let register = |all: &mut Instances, subroutine| _ = all.actions.insert(key, subroutine);
-        let Some(subroutine) = known.or_else(|| self.instantiate(&plan, register, |own, body| own.action(body, mode)))
+        let Some(subroutine) =
+            known.or_else(|| self.instantiate(&plan, register, |own, body| own.action(body, mode)))
         else {
             return Action::Test(too_deep(t));
         };
@@ -333,7 +454,10 @@ impl<'s> Compiler<'s> {
         Action::branch(t.term.location, move |m, next| {
             // The rest of the action belongs to the caller, so it runs with the caller's locals.
             let frame = &subroutine.body(m)?.1;
-            let (locals, cells) = (m.locals[frame.locals.clone()].to_vec(), m.cells[frame.cells.clone()].to_vec());
+            let (locals, cells) = (
+                m.locals[frame.locals.clone()].to_vec(),
+                m.cells[frame.cells.clone()].to_vec(),
+            );
             let resume: Continuation<'_> = &|m| {
                 frame.preserve(m, |m| {
                     m.locals[frame.locals.clone()].copy_from_slice(&locals);

@@ -10,7 +10,11 @@ use crate::spec::Term;
 
 impl<'s> Compiler<'s> {
     /// Returns `term` with each free name bound to its local in `parameters`, to which the missing locals are added.
-    pub(crate) fn with_parameters(&mut self, term: &'s Term, parameters: &mut Vec<Option<u32>>) -> Scoped<'s> {
+    pub(crate) fn with_parameters(
+        &mut self,
+        term: &'s Term,
+        parameters: &mut Vec<Option<u32>>,
+    ) -> Scoped<'s> {
         let mut t = Scoped::closed(term);
         for id in &self.analysis.term(self.spec, term).free {
             parameters.resize(parameters.len().max(id.0 as usize + 1), None);
@@ -27,7 +31,10 @@ impl<'s> Compiler<'s> {
         compile: impl FnOnce(&mut Self, Scoped<'s>) -> Code,
     ) -> usize {
         self.analysis.count_root(t.term);
-        let (is_step, code) = (self.level(t) >= Level::Action, self.in_new_epoch(false, |own| compile(own, t)));
+        let (is_step, code) = (
+            self.level(t) >= Level::Action,
+            self.in_new_epoch(false, |own| compile(own, t)),
+        );
         self.predicates.push(Predicate { code, is_step });
         self.predicates.len() - 1
     }
@@ -43,9 +50,16 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles [`Builtin::WithDifference`](crate::spec::Builtin::WithDifference).
-    pub(super) fn differing(&mut self, t: Scoped<'s>, difference: Difference, operand: Scoped<'s>) -> Code {
+    pub(super) fn differing(
+        &mut self,
+        t: Scoped<'s>,
+        difference: Difference,
+        operand: Scoped<'s>,
+    ) -> Code {
         let code = self.value(operand);
-        Code::at(t.term.location, move |m| code.run(m).inspect(|_| m.notice(difference)))
+        Code::at(t.term.location, move |m| {
+            code.run(m).inspect(|_| m.notice(difference))
+        })
     }
 
     /// Compiles [`Builtin::LibraryCall`](crate::spec::Builtin::LibraryCall).

@@ -16,13 +16,19 @@ const MAX_INSPECTED: u32 = 2_000;
 
 impl<'s> Compiler<'s> {
     /// Returns the code that `compile` makes for `t`, preceded by the frame condition if `t` is an action `\E x : A`.
-    pub(super) fn with_frame_condition(&mut self, t: Scoped<'s>, compile: impl FnOnce(&mut Self) -> Code) -> Code {
+    pub(super) fn with_frame_condition(
+        &mut self,
+        t: Scoped<'s>,
+        compile: impl FnOnce(&mut Self) -> Code,
+    ) -> Code {
         let summary = self.summary(t);
         let is_choice = matches!(t.term.kind, TermKind::Exists(..));
-        if !self.is_in_fairness || !is_choice || summary.level != Level::Action || summary.is_impure {
+        if !self.is_in_fairness || !is_choice || summary.level != Level::Action || summary.is_impure
+        {
             return compile(self);
         }
-        let mut kept = self.in_new_epoch(false, |own| own.kept_variables(t, &mut { MAX_INSPECTED }));
+        let mut kept =
+            self.in_new_epoch(false, |own| own.kept_variables(t, &mut { MAX_INSPECTED }));
         kept.retain(|variable| !self.unchanged.contains(variable));
         let known = self.unchanged.len();
         self.unchanged.extend(&kept);
@@ -32,9 +38,18 @@ impl<'s> Compiler<'s> {
             return code;
         }
         let has_changed = move |m: &mut Machine| {
-            m.state.side == NOW && kept.iter().any(|at| m.state.is_assigned(*at) && m.state.has_changed(*at))
+            m.state.side == NOW
+                && kept
+                    .iter()
+                    .any(|at| m.state.is_assigned(*at) && m.state.has_changed(*at))
         };
-        Code::new(move |m| if has_changed(m) { Ok(ValueId::FALSE) } else { code.run(m) })
+        Code::new(move |m| {
+            if has_changed(m) {
+                Ok(ValueId::FALSE)
+            } else {
+                code.run(m)
+            }
+        })
     }
 
     /// Returns variables that are unchanged in every step that satisfies `t`.
@@ -46,22 +61,30 @@ impl<'s> Compiler<'s> {
         let (t, _) = self.with_cells(|own| own.head(t));
         let alternatives = match &t.term.kind {
             TermKind::Builtin(Builtin::And, parts) => {
-                return parts.iter().flat_map(|part| self.kept_variables(t.with(part), budget)).collect();
+                return parts
+                    .iter()
+                    .flat_map(|part| self.kept_variables(t.with(part), budget))
+                    .collect();
             }
             TermKind::Builtin(Builtin::Unchanged, subscript) => {
                 return self.listed_variables(t.with(&subscript[0]), budget)
             }
             TermKind::Exists(binders, body) => {
                 let mut scope = t.scope;
-                binders.iter().for_each(|binder| _ = self.pattern(binder, &mut scope));
+                binders
+                    .iter()
+                    .for_each(|binder| _ = self.pattern(binder, &mut scope));
                 return self.kept_variables(Scoped { term: body, scope }, budget);
             }
             TermKind::Builtin(Builtin::Or, parts) => &parts[..],
             TermKind::Builtin(Builtin::If, parts) => &parts[1..],
             _ => &[],
         };
-        let all = alternatives.iter().map(|part| self.kept_variables(t.with(part), budget));
-        all.reduce(|common, kept| common.into_iter().filter(|at| kept.contains(at)).collect()).unwrap_or_default()
+        let all = alternatives
+            .iter()
+            .map(|part| self.kept_variables(t.with(part), budget));
+        all.reduce(|common, kept| common.into_iter().filter(|at| kept.contains(at)).collect())
+            .unwrap_or_default()
     }
 
     /// Returns the variables that the subscript `t` lists.
@@ -70,9 +93,10 @@ impl<'s> Compiler<'s> {
         let (t, _) = self.in_new_epoch(true, |own| own.with_cells(|own| own.head(t)));
         match &t.term.kind {
             TermKind::Variable(variable) => vec![*variable],
-            TermKind::Builtin(Builtin::Tuple, parts) if *budget > 0 => {
-                parts.iter().flat_map(|part| self.listed_variables(t.with(part), budget)).collect()
-            }
+            TermKind::Builtin(Builtin::Tuple, parts) if *budget > 0 => parts
+                .iter()
+                .flat_map(|part| self.listed_variables(t.with(part), budget))
+                .collect(),
             _ => Vec::new(),
         }
     }

@@ -54,7 +54,9 @@ impl<'s> Compiler<'s> {
     pub(super) fn needs_backtracking(&mut self, t: Scoped<'s>, mode: Mode) -> bool {
         // `has_choice` does not look into a definition with effects.
         let is_compound = matches!(t.term.kind, TermKind::Builtin(Builtin::And, _))
-            || self.callee(t).is_some_and(|(callee, _)| !callee.is_recursive);
+            || self
+                .callee(t)
+                .is_some_and(|(callee, _)| !callee.is_recursive);
         if is_compound && self.summary(t).has_output {
             return true;
         }
@@ -86,10 +88,13 @@ impl<'s> Compiler<'s> {
     ///
     /// In TLC's dialect a `\A` counts too, because a guard visits its instances in another order than an expression.
     fn has_choice(&mut self, t: Scoped<'s>, budget: &mut u32) -> bool {
-        let Some(left) = budget.checked_sub(1) else { return false };
+        let Some(left) = budget.checked_sub(1) else {
+            return false;
+        };
         *budget = left;
         let is_constant_name = |own: &mut Self| {
-            matches!(&t.term.kind, TermKind::Call(_, none) if none.is_empty()) && own.level(t) == Level::Constant
+            matches!(&t.term.kind, TermKind::Call(_, none) if none.is_empty())
+                && own.level(t) == Level::Constant
         };
         if is_constant_name(self) {
             return false;
@@ -97,18 +102,25 @@ impl<'s> Compiler<'s> {
         let (t, _) = self.with_cells(|own| own.head(t));
         match &t.term.kind {
             TermKind::Builtin(Builtin::Or, _) | TermKind::Exists(..) => true,
-            TermKind::Builtin(Builtin::And, parts) => parts.iter().any(|part| self.has_choice(t.with(part), budget)),
-            TermKind::Builtin(Builtin::Implies | Builtin::If, parts) => {
-                parts[1..].iter().any(|part| self.has_choice(t.with(part), budget))
-            }
+            TermKind::Builtin(Builtin::And, parts) => parts
+                .iter()
+                .any(|part| self.has_choice(t.with(part), budget)),
+            TermKind::Builtin(Builtin::Implies | Builtin::If, parts) => parts[1..]
+                .iter()
+                .any(|part| self.has_choice(t.with(part), budget)),
             TermKind::Case(arms, other) => {
-                let mut results = arms.iter().map(|(_, result)| result).chain(other.as_deref());
+                let mut results = arms
+                    .iter()
+                    .map(|(_, result)| result)
+                    .chain(other.as_deref());
                 results.any(|result| self.has_choice(t.with(result), budget))
             }
             TermKind::ForAll(..) if self.machine.store.dialect == Dialect::Tlc => true,
             TermKind::ForAll(binders, body) => {
                 let mut scope = t.scope;
-                binders.iter().for_each(|binder| _ = self.pattern(binder, &mut scope));
+                binders
+                    .iter()
+                    .for_each(|binder| _ = self.pattern(binder, &mut scope));
                 self.has_choice(Scoped { term: body, scope }, budget)
             }
             _ => false,
@@ -131,13 +143,22 @@ impl<'s> Compiler<'s> {
         let location = t.term.location;
         match &t.term.kind {
             TermKind::Builtin(operator @ (Builtin::Or | Builtin::And), parts) => {
-                let (parts, is_sum) =
-                    (parts.iter().map(|part| self.counter(t.with(part))).collect::<Vec<_>>(), *operator == Builtin::Or);
+                let (parts, is_sum) = (
+                    parts
+                        .iter()
+                        .map(|part| self.counter(t.with(part)))
+                        .collect::<Vec<_>>(),
+                    *operator == Builtin::Or,
+                );
                 Code::new(move |m| {
                     let mut total = u64::from(!is_sum);
                     for part in &parts {
                         m.work += 1;
-                        total = if is_sum { total + count(m, part)? } else { (total * count(m, part)?).min(MAX_COUNT) };
+                        total = if is_sum {
+                            total + count(m, part)?
+                        } else {
+                            (total * count(m, part)?).min(MAX_COUNT)
+                        };
                         if total == 0 && !is_sum {
                             break;
                         }
@@ -146,8 +167,17 @@ impl<'s> Compiler<'s> {
                 })
             }
             TermKind::Builtin(Builtin::Implies, parts) => {
-                let (condition, then) = (self.value(t.with(&parts[0])), self.counter(t.with(&parts[1])));
-                Code::at(location, move |m| if condition.truth(m)? { then.run(m) } else { number(1) })
+                let (condition, then) = (
+                    self.value(t.with(&parts[0])),
+                    self.counter(t.with(&parts[1])),
+                );
+                Code::at(location, move |m| {
+                    if condition.truth(m)? {
+                        then.run(m)
+                    } else {
+                        number(1)
+                    }
+                })
             }
             TermKind::Builtin(_, parts) => self.conditional(t, parts, &mut Self::counter),
             TermKind::Case(arms, other) => self.case(t, arms, other.as_deref(), &mut Self::counter),
@@ -156,7 +186,11 @@ impl<'s> Compiler<'s> {
                 let (bounds, body) = self.bounds(t, binders, body);
                 let has_own_table = !is_sum && self.summary(body).has_loop && !is_loop(body.term);
                 let counter = self.counter(body);
-                let body = if has_own_table { self.memoized(body, counter) } else { counter };
+                let body = if has_own_table {
+                    self.memoized(body, counter)
+                } else {
+                    counter
+                };
 
                 let code = Code::at(location, move |m| {
                     let mut total = u64::from(!is_sum);

@@ -28,7 +28,11 @@ enum Operands {
 impl Operands {
     /// Evaluates all operands, and runs `work` with the range of the stack that holds them.
     #[inline(always)]
-    fn with<T>(&self, m: &mut Machine, work: impl FnOnce(&mut Machine, [usize; 2]) -> Eval<T>) -> Eval<T> {
+    fn with<T>(
+        &self,
+        m: &mut Machine,
+        work: impl FnOnce(&mut Machine, [usize; 2]) -> Eval<T>,
+    ) -> Eval<T> {
         let start = m.stack.len();
         let push = |m: &mut Machine, code: &Code| {
             let set = code.run(m)?;
@@ -37,7 +41,11 @@ impl Operands {
         match self {
             Self::List(codes) => {
                 codes.iter().try_for_each(|(code, _)| push(m, code))?;
-                for (at, _) in codes.iter().enumerate().filter(|(_, (_, is_listed))| *is_listed) {
+                for (at, _) in codes
+                    .iter()
+                    .enumerate()
+                    .filter(|(_, (_, is_listed))| *is_listed)
+                {
                     m.promote_listed(start, start + at)?;
                 }
             }
@@ -52,7 +60,13 @@ impl Operands {
 
 impl<'s> Compiler<'s> {
     /// Compiles `element \in set`, or `element \notin set` if `expected` is `false`.
-    pub(super) fn membership(&mut self, t: Scoped<'s>, element: Scoped<'s>, set: Scoped<'s>, expected: bool) -> Code {
+    pub(super) fn membership(
+        &mut self,
+        t: Scoped<'s>,
+        element: Scoped<'s>,
+        set: Scoped<'s>,
+        expected: bool,
+    ) -> Code {
         let location = t.term.location;
         let element = self.value(element);
         let mut is_cheap = !self.summary(set).has_loop;
@@ -71,20 +85,32 @@ impl<'s> Compiler<'s> {
             match head.map(|head| (&head.term.kind, head)) {
                 Some((TermKind::Builtin(Builtin::Interval, bounds), head)) => {
                     let bounds = [0, 1].map(|at| own.value(head.with(&bounds[at])));
-                    Code::at(location, move |m| Ok(ValueId::boolean(is_between(m, &element, &bounds)? == expected)))
+                    Code::at(location, move |m| {
+                        Ok(ValueId::boolean(
+                            is_between(m, &element, &bounds)? == expected,
+                        ))
+                    })
                 }
                 Some((TermKind::Builtin(Builtin::Set, members), head))
-                    if members.len() <= MAX_SCANNED_ELEMENTS && own.machine.store.dialect == Dialect::Tlc =>
+                    if members.len() <= MAX_SCANNED_ELEMENTS
+                        && own.machine.store.dialect == Dialect::Tlc =>
                 {
                     let members = own.values(members, head.scope);
-                    Code::at(location, move |m| Ok(ValueId::boolean(is_among(m, &element, &members)? == expected)))
+                    Code::at(location, move |m| {
+                        Ok(ValueId::boolean(
+                            is_among(m, &element, &members)? == expected,
+                        ))
+                    })
                 }
                 _ => {
-                    let set = head.and_then(|head| own.unbuilt_set(head, budget)).unwrap_or_else(|| {
-                        let set = own.value(set);
-                        is_cheap = !matches!(set, Code::Constant(set) if !own.is_simple_set(set));
-                        set
-                    });
+                    let set = head
+                        .and_then(|head| own.unbuilt_set(head, budget))
+                        .unwrap_or_else(|| {
+                            let set = own.value(set);
+                            is_cheap =
+                                !matches!(set, Code::Constant(set) if !own.is_simple_set(set));
+                            set
+                        });
                     Code::at(location, move |m| {
                         let element = element.run(m)?;
                         let set = set.run(m)?;
@@ -109,18 +135,25 @@ impl<'s> Compiler<'s> {
         let (operands, cells) = self.with_cells(|own| {
             let budget = &mut { MAX_UNFOLDED_CELLS };
             let head = own.head_of_set(set, budget)?;
-            own.union_operands(head, budget)
-                .or_else(|| Some(Operands::List(vec![(own.unbuilt_set(head, budget)?, false)])))
+            own.union_operands(head, budget).or_else(|| {
+                Some(Operands::List(vec![(
+                    own.unbuilt_set(head, budget)?,
+                    false,
+                )]))
+            })
         });
         let Some(operands) = operands else {
             let sets = [subset, self.value(set)];
-            return binary(location, sets, |m, subset, set| m.is_subset(subset, set).map(ValueId::boolean));
+            return binary(location, sets, |m, subset, set| {
+                m.is_subset(subset, set).map(ValueId::boolean)
+            });
         };
 
         let code = Code::at(location, move |m| {
             let subset = subset.run(m)?;
-            let has_outsider = operands
-                .with(m, |m, sets| m.any_reclaiming(subset, |m, element| Ok(!m.union_contains(sets, element)?)))?;
+            let has_outsider = operands.with(m, |m, sets| {
+                m.any_reclaiming(subset, |m, element| Ok(!m.union_contains(sets, element)?))
+            })?;
             Ok(ValueId::boolean(!has_outsider))
         });
         self.memoized(t, emptying(cells, code))
@@ -129,7 +162,8 @@ impl<'s> Compiler<'s> {
     /// Unfolds `set` until its form is visible. Returns `None` for a constant, which is better evaluated once.
     fn head_of_set(&mut self, set: Scoped<'s>, budget: &mut u32) -> Option<Scoped<'s>> {
         // The generated Rust can test membership in a constant that it could not build.
-        if self.summary(set).is_constant() && (!self.machine.is_strict || matches!(self.value(set), Code::Constant(_)))
+        if self.summary(set).is_constant()
+            && (!self.machine.is_strict || matches!(self.value(set), Code::Constant(_)))
         {
             return None;
         }
@@ -141,10 +175,14 @@ impl<'s> Compiler<'s> {
     /// Compiles the operands of `set`, or returns `None` if it is not written as a union.
     fn union_operands(&mut self, set: Scoped<'s>, budget: &mut u32) -> Option<Operands> {
         match &set.term.kind {
-            TermKind::Builtin(Builtin::Union, _) => Some(Operands::List(self.chained_operands(set, budget))),
+            TermKind::Builtin(Builtin::Union, _) => {
+                Some(Operands::List(self.chained_operands(set, budget)))
+            }
             TermKind::Builtin(Builtin::BigUnion, sets) if !self.machine.is_strict => {
                 let sets = self.head_within(set.with(&sets[0]), budget);
-                let TermKind::Map(binders, body) = &sets.term.kind else { return None };
+                let TermKind::Map(binders, body) = &sets.term.kind else {
+                    return None;
+                };
                 let (bounds, body) = self.bounds(sets, binders, body);
                 Some(Operands::Family(bounds, self.tested_set(body, budget)))
             }
@@ -155,9 +193,10 @@ impl<'s> Compiler<'s> {
     /// Compiles the operands of a chain `a \cup b \cup …`.
     fn chained_operands(&mut self, set: Scoped<'s>, budget: &mut u32) -> Vec<(Code, bool)> {
         match &set.term.kind {
-            TermKind::Builtin(Builtin::Union, sets) => {
-                sets.iter().flat_map(|operand| self.chained_operands(set.with(operand), budget)).collect()
-            }
+            TermKind::Builtin(Builtin::Union, sets) => sets
+                .iter()
+                .flat_map(|operand| self.chained_operands(set.with(operand), budget))
+                .collect(),
             _ if self.machine.is_strict => vec![(self.value(set), self.has_listed_form(set))],
             _ => vec![(self.tested_set(set, budget), self.has_listed_form(set))],
         }
@@ -166,14 +205,19 @@ impl<'s> Compiler<'s> {
     /// Compiles the value of a set that is only tested for membership.
     fn tested_set(&mut self, set: Scoped<'s>, budget: &mut u32) -> Code {
         self.scoped(|own| {
-            let unbuilt = own.head_of_set(set, budget).and_then(|head| own.unbuilt_set(head, budget));
+            let unbuilt = own
+                .head_of_set(set, budget)
+                .and_then(|head| own.unbuilt_set(head, budget));
             unbuilt.unwrap_or_else(|| own.value(set))
         })
     }
 
     /// Compiles `set` so that its filters stay symbolic where TLC's do. Returns `None` if its form allows no such filter.
     fn unbuilt_set(&mut self, set: Scoped<'s>, budget: &mut u32) -> Option<Code> {
-        let (operation, operands): (fn(&mut Machine, ValueId, ValueId) -> Eval, _) = match &set.term.kind {
+        let (operation, operands): (fn(&mut Machine, ValueId, ValueId) -> Eval, _) = match &set
+            .term
+            .kind
+        {
             TermKind::Filter(binder, body) => {
                 let base = self.tested_set(set.with(&binder.set), budget);
                 let code = self.filter(set, base, binder, body, true);
@@ -199,24 +243,33 @@ impl<'s> Compiler<'s> {
         let location = t.term.location;
         match [0, 1].map(|at| self.has_listed_form(t.with(&operands[at]))) {
             [false, false] => binary(location, codes, Machine::union),
-            listed => binary(location, codes, move |m, one, other| m.union_with_listed(one, other, listed)),
+            listed => binary(location, codes, move |m, one, other| {
+                m.union_with_listed(one, other, listed)
+            }),
         }
     }
 
     /// Returns `true` if the syntax of `set` shows that TLC lists its elements.
     fn has_listed_form(&mut self, set: Scoped<'s>) -> bool {
         let (head, _) = self.in_new_epoch(false, |own| own.with_cells(|own| own.head(set)));
-        matches!(head.term.kind, TermKind::Builtin(Builtin::Set, _) | TermKind::Map(..))
+        matches!(
+            head.term.kind,
+            TermKind::Builtin(Builtin::Set, _) | TermKind::Map(..)
+        )
     }
 
     /// Returns `true` if the syntax of `set` shows that TLC keeps it symbolic, however small it is. TLC evaluates a filter
     /// of such a set, or a function over it, only where it is used.
     pub(super) fn is_symbolic_in_tlc(&mut self, set: Scoped<'s>) -> bool {
-        self.in_new_epoch(false, |own| own.has_symbolic_form(set, &mut { MAX_INSPECTED }))
+        self.in_new_epoch(false, |own| {
+            own.has_symbolic_form(set, &mut { MAX_INSPECTED })
+        })
     }
 
     fn has_symbolic_form(&mut self, set: Scoped<'s>, budget: &mut u32) -> bool {
-        let Some(left) = budget.checked_sub(1) else { return false };
+        let Some(left) = budget.checked_sub(1) else {
+            return false;
+        };
         *budget = left;
 
         let (set, _) = self.with_cells(|own| own.head(set));
@@ -224,7 +277,9 @@ impl<'s> Compiler<'s> {
         match &set.term.kind {
             TermKind::RecordSet(_) => true,
             TermKind::Filter(binder, _) => is_symbolic(&binder.set),
-            TermKind::Builtin(Builtin::PowerSet | Builtin::Product | Builtin::FunctionSet, _) => true,
+            TermKind::Builtin(Builtin::PowerSet | Builtin::Product | Builtin::FunctionSet, _) => {
+                true
+            }
             TermKind::Builtin(Builtin::Union, operands) => operands.iter().any(is_symbolic),
             TermKind::Builtin(Builtin::Intersection, operands) => operands.iter().all(is_symbolic),
             TermKind::Builtin(Builtin::Difference, operands) => is_symbolic(&operands[0]),
@@ -232,7 +287,9 @@ impl<'s> Compiler<'s> {
                 TermKind::Builtin(Builtin::Set, members) => members.iter().any(is_symbolic),
                 TermKind::Map(binders, term) => {
                     let mut scope = set.scope;
-                    binders.iter().for_each(|binder| _ = self.pattern(binder, &mut scope));
+                    binders
+                        .iter()
+                        .for_each(|binder| _ = self.pattern(binder, &mut scope));
                     self.has_symbolic_form(Scoped { term, scope }, budget)
                 }
                 _ => is_symbolic(&operands[0]),

@@ -87,12 +87,18 @@ impl PathFinder {
                 let obligations = compiler.obligations(Scoped::closed(&whole.term)).ok()?;
                 obligations.into_iter().find_map(|own| match own {
                     Obligation::Steps { action, .. } => Some(action),
-                    Obligation::Initially(_) | Obligation::Invariant(_) | Obligation::Temporal(_) => None,
+                    Obligation::Initially(_)
+                    | Obligation::Invariant(_)
+                    | Obligation::Temporal(_) => None,
                 })?
             }
         };
         let relation = compiler.in_new_epoch(false, |own| own.test(next, Place::Outermost));
-        Some(Self { machine: compiler.machine, variables: spec.variables.clone(), relation })
+        Some(Self {
+            machine: compiler.machine,
+            variables: spec.variables.clone(),
+            relation,
+        })
     }
 
     /// Returns the names of the variables, in the order in which [`path`](Self::path) takes their values.
@@ -116,16 +122,36 @@ impl PathFinder {
             }
         }
         state.complete();
-        let (mut trail, mut path) = (Trail { action, marks: Vec::new() }, Path::default());
-        self.machine.enter_bounded(STEP_BUDGET, |m| (self.relation)(m, &mut trail)).ok().filter(|holds| *holds)?;
+        let (mut trail, mut path) = (
+            Trail {
+                action,
+                marks: Vec::new(),
+            },
+            Path::default(),
+        );
+        self.machine
+            .enter_bounded(STEP_BUDGET, |m| (self.relation)(m, &mut trail))
+            .ok()
+            .filter(|holds| *holds)?;
         for mark in trail.marks {
             match mark {
                 Mark::Decision(location, decision) => path.decisions.push((location, decision)),
                 Mark::Witness(element, binding) => {
-                    let force = |m: &mut Machine| m.resolve(element).and_then(|element| m.force(element));
-                    let forced = self.machine.enter_bounded(STEP_BUDGET, force).ok().filter(|own| !own.is_lazy());
-                    let Some(value) = forced.map(|element| self.machine.store.to_displayed(element)) else { continue };
-                    path.decisions.extend(binding.map(|(set, name)| (set, Decision::Binding(name, value.clone()))));
+                    let force =
+                        |m: &mut Machine| m.resolve(element).and_then(|element| m.force(element));
+                    let forced = self
+                        .machine
+                        .enter_bounded(STEP_BUDGET, force)
+                        .ok()
+                        .filter(|own| !own.is_lazy());
+                    let Some(value) =
+                        forced.map(|element| self.machine.store.to_displayed(element))
+                    else {
+                        continue;
+                    };
+                    path.decisions.extend(
+                        binding.map(|(set, name)| (set, Decision::Binding(name, value.clone()))),
+                    );
                     path.witnesses.push(value);
                 }
             }
@@ -136,7 +162,12 @@ impl PathFinder {
 
 /// Runs one alternative of a choice after adding `marks`, and removes all of its marks unless it is true. An
 /// alternative that the step has not taken may have no value on it, which counts as false.
-fn attempt(m: &mut Machine, trail: &mut Trail<'_>, marks: impl IntoIterator<Item = Mark>, test: &Test) -> Eval<bool> {
+fn attempt(
+    m: &mut Machine,
+    trail: &mut Trail<'_>,
+    marks: impl IntoIterator<Item = Mark>,
+    test: &Test,
+) -> Eval<bool> {
     let length = trail.marks.len();
     trail.marks.extend(marks);
     let holds = m.catch(|m| test(m, trail))?.unwrap_or(false);
@@ -151,16 +182,31 @@ impl<'s> Compiler<'s> {
         let is_atom = self.count_term(t).is_err()
             || self.level(t) == Level::Constant
             || self.machine.run.is_in_library(t.term.location);
-        let inner = if place == Place::Outermost { Place::Action } else { place };
+        let inner = if place == Place::Outermost {
+            Place::Action
+        } else {
+            place
+        };
         match &t.term.kind {
             _ if is_atom => self.atom(t),
-            TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => self.referenced_test(t, place),
+            TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => {
+                self.referenced_test(t, place)
+            }
             TermKind::Builtin(Builtin::And, parts) => {
-                let parts: Vec<_> = parts.iter().map(|part| self.test(t.with(part), inner)).collect();
-                Box::new(move |m, trail| parts.iter().try_fold(true, |all, part| Ok(all && part(m, trail)?)))
+                let parts: Vec<_> = parts
+                    .iter()
+                    .map(|part| self.test(t.with(part), inner))
+                    .collect();
+                Box::new(move |m, trail| {
+                    parts
+                        .iter()
+                        .try_fold(true, |all, part| Ok(all && part(m, trail)?))
+                })
             }
             TermKind::Builtin(Builtin::Or, parts) => self.disjunction_test(t, parts, place),
-            TermKind::Builtin(Builtin::If, _) | TermKind::Case(..) => self.case_test(t, inner, Self::test),
+            TermKind::Builtin(Builtin::If, _) | TermKind::Case(..) => {
+                self.case_test(t, inner, Self::test)
+            }
             TermKind::Builtin(Builtin::Equal, sides) if place != Place::Guard => {
                 let (whole, value) = (self.value(t), self.chosen_value(t.with(&sides[1]), inner));
                 Box::new(move |m, trail| Ok(whole.truth(m)? && value(m, trail)?))
@@ -174,7 +220,11 @@ impl<'s> Compiler<'s> {
             TermKind::Builtin(Builtin::In, sides) if self.level(t) == Level::State => {
                 let (whole, element) = (self.value(t), self.value(t.with(&sides[0])));
                 Box::new(move |m, trail| {
-                    trail.marks.extend(m.catch(|m| element.run(m))?.ok().map(|own| Mark::Witness(own, None)));
+                    trail.marks.extend(
+                        m.catch(|m| element.run(m))?
+                            .ok()
+                            .map(|own| Mark::Witness(own, None)),
+                    );
                     whole.truth(m)
                 })
             }
@@ -189,8 +239,14 @@ impl<'s> Compiler<'s> {
 
     /// Compiles a local name, a call or a `LET`. A call that names an action is false for the steps of other actions.
     fn referenced_test(&mut self, t: Scoped<'s>, place: Place) -> Test {
-        let name = self.callee(t).and_then(|(callee, _)| Some(callee.definition?.name.clone()));
-        let place = if name.is_some() && self.level(t) < Level::Action { Place::Guard } else { place };
+        let name = self
+            .callee(t)
+            .and_then(|(callee, _)| Some(callee.definition?.name.clone()));
+        let place = if name.is_some() && self.level(t) < Level::Action {
+            Place::Guard
+        } else {
+            place
+        };
         let named_count = self.named_count;
         let (body, cells) = self.with_cells(|own| match own.unfold(t, Level::Temporal) {
             Some(body) => own.test(body, place),
@@ -217,7 +273,12 @@ impl<'s> Compiler<'s> {
         }
         Box::new(move |m, trail| {
             for (at, (location, test)) in tests.iter().enumerate() {
-                if attempt(m, trail, location.map(|arm| Mark::Decision(arm, Decision::Disjunct(at, count))), test)? {
+                if attempt(
+                    m,
+                    trail,
+                    location.map(|arm| Mark::Decision(arm, Decision::Disjunct(at, count))),
+                    test,
+                )? {
                     return Ok(true);
                 }
             }
@@ -228,31 +289,52 @@ impl<'s> Compiler<'s> {
     /// Compiles code that only records the decisions of a value, as in `x' = IF c THEN a ELSE b`.
     fn chosen_value(&mut self, t: Scoped<'s>, place: Place) -> Test {
         match t.term.kind {
-            TermKind::Builtin(Builtin::If, _) | TermKind::Case(..) => self.case_test(t, place, Self::chosen_value),
+            TermKind::Builtin(Builtin::If, _) | TermKind::Case(..) => {
+                self.case_test(t, place, Self::chosen_value)
+            }
             _ => Box::new(|_, _| Ok(true)),
         }
     }
 
     /// Compiles an `IF` or a `CASE`, whose results `arm` compiles.
-    fn case_test(&mut self, t: Scoped<'s>, place: Place, arm: fn(&mut Self, Scoped<'s>, Place) -> Test) -> Test {
+    fn case_test(
+        &mut self,
+        t: Scoped<'s>,
+        place: Place,
+        arm: fn(&mut Self, Scoped<'s>, Place) -> Test,
+    ) -> Test {
         let (arms, other): (Vec<_>, _) = match &t.term.kind {
             TermKind::Builtin(Builtin::If, parts) => (vec![(&parts[0], &parts[1])], parts.get(2)),
-            TermKind::Case(arms, other) => (arms.iter().map(|(guard, own)| (guard, own)).collect(), other.as_deref()),
+            TermKind::Case(arms, other) => (
+                arms.iter().map(|(guard, own)| (guard, own)).collect(),
+                other.as_deref(),
+            ),
             _ => return self.atom(t),
         };
         let mut compiled = Vec::new();
         for &(guard, result) in &arms {
             let decision = (result.location, Decision::Condition(guard.location, true));
-            compiled.push((self.value(t.with(guard)), decision, arm(self, t.with(result), place)));
+            compiled.push((
+                self.value(t.with(guard)),
+                decision,
+                arm(self, t.with(result), place),
+            ));
         }
         if let Some((other, (last, _))) = other.zip(arms.last()) {
             let decision = (other.location, Decision::Condition(last.location, false));
-            compiled.push((Code::Constant(ValueId::TRUE), decision, arm(self, t.with(other), place)));
+            compiled.push((
+                Code::Constant(ValueId::TRUE),
+                decision,
+                arm(self, t.with(other), place),
+            ));
         }
         Box::new(move |m, trail| {
             for (guard, (location, decision), test) in &compiled {
                 if guard.truth(m)? {
-                    trail.marks.extend((place != Place::Guard).then(|| Mark::Decision(*location, decision.clone())));
+                    trail.marks.extend(
+                        (place != Place::Guard)
+                            .then(|| Mark::Decision(*location, decision.clone())),
+                    );
                     return test(m, trail);
                 }
             }
@@ -260,21 +342,37 @@ impl<'s> Compiler<'s> {
         })
     }
 
-    fn existential_test(&mut self, t: Scoped<'s>, binders: &'s [Binder], body: &'s Term, place: Place) -> Test {
+    fn existential_test(
+        &mut self,
+        t: Scoped<'s>,
+        binders: &'s [Binder],
+        body: &'s Term,
+        place: Place,
+    ) -> Test {
         let ((bounds, body), named_count) = (self.bounds(t, binders, body), self.named_count);
         let test = self.test(body, place);
         // A named action already shows its arguments.
         let is_decision = place != Place::Guard && self.named_count == named_count;
         let mut names = Vec::new();
-        for (binder, id) in binders.iter().flat_map(|binder| binder.names.iter().map(move |id| (binder, id))) {
-            if let Binding::Local(local, _) = self.scopes.binding(self.scopes.find(*id, body.scope)) {
+        for (binder, id) in binders
+            .iter()
+            .flat_map(|binder| binder.names.iter().map(move |id| (binder, id)))
+        {
+            if let Binding::Local(local, _) = self.scopes.binding(self.scopes.find(*id, body.scope))
+            {
                 let name = self.spec.local_names.get(id).filter(|_| is_decision);
-                names.push((*local as usize, name.map(|name| (binder.set.location, name.clone()))));
+                names.push((
+                    *local as usize,
+                    name.map(|name| (binder.set.location, name.clone())),
+                ));
             }
         }
         Box::new(move |m, trail| {
             bounds.any(m, |m| {
-                let marks: Vec<_> = names.iter().map(|(at, name)| Mark::Witness(m.locals[*at], name.clone())).collect();
+                let marks: Vec<_> = names
+                    .iter()
+                    .map(|(at, name)| Mark::Witness(m.locals[*at], name.clone()))
+                    .collect();
                 attempt(m, trail, marks, &test)
             })
         })

@@ -20,10 +20,12 @@ pub(super) type Alternatives<'s> = Vec<(Flag, &'s Term)>;
 fn is_dead_end(term: &Term, is_assert: &dyn Fn(&Term) -> bool) -> bool {
     match &term.kind {
         TermKind::Literal(value) => *value == Value::Bool(false),
-        TermKind::Builtin(Builtin::And, parts) => parts.iter().any(|part| is_dead_end(part, is_assert)),
-        TermKind::Builtin(_, operands) | TermKind::Call(_, operands) if is_assert(term) => {
-            operands.first().is_some_and(|condition| is_dead_end(condition, is_assert))
+        TermKind::Builtin(Builtin::And, parts) => {
+            parts.iter().any(|part| is_dead_end(part, is_assert))
         }
+        TermKind::Builtin(_, operands) | TermKind::Call(_, operands) if is_assert(term) => operands
+            .first()
+            .is_some_and(|condition| is_dead_end(condition, is_assert)),
         _ => false,
     }
 }
@@ -92,15 +94,25 @@ impl<'s> Compiler<'s> {
                 TermKind::Call(id, _) => vec![&spec.definitions[id.0 as usize].body],
                 TermKind::Local(id, _) => locals.get(id).copied().into_iter().collect(),
                 TermKind::Let(definitions, body) => {
-                    locals.extend(definitions.iter().map(|(id, definition)| (*id, &definition.body)));
+                    locals.extend(
+                        definitions
+                            .iter()
+                            .map(|(id, definition)| (*id, &definition.body)),
+                    );
                     vec![&**body]
                 }
                 TermKind::ForAll(_, body) => vec![&**body],
-                TermKind::Case(arms, other) => arms.iter().map(|(_, result)| result).chain(other.as_deref()).collect(),
+                TermKind::Case(arms, other) => arms
+                    .iter()
+                    .map(|(_, result)| result)
+                    .chain(other.as_deref())
+                    .collect(),
                 TermKind::Builtin(Builtin::And, parts) => parts.iter().collect(),
                 TermKind::Builtin(Builtin::If, parts) => parts[1..].iter().collect(),
                 // `P => FALSE` is a way to say that `P` is never true.
-                TermKind::Builtin(Builtin::Implies, sides) if !is_dead_end(&sides[1], &|_| false) => {
+                TermKind::Builtin(Builtin::Implies, sides)
+                    if !is_dead_end(&sides[1], &|_| false) =>
+                {
                     let (kind, location) = (ProbeKind::Antecedent, sides[0].location);
                     self.probes.report(kind, location, name, context);
                     context = Some(Arc::new([self.probes.add(kind, location)]));
@@ -144,16 +156,24 @@ impl<'s> Compiler<'s> {
         otherwise: Option<&Term>,
         is_reached: bool,
     ) -> Arc<[Flag]> {
-        let (spec, flags): (_, Arc<[Flag]>) = (self.spec, all.iter().map(|(flag, _)| flag.clone()).collect());
+        let (spec, flags): (_, Arc<[Flag]>) = (
+            self.spec,
+            all.iter().map(|(flag, _)| flag.clone()).collect(),
+        );
         let is_assert = |term: &Term| match term.kind {
             TermKind::Call(id, _) => spec.definitions[id.0 as usize].name.ends_with("Assert"),
             _ => matches!(term.kind, TermKind::Builtin(Builtin::Assert, _)),
         };
         for (_, term) in all {
-            let is_filler = otherwise.is_some_and(|otherwise| std::ptr::eq(otherwise, term)) && is_empty(term);
-            if !is_filler && !is_dead_end(term, &is_assert) && !self.machine.run.is_in_library(term.location) {
+            let is_filler =
+                otherwise.is_some_and(|otherwise| std::ptr::eq(otherwise, term)) && is_empty(term);
+            if !is_filler
+                && !is_dead_end(term, &is_assert)
+                && !self.machine.run.is_in_library(term.location)
+            {
                 let context = (!is_reached).then(|| flags.clone());
-                self.probes.report(ProbeKind::Branch, term.location, &self.action_name, context);
+                self.probes
+                    .report(ProbeKind::Branch, term.location, &self.action_name, context);
             }
         }
         flags

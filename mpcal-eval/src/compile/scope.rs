@@ -27,7 +27,10 @@ pub(crate) struct Scoped<'s> {
 impl<'s> Scoped<'s> {
     /// Returns a term that has no free names.
     pub(crate) fn closed(term: &'s Term) -> Self {
-        Self { term, scope: Scope::default() }
+        Self {
+            term,
+            scope: Scope::default(),
+        }
     }
 
     pub(crate) fn location(self) -> Location {
@@ -35,7 +38,10 @@ impl<'s> Scoped<'s> {
     }
 
     pub(super) fn with(self, term: &'s Term) -> Self {
-        Self { term, scope: self.scope }
+        Self {
+            term,
+            scope: self.scope,
+        }
     }
 }
 
@@ -97,7 +103,10 @@ pub(super) struct Scopes<'s> {
 impl<'s> Scopes<'s> {
     pub(super) fn find(&self, id: LocalId, mut scope: Scope) -> usize {
         loop {
-            let at = scope.0.checked_sub(1).expect("the front end binds every name");
+            let at = scope
+                .0
+                .checked_sub(1)
+                .expect("the front end binds every name");
             let (name, binding, parent) = self.entries[at as usize];
             if name == id {
                 return binding;
@@ -126,14 +135,22 @@ impl<'s> Compiler<'s> {
     /// Binds `id` to a new run-time local, and returns the local's index with the new scope.
     pub(super) fn bind_local(&mut self, id: LocalId, scope: Scope) -> (u32, Scope) {
         let local = self.new_local();
-        (local, self.scopes.bind(id, Binding::Local(local, None), scope))
+        (
+            local,
+            self.scopes.bind(id, Binding::Local(local, None), scope),
+        )
     }
 
     /// Runs `compile` in a new epoch, below one more prime if `is_primed` is `true`.
-    pub(super) fn in_new_epoch<T>(&mut self, is_primed: bool, compile: impl FnOnce(&mut Self) -> T) -> T {
+    pub(super) fn in_new_epoch<T>(
+        &mut self,
+        is_primed: bool,
+        compile: impl FnOnce(&mut Self) -> T,
+    ) -> T {
         let outer = (self.scopes.epoch, self.scopes.prime_depth);
         self.scopes.epoch_count += 1;
-        (self.scopes.epoch, self.scopes.prime_depth) = (self.scopes.epoch_count, outer.1 + u32::from(is_primed));
+        (self.scopes.epoch, self.scopes.prime_depth) =
+            (self.scopes.epoch_count, outer.1 + u32::from(is_primed));
         let result = compile(self);
         (self.scopes.epoch, self.scopes.prime_depth) = outer;
         result
@@ -141,9 +158,9 @@ impl<'s> Compiler<'s> {
 
     pub(super) fn summary(&mut self, t: Scoped<'s>) -> Summary {
         let own = self.analysis.term(self.spec, t.term);
-        own.free
-            .iter()
-            .fold(own.summary, |all, id| all.join(self.binding_facts(self.scopes.find(*id, t.scope)).summary))
+        own.free.iter().fold(own.summary, |all, id| {
+            all.join(self.binding_facts(self.scopes.find(*id, t.scope)).summary)
+        })
     }
 
     pub(super) fn facts(&mut self, t: Scoped<'s>) -> Facts {
@@ -153,7 +170,10 @@ impl<'s> Compiler<'s> {
     /// Returns the facts about a term, ignoring the free names in `parameters`.
     fn facts_without(&mut self, t: Scoped<'s>, parameters: &[LocalId]) -> Facts {
         let own = self.analysis.term(self.spec, t.term);
-        let mut facts = Facts { summary: own.summary, ..Facts::default() };
+        let mut facts = Facts {
+            summary: own.summary,
+            ..Facts::default()
+        };
         for id in own.free.iter().filter(|id| !parameters.contains(id)) {
             facts.add(&self.binding_facts(self.scopes.find(*id, t.scope)));
         }
@@ -166,7 +186,10 @@ impl<'s> Compiler<'s> {
         }
         let facts = Rc::new(match self.scopes.binding(index).clone() {
             Binding::Local(local, _) => Facts {
-                summary: Summary { has_locals: true, ..Summary::default() },
+                summary: Summary {
+                    has_locals: true,
+                    ..Summary::default()
+                },
                 locals: vec![local],
                 cells: Vec::new(),
             },
@@ -183,9 +206,13 @@ impl<'s> Compiler<'s> {
 
     /// Returns the auxiliary variable that `t` stands for if `t` is a primed, substituted variable inside `ENABLED`.
     pub(super) fn auxiliary_variable(&self, t: Scoped<'s>) -> Option<usize> {
-        let (TermKind::Call(id, _), (quantified, depth)) = (&t.term.kind, &self.scopes.quantified) else { return None };
+        let (TermKind::Call(id, _), (quantified, depth)) = (&t.term.kind, &self.scopes.quantified)
+        else {
+            return None;
+        };
         let at = self.analysis.substitutions.binary_search(id).ok()?;
-        (self.scopes.prime_depth > *depth && quantified.contains(id)).then_some(self.spec.variables.len() + at)
+        (self.scopes.prime_depth > *depth && quantified.contains(id))
+            .then_some(self.spec.variables.len() + at)
     }
 
     /// Returns the operator that `t` calls with its arguments, or `None` if `t` is not a call.
@@ -193,12 +220,21 @@ impl<'s> Compiler<'s> {
         match &t.term.kind {
             TermKind::Call(id, arguments) if self.auxiliary_variable(t).is_none() => {
                 let definition = &self.spec.definitions[id.0 as usize];
-                Some((callee_of(definition, Scope::default(), self.analysis.is_recursive(*id)), arguments))
+                Some((
+                    callee_of(
+                        definition,
+                        Scope::default(),
+                        self.analysis.is_recursive(*id),
+                    ),
+                    arguments,
+                ))
             }
-            TermKind::Local(id, arguments) => match self.scopes.binding(self.scopes.find(*id, t.scope)) {
-                Binding::Operator(callee) => Some((callee.clone(), arguments)),
-                Binding::Local(..) | Binding::Value(_) | Binding::Thunk(_) => None,
-            },
+            TermKind::Local(id, arguments) => {
+                match self.scopes.binding(self.scopes.find(*id, t.scope)) {
+                    Binding::Operator(callee) => Some((callee.clone(), arguments)),
+                    Binding::Local(..) | Binding::Value(_) | Binding::Thunk(_) => None,
+                }
+            }
             _ => None,
         }
     }
@@ -209,17 +245,26 @@ impl<'s> Compiler<'s> {
             TermKind::Lambda(names, body) => (&names[..], &**body),
             _ => (&[][..], argument.term),
         };
-        let TermKind::Local(id, operands) = &body.kind else { return None };
+        let TermKind::Local(id, operands) = &body.kind else {
+            return None;
+        };
         let is_name = |(term, name): (&Term, &LocalId)| matches!(&term.kind, TermKind::Local(id, _) if id == name);
-        let is_passed = operands.len() == names.len() && operands.iter().zip(names).all(is_name) && !names.contains(id);
+        let is_passed = operands.len() == names.len()
+            && operands.iter().zip(names).all(is_name)
+            && !names.contains(id);
         is_passed.then(|| self.scopes.find(*id, argument.scope))
     }
 
     /// Returns a value that is equal for two operator arguments only if they are the same operator.
     pub(super) fn operator_identity(&mut self, mut argument: Scoped<'s>) -> Vec<usize> {
         let mut parameters: Rc<[LocalId]> = Rc::new([]);
-        match self.passed_binding(argument).map(|index| self.scopes.binding(index)) {
-            Some(Binding::Operator(callee)) => (argument, parameters) = (callee.body, callee.parameters.clone()),
+        match self
+            .passed_binding(argument)
+            .map(|index| self.scopes.binding(index))
+        {
+            Some(Binding::Operator(callee)) => {
+                (argument, parameters) = (callee.body, callee.parameters.clone())
+            }
             _ => {
                 if let TermKind::Lambda(names, body) = &argument.term.kind {
                     (argument, parameters) = (argument.with(body), names[..].into());
@@ -228,22 +273,41 @@ impl<'s> Compiler<'s> {
         }
         let facts = self.analysis.term(self.spec, argument.term);
         let free = facts.free.iter().filter(|id| !parameters.contains(id));
-        [address(argument.term)].into_iter().chain(free.map(|id| self.scopes.find(*id, argument.scope))).collect()
+        [address(argument.term)]
+            .into_iter()
+            .chain(free.map(|id| self.scopes.find(*id, argument.scope)))
+            .collect()
     }
 
     /// Binds the parameter `id` to an unevaluated argument. Only an argument below the level `uncached` gets a cell.
-    pub(super) fn bind_by_name(&mut self, id: LocalId, argument: Scoped<'s>, scope: Scope, uncached: Level) -> Scope {
+    pub(super) fn bind_by_name(
+        &mut self,
+        id: LocalId,
+        argument: Scoped<'s>,
+        scope: Scope,
+        uncached: Level,
+    ) -> Scope {
         match (self.passed_binding(argument), &argument.term.kind) {
             (Some(index), TermKind::Lambda(..)) => self.scopes.alias(id, index, scope),
             (None, TermKind::Lambda(names, body)) => {
                 let (parameters, body) = (names[..].into(), argument.with(body));
                 self.scopes.bind(
                     id,
-                    Binding::Operator(Callee { definition: None, parameters, body, is_recursive: false }),
+                    Binding::Operator(Callee {
+                        definition: None,
+                        parameters,
+                        body,
+                        is_recursive: false,
+                    }),
                     scope,
                 )
             }
-            (Some(index), _) if !matches!(self.scopes.binding(index), Binding::Thunk(Thunk { cell: None, .. })) => {
+            (Some(index), _)
+                if !matches!(
+                    self.scopes.binding(index),
+                    Binding::Thunk(Thunk { cell: None, .. })
+                ) =>
+            {
                 self.scopes.alias(id, index, scope)
             }
             _ => {
@@ -259,26 +323,44 @@ impl<'s> Compiler<'s> {
         let is_trivial = matches!(body.term.kind, TermKind::Literal(_) | TermKind::Variable(_));
         let is_cached = self.analysis.is_reused(id)
             && !is_trivial
-            && (uncached == Level::Temporal || uncached > Level::Constant && self.level(body) < uncached);
+            && (uncached == Level::Temporal
+                || uncached > Level::Constant && self.level(body) < uncached);
         let cell = is_cached.then(|| self.new_cell());
         self.scopes.open.extend(cell.map(|_| index));
-        self.scopes.bindings[index].0 = Binding::Thunk(Thunk { body, epoch: self.scopes.epoch, cell, code: None });
+        self.scopes.bindings[index].0 = Binding::Thunk(Thunk {
+            body,
+            epoch: self.scopes.epoch,
+            cell,
+            code: None,
+        });
     }
 
-    fn bind_definitions(&mut self, definitions: &'s [(LocalId, Definition)], outer: Scope, uncached: Level) -> Scope {
+    fn bind_definitions(
+        &mut self,
+        definitions: &'s [(LocalId, Definition)],
+        outer: Scope,
+        uncached: Level,
+    ) -> Scope {
         let first = self.scopes.bindings.len();
-        let scope = definitions
+        let scope = definitions.iter().fold(outer, |scope, (id, _)| {
+            self.scopes.bind(*id, Binding::Value(ValueId::NONE), scope)
+        });
+        let facts: Vec<_> = definitions
             .iter()
-            .fold(outer, |scope, (id, _)| self.scopes.bind(*id, Binding::Value(ValueId::NONE), scope));
-        let facts: Vec<_> = definitions.iter().map(|(_, d)| self.analysis.term(self.spec, &d.body)).collect();
+            .map(|(_, d)| self.analysis.term(self.spec, &d.body))
+            .collect();
         let uses = |at: usize| {
             let free = &facts[at].free;
-            (0..definitions.len()).filter(move |used| free.binary_search(&definitions[*used].0).is_ok())
+            (0..definitions.len())
+                .filter(move |used| free.binary_search(&definitions[*used].0).is_ok())
         };
         // Only a `RECURSIVE` operator or a function refers to itself or to a later definition.
         let is_cyclic = (0..definitions.len()).any(|at| uses(at).any(|used| used >= at));
         let reachable = |from: usize| {
-            let (mut seen, mut stack) = (vec![false; definitions.len()], uses(from).collect::<Vec<_>>());
+            let (mut seen, mut stack) = (
+                vec![false; definitions.len()],
+                uses(from).collect::<Vec<_>>(),
+            );
             while let Some(at) = stack.pop().filter(|_| is_cyclic) {
                 if !std::mem::replace(&mut seen[at], true) {
                     stack.extend(uses(at));
@@ -289,13 +371,39 @@ impl<'s> Compiler<'s> {
         let reached: Vec<_> = (0..definitions.len()).map(reachable).collect();
         let is_thunk = |at: usize| definitions[at].1.parameters.is_empty() && !reached[at][at];
         // The facts about a recursive definition cannot be found by following names, so they are collected here.
-        for (at, (_, definition)) in definitions.iter().enumerate().filter(|(at, _)| !is_thunk(*at)) {
-            self.scopes.bindings[first + at].0 = Binding::Operator(callee_of(definition, scope, reached[at][at]));
+        for (at, (_, definition)) in definitions
+            .iter()
+            .enumerate()
+            .filter(|(at, _)| !is_thunk(*at))
+        {
+            self.scopes.bindings[first + at].0 =
+                Binding::Operator(callee_of(definition, scope, reached[at][at]));
             if reached[at][at] {
-                let mut all = Facts { summary: Summary { has_loop: true, ..Summary::default() }, ..Facts::default() };
-                for (_, used) in definitions.iter().zip(&reached[at]).filter(|(_, is)| **is).map(|(used, _)| used) {
-                    let hidden = used.parameters.iter().map(|p| p.id).chain(definitions.iter().map(|(id, _)| *id));
-                    all.add(&self.facts_without(Scoped { term: &used.body, scope }, &hidden.collect::<Vec<_>>()));
+                let mut all = Facts {
+                    summary: Summary {
+                        has_loop: true,
+                        ..Summary::default()
+                    },
+                    ..Facts::default()
+                };
+                for (_, used) in definitions
+                    .iter()
+                    .zip(&reached[at])
+                    .filter(|(_, is)| **is)
+                    .map(|(used, _)| used)
+                {
+                    let hidden = used
+                        .parameters
+                        .iter()
+                        .map(|p| p.id)
+                        .chain(definitions.iter().map(|(id, _)| *id));
+                    all.add(&self.facts_without(
+                        Scoped {
+                            term: &used.body,
+                            scope,
+                        },
+                        &hidden.collect::<Vec<_>>(),
+                    ));
                 }
                 self.scopes.bindings[first + at].1 = Some(Rc::new(all));
             }
@@ -303,16 +411,46 @@ impl<'s> Compiler<'s> {
         let cells = self.machine.cells.len() as u32;
         if is_cyclic {
             // A thunk may refer to a later one, so each must exist before the level of any is computed.
-            for (at, (id, definition)) in definitions.iter().enumerate().filter(|(at, _)| is_thunk(*at)) {
-                self.make_thunk(first + at, *id, Scoped { term: &definition.body, scope }, Level::Constant);
+            for (at, (id, definition)) in definitions
+                .iter()
+                .enumerate()
+                .filter(|(at, _)| is_thunk(*at))
+            {
+                self.make_thunk(
+                    first + at,
+                    *id,
+                    Scoped {
+                        term: &definition.body,
+                        scope,
+                    },
+                    Level::Constant,
+                );
             }
         }
-        for (at, (id, definition)) in definitions.iter().enumerate().filter(|(at, _)| is_thunk(*at)) {
-            self.make_thunk(first + at, *id, Scoped { term: &definition.body, scope }, uncached);
+        for (at, (id, definition)) in definitions
+            .iter()
+            .enumerate()
+            .filter(|(at, _)| is_thunk(*at))
+        {
+            self.make_thunk(
+                first + at,
+                *id,
+                Scoped {
+                    term: &definition.body,
+                    scope,
+                },
+                uncached,
+            );
         }
         if is_cyclic {
-            let cells = Facts { cells: (cells..self.machine.cells.len() as u32).collect(), ..Facts::default() };
-            for facts in self.scopes.bindings[first..][..definitions.len()].iter_mut().filter_map(|(_, f)| f.as_mut()) {
+            let cells = Facts {
+                cells: (cells..self.machine.cells.len() as u32).collect(),
+                ..Facts::default()
+            };
+            for facts in self.scopes.bindings[first..][..definitions.len()]
+                .iter_mut()
+                .filter_map(|(_, f)| f.as_mut())
+            {
                 Rc::make_mut(facts).add(&cells);
             }
         }
@@ -327,9 +465,17 @@ impl<'s> Compiler<'s> {
         arguments: &'s [Term],
         uncached: Level,
     ) -> Scoped<'s> {
-        let bind =
-            |scope, (id, argument): (&LocalId, &'s Term)| self.bind_by_name(*id, call.with(argument), scope, uncached);
-        Scoped { term: callee.body.term, scope: callee.parameters.iter().zip(arguments).fold(callee.body.scope, bind) }
+        let bind = |scope, (id, argument): (&LocalId, &'s Term)| {
+            self.bind_by_name(*id, call.with(argument), scope, uncached)
+        };
+        Scoped {
+            term: callee.body.term,
+            scope: callee
+                .parameters
+                .iter()
+                .zip(arguments)
+                .fold(callee.body.scope, bind),
+        }
     }
 
     /// Replaces a `LET`, a thunk or a call of a non-recursive operator by its body. Returns `None` for any other term.
@@ -341,9 +487,10 @@ impl<'s> Compiler<'s> {
             return (!callee.is_recursive).then(|| self.inline(&callee, t, arguments, uncached));
         }
         match &t.term.kind {
-            TermKind::Let(definitions, term) => {
-                Some(Scoped { term, scope: self.bind_definitions(definitions, t.scope, uncached) })
-            }
+            TermKind::Let(definitions, term) => Some(Scoped {
+                term,
+                scope: self.bind_definitions(definitions, t.scope, uncached),
+            }),
             TermKind::Local(id, _) => match self.scopes.binding(self.scopes.find(*id, t.scope)) {
                 Binding::Thunk(thunk) => Some(thunk.body),
                 Binding::Local(..) | Binding::Value(_) | Binding::Operator(_) => None,
@@ -354,7 +501,9 @@ impl<'s> Compiler<'s> {
 
     /// Returns the body of the thunk that `t` names, unless `t` is another term or the thunk has a cell.
     pub(super) fn uncached_body(&self, t: Scoped<'s>) -> Option<Scoped<'s>> {
-        let Binding::Thunk(thunk) = self.scopes.binding(self.passed_binding(t)?) else { return None };
+        let Binding::Thunk(thunk) = self.scopes.binding(self.passed_binding(t)?) else {
+            return None;
+        };
         thunk.cell.is_none().then_some(thunk.body)
     }
 
@@ -372,15 +521,22 @@ impl<'s> Compiler<'s> {
                 _ => None,
             };
             if matches!(binding, Some(Binding::Thunk(Thunk { cell: Some(_), .. }))) {
-                let Some(left) = budget.checked_sub(1) else { return t };
+                let Some(left) = budget.checked_sub(1) else {
+                    return t;
+                };
                 *budget = left;
             }
             let is_shared = match &t.term.kind {
-                TermKind::Call(id, arguments) => arguments.is_empty() && self.analysis.definition(*id).is_impure,
+                TermKind::Call(id, arguments) => {
+                    arguments.is_empty() && self.analysis.definition(*id).is_impure
+                }
                 TermKind::Local(_, arguments) => arguments.is_empty() && self.summary(t).is_impure,
                 _ => false,
             };
-            match (!is_shared).then(|| self.unfold(t, Level::Temporal)).flatten() {
+            match (!is_shared)
+                .then(|| self.unfold(t, Level::Temporal))
+                .flatten()
+            {
                 Some(inner) => t = inner,
                 None => return t,
             }
@@ -394,7 +550,11 @@ impl<'s> Compiler<'s> {
         let result = compile(self);
         let Scopes { open, bindings, .. } = &mut self.scopes;
         let used = |index: usize| match &bindings[index].0 {
-            Binding::Thunk(Thunk { cell, code: Some(code), .. }) if matches!(**code, Code::Function(_)) => *cell,
+            Binding::Thunk(Thunk {
+                cell,
+                code: Some(code),
+                ..
+            }) if matches!(**code, Code::Function(_)) => *cell,
             _ => None,
         };
         (result, open.drain(depth..).filter_map(used).collect())
@@ -408,11 +568,21 @@ impl<'s> Compiler<'s> {
 
     /// Compiles a use of the thunk with this index.
     pub(super) fn thunk(&mut self, index: usize, thunk: Thunk<'s>) -> Code {
-        let Some(cell) = thunk.cell.filter(|_| thunk.epoch == self.scopes.epoch).map(|cell| cell as usize) else {
+        let Some(cell) = thunk
+            .cell
+            .filter(|_| thunk.epoch == self.scopes.epoch)
+            .map(|cell| cell as usize)
+        else {
             return self.value(thunk.body);
         };
-        let code = thunk.code.clone().unwrap_or_else(|| Arc::new(self.value(thunk.body)));
-        self.scopes.bindings[index].0 = Binding::Thunk(Thunk { code: Some(code.clone()), ..thunk });
+        let code = thunk
+            .code
+            .clone()
+            .unwrap_or_else(|| Arc::new(self.value(thunk.body)));
+        self.scopes.bindings[index].0 = Binding::Thunk(Thunk {
+            code: Some(code.clone()),
+            ..thunk
+        });
         if !matches!(*code, Code::Function(_)) {
             return share(&code);
         }
@@ -443,14 +613,29 @@ pub(super) fn emptying(cells: Vec<u32>, code: Code) -> Code {
 }
 
 fn callee_of(definition: &Definition, scope: Scope, is_recursive: bool) -> Callee<'_> {
-    let parameters = definition.parameters.iter().map(|parameter| parameter.id).collect();
-    Callee { definition: Some(definition), parameters, body: Scoped { term: &definition.body, scope }, is_recursive }
+    let parameters = definition
+        .parameters
+        .iter()
+        .map(|parameter| parameter.id)
+        .collect();
+    Callee {
+        definition: Some(definition),
+        parameters,
+        body: Scoped {
+            term: &definition.body,
+            scope,
+        },
+        is_recursive,
+    }
 }
 
 impl Facts {
     fn add(&mut self, other: &Self) {
         self.summary = self.summary.join(other.summary);
-        for (own, others) in [(&mut self.locals, &other.locals), (&mut self.cells, &other.cells)] {
+        for (own, others) in [
+            (&mut self.locals, &other.locals),
+            (&mut self.cells, &other.cells),
+        ] {
             own.extend(others);
             own.sort_unstable();
             own.dedup();

@@ -21,15 +21,27 @@ impl<'w> Solution<'w> {
     /// mask of unassigned variables.
     #[inline(always)]
     pub(crate) fn decode(words: &'w [u32], mask_len: usize) -> (Self, usize) {
-        let ([label, weight, count], rest) = words.split_first_chunk().expect("a solution has a header");
-        let (unassigned, writes) = rest.as_chunks().0[..mask_len + *count as usize].split_at(mask_len);
-        (Self { label: *label, weight: *weight, unassigned, writes }, 3 + 2 * (mask_len + writes.len()))
+        let ([label, weight, count], rest) =
+            words.split_first_chunk().expect("a solution has a header");
+        let (unassigned, writes) =
+            rest.as_chunks().0[..mask_len + *count as usize].split_at(mask_len);
+        (
+            Self {
+                label: *label,
+                weight: *weight,
+                unassigned,
+                writes,
+            },
+            3 + 2 * (mask_len + writes.len()),
+        )
     }
 
     /// Returns the words of the mask of the variables that the solution does not assign.
     #[inline(always)]
     pub(crate) fn unassigned(&self) -> impl Iterator<Item = u64> + 'w {
-        self.unassigned.iter().map(|[low, high]| u64::from(*high) << 32 | u64::from(*low))
+        self.unassigned
+            .iter()
+            .map(|[low, high]| u64::from(*high) << 32 | u64::from(*low))
     }
 }
 
@@ -38,8 +50,14 @@ impl<'w> Solution<'w> {
 pub(crate) static COLLECT: fn(&mut Machine) -> Eval<bool> = |m| {
     let (state, pending) = (&m.state, &mut m.memo.pending);
     pending.extend([state.label, state.weight, state.trail.len() as u32]);
-    state.unassigned.iter().for_each(|word| pending.extend([*word as u32, (word >> 32) as u32]));
-    state.trail.iter().for_each(|slot| pending.extend([*slot, state.values[2 * *slot as usize + NEXT].0]));
+    state
+        .unassigned
+        .iter()
+        .for_each(|word| pending.extend([*word as u32, (word >> 32) as u32]));
+    state
+        .trail
+        .iter()
+        .for_each(|slot| pending.extend([*slot, state.values[2 * *slot as usize + NEXT].0]));
     check_pending(m)
 };
 
@@ -56,12 +74,19 @@ fn check_pending(m: &mut Machine) -> Eval<bool> {
 
 /// Runs `action` like [`Action::run`], with its solutions from the memo table of `site` if possible.
 #[inline(always)]
-pub(super) fn memoized(m: &mut Machine, site: &Site, action: &Action, next: Continuation<'_>) -> Eval<bool> {
+pub(super) fn memoized(
+    m: &mut Machine,
+    site: &Site,
+    action: &Action,
+    next: Continuation<'_>,
+) -> Eval<bool> {
     if m.skips(site) || !m.state.trail.is_empty() || m.memo.is_tracing {
         return action.run(m, next);
     }
     let is_collecting = std::ptr::addr_eq(next, &COLLECT) && m.state.weight == 1;
-    let offset = m.look_up(site, true).or_else(|hash| record(m, site, hash, action, is_collecting))? as usize;
+    let offset = m
+        .look_up(site, true)
+        .or_else(|hash| record(m, site, hash, action, is_collecting))? as usize;
     if offset == 0 {
         return Ok(false);
     }
@@ -75,7 +100,13 @@ pub(super) fn memoized(m: &mut Machine, site: &Site, action: &Action, next: Cont
 
 /// Enumerates `action`, stores its solutions, and returns their offset in the memo tables' outcomes, or 0 for none.
 /// If that fails and `is_collecting` is `true`, the solutions before the error stay pending.
-fn record(m: &mut Machine, site: &Site, hash: u128, action: &Action, is_collecting: bool) -> Eval<u32> {
+fn record(
+    m: &mut Machine,
+    site: &Site,
+    hash: u128,
+    action: &Action,
+    is_collecting: bool,
+) -> Eval<u32> {
     let (lookup, start) = (m.begin(hash), m.memo.pending.len());
     let weight = std::mem::replace(&mut m.state.weight, 1);
     let result = action.run(m, &COLLECT);
@@ -89,13 +120,27 @@ fn record(m: &mut Machine, site: &Site, hash: u128, action: &Action, is_collecti
 }
 
 /// Calls `next` for each solution in this range of the memo tables' outcomes.
-fn replay(m: &mut Machine, mut words: std::ops::Range<usize>, next: Continuation<'_>) -> Eval<bool> {
+fn replay(
+    m: &mut Machine,
+    mut words: std::ops::Range<usize>,
+    next: Continuation<'_>,
+) -> Eval<bool> {
     let (mark, outer) = (m.state.mark(), m.state.label);
     while !words.is_empty() {
-        let (solution, len) = Solution::decode(&m.memo.outcomes[words.clone()], m.state.unassigned.len());
-        (m.state.label, m.state.weight) = (solution.label, m.state.weight.saturating_mul(solution.weight));
-        solution.unassigned().enumerate().for_each(|(word, unassigned)| m.state.mark_assigned(word, !unassigned));
-        solution.writes.iter().for_each(|[slot, value]| m.state.write(*slot as usize, ValueId(*value)));
+        let (solution, len) =
+            Solution::decode(&m.memo.outcomes[words.clone()], m.state.unassigned.len());
+        (m.state.label, m.state.weight) = (
+            solution.label,
+            m.state.weight.saturating_mul(solution.weight),
+        );
+        solution
+            .unassigned()
+            .enumerate()
+            .for_each(|(word, unassigned)| m.state.mark_assigned(word, !unassigned));
+        solution
+            .writes
+            .iter()
+            .for_each(|[slot, value]| m.state.write(*slot as usize, ValueId(*value)));
         words.start += len;
         m.work += 1;
         let is_done = next(m);

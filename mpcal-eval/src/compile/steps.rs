@@ -32,13 +32,21 @@ fn check_unprimed(m: &mut Machine) -> Eval<()> {
 fn unchanged_variables(location: Location, variables: Vec<usize>) -> Code {
     Code::at(location, move |m| {
         check_unprimed(m)?;
-        if let Some(variable) = variables.iter().find(|variable| !m.state.is_assigned(**variable)) {
+        if let Some(variable) = variables
+            .iter()
+            .find(|variable| !m.state.is_assigned(**variable))
+        {
             return Err(m.unassigned(*variable));
         }
-        let changed = variables.iter().find(|variable| !m.state.is_unchanged(**variable));
+        let changed = variables
+            .iter()
+            .find(|variable| !m.state.is_unchanged(**variable));
         if let Some(variable) = changed.filter(|_| m.is_watching) {
             // The two values may be of kinds that cannot be compared.
-            let (now, next) = (m.build_place(2 * variable + NOW)?, m.build_place(2 * variable + NEXT)?);
+            let (now, next) = (
+                m.build_place(2 * variable + NOW)?,
+                m.build_place(2 * variable + NEXT)?,
+            );
             m.equal(now, next)?;
         }
         Ok(ValueId::boolean(changed.is_none()))
@@ -53,7 +61,13 @@ impl<'s> Compiler<'s> {
 
     /// Splits a subscript into its variables, and the tests that its other parts are unchanged. If `assigns` is `true`,
     /// a test may assign an auxiliary variable.
-    fn split_subscript(&mut self, t: Scoped<'s>, assigns: bool, variables: &mut Vec<usize>, tests: &mut Vec<Code>) {
+    fn split_subscript(
+        &mut self,
+        t: Scoped<'s>,
+        assigns: bool,
+        variables: &mut Vec<usize>,
+        tests: &mut Vec<Code>,
+    ) {
         // The cells of the unfolded calls belong to an epoch in which nothing is compiled, so they stay unused.
         let (head, auxiliary) = self.in_new_epoch(true, |own| {
             let (head, _) = own.with_cells(|own| own.head(t));
@@ -62,13 +76,17 @@ impl<'s> Compiler<'s> {
         match &head.term.kind {
             TermKind::Variable(variable) => variables.push(*variable),
             TermKind::Builtin(Builtin::Tuple, parts) if self.count_term(head).is_ok() => {
-                parts.iter().for_each(|part| self.split_subscript(head.with(part), assigns, variables, tests));
+                parts.iter().for_each(|part| {
+                    self.split_subscript(head.with(part), assigns, variables, tests)
+                });
             }
             _ => {
                 let (now, next) = (self.value(t), self.primed(t));
                 tests.push(Code::at(t.term.location, move |m| {
                     let now = now.run(m)?;
-                    if let Some(variable) = auxiliary.filter(|variable| assigns && !m.state.is_assigned(*variable)) {
+                    if let Some(variable) =
+                        auxiliary.filter(|variable| assigns && !m.state.is_assigned(*variable))
+                    {
                         m.write_node(variable, now)?;
                         m.state.mark_assigned(variable / 64, 1 << (variable % 64));
                     }
@@ -94,7 +112,12 @@ impl<'s> Compiler<'s> {
             return junction(t.term.location, false, parts);
         }
         // TLC evaluates the whole subscript, even after a part that has changed.
-        Code::new(move |m| parts.iter().try_fold(true, |all, part| Ok(part.truth(m)? && all)).map(ValueId::boolean))
+        Code::new(move |m| {
+            parts
+                .iter()
+                .try_fold(true, |all, part| Ok(part.truth(m)? && all))
+                .map(ValueId::boolean)
+        })
     }
 
     /// Compiles `UNCHANGED t` as an action, which assigns the variables that have no next value yet.
@@ -102,12 +125,17 @@ impl<'s> Compiler<'s> {
         let (mut variables, mut tests) = (Vec::new(), Vec::new());
         self.split_subscript(t, true, &mut variables, &mut tests);
         let mut masks = vec![0_u64; self.spec.variables.len().div_ceil(64)];
-        variables.iter().for_each(|variable| masks[variable / 64] |= 1 << (variable % 64));
+        variables
+            .iter()
+            .for_each(|variable| masks[variable / 64] |= 1 << (variable % 64));
         let assign = Code::new(move |m| {
             for (word, mask) in masks.iter().enumerate() {
                 let mut assigned = mask & !m.state.unassigned[word];
                 while assigned != 0 {
-                    if !m.state.is_unchanged(64 * word + assigned.trailing_zeros() as usize) {
+                    if !m
+                        .state
+                        .is_unchanged(64 * word + assigned.trailing_zeros() as usize)
+                    {
                         return Ok(ValueId::FALSE);
                     }
                     assigned &= assigned - 1;
@@ -119,7 +147,11 @@ impl<'s> Compiler<'s> {
         if tests.is_empty() {
             return assign;
         }
-        junction(t.term.location, false, [assign].into_iter().chain(tests).collect())
+        junction(
+            t.term.location,
+            false,
+            [assign].into_iter().chain(tests).collect(),
+        )
     }
 
     /// Compiles the test that `subscript` changes.
@@ -129,7 +161,12 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles `[action]_subscript` if `allows_stuttering` is `true`, and otherwise `<<action>>_subscript`, as a test.
-    pub(super) fn subscripted(&mut self, action: Scoped<'s>, subscript: Scoped<'s>, allows_stuttering: bool) -> Code {
+    pub(super) fn subscripted(
+        &mut self,
+        action: Scoped<'s>,
+        subscript: Scoped<'s>,
+        allows_stuttering: bool,
+    ) -> Code {
         let (code, unchanged) = (self.value(action), self.unchanged(subscript));
         Code::at(action.term.location, move |m| {
             // TLC evaluates the action even on a stuttering step.
@@ -144,27 +181,43 @@ impl<'s> Compiler<'s> {
 
     /// Compiles `<<action>>_subscript` for a fairness condition or a liveness property, in which TLC tests the subscript first.
     /// `is_checked` is `true` if another evaluation meets the errors in `action`, so that this one may take shortcuts.
-    pub(super) fn fair_step(&mut self, action: Scoped<'s>, subscript: Scoped<'s>, is_checked: bool) -> Code {
+    pub(super) fn fair_step(
+        &mut self,
+        action: Scoped<'s>,
+        subscript: Scoped<'s>,
+        is_checked: bool,
+    ) -> Code {
         self.is_in_fairness = is_checked;
         let code = self.value(action);
         self.is_in_fairness = false;
 
         let unchanged = self.unchanged(subscript);
-        Code::at(action.term.location, move |m| Ok(ValueId::boolean(!unchanged.truth(m)? && code.truth(m)?)))
+        Code::at(action.term.location, move |m| {
+            Ok(ValueId::boolean(!unchanged.truth(m)? && code.truth(m)?))
+        })
     }
 
     /// Compiles `ENABLED action`, or `ENABLED <<action>>_subscript`, for the `ENABLED` or fairness condition `t`.
-    pub(super) fn enabled(&mut self, t: Scoped<'s>, action: Scoped<'s>, subscript: Option<Scoped<'s>>) -> Code {
+    pub(super) fn enabled(
+        &mut self,
+        t: Scoped<'s>,
+        action: Scoped<'s>,
+        subscript: Option<Scoped<'s>>,
+    ) -> Code {
         let quantified = (substitutions_of(t.term).collect(), self.scopes.prime_depth);
         let outer = std::mem::replace(&mut self.scopes.quantified, quantified);
         let (code, changed) = self.in_new_epoch(false, |own| {
-            (own.action(action, Mode::new(Goal::Enabled)), subscript.map(|subscript| own.changed(subscript)))
+            (
+                own.action(action, Mode::new(Goal::Enabled)),
+                subscript.map(|subscript| own.changed(subscript)),
+            )
         });
         self.scopes.quantified = outer;
         let changed = changed.unwrap_or(Code::Constant(ValueId::TRUE));
         Code::at(action.term.location, move |m| {
             m.work += 2;
-            m.in_new_step(|m| code.run(m, &|m| changed.truth(m))).map(ValueId::boolean)
+            m.in_new_step(|m| code.run(m, &|m| changed.truth(m)))
+                .map(ValueId::boolean)
         })
     }
 
@@ -188,7 +241,9 @@ impl<'s> Compiler<'s> {
     /// Returns `true` if `subscript` is a variable or a tuple of variables, and so always has a value.
     pub(super) fn lists_variables(&mut self, subscript: Scoped<'s>) -> bool {
         let mut tests = Vec::new();
-        self.in_new_epoch(false, |own| own.split_subscript(subscript, false, &mut Vec::new(), &mut tests));
+        self.in_new_epoch(false, |own| {
+            own.split_subscript(subscript, false, &mut Vec::new(), &mut tests)
+        });
         tests.is_empty()
     }
 
@@ -199,17 +254,31 @@ impl<'s> Compiler<'s> {
     }
 
     /// Compiles `first \cdot second` as an action. A variable that `first` does not assign keeps its value.
-    pub(super) fn composition(&mut self, location: Location, first: Scoped<'s>, second: Scoped<'s>) -> Action {
+    pub(super) fn composition(
+        &mut self,
+        location: Location,
+        first: Scoped<'s>,
+        second: Scoped<'s>,
+    ) -> Action {
         let mode = Mode::new(Goal::Enabled);
-        let [first, second] = [first, second].map(|t| self.in_new_epoch(false, |own| own.action(t, mode)));
+        let [first, second] =
+            [first, second].map(|t| self.in_new_epoch(false, |own| own.action(t, mode)));
         Action::branch(location, move |m, next| {
             check_unprimed(m)?;
             m.state.reads = ReadSet::FULL;
-            let start = m.state.layout.slots.iter().map(|slot| m.state.values[2 * *slot as usize]).collect::<Vec<_>>();
+            let start = m
+                .state
+                .layout
+                .slots
+                .iter()
+                .map(|slot| m.state.values[2 * *slot as usize])
+                .collect::<Vec<_>>();
             for (middle, _) in successors_of(m, &start, &first)? {
                 for (end, unassigned) in successors_of(m, &middle, &second)? {
                     let mark = m.state.mark();
-                    let is_done = adopt(&mut m.state, &end, &unassigned).then(|| next(m)).transpose();
+                    let is_done = adopt(&mut m.state, &end, &unassigned)
+                        .then(|| next(m))
+                        .transpose();
                     m.state.undo(mark);
                     if is_done? == Some(true) {
                         return Ok(true);
@@ -222,15 +291,29 @@ impl<'s> Compiler<'s> {
 }
 
 /// Returns the components of each successor of `state` under `action`, with the mask of its unassigned variables.
-fn successors_of(m: &mut Machine, state: &[ValueId], action: &Action) -> Eval<Vec<(Vec<ValueId>, Vec<u64>)>> {
+fn successors_of(
+    m: &mut Machine,
+    state: &[ValueId],
+    action: &Action,
+) -> Eval<Vec<(Vec<ValueId>, Vec<u64>)>> {
     let layout = m.state.layout.clone();
     let outer = std::mem::replace(&mut m.state, Registers::new(layout.clone()));
-    layout.slots.iter().zip(state).for_each(|(slot, value)| m.state.load(*slot as usize, *value));
+    layout
+        .slots
+        .iter()
+        .zip(state)
+        .for_each(|(slot, value)| m.state.load(*slot as usize, *value));
     let found = std::cell::RefCell::new(Vec::new());
     let was_pinned = std::mem::replace(&mut m.is_pinned, true);
     let result = action.run(m, &|m| {
-        let values = layout.slots.iter().map(|slot| m.state.values[2 * *slot as usize + NEXT]).collect();
-        found.borrow_mut().push((values, m.state.unassigned.clone()));
+        let values = layout
+            .slots
+            .iter()
+            .map(|slot| m.state.values[2 * *slot as usize + NEXT])
+            .collect();
+        found
+            .borrow_mut()
+            .push((values, m.state.unassigned.clone()));
         Ok(false)
     });
     m.is_pinned = was_pinned;
@@ -242,8 +325,14 @@ fn successors_of(m: &mut Machine, state: &[ValueId], action: &Action) -> Eval<Ve
 /// `false` if a variable has another value already.
 fn adopt(state: &mut Registers, values: &[ValueId], unassigned: &[u64]) -> bool {
     let layout = state.layout.clone();
-    for variable in (0..layout.state_count).filter(|variable| unassigned[variable / 64] >> (variable % 64) & 1 == 0) {
-        for slot in layout.nodes[variable].slots.clone().map(|slot| slot as usize) {
+    for variable in (0..layout.state_count)
+        .filter(|variable| unassigned[variable / 64] >> (variable % 64) & 1 == 0)
+    {
+        for slot in layout.nodes[variable]
+            .slots
+            .clone()
+            .map(|slot| slot as usize)
+        {
             let value = values[layout.components[slot] as usize];
             if !state.is_assigned(variable) {
                 state.write(slot, value);

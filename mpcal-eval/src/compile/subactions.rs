@@ -60,7 +60,9 @@ struct Splitter<'c, 's> {
 impl<'s> Compiler<'s> {
     /// Returns `true` if `action` is a choice between subactions.
     pub(super) fn is_explored(&mut self, action: Scoped<'s>) -> bool {
-        let Some(relation) = self.subactions.relation else { return false };
+        let Some(relation) = self.subactions.relation else {
+            return false;
+        };
         let mut known = self.subactions.signatures.take().unwrap_or_else(|| {
             let mut known = HashSet::default();
             self.traverse(relation, &mut known, true);
@@ -75,19 +77,35 @@ impl<'s> Compiler<'s> {
     /// Returns the state predicate `guard` if `action` is `guard /\ rest` and `rest` is explored. PlusCal exempts a label
     /// from fairness in this way.
     pub(super) fn guard_of_explored(&mut self, action: Scoped<'s>) -> Option<Scoped<'s>> {
-        let TermKind::Builtin(Builtin::And, parts) = &action.term.kind else { return None };
-        let [guard, rest] = &parts[..] else { return None };
+        let TermKind::Builtin(Builtin::And, parts) = &action.term.kind else {
+            return None;
+        };
+        let [guard, rest] = &parts[..] else {
+            return None;
+        };
 
         let guard = action.with(guard);
         (self.level(guard) < Level::Action && self.is_explored(action.with(rest))).then_some(guard)
     }
 
-    fn traverse(&mut self, action: Scoped<'s>, known: &mut HashSet<Vec<Token>>, is_recording: bool) -> bool {
+    fn traverse(
+        &mut self,
+        action: Scoped<'s>,
+        known: &mut HashSet<Vec<Token>>,
+        is_recording: bool,
+    ) -> bool {
         // The traversal keeps no code, so it does not count towards the size of the specification.
         let term_count = self.term_count;
         let found = self.in_new_epoch(false, |compiler| {
-            Splitter { compiler, budget: MAX_INSPECTED, bound: Vec::new(), tokens: Vec::new(), known, is_recording }
-                .split(action)
+            Splitter {
+                compiler,
+                budget: MAX_INSPECTED,
+                bound: Vec::new(),
+                tokens: Vec::new(),
+                known,
+                is_recording,
+            }
+            .split(action)
         });
         self.term_count = term_count;
         found.is_some()
@@ -123,7 +141,9 @@ impl<'s> Splitter<'_, 's> {
         self.tokens.truncate(token_count);
 
         match &action.term.kind {
-            TermKind::Builtin(Builtin::Or, parts) => parts.iter().try_for_each(|part| self.split(action.with(part))),
+            TermKind::Builtin(Builtin::Or, parts) => parts
+                .iter()
+                .try_for_each(|part| self.split(action.with(part))),
             // Nothing guards the first conjunct of a subaction.
             TermKind::Builtin(Builtin::And, parts) if self.is_recording || parts.len() == 1 => {
                 self.split(action.with(parts.first()?))
@@ -134,14 +154,29 @@ impl<'s> Splitter<'_, 's> {
     }
 
     /// Splits `\E binders : body` in the scope of `outer`, one binder at a time.
-    fn split_quantifier(&mut self, outer: Scoped<'s>, binders: &'s [Binder], body: &'s Term) -> Option<()> {
+    fn split_quantifier(
+        &mut self,
+        outer: Scoped<'s>,
+        binders: &'s [Binder],
+        body: &'s Term,
+    ) -> Option<()> {
         self.budget = self.budget.checked_sub(1)?;
-        let Some((binder, rest)) = binders.split_first() else { return self.split(outer.with(body)) };
+        let Some((binder, rest)) = binders.split_first() else {
+            return self.split(outer.with(body));
+        };
 
         let set = outer.with(&binder.set);
-        if self.constant(set).is_some_and(|set| self.compiler.machine.size(set).is_at_most(MAX_INSTANCES)) {
-            let instances = self.compiler.expand(outer, std::slice::from_ref(binder), body).ok()?;
-            return instances.into_iter().try_for_each(|instance| self.split_quantifier(instance, rest, body));
+        if self
+            .constant(set)
+            .is_some_and(|set| self.compiler.machine.size(set).is_at_most(MAX_INSTANCES))
+        {
+            let instances = self
+                .compiler
+                .expand(outer, std::slice::from_ref(binder), body)
+                .ok()?;
+            return instances
+                .into_iter()
+                .try_for_each(|instance| self.split_quantifier(instance, rest, body));
         }
 
         let bound_count = self.bound.len();
@@ -151,7 +186,12 @@ impl<'s> Splitter<'_, 's> {
 
         let mut inner = outer;
         self.compiler.pattern(binder, &mut inner.scope);
-        self.bound.extend(binder.names.iter().map(|id| self.compiler.scopes.find(*id, inner.scope)));
+        self.bound.extend(
+            binder
+                .names
+                .iter()
+                .map(|id| self.compiler.scopes.find(*id, inner.scope)),
+        );
         self.split_quantifier(inner, rest, body)?;
 
         self.bound.truncate(bound_count);
@@ -160,8 +200,14 @@ impl<'s> Splitter<'_, 's> {
     }
 
     fn constant(&mut self, t: Scoped<'s>) -> Option<ValueId> {
-        let code = self.compiler.summary(t).is_constant().then(|| self.compiler.value(t));
-        let Some(Code::Constant(value)) = code else { return None };
+        let code = self
+            .compiler
+            .summary(t)
+            .is_constant()
+            .then(|| self.compiler.value(t));
+        let Some(Code::Constant(value)) = code else {
+            return None;
+        };
         Some(value)
     }
 
@@ -171,7 +217,9 @@ impl<'s> Splitter<'_, 's> {
         let (token, operands): (Token, &[Term]) = match (self.constant(t), &t.term.kind) {
             (Some(value), _) => (Token::Value(value), &[]),
             (None, TermKind::Variable(variable)) => (Token::Variable(*variable), &[]),
-            (None, TermKind::Builtin(builtin, operands)) => (Token::Builtin(*builtin, operands.len()), operands),
+            (None, TermKind::Builtin(builtin, operands)) => {
+                (Token::Builtin(*builtin, operands.len()), operands)
+            }
             (None, TermKind::Call(id, arguments)) => (Token::Call(*id), arguments),
             (None, TermKind::Local(id, arguments)) if arguments.is_empty() => {
                 return self.add_binding(self.compiler.scopes.find(*id, t.scope));
@@ -180,7 +228,9 @@ impl<'s> Splitter<'_, 's> {
         };
 
         self.tokens.push(token);
-        operands.iter().try_for_each(|operand| self.add(t.with(operand)))
+        operands
+            .iter()
+            .try_for_each(|operand| self.add(t.with(operand)))
     }
 
     /// Appends a signature that matches only other uses of the same source text.
@@ -188,20 +238,28 @@ impl<'s> Splitter<'_, 's> {
         self.tokens.push(Token::Term(address(t.term)));
 
         let facts = self.compiler.analysis.term(self.compiler.spec, t.term);
-        facts.free.iter().try_for_each(|id| self.add_binding(self.compiler.scopes.find(*id, t.scope)))
+        facts
+            .free
+            .iter()
+            .try_for_each(|id| self.add_binding(self.compiler.scopes.find(*id, t.scope)))
     }
 
     fn add_binding(&mut self, index: usize) -> Option<()> {
         self.budget = self.budget.checked_sub(1)?;
         match self.compiler.scopes.binding(index).clone() {
             Binding::Value(value) => self.tokens.push(Token::Value(value)),
-            Binding::Local(..) => self.tokens.push(Token::Bound(self.bound.iter().position(|own| *own == index)?)),
+            Binding::Local(..) => self.tokens.push(Token::Bound(
+                self.bound.iter().position(|own| *own == index)?,
+            )),
             Binding::Thunk(thunk) => self.add(thunk.body)?,
             Binding::Operator(callee) if callee.is_recursive => return None,
             Binding::Operator(callee) => {
                 let mut body = callee.body;
                 for id in callee.parameters.iter() {
-                    body.scope = self.compiler.scopes.bind(*id, Binding::Value(ValueId::NONE), body.scope);
+                    body.scope =
+                        self.compiler
+                            .scopes
+                            .bind(*id, Binding::Value(ValueId::NONE), body.scope);
                 }
                 self.add_opaque(body)?;
             }

@@ -101,7 +101,11 @@ pub(crate) enum Obligation<'s> {
     /// The `P` of `[]P`.
     Invariant(Scoped<'s>),
     /// The parts `[A]_v`, `A` and `v` of `[][A]_v`.
-    Steps { whole: Scoped<'s>, action: Scoped<'s>, subscript: Scoped<'s> },
+    Steps {
+        whole: Scoped<'s>,
+        action: Scoped<'s>,
+        subscript: Scoped<'s>,
+    },
     /// Any other temporal formula.
     Temporal(Scoped<'s>),
 }
@@ -130,15 +134,18 @@ impl<'s> Compiler<'s> {
     pub(crate) fn components(&mut self, t: Scoped<'s>) -> Vec<Code> {
         let (head, _) = self.with_cells(|own| own.head(t));
         match &head.term.kind {
-            TermKind::Builtin(Builtin::Tuple, parts) => {
-                parts.iter().flat_map(|part| self.components(head.with(part))).collect()
-            }
+            TermKind::Builtin(Builtin::Tuple, parts) => parts
+                .iter()
+                .flat_map(|part| self.components(head.with(part)))
+                .collect(),
             _ => vec![self.expression(t)],
         }
     }
 
     fn add_predicate(&mut self, t: Scoped<'s>, code: Code, is_step: bool) -> usize {
-        let code = Code::at(t.term.location, move |m| code.truth(m).map(ValueId::boolean));
+        let code = Code::at(t.term.location, move |m| {
+            code.truth(m).map(ValueId::boolean)
+        });
         self.predicates.push(Predicate { code, is_step });
         self.predicates.len() - 1
     }
@@ -148,13 +155,20 @@ impl<'s> Compiler<'s> {
         while self.level(t) >= Level::Action {
             *depth += 1;
             if *depth > MAX_DEPTH || self.count_term(t).is_err() {
-                return Err(error(t, "this temporal formula is too large, or its recursion does not end"));
+                return Err(error(
+                    t,
+                    "this temporal formula is too large, or its recursion does not end",
+                ));
             }
             t = match (self.callee(t), &t.term.kind) {
-                (Some((callee, arguments)), _) if !callee.is_recursive || self.level(t) == Level::Temporal => {
+                (Some((callee, arguments)), _)
+                    if !callee.is_recursive || self.level(t) == Level::Temporal =>
+                {
                     self.inline(&callee, t, arguments, Level::Constant)
                 }
-                (_, TermKind::Builtin(Builtin::If, parts)) if self.summary(t.with(&parts[0])).is_constant() => {
+                (_, TermKind::Builtin(Builtin::If, parts))
+                    if self.summary(t.with(&parts[0])).is_constant() =>
+                {
                     let holds = self.evaluate(t.with(&parts[0]), Code::truth)?;
                     t.with(&parts[if holds { 1 } else { 2 }])
                 }
@@ -168,9 +182,14 @@ impl<'s> Compiler<'s> {
     }
 
     /// Evaluates a constant term.
-    fn evaluate<T>(&mut self, t: Scoped<'s>, run: impl FnOnce(&Code, &mut Machine) -> Eval<T>) -> Result<T, Error> {
+    fn evaluate<T>(
+        &mut self,
+        t: Scoped<'s>,
+        run: impl FnOnce(&Code, &mut Machine) -> Eval<T>,
+    ) -> Result<T, Error> {
         let code = self.expression(t);
-        self.machine.enter(|m| run(&code, m).map_err(|failed| m.locate(failed, t.term.location)))
+        self.machine
+            .enter(|m| run(&code, m).map_err(|failed| m.locate(failed, t.term.location)))
     }
 
     /// Returns `body` in one scope for each combination of the elements of the binders' sets, which must be constant.
@@ -182,29 +201,48 @@ impl<'s> Compiler<'s> {
     ) -> Result<Vec<Scoped<'s>>, Error> {
         let mut scopes: Vec<Scope> = vec![t.scope];
         for binder in binders {
-            if self.level(t.with(&binder.set)) > Level::Constant && !self.summary(t.with(&binder.set)).is_impure {
-                return Err(error(t.with(&binder.set), "a temporal formula must quantify over a constant set"));
+            if self.level(t.with(&binder.set)) > Level::Constant
+                && !self.summary(t.with(&binder.set)).is_impure
+            {
+                return Err(error(
+                    t.with(&binder.set),
+                    "a temporal formula must quantify over a constant set",
+                ));
             }
-            let set = self.evaluate(t.with(&binder.set), |code, m| code.run(m).and_then(|set| m.explicit_set(set)))?;
+            let set = self.evaluate(t.with(&binder.set), |code, m| {
+                code.run(m).and_then(|set| m.explicit_set(set))
+            })?;
             let (elements, mut longer) = (self.machine.store.items(set).to_vec(), Vec::new());
-            for (scope, element) in
-                scopes.iter().flat_map(|scope| elements.iter().map(move |element| (*scope, *element)))
+            for (scope, element) in scopes
+                .iter()
+                .flat_map(|scope| elements.iter().map(move |element| (*scope, *element)))
             {
                 let store = &self.machine.store;
                 let values = match binder.is_tuple {
                     false => vec![element],
-                    true if store.is_sequence(element) && store.len(element) == binder.names.len() => {
+                    true if store.is_sequence(element)
+                        && store.len(element) == binder.names.len() =>
+                    {
                         store.items(element).to_vec()
                     }
-                    true => return Err(error(t, "an element of this set is not a tuple of the right length")),
+                    true => {
+                        return Err(error(
+                            t,
+                            "an element of this set is not a tuple of the right length",
+                        ))
+                    }
                 };
-                self.count_term(t).map_err(|_| error(t, "this quantifier has too many instances"))?;
+                self.count_term(t)
+                    .map_err(|_| error(t, "this quantifier has too many instances"))?;
                 let bind = |scope, (id, value)| self.scopes.bind(id, Binding::Value(value), scope);
                 longer.push(binder.names.iter().copied().zip(values).fold(scope, bind));
             }
             scopes = longer;
         }
-        Ok(scopes.into_iter().map(|scope| Scoped { term: body, scope }).collect())
+        Ok(scopes
+            .into_iter()
+            .map(|scope| Scoped { term: body, scope })
+            .collect())
     }
 
     /// Returns the location of a conjunct of the property `t` that is a `\A` over an empty constant set. TLC refuses such a
@@ -213,10 +251,15 @@ impl<'s> Compiler<'s> {
         let mut stack = vec![t];
         while let Some(t) = stack.pop() {
             match &t.term.kind {
-                TermKind::Call(id, _) if self.spec.definitions[id.0 as usize].name.contains('!') => {}
-                TermKind::Builtin(Builtin::And, parts) => stack.extend(parts.iter().rev().map(|part| t.with(part))),
+                TermKind::Call(id, _)
+                    if self.spec.definitions[id.0 as usize].name.contains('!') => {}
+                TermKind::Builtin(Builtin::And, parts) => {
+                    stack.extend(parts.iter().rev().map(|part| t.with(part)))
+                }
                 TermKind::ForAll(binders, body)
-                    if binders.iter().all(|b| self.summary(t.with(&b.set)).is_constant()) =>
+                    if binders
+                        .iter()
+                        .all(|b| self.summary(t.with(&b.set)).is_constant()) =>
                 {
                     let instances = self.expand(t, binders, body).ok()?;
                     if instances.is_empty() {
@@ -235,16 +278,21 @@ impl<'s> Compiler<'s> {
 
     /// Records a difference from TLC if the property `t` has an [empty quantifier](Self::empty_quantifier).
     pub(crate) fn watch_property(&mut self, t: Scoped<'s>) {
-        if let Some(location) = self.machine.is_watching.then(|| self.empty_quantifier(t)).flatten() {
-            self.machine.attribute(Difference::EmptyQuantifier, location);
+        if let Some(location) = self
+            .machine
+            .is_watching
+            .then(|| self.empty_quantifier(t))
+            .flatten()
+        {
+            self.machine
+                .attribute(Difference::EmptyQuantifier, location);
         }
     }
 
     /// Returns `true` if constant conditions have reduced the temporal formula `property` to these true `parts`.
     pub(crate) fn has_vanished(&mut self, property: Scoped<'s>, parts: &[Obligation<'s>]) -> bool {
         let is_temporal = self.level(property) == Level::Temporal;
-        let is_true =
-            |part: &Obligation<'s>| matches!(part, Obligation::Initially(t) if self.constant_truth(*t) == Some(true));
+        let is_true = |part: &Obligation<'s>| matches!(part, Obligation::Initially(t) if self.constant_truth(*t) == Some(true));
         is_temporal && !parts.is_empty() && parts.iter().all(is_true)
     }
 
@@ -259,7 +307,12 @@ impl<'s> Compiler<'s> {
                     stack.extend(parts.iter().rev().map(|part| (t.with(part), depth)))
                 }
                 TermKind::ForAll(binders, body) if self.level(t) == Level::Temporal => {
-                    stack.extend(self.expand(t, binders, body)?.into_iter().rev().map(|part| (part, depth)));
+                    stack.extend(
+                        self.expand(t, binders, body)?
+                            .into_iter()
+                            .rev()
+                            .map(|part| (part, depth)),
+                    );
                 }
                 TermKind::Builtin(Builtin::Always, operand) => {
                     let inner = self.temporal_head(t.with(&operand[0]), &mut depth)?;
@@ -275,7 +328,10 @@ impl<'s> Compiler<'s> {
                 }
                 TermKind::Builtin(Builtin::Enabled, _) => found.push(Obligation::Initially(t)),
                 _ if self.level(t) == Level::Action => {
-                    return Err(error(t, "an action is not a temporal formula: write `[][A]_v` or `<><<A>>_v`"));
+                    return Err(error(
+                        t,
+                        "an action is not a temporal formula: write `[][A]_v` or `<><<A>>_v`",
+                    ));
                 }
                 _ => found.push(Obligation::Temporal(t)),
             }
@@ -288,33 +344,48 @@ impl<'s> Compiler<'s> {
         if let TermKind::Builtin(Builtin::ActionAndChange, parts) = &t.term.kind {
             self.analysis.count_root(t.term);
             let is_explored = self.is_explored(t.with(&parts[0]));
-            let taken =
-                self.in_new_epoch(false, |own| own.fair_step(t.with(&parts[0]), t.with(&parts[1]), is_explored));
+            let taken = self.in_new_epoch(false, |own| {
+                own.fair_step(t.with(&parts[0]), t.with(&parts[1]), is_explored)
+            });
             return Ok(Temporal::Predicate(self.add_predicate(t, taken, true)));
         }
         if self.level(t) < Level::Temporal {
-            return Ok(self
-                .constant_truth(t)
-                .map_or_else(|| Temporal::Predicate(self.predicate(t)), Temporal::constant));
+            return Ok(self.constant_truth(t).map_or_else(
+                || Temporal::Predicate(self.predicate(t)),
+                Temporal::constant,
+            ));
         }
         let t = self.temporal_head(t, &mut depth)?;
         let all = |own: &mut Self, parts: Vec<Scoped<'s>>| {
-            parts.into_iter().map(|part| own.temporal(part, depth)).collect::<Result<Vec<_>, _>>()
+            parts
+                .into_iter()
+                .map(|part| own.temporal(part, depth))
+                .collect::<Result<Vec<_>, _>>()
         };
         let (builtin, operands) = match &t.term.kind {
             _ if self.level(t) < Level::Temporal => return self.temporal(t, depth),
             TermKind::ForAll(binders, body) => {
-                return self.expand(t, binders, body).and_then(|p| all(self, p)).map(Temporal::All)
+                return self
+                    .expand(t, binders, body)
+                    .and_then(|p| all(self, p))
+                    .map(Temporal::All)
             }
             TermKind::Exists(binders, body) => {
-                return self.expand(t, binders, body).and_then(|p| all(self, p)).map(Temporal::any)
+                return self
+                    .expand(t, binders, body)
+                    .and_then(|p| all(self, p))
+                    .map(Temporal::any)
             }
             TermKind::Case(arms, other) => {
-                let mut rest =
-                    other.as_deref().map_or(Ok(Temporal::any([])), |other| self.temporal(t.with(other), depth))?;
+                let mut rest = other.as_deref().map_or(Ok(Temporal::any([])), |other| {
+                    self.temporal(t.with(other), depth)
+                })?;
                 for (guard, result) in arms.iter().rev() {
-                    rest =
-                        conditional(self.temporal(t.with(guard), depth)?, self.temporal(t.with(result), depth)?, rest);
+                    rest = conditional(
+                        self.temporal(t.with(guard), depth)?,
+                        self.temporal(t.with(result), depth)?,
+                        rest,
+                    );
                 }
                 return Ok(rest);
             }
@@ -332,7 +403,11 @@ impl<'s> Compiler<'s> {
         if let Some(holds) = self.decided_by_constant(t, builtin, operands) {
             return Ok(Temporal::constant(holds));
         }
-        let mut parts = all(self, operands.iter().map(|operand| t.with(operand)).collect())?.into_iter();
+        let mut parts = all(
+            self,
+            operands.iter().map(|operand| t.with(operand)).collect(),
+        )?
+        .into_iter();
         if matches!(builtin, Builtin::Always | Builtin::Eventually) && !self.summary(t).is_impure {
             // TLC evaluates the `P` of `[]<>P` and `<>[]P` everywhere.
             parts.as_slice()[0]
@@ -355,31 +430,48 @@ impl<'s> Compiler<'s> {
             Builtin::Always => next().always(),
             Builtin::Eventually => next().eventually(),
             Builtin::LeadsTo => Temporal::any([next().negated(), next().eventually()]).always(),
-            _ => return Err(error(t, "a temporal formula cannot be an operand of this operator")),
+            _ => {
+                return Err(error(
+                    t,
+                    "a temporal formula cannot be an operand of this operator",
+                ))
+            }
         })
     }
 
     /// Returns the value of a constant part of a temporal formula.
     fn constant_truth(&mut self, t: Scoped<'s>) -> Option<bool> {
-        self.summary(t).is_constant().then(|| self.evaluate(t, Code::truth).ok())?
+        self.summary(t)
+            .is_constant()
+            .then(|| self.evaluate(t, Code::truth).ok())?
     }
 
     /// Returns the value of a junction or an implication if a constant operand decides it. That operand may guard the
     /// others.
-    fn decided_by_constant(&mut self, t: Scoped<'s>, builtin: Builtin, operands: &'s [Term]) -> Option<bool> {
+    fn decided_by_constant(
+        &mut self,
+        t: Scoped<'s>,
+        builtin: Builtin,
+        operands: &'s [Term],
+    ) -> Option<bool> {
         let (guards, deciding, result) = match builtin {
             Builtin::And => (operands, false, false),
             Builtin::Or => (operands, true, true),
             Builtin::Implies => (&operands[..1], false, true),
             _ => return None,
         };
-        guards.iter().any(|guard| self.constant_truth(t.with(guard)) == Some(deciding)).then_some(result)
+        guards
+            .iter()
+            .any(|guard| self.constant_truth(t.with(guard)) == Some(deciding))
+            .then_some(result)
     }
 
     /// Makes the search evaluate `predicate` everywhere, if it is a part of the specification. An action is skipped in the
     /// states that satisfy `unless`.
     fn require_value(&mut self, unless: Option<usize>, predicate: usize) {
-        let Some(checks) = &mut self.fairness_checks else { return };
+        let Some(checks) = &mut self.fairness_checks else {
+            return;
+        };
         if self.predicates[predicate].is_step {
             checks.actions.push((unless, predicate));
         } else {
@@ -399,13 +491,21 @@ impl<'s> Compiler<'s> {
     }
 
     /// Translates the formula `t`, which is `WF_subscript(action)`, or `SF_subscript(action)` if `is_strong` is `true`.
-    fn fairness(&mut self, t: Scoped<'s>, action: Scoped<'s>, subscript: Scoped<'s>, is_strong: bool) -> Temporal {
+    fn fairness(
+        &mut self,
+        t: Scoped<'s>,
+        action: Scoped<'s>,
+        subscript: Scoped<'s>,
+        is_strong: bool,
+    ) -> Temporal {
         let enabled = self.enabled(t, action, Some(subscript));
         let enabled = self.memoized(t, enabled);
         let enabled = self.add_predicate(t, enabled, false);
 
         let is_explored = self.is_explored(action);
-        let guard = (!is_explored).then(|| self.guard_of_explored(action)).flatten();
+        let guard = (!is_explored)
+            .then(|| self.guard_of_explored(action))
+            .flatten();
         let is_covered = is_explored || guard.is_some();
         let needs_checks = self.fairness_checks.is_some() && !self.summary(t).is_impure;
 
@@ -417,14 +517,23 @@ impl<'s> Compiler<'s> {
             self.require_value(None, guard);
         }
 
-        let taken = self.in_new_epoch(false, |own| own.fair_step(action, subscript, is_covered || needs_checks));
+        let taken = self.in_new_epoch(false, |own| {
+            own.fair_step(action, subscript, is_covered || needs_checks)
+        });
         let taken = Temporal::Predicate(self.add_predicate(t, taken, true));
         let disabled = Temporal::Predicate(enabled).negated();
-        let disabled = if is_strong { disabled.always().eventually() } else { disabled.eventually().always() };
+        let disabled = if is_strong {
+            disabled.always().eventually()
+        } else {
+            disabled.eventually().always()
+        };
         Temporal::any([disabled, taken.eventually().always()])
     }
 }
 
 fn conditional(condition: Temporal, then: Temporal, otherwise: Temporal) -> Temporal {
-    Temporal::any([Temporal::All(vec![condition.clone(), then]), Temporal::All(vec![condition.negated(), otherwise])])
+    Temporal::any([
+        Temporal::All(vec![condition.clone(), then]),
+        Temporal::All(vec![condition.negated(), otherwise]),
+    ])
 }

@@ -13,7 +13,8 @@ use crate::value::{Exchange, ValueId};
 /// The size in bytes to which a thread's values may grow before the next session starts without them.
 const MAX_BYTES: u64 = 128 << 20;
 
-const TOO_REPETITIVE: &str = "out of memory: a value repeats its parts too often to be expanded; bound it with a \
+const TOO_REPETITIVE: &str =
+    "out of memory: a value repeats its parts too often to be expanded; bound it with a \
                               CONSTRAINT, or use `verify --as-tla`, which stores each part once";
 
 /// A value in a [`Session`], which may be a set that has not been built. It is meaningless in any other session.
@@ -38,23 +39,39 @@ pub struct Session<'e> {
 
 impl Drop for Session<'_> {
     fn drop(&mut self) {
-        self.home.set(self.state.take().filter(|_| !std::thread::panicking()));
+        self.home
+            .set(self.state.take().filter(|_| !std::thread::panicking()));
     }
 }
 
 impl<'e> Session<'e> {
     pub(super) fn new(expressions: &'e Expressions) -> Self {
-        let (home, prototype) = (expressions.sessions.get_or_default(), &expressions.prototype);
+        let (home, prototype) = (
+            expressions.sessions.get_or_default(),
+            &expressions.prototype,
+        );
         let is_small = |state: &ThreadState| {
-            state.machine.store.bytes() + state.exchange.bytes() < prototype.store.bytes() + MAX_BYTES
+            state.machine.store.bytes() + state.exchange.bytes()
+                < prototype.store.bytes() + MAX_BYTES
         };
-        let mut state = home.take().filter(|state| is_small(state)).unwrap_or_else(|| {
-            let loaded = vec![ValueId::NONE; prototype.state.layout.variables.len()];
-            Box::new(ThreadState { machine: prototype.clone(), exchange: Exchange::default(), loaded })
-        });
+        let mut state = home
+            .take()
+            .filter(|state| is_small(state))
+            .unwrap_or_else(|| {
+                let loaded = vec![ValueId::NONE; prototype.state.layout.variables.len()];
+                Box::new(ThreadState {
+                    machine: prototype.clone(),
+                    exchange: Exchange::default(),
+                    loaded,
+                })
+            });
         state.machine.state.rewind();
         state.machine.state.reads = ReadSet::EMPTY;
-        Self { expressions, home, state: Some(state) }
+        Self {
+            expressions,
+            home,
+            state: Some(state),
+        }
     }
 
     #[inline(always)]
@@ -70,7 +87,9 @@ impl<'e> Session<'e> {
     /// Returns the handle of a dynamic value. A collection that the thread has seen before is not visited again.
     #[inline]
     pub fn import(&mut self, value: &Value) -> Handle {
-        let ThreadState { machine, exchange, .. } = self.own();
+        let ThreadState {
+            machine, exchange, ..
+        } = self.own();
         Handle(exchange.import(&mut machine.store, value))
     }
 
@@ -80,12 +99,16 @@ impl<'e> Session<'e> {
     /// Fails if a part of the value is infinite or too large to build.
     #[inline]
     pub fn export(&mut self, value: Handle) -> Result<Value, Error> {
-        let ThreadState { machine, exchange, .. } = self.own();
+        let ThreadState {
+            machine, exchange, ..
+        } = self.own();
         machine.enter(|m| {
             let value = m.force(value.0)?;
-            exchange.export(&mut m.store, value).map_err(|part| match part.is_set() || part.is_function() {
-                true => m.fail_as(ErrorKind::Stopped, TOO_REPETITIVE),
-                false => m.mismatch("a value that is small enough to build", part),
+            exchange.export(&mut m.store, value).map_err(|part| {
+                match part.is_set() || part.is_function() {
+                    true => m.fail_as(ErrorKind::Stopped, TOO_REPETITIVE),
+                    false => m.mismatch("a value that is small enough to build", part),
+                }
             })
         })
     }
@@ -94,7 +117,9 @@ impl<'e> Session<'e> {
     #[inline]
     pub fn bind(&mut self, parameter: LocalId, value: Result<Handle, Error>) {
         if let Some(Some(local)) = self.expressions.parameters.get(parameter.0 as usize) {
-            self.own().machine.bind_or_defer(*local, value.map(|value| value.0));
+            self.own()
+                .machine
+                .bind_or_defer(*local, value.map(|value| value.0));
         }
     }
 
@@ -127,7 +152,8 @@ impl<'e> Session<'e> {
             elements.push(Handle(element));
             Ok(false)
         };
-        self.enter(|m| m.any(set.0, |_, element| add(element))).map(|_| elements)
+        self.enter(|m| m.any(set.0, |_, element| add(element)))
+            .map(|_| elements)
     }
 
     /// Returns the first element of a set and an upper bound on its size, without building it. The bound saturates.
@@ -138,10 +164,19 @@ impl<'e> Session<'e> {
         self.enter(|m| {
             let (set, mut first) = (m.as_set(set.0)?, None);
             let was_strict = std::mem::replace(&mut m.is_strict, false);
-            let found = m.any(set, |_, element| Ok(first.replace(Handle(element)).is_none()));
+            let found = m.any(set, |_, element| {
+                Ok(first.replace(Handle(element)).is_none())
+            });
             m.is_strict = was_strict;
             found?;
-            Ok((first, if let Size::Exactly(count) | Size::AtMost(count) = m.size(set) { count } else { u64::MAX }))
+            Ok((
+                first,
+                if let Size::Exactly(count) | Size::AtMost(count) = m.size(set) {
+                    count
+                } else {
+                    u64::MAX
+                },
+            ))
         })
     }
 
@@ -172,7 +207,9 @@ impl<'e> Session<'e> {
     /// This must precede every call of [`load_next`](Self::load_next) in a session.
     #[inline]
     pub fn load(&mut self, variable: usize, value: Option<Handle>) {
-        let ThreadState { machine, loaded, .. } = self.own();
+        let ThreadState {
+            machine, loaded, ..
+        } = self.own();
         let value = value.map_or(ValueId::NONE, |value| value.0);
         if std::mem::replace(&mut loaded[variable], value) != value {
             write(machine, variable, value);
@@ -183,12 +220,16 @@ impl<'e> Session<'e> {
     /// Sets a variable of the next state, like [`load`](Self::load).
     #[inline]
     pub fn load_next(&mut self, variable: usize, value: Option<Handle>) {
-        let ThreadState { machine, loaded, .. } = self.own();
+        let ThreadState {
+            machine, loaded, ..
+        } = self.own();
         let value = value.map_or(ValueId::NONE, |value| value.0);
         if loaded[variable] != value {
             write(machine, variable, value);
         }
-        machine.state.mark_assigned(variable / 64, 1 << (variable % 64));
+        machine
+            .state
+            .mark_assigned(variable / 64, 1 << (variable % 64));
     }
 
     /// Returns `true` if the expression with this index has the same value in the current and in the next state.
@@ -205,12 +246,23 @@ impl<'e> Session<'e> {
 
     /// Calls `visit` for each part of `variables` on which this session's results may depend. Its arguments are the
     /// variable, the position of an entry if reads are tracked by entry, and `true` for the next state.
-    pub fn reads(&mut self, variables: &[usize], visit: &mut dyn FnMut(usize, Option<usize>, bool)) {
+    pub fn reads(
+        &mut self,
+        variables: &[usize],
+        visit: &mut dyn FnMut(usize, Option<usize>, bool),
+    ) {
         let state = &self.own().machine.state;
         for (variable, node) in variables.iter().map(|at| (*at, &state.layout.nodes[*at])) {
             for (entry, slot) in node.slots.clone().enumerate() {
-                for side in [NOW, NEXT].into_iter().filter(|side| state.reads.contains(2 * slot as usize + side)) {
-                    visit(variable, (node.child_count > 0).then_some(entry), side == NEXT);
+                for side in [NOW, NEXT]
+                    .into_iter()
+                    .filter(|side| state.reads.contains(2 * slot as usize + side))
+                {
+                    visit(
+                        variable,
+                        (node.child_count > 0).then_some(entry),
+                        side == NEXT,
+                    );
                 }
             }
         }
@@ -226,6 +278,9 @@ impl<'e> Session<'e> {
 /// Writes a forced value, or [`ValueId::NONE`], to a variable of the next state.
 fn write(m: &mut Machine, variable: usize, value: ValueId) {
     if value == ValueId::NONE || m.write_node(variable, value).is_err() {
-        m.state.layout.nodes[variable].slots.clone().for_each(|slot| m.state.write(slot as usize, ValueId::NONE));
+        m.state.layout.nodes[variable]
+            .slots
+            .clone()
+            .for_each(|slot| m.state.write(slot as usize, ValueId::NONE));
     }
 }

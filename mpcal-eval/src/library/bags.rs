@@ -10,11 +10,19 @@ const EXTENSION: Module = Module::definitions("BagsExt");
 
 pub(super) const TABLE: &[Native] = &[
     BAGS.cheap("EmptyBag", &[], |m, _, _| Ok(m.store.empty_sequence)),
-    BAGS.cheap("IsABag", &[0], |m, a, _| Ok(ValueId::boolean(is_bag(m, a[0])))),
+    BAGS.cheap("IsABag", &[0], |m, a, _| {
+        Ok(ValueId::boolean(is_bag(m, a[0])))
+    }),
     BAGS.cheap("BagToSet", &[0], |m, a, _| m.domain(a[0])),
-    BAGS.cheap("SetToBag", &[0], |m, a, _| tabulate(m, a[0], |_, _| Ok(ValueId::index(1)))),
-    BAGS.cheap("BagIn", &[0, 0], |m, a, _| Ok(ValueId::boolean(copies(m, a[1], a[0])? > 0))),
-    BAGS.cheap("CopiesIn", &[0, 0], |m, a, _| copies(m, a[1], a[0]).and_then(|count| m.integer(count))),
+    BAGS.cheap("SetToBag", &[0], |m, a, _| {
+        tabulate(m, a[0], |_, _| Ok(ValueId::index(1)))
+    }),
+    BAGS.cheap("BagIn", &[0, 0], |m, a, _| {
+        Ok(ValueId::boolean(copies(m, a[1], a[0])? > 0))
+    }),
+    BAGS.cheap("CopiesIn", &[0, 0], |m, a, _| {
+        copies(m, a[1], a[0]).and_then(|count| m.integer(count))
+    }),
     BAGS.cheap("BagCardinality", &[0], cardinality),
     BAGS.pure("(+)", &[0, 0], sum),
     BAGS.pure("(-)", &[0, 0], difference),
@@ -30,7 +38,11 @@ pub(super) const TABLE: &[Native] = &[
 ];
 
 fn is_bag(m: &Machine, value: ValueId) -> bool {
-    value.is_function() && m.store.items(value).iter().all(|count| m.store.as_integer(*count).is_some_and(|n| n > 0))
+    value.is_function()
+        && m.store
+            .items(value)
+            .iter()
+            .all(|count| m.store.as_integer(*count).is_some_and(|n| n > 0))
 }
 
 fn as_bag(m: &mut Machine, value: ValueId) -> Eval {
@@ -44,12 +56,16 @@ fn as_bag(m: &mut Machine, value: ValueId) -> Eval {
 #[inline]
 fn copies(m: &mut Machine, bag: ValueId, element: ValueId) -> Eval<i64> {
     let bag = m.explicit_function(bag)?;
-    m.store.lookup(bag, element).map_or(Ok(0), |count| m.as_integer(count))
+    m.store
+        .lookup(bag, element)
+        .map_or(Ok(0), |count| m.as_integer(count))
 }
 
 fn cardinality(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let bag = as_bag(m, a[0])?;
-    (0..m.store.len(bag)).try_fold(ValueId::index(0), |sum, at| add(m, sum, m.store.item(bag, at)))
+    (0..m.store.len(bag)).try_fold(ValueId::index(0), |sum, at| {
+        add(m, sum, m.store.item(bag, at))
+    })
 }
 
 fn sum(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
@@ -60,7 +76,9 @@ fn sum(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 fn difference(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let (bag, other) = (m.explicit_function(a[0])?, m.explicit_function(a[1])?);
     filter_map(m, bag, |m, element, count| {
-        let left = m.as_integer(count)?.saturating_sub(copies(m, other, element)?);
+        let left = m
+            .as_integer(count)?
+            .saturating_sub(copies(m, other, element)?);
         (left > 0).then(|| m.integer(left)).transpose()
     })
 }
@@ -86,7 +104,8 @@ fn union(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 
 fn sub_bags(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let (start, bag) = (m.stack.len(), m.explicit_function(a[0])?);
-    let limits = (0..m.store.len(bag)).map(|at| Ok(m.as_integer(m.store.item(bag, at))?.max(0) as u64 + 1));
+    let limits =
+        (0..m.store.len(bag)).map(|at| Ok(m.as_integer(m.store.item(bag, at))?.max(0) as u64 + 1));
     let limits = limits.collect::<Eval<Vec<_>>>()?;
     let total = limits.iter().copied().fold(1, u64::saturating_mul);
     m.check_size(total)?;
@@ -127,7 +146,9 @@ pub(super) fn bag_of_entries(m: &mut Machine, mut entries: Vec<(ValueId, ValueId
 
 fn insert(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let (bag, domain) = (m.explicit_function(a[0])?, m.store.sorted_set(&a[1..]));
-    let single = m.store.function(m.store.shape_of(domain), &[ValueId::index(1)]);
+    let single = m
+        .store
+        .function(m.store.shape_of(domain), &[ValueId::index(1)]);
     merge(m, [bag, single], add)
 }
 
@@ -158,7 +179,8 @@ fn map_then_fold(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
     for at in (0..m.store.len(bag)).rev() {
         let (element, count) = entry(m, bag, at);
         let image = o[1].call(m, &[element])?;
-        let part = (0..m.as_integer(count)?).try_fold(a[0], |part, _| o[0].call(m, &[part, image]))?;
+        let part =
+            (0..m.as_integer(count)?).try_fold(a[0], |part, _| o[0].call(m, &[part, image]))?;
         result = o[0].call(m, &[part, result])?;
     }
     Ok(result)

@@ -20,7 +20,10 @@ pub(super) fn keys(m: &mut Machine, function: ValueId) -> Eval {
 /// Returns the key and the value at the zero-based position `at` of an explicit function.
 #[inline]
 pub(super) fn entry(m: &Machine, function: ValueId, at: usize) -> (ValueId, ValueId) {
-    (m.store.key(m.store.shape(function), at), m.store.item(function, at))
+    (
+        m.store.key(m.store.shape(function), at),
+        m.store.item(function, at),
+    )
 }
 
 /// Returns the sequence of the items of an explicit set or function at the zero-based positions in `range`.
@@ -33,7 +36,11 @@ pub(super) fn slice(m: &mut Machine, collection: ValueId, range: Range<usize>) -
 
 /// Returns the function that maps each element of the set `domain` to the forced result of `value`.
 #[inline]
-pub(super) fn tabulate(m: &mut Machine, domain: ValueId, mut value: impl FnMut(&mut Machine, ValueId) -> Eval) -> Eval {
+pub(super) fn tabulate(
+    m: &mut Machine,
+    domain: ValueId,
+    mut value: impl FnMut(&mut Machine, ValueId) -> Eval,
+) -> Eval {
     let (start, domain) = (m.stack.len(), m.explicit_set(domain)?);
     for at in 0..m.store.len(domain) {
         m.tick()?;
@@ -57,13 +64,19 @@ pub(super) fn merge(
     let (mut left_at, mut right_at) = (0, 0);
     tabulate(m, domain, |m, key| {
         let next = |keys, function, at: &mut usize| {
-            let value = (m.store.items(keys).get(*at) == Some(&key)).then(|| m.store.item(function, *at));
+            let value =
+                (m.store.items(keys).get(*at) == Some(&key)).then(|| m.store.item(function, *at));
             *at += usize::from(value.is_some());
             value
         };
-        match (next(left, one, &mut left_at), next(right, other, &mut right_at)) {
+        match (
+            next(left, one, &mut left_at),
+            next(right, other, &mut right_at),
+        ) {
             (Some(a), Some(b)) => combine(m, a, b),
-            (a, b) => Ok(a.or(b).expect("a key of the union is in one of the domains")),
+            (a, b) => Ok(a
+                .or(b)
+                .expect("a key of the union is in one of the domains")),
         }
     })
 }
@@ -101,7 +114,10 @@ pub(super) fn filter_map(
 
 /// Returns the record with these fields and forced values.
 pub(super) fn record(m: &mut Machine, fields: &[(&str, ValueId)]) -> ValueId {
-    let entries = fields.iter().map(|(name, value)| (m.store.string(name), *value)).collect();
+    let entries = fields
+        .iter()
+        .map(|(name, value)| (m.store.string(name), *value))
+        .collect();
     m.store.function_of_entries(entries)
 }
 
@@ -113,7 +129,8 @@ pub(super) fn field(m: &mut Machine, record: ValueId, name: &str) -> Eval {
 
 /// Returns the elements of a sequence.
 pub(super) fn elements(m: &mut Machine, sequence: ValueId) -> Eval<Vec<ValueId>> {
-    m.explicit_sequence(sequence).map(|sequence| m.store.items(sequence).to_vec())
+    m.explicit_sequence(sequence)
+        .map(|sequence| m.store.items(sequence).to_vec())
 }
 
 /// Returns the text of a string without its quotes, and the TLA+ text of any other value.
@@ -147,14 +164,19 @@ pub(super) fn add(m: &mut Machine, one: ValueId, other: ValueId) -> Eval {
 
 /// Returns a set with one function for each permutation of an explicit set. `finish` receives the start of a permutation
 /// on the stack, and must pop it and return its function.
-pub(super) fn permutations(m: &mut Machine, set: ValueId, finish: impl Fn(&mut Machine, usize) -> ValueId) -> Eval {
+pub(super) fn permutations(
+    m: &mut Machine,
+    set: ValueId,
+    finish: impl Fn(&mut Machine, usize) -> ValueId,
+) -> Eval {
     let (start, len) = (m.stack.len(), m.store.len(set));
     m.check_size((1..=len as u64).fold(1, u64::saturating_mul))?;
     let mut order: Vec<_> = (0..len).collect();
     loop {
         m.tick()?;
         let from = m.stack.len();
-        m.stack.extend(order.iter().map(|at| m.store.item(set, *at)));
+        m.stack
+            .extend(order.iter().map(|at| m.store.item(set, *at)));
         let permutation = finish(m, from);
         m.stack.push(permutation);
         let Some(pivot) = (1..len).rfind(|at| order[at - 1] < order[*at]) else {

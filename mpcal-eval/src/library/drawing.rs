@@ -24,16 +24,27 @@ fn write_element(m: &mut Machine, out: &mut String, element: ValueId) -> Eval<()
     m.descend()?;
     let mut text = |name| field(m, element, name).and_then(|text| m.as_string(text));
     let (name, content) = (text("name")?, text("innerText")?);
-    let mut function = |name| field(m, element, name).and_then(|function| m.explicit_function(function));
+    let mut function =
+        |name| field(m, element, name).and_then(|function| m.explicit_function(function));
     let (attributes, children) = (function("attrs")?, function("children")?);
     out.extend(["<", &name]);
     for at in 0..m.store.len(attributes) {
         let (key, value) = entry(m, attributes, at);
         // A field name cannot have a hyphen, so an underscore stands for one.
-        out.extend([" ", &m.as_string(key)?.replace('_', "-"), "='", &m.as_string(value)?, "'"]);
+        out.extend([
+            " ",
+            &m.as_string(key)?.replace('_', "-"),
+            "='",
+            &m.as_string(value)?,
+            "'",
+        ]);
     }
-    out.extend([">", &content.replace("<<", "&lt;&lt;").replace(">>", "&gt;&gt;")]);
-    (0..m.store.len(children)).try_for_each(|at| write_element(m, out, m.store.item(children, at)))?;
+    out.extend([
+        ">",
+        &content.replace("<<", "&lt;&lt;").replace(">>", "&gt;&gt;"),
+    ]);
+    (0..m.store.len(children))
+        .try_for_each(|at| write_element(m, out, m.store.item(children, at)))?;
     out.extend(["</", &name, ">"]);
     Ok(())
 }
@@ -69,10 +80,17 @@ fn point_on_line(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 /// Places the nodes on an ellipse inside the view, whichever layout algorithm the options name.
 fn lay_out(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let (start, nodes) = (m.stack.len(), m.explicit_set(a[0])?);
-    let (width, height) = (number_field(m, a[2], "view_width")?, number_field(m, a[2], "view_height")?);
+    let (width, height) = (
+        number_field(m, a[2], "view_width")?,
+        number_field(m, a[2], "view_height")?,
+    );
     for at in 0..m.store.len(nodes) {
         let angle = TAU * at as f64 / m.store.len(nodes) as f64;
-        let place = point(m, width * (0.5 + 0.4 * angle.cos()), height * (0.5 + 0.4 * angle.sin()));
+        let place = point(
+            m,
+            width * (0.5 + 0.4 * angle.cos()),
+            height * (0.5 + 0.4 * angle.sin()),
+        );
         m.stack.push(place);
     }
     Ok(m.finish_function(m.store.shape_of(nodes), start))
@@ -81,15 +99,24 @@ fn lay_out(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 /// Returns a graph in the DOT language. A node is identified by its position in the set of nodes.
 fn to_dot(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
     let (nodes, edges) = (field(m, a[0], "node")?, field(m, a[0], "edge")?);
-    let (nodes, edges, mut text) = (m.explicit_set(nodes)?, m.explicit_set(edges)?, "digraph MyGraph {".to_owned());
+    let (nodes, edges, mut text) = (
+        m.explicit_set(nodes)?,
+        m.explicit_set(edges)?,
+        "digraph MyGraph {".to_owned(),
+    );
     for at in 0..m.store.len(nodes) {
         let label = o[0].call(m, &[m.store.item(nodes, at)])?;
         text += &format!("{at}[label={}];", m.store.text(label));
     }
     for at in 0..m.store.len(edges) {
         let edge = m.store.item(edges, at);
-        let ends: Vec<_> = elements(m, edge)?.iter().map(|end| m.store.position(nodes, *end)).collect();
-        let [Some(from), Some(to), ..] = ends[..] else { return Err(m.mismatch("an edge between two nodes", edge)) };
+        let ends: Vec<_> = elements(m, edge)?
+            .iter()
+            .map(|end| m.store.position(nodes, *end))
+            .collect();
+        let [Some(from), Some(to), ..] = ends[..] else {
+            return Err(m.mismatch("an edge between two nodes", edge));
+        };
         let label = o[1].call(m, &[edge])?;
         text += &format!("{from}->{to}[label={}];", m.store.text(label));
     }

@@ -16,22 +16,44 @@ const SEQUENCES: Module = Module::overrides("SequencesExt");
 
 pub(super) const TABLE: &[Native] = &[
     Module::definitions("Folds").pure("MapThenFoldSet", &[2, 0, 1, 1, 0], map_then_fold),
-    SETS.pure("FoldSet", &[2, 0, 0], |m, a, o| fold(m, a[0], a[1], |m, item, result| o[0].call(m, &[item, result])))
+    SETS.pure("FoldSet", &[2, 0, 0], |m, a, o| {
+        fold(m, a[0], a[1], |m, item, result| {
+            o[0].call(m, &[item, result])
+        })
+    })
+    .passing(Passing::Symbolic),
+    Module::definitions("FiniteSetsExt").pure("SumSet", &[0], |m, a, _| {
+        fold(m, ValueId::index(0), a[0], add)
+    }),
+    SETS.pure("Quantify", &[0, 1], quantify)
         .passing(Passing::Symbolic),
-    Module::definitions("FiniteSetsExt").pure("SumSet", &[0], |m, a, _| fold(m, ValueId::index(0), a[0], add)),
-    SETS.pure("Quantify", &[0, 1], quantify).passing(Passing::Symbolic),
     FUNCTIONS.pure("FoldFunction", &[2, 0, 0], fold_function),
-    FUNCTIONS.pure("FoldFunctionOnSet", &[2, 0, 0, 0], fold_function_on_set).passing(Passing::Symbolic),
+    FUNCTIONS
+        .pure("FoldFunctionOnSet", &[2, 0, 0, 0], fold_function_on_set)
+        .passing(Passing::Symbolic),
     SEQUENCES.pure("FoldSeq", &[2, 0, 0], fold_function),
-    SEQUENCES.pure("FoldLeft", &[2, 0, 0], |m, a, o| fold_left(m, a, &o[0], element)),
-    SEQUENCES.pure("FoldRight", &[2, 0, 0], |m, a, o| fold_right(m, a, &o[0], element)),
-    SEQUENCES.pure("FoldLeftDomain", &[2, 0, 0], |m, a, o| fold_left(m, a, &o[0], index)),
-    SEQUENCES.pure("FoldRightDomain", &[2, 0, 0], |m, a, o| fold_right(m, a, &o[0], index)),
+    SEQUENCES.pure("FoldLeft", &[2, 0, 0], |m, a, o| {
+        fold_left(m, a, &o[0], element)
+    }),
+    SEQUENCES.pure("FoldRight", &[2, 0, 0], |m, a, o| {
+        fold_right(m, a, &o[0], element)
+    }),
+    SEQUENCES.pure("FoldLeftDomain", &[2, 0, 0], |m, a, o| {
+        fold_left(m, a, &o[0], index)
+    }),
+    SEQUENCES.pure("FoldRightDomain", &[2, 0, 0], |m, a, o| {
+        fold_right(m, a, &o[0], index)
+    }),
 ];
 
 /// Folds a set in ascending order. `step` receives an element and the result so far.
 #[inline]
-fn fold(m: &mut Machine, base: ValueId, set: ValueId, step: impl Fn(&mut Machine, ValueId, ValueId) -> Eval) -> Eval {
+fn fold(
+    m: &mut Machine,
+    base: ValueId,
+    set: ValueId,
+    step: impl Fn(&mut Machine, ValueId, ValueId) -> Eval,
+) -> Eval {
     let top = m.stack.len();
     m.stack.push(base);
     m.any_reclaiming(set, |m, item| {
@@ -53,7 +75,9 @@ fn watch_reversed(
     step: &dyn Fn(&mut Machine, ValueId, ValueId) -> Eval,
 ) -> Eval<()> {
     let was_muted = std::mem::replace(&mut m.is_replaying, true);
-    let reversed = m.catch(|m| (0..m.store.len(set)).try_rfold(base, |sum, at| step(m, m.store.item(set, at), sum)));
+    let reversed = m.catch(|m| {
+        (0..m.store.len(set)).try_rfold(base, |sum, at| step(m, m.store.item(set, at), sum))
+    });
     m.is_replaying = was_muted;
     if reversed? != Ok(result) {
         m.notice(Difference::ChooseOrder);
@@ -65,7 +89,10 @@ fn map_then_fold(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
     let (start, mut rest) = (m.stack.len(), m.explicit_set(a[1])?);
     while rest != m.store.empty_set {
         let next = o[2].call(m, &[rest])?;
-        let at = m.store.position(rest, next).ok_or_else(|| m.mismatch("an element of the remaining set", next))?;
+        let at = m
+            .store
+            .position(rest, next)
+            .ok_or_else(|| m.mismatch("an element of the remaining set", next))?;
         m.stack.push(next);
         let from = m.stack.len();
         m.stack.extend_from_slice(m.store.items(rest));
@@ -122,7 +149,9 @@ fn index(_: &Machine, _: ValueId, at: usize) -> ValueId {
 #[inline]
 fn fold_left(m: &mut Machine, a: &[ValueId], step: &Operator, item: Item) -> Eval {
     let sequence = m.explicit_sequence(a[1])?;
-    m.fold_reclaiming(a[0], 0..m.store.len(sequence), |m, result, at| step.call(m, &[result, item(m, sequence, at)]))
+    m.fold_reclaiming(a[0], 0..m.store.len(sequence), |m, result, at| {
+        step.call(m, &[result, item(m, sequence, at)])
+    })
 }
 
 #[inline]

@@ -12,10 +12,14 @@ pub(super) const TABLE: &[Native] = &[
     FUNCTIONS.pure("Range", &[0], |m, a, _| range(m, a[0])),
     Module::definitions("SequencesExt").pure("ToSet", &[0], |m, a, _| range(m, a[0])),
     FUNCTIONS.pure("RestrictValues", &[0, 1], restrict_values),
-    Module::overrides("Functions").pure("IsInjective", &[0], |m, a, _| is_injective(m, a[0]).map(ValueId::boolean)),
+    Module::overrides("Functions").pure("IsInjective", &[0], |m, a, _| {
+        is_injective(m, a[0]).map(ValueId::boolean)
+    }),
     Module::overrides("Functions").pure("AntiFunction", &[0], invert),
-    SETS.cheap("Min", &[0], |m, a, _| bounds(m, a[0]).map(|[min, _]| min)).passing(Passing::Symbolic),
-    SETS.cheap("Max", &[0], |m, a, _| bounds(m, a[0]).map(|[_, max]| max)).passing(Passing::Symbolic),
+    SETS.cheap("Min", &[0], |m, a, _| bounds(m, a[0]).map(|[min, _]| min))
+        .passing(Passing::Symbolic),
+    SETS.cheap("Max", &[0], |m, a, _| bounds(m, a[0]).map(|[_, max]| max))
+        .passing(Passing::Symbolic),
     Module::overrides("FiniteSetsExt").pure("kSubset", &[0, 0], subsets_of_size),
 ];
 
@@ -27,7 +31,9 @@ fn range(m: &mut Machine, function: ValueId) -> Eval {
 
 fn restrict_values(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
     let function = m.explicit_function(a[0])?;
-    filter_map(m, function, |m, _, value| Ok(o[0].test(m, &[value])?.then_some(value)))
+    filter_map(m, function, |m, _, value| {
+        Ok(o[0].test(m, &[value])?.then_some(value))
+    })
 }
 
 fn is_injective(m: &mut Machine, function: ValueId) -> Eval<bool> {
@@ -43,7 +49,10 @@ fn invert(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     if !is_injective(m, a[0])? {
         return Err(m.mismatch("an injective function", a[0]));
     }
-    let entries = (0..m.store.len(a[0])).map(|at| entry(m, a[0], at)).map(|(key, value)| (value, key)).collect();
+    let entries = (0..m.store.len(a[0]))
+        .map(|at| entry(m, a[0], at))
+        .map(|(key, value)| (value, key))
+        .collect();
     Ok(m.store.function_of_entries(entries))
 }
 
@@ -51,10 +60,24 @@ fn invert(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 #[inline]
 fn bounds(m: &mut Machine, set: ValueId) -> Eval<[ValueId; 2]> {
     // The items of an interval are its bounds.
-    let set = if m.store.form(set) == Some(Symbolic::Interval) { set } else { m.explicit_set(set)? };
+    let set = if m.store.form(set) == Some(Symbolic::Interval) {
+        set
+    } else {
+        m.explicit_set(set)?
+    };
     let items = m.store.items(set);
-    match items.first().zip(items.last()).map(|(min, max)| [*min, *max]) {
-        Some(bounds) if bounds.iter().all(|bound| m.store.as_integer(*bound).is_some()) => Ok(bounds),
+    match items
+        .first()
+        .zip(items.last())
+        .map(|(min, max)| [*min, *max])
+    {
+        Some(bounds)
+            if bounds
+                .iter()
+                .all(|bound| m.store.as_integer(*bound).is_some()) =>
+        {
+            Ok(bounds)
+        }
         _ => Err(m.mismatch("a non-empty set of integers", set)),
     }
 }

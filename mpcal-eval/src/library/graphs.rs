@@ -11,11 +11,19 @@ const DIRECTED: Module = Module::overrides("Graphs");
 const UNDIRECTED: Module = Module::overrides("UndirectedGraphs");
 
 pub(super) const TABLE: &[Native] = &[
-    DIRECTED.pure("SimplePath", &[0], |m, a, _| Graph::directed(m, a[0])?.simple_paths(m)),
-    DIRECTED.pure("AreConnectedIn", &[0, 0, 0], |m, a, _| Ok(Graph::directed(m, a[2])?.connects(m, a[0], a[1]))),
+    DIRECTED.pure("SimplePath", &[0], |m, a, _| {
+        Graph::directed(m, a[0])?.simple_paths(m)
+    }),
+    DIRECTED.pure("AreConnectedIn", &[0, 0, 0], |m, a, _| {
+        Ok(Graph::directed(m, a[2])?.connects(m, a[0], a[1]))
+    }),
     DIRECTED.pure("IsStronglyConnected", &[0], is_strongly_connected),
-    UNDIRECTED.pure("SimplePath", &[0], |m, a, _| Graph::undirected(m, a[0])?.simple_paths(m)),
-    UNDIRECTED.pure("AreConnectedIn", &[0, 0, 0], |m, a, _| Ok(Graph::undirected(m, a[2])?.connects(m, a[0], a[1]))),
+    UNDIRECTED.pure("SimplePath", &[0], |m, a, _| {
+        Graph::undirected(m, a[0])?.simple_paths(m)
+    }),
+    UNDIRECTED.pure("AreConnectedIn", &[0, 0, 0], |m, a, _| {
+        Ok(Graph::undirected(m, a[2])?.connects(m, a[0], a[1]))
+    }),
     UNDIRECTED.pure("ConnectedComponents", &[0], components),
     Module::definitions("Relation").pure("TransitiveClosure", &[0, 0], transitive_closure),
     Module::overrides("VectorClocks").pure("CausalOrder", &[0, 1, 1, 1], causal_order),
@@ -29,27 +37,41 @@ struct Graph {
 
 impl Graph {
     fn directed(m: &mut Machine, graph: ValueId) -> Eval<Self> {
-        Self::new(m, graph, |m, edge| match *m.store.is_sequence(edge).then(|| m.store.items(edge))? {
-            [from, to] => Some([[from, to]; 2]),
-            _ => None,
+        Self::new(m, graph, |m, edge| {
+            match *m.store.is_sequence(edge).then(|| m.store.items(edge))? {
+                [from, to] => Some([[from, to]; 2]),
+                _ => None,
+            }
         })
     }
 
     fn undirected(m: &mut Machine, graph: ValueId) -> Eval<Self> {
-        Self::new(m, graph, |m, edge| match *edge.is_set().then(|| m.store.items(edge))? {
-            [node] => Some([[node, node]; 2]),
-            [one, other] => Some([[one, other], [other, one]]),
-            _ => None,
+        Self::new(m, graph, |m, edge| {
+            match *edge.is_set().then(|| m.store.items(edge))? {
+                [node] => Some([[node, node]; 2]),
+                [one, other] => Some([[one, other], [other, one]]),
+                _ => None,
+            }
         })
     }
 
     /// Reads a record with the fields `node` and `edge`. `arcs` returns the steps that an edge allows. No path can use
     /// an edge that is malformed or leaves the nodes, so such an edge is ignored.
-    fn new(m: &mut Machine, graph: ValueId, arcs: fn(&Machine, ValueId) -> Option<[[ValueId; 2]; 2]>) -> Eval<Self> {
+    fn new(
+        m: &mut Machine,
+        graph: ValueId,
+        arcs: fn(&Machine, ValueId) -> Option<[[ValueId; 2]; 2]>,
+    ) -> Eval<Self> {
         let (nodes, edges) = (field(m, graph, "node")?, field(m, graph, "edge")?);
         let (nodes, edges) = (m.explicit_set(nodes)?, m.explicit_set(edges)?);
         let mut successors = vec![Vec::new(); m.store.len(nodes)];
-        for arc in m.store.items(edges).iter().filter_map(|edge| arcs(m, *edge)).flatten() {
+        for arc in m
+            .store
+            .items(edges)
+            .iter()
+            .filter_map(|edge| arcs(m, *edge))
+            .flatten()
+        {
             if let [Some(from), Some(to)] = arc.map(|node| m.store.position(nodes, node)) {
                 successors[from].push(to);
             }
@@ -70,7 +92,10 @@ impl Graph {
     }
 
     fn connects(&self, m: &Machine, from: ValueId, to: ValueId) -> ValueId {
-        let ends = m.store.position(self.nodes, from).zip(m.store.position(self.nodes, to));
+        let ends = m
+            .store
+            .position(self.nodes, from)
+            .zip(m.store.position(self.nodes, to));
         ValueId::boolean(ends.is_some_and(|(from, to)| self.reachable(&[from])[to]))
     }
 
@@ -110,7 +135,12 @@ fn components(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     while let Some(first) = is_placed.iter().position(|is_placed| !is_placed) {
         m.tick()?;
         let from = m.stack.len();
-        for (node, _) in graph.reachable(&[first]).into_iter().enumerate().filter(|(_, is_reached)| *is_reached) {
+        for (node, _) in graph
+            .reachable(&[first])
+            .into_iter()
+            .enumerate()
+            .filter(|(_, is_reached)| *is_reached)
+        {
             is_placed[node] = true;
             m.stack.push(m.store.item(graph.nodes, node));
         }
@@ -125,18 +155,31 @@ fn transitive_closure(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let (start, nodes) = (m.stack.len(), m.explicit_set(a[1])?);
     let len = m.store.len(nodes);
     m.check_size(len as u64 * len as u64)?;
-    let mut graph = Graph { nodes, successors: vec![Vec::new(); len] };
+    let mut graph = Graph {
+        nodes,
+        successors: vec![Vec::new(); len],
+    };
     for (from, to) in (0..len).flat_map(|from| (0..len).map(move |to| (from, to))) {
         m.tick()?;
-        let pair = m.store.sequence(&[from, to].map(|node| m.store.item(nodes, node)));
+        let pair = m
+            .store
+            .sequence(&[from, to].map(|node| m.store.item(nodes, node)));
         m.stack.push(pair);
-        if m.apply(a[0], pair).and_then(|holds| m.force(holds)).and_then(|holds| m.as_boolean(holds))? {
+        if m.apply(a[0], pair)
+            .and_then(|holds| m.force(holds))
+            .and_then(|holds| m.as_boolean(holds))?
+        {
             graph.successors[from].push(to);
         }
     }
     let pairs = m.finish_sorted_set(start);
-    let mut values = graph.successors.iter().flat_map(|next| graph.reachable(next));
-    tabulate(m, pairs, |_, _| Ok(ValueId::boolean(values.next() == Some(true))))
+    let mut values = graph
+        .successors
+        .iter()
+        .flat_map(|next| graph.reachable(next));
+    tabulate(m, pairs, |_, _| {
+        Ok(ValueId::boolean(values.next() == Some(true)))
+    })
 }
 
 /// A log entry with a vector clock.
@@ -156,25 +199,35 @@ fn causal_order(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
     for &value in &log {
         let (clock, node) = (o[0].call(m, &[value])?, o[1].call(m, &[value])?);
         let (nodes, mut causes) = (o[2].call(m, &[clock])?, Vec::new());
-        let time_of = |m: &mut Machine, node| m.apply(clock, node).and_then(|time| natural(m, time));
+        let time_of =
+            |m: &mut Machine, node| m.apply(clock, node).and_then(|time| natural(m, time));
         m.any(nodes, |m, other| {
             if other != node {
                 causes.push((other, time_of(m, other)?));
             }
             Ok(false)
         })?;
-        events.entry(node).or_default().push(Event { value, time: time_of(m, node)?, causes });
+        events.entry(node).or_default().push(Event {
+            value,
+            time: time_of(m, node)?,
+            causes,
+        });
     }
     let mut events: Vec<_> = events.into_iter().collect();
     events.sort_unstable_by(|(one, _), (other, _)| m.store.compare(*one, *other));
-    events.iter_mut().for_each(|(_, events)| events.sort_by_key(|event| event.time));
+    events
+        .iter_mut()
+        .for_each(|(_, events)| events.sort_by_key(|event| event.time));
     let mut done: HashMap<_, _> = events.iter().map(|(node, _)| (*node, 0)).collect();
     while m.stack.len() - start < log.len() {
         m.tick()?;
         let before = m.stack.len();
         for (node, events) in &events {
             let is_met = |(other, count): &(ValueId, usize)| done.get(other).unwrap_or(&0) >= count;
-            if let Some(event) = events.get(done[node]).filter(|event| event.causes.iter().all(is_met)) {
+            if let Some(event) = events
+                .get(done[node])
+                .filter(|event| event.causes.iter().all(is_met))
+            {
                 m.stack.push(event.value);
                 *done.entry(*node).or_default() += 1;
             }

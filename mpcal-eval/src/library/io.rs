@@ -17,10 +17,16 @@ pub(super) const TABLE: &[Native] = &[
     IO.pure("IOEnv", &[], environment),
     IO.cheap("atoi", &[0], parse_integer),
     Module::definitions("IOUtils").pure("zeroPadN", &[0, 0], pad_with_zeros),
-    IO.impure("IOExec", &[0], |m, a, _| execute(m, m.store.empty_sequence, a[0], None)),
+    IO.impure("IOExec", &[0], |m, a, _| {
+        execute(m, m.store.empty_sequence, a[0], None)
+    }),
     IO.impure("IOEnvExec", &[0, 0], |m, a, _| execute(m, a[0], a[1], None)),
-    IO.impure("IOExecTemplate", &[0, 0], |m, a, _| execute(m, m.store.empty_sequence, a[0], Some(a[1]))),
-    IO.impure("IOEnvExecTemplate", &[0, 0, 0], |m, a, _| execute(m, a[0], a[1], Some(a[2]))),
+    IO.impure("IOExecTemplate", &[0, 0], |m, a, _| {
+        execute(m, m.store.empty_sequence, a[0], Some(a[1]))
+    }),
+    IO.impure("IOEnvExecTemplate", &[0, 0, 0], |m, a, _| {
+        execute(m, a[0], a[1], Some(a[2]))
+    }),
     IO.impure("Serialize", &[0, 0, 0], serialize),
     IO.impure("Deserialize", &[0, 0], deserialize),
     IO.impure("IOSerialize", &[0, 0, 0], binary::serialize),
@@ -32,9 +38,17 @@ pub(super) const TABLE: &[Native] = &[
 ];
 
 /// Returns the text that `decode` finds in the file at `path`.
-fn read_text(m: &mut Machine, path: ValueId, decode: fn(Vec<u8>) -> Result<String, String>) -> Eval<String> {
+fn read_text(
+    m: &mut Machine,
+    path: ValueId,
+    decode: fn(Vec<u8>) -> Result<String, String>,
+) -> Eval<String> {
     let path = m.as_string(path)?;
-    let bytes = m.run.host.read_file(&path).map_err(|message| m.fail(message))?;
+    let bytes = m
+        .run
+        .host
+        .read_file(&path)
+        .map_err(|message| m.fail(message))?;
     decode(bytes).map_err(|cause| m.fail(format!("cannot read {path}: {cause}")))
 }
 
@@ -47,19 +61,28 @@ pub(super) fn read_lines(m: &mut Machine, path: ValueId) -> Eval<String> {
 pub(super) fn write(m: &mut Machine, path: ValueId, text: &str, append: bool) -> Eval {
     let path = m.as_string(path)?;
     if !m.is_replaying {
-        m.run.host.write_file(&path, text.as_bytes(), append).map_err(|message| m.fail(message))?;
+        m.run
+            .host
+            .write_file(&path, text.as_bytes(), append)
+            .map_err(|message| m.fail(message))?;
     }
     Ok(ValueId::TRUE)
 }
 
 fn environment(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
     let variables = m.run.host.environment();
-    let fields: Vec<_> = variables.iter().map(|(name, value)| (&**name, m.store.string(value))).collect();
+    let fields: Vec<_> = variables
+        .iter()
+        .map(|(name, value)| (&**name, m.store.string(value)))
+        .collect();
     Ok(record(m, &fields))
 }
 
 fn parse_integer(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let number = m.as_string(a[0])?.parse().map_err(|_| m.mismatch("the text of an integer", a[0]))?;
+    let number = m
+        .as_string(a[0])?
+        .parse()
+        .map_err(|_| m.mismatch("the text of an integer", a[0]))?;
     m.integer(number)
 }
 
@@ -71,22 +94,33 @@ fn pad_with_zeros(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 fn strings(m: &mut Machine, sequence: ValueId) -> Eval<Vec<String>> {
-    elements(m, sequence)?.into_iter().map(|item| Ok(m.as_string(item)?.to_string())).collect()
+    elements(m, sequence)?
+        .into_iter()
+        .map(|item| Ok(m.as_string(item)?.to_string()))
+        .collect()
 }
 
 /// Fills in the placeholders `%s`, `%1$s`, `%n` and `%%` of a template for Java's `String.format`.
 fn fill(m: &mut Machine, template: &str, arguments: &[String]) -> Eval<String> {
     let (mut text, mut rest, mut unnumbered) = (String::new(), template, arguments.iter());
     while let Some((before, placeholder)) = rest.split_once('%') {
-        let (digits, after) = placeholder.split_at(placeholder.bytes().take_while(u8::is_ascii_digit).count());
+        let (digits, after) =
+            placeholder.split_at(placeholder.bytes().take_while(u8::is_ascii_digit).count());
         let (value, len) = match (digits.parse::<usize>().ok(), after.as_bytes()) {
             (None, [b'%', ..]) => (Some("%"), 1),
             (None, [b'n', ..]) => (Some("\n"), 1),
             (None, [b's', ..]) => (unnumbered.next().map(String::as_str), 1),
-            (Some(number), [b'$', b's', ..]) => (arguments.get(number.wrapping_sub(1)).map(String::as_str), 2),
-            _ => return Err(m.fail(format!("the template {template:?} has a placeholder other than %s and %1$s"))),
+            (Some(number), [b'$', b's', ..]) => {
+                (arguments.get(number.wrapping_sub(1)).map(String::as_str), 2)
+            }
+            _ => {
+                return Err(m.fail(format!(
+                    "the template {template:?} has a placeholder other than %s and %1$s"
+                )))
+            }
         };
-        let value = value.ok_or_else(|| m.fail(format!("the template {template:?} has too few arguments")))?;
+        let value = value
+            .ok_or_else(|| m.fail(format!("the template {template:?} has too few arguments")))?;
         text.extend([before, value]);
         rest = &after[len..];
     }
@@ -95,12 +129,24 @@ fn fill(m: &mut Machine, template: &str, arguments: &[String]) -> Eval<String> {
 
 /// Returns the record that describes the outcome of a command or a file operation.
 fn outcome(m: &mut Machine, code: i32, stdout: &str, stderr: &str) -> ValueId {
-    let (code, stdout, stderr) = (m.store.integer(code.into()), m.store.string(stdout), m.store.string(stderr));
-    record(m, &[("exitValue", code), ("stdout", stdout), ("stderr", stderr)])
+    let (code, stdout, stderr) = (
+        m.store.integer(code.into()),
+        m.store.string(stdout),
+        m.store.string(stderr),
+    );
+    record(
+        m,
+        &[("exitValue", code), ("stdout", stdout), ("stderr", stderr)],
+    )
 }
 
 /// Runs a command. A replayed step runs it again, because the step may depend on its output.
-fn execute(m: &mut Machine, environment: ValueId, command: ValueId, arguments: Option<ValueId>) -> Eval {
+fn execute(
+    m: &mut Machine,
+    environment: ValueId,
+    command: ValueId,
+    arguments: Option<ValueId>,
+) -> Eval {
     let (environment, mut words) = (m.explicit_function(environment)?, strings(m, command)?);
     let variables = (0..m.store.len(environment)).map(|at| {
         let (name, value) = entry(m, environment, at);
@@ -109,21 +155,37 @@ fn execute(m: &mut Machine, environment: ValueId, command: ValueId, arguments: O
     let variables = variables.collect::<Eval<Vec<_>>>()?;
     if let Some(arguments) = arguments {
         let arguments = strings(m, arguments)?;
-        words = words.iter().map(|word| fill(m, word, &arguments)).collect::<Eval<_>>()?;
+        words = words
+            .iter()
+            .map(|word| fill(m, word, &arguments))
+            .collect::<Eval<_>>()?;
     }
     if words.is_empty() {
         return Err(m.mismatch("a program and its arguments", command));
     }
 
     let invocation = (words, variables);
-    let recorded = m.run.commands.lock().get(&invocation).filter(|_| m.is_replaying).cloned();
+    let recorded = m
+        .run
+        .commands
+        .lock()
+        .get(&invocation)
+        .filter(|_| m.is_replaying)
+        .cloned();
     let (code, stdout, stderr) = match recorded {
         Some(result) => result,
-        None => m.run.host.run(&invocation.0, &invocation.1).map_err(|message| m.fail(message))?,
+        None => m
+            .run
+            .host
+            .run(&invocation.0, &invocation.1)
+            .map_err(|message| m.fail(message))?,
     };
 
     let result = outcome(m, code, &stdout, &stderr);
-    m.run.commands.lock().insert(invocation, (code, stdout, stderr));
+    m.run
+        .commands
+        .lock()
+        .insert(invocation, (code, stdout, stderr));
     Ok(result)
 }
 
@@ -144,7 +206,9 @@ fn write_with_options(m: &mut Machine, path: ValueId, text: &str, options: Value
     if (must_exist || has("CREATE_NEW")) && !m.is_replaying {
         let name = m.as_string(path)?;
         match m.run.host.read_file(&name) {
-            Ok(_) if !must_exist => return Err(m.fail(format!("cannot create {name}: the file exists"))),
+            Ok(_) if !must_exist => {
+                return Err(m.fail(format!("cannot create {name}: the file exists")))
+            }
             Err(message) if must_exist => return Err(m.fail(message)),
             _ => {}
         }
@@ -156,12 +220,15 @@ fn serialize(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let format = field(m, a[2], "format")?;
     match &*m.as_string(format)? {
         "NDJSON" => json::lines(m, a[0]).and_then(|text| write_with_options(m, a[1], &text, a[2])),
-        "TXT" => {
-            Ok(match m.catch(|m| m.as_string(a[0]).and_then(|text| write_with_options(m, a[1], &text, a[2])))? {
+        "TXT" => Ok(
+            match m.catch(|m| {
+                m.as_string(a[0])
+                    .and_then(|text| write_with_options(m, a[1], &text, a[2]))
+            })? {
                 Ok(_) => outcome(m, 0, "Finish writing to the file with success!", ""),
                 Err(error) => outcome(m, 1, "", &error.message),
-            })
-        }
+            },
+        ),
         _ => Err(m.mismatch("the format \"TXT\" or \"NDJSON\"", format)),
     }
 }
@@ -171,14 +238,20 @@ fn deserialize(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     if &*m.as_string(format)? != "TXT" {
         return Err(m.mismatch("the format \"TXT\"", format));
     }
-    Ok(match m.catch(|m| check_charset(m, a[1]).and_then(|()| read_text(m, a[0], text::decode)))? {
-        Ok(text) => outcome(m, 0, &text, ""),
-        Err(error) => outcome(m, 1, "", &error.message),
-    })
+    Ok(
+        match m.catch(|m| check_charset(m, a[1]).and_then(|()| read_text(m, a[0], text::decode)))? {
+            Ok(text) => outcome(m, 0, &text, ""),
+            Err(error) => outcome(m, 1, "", &error.message),
+        },
+    )
 }
 
 fn texts(m: &Machine, function: ValueId) -> Vec<String> {
-    m.store.items(function).iter().map(|value| m.store.text(*value)).collect()
+    m.store
+        .items(function)
+        .iter()
+        .map(|value| m.store.text(*value))
+        .collect()
 }
 
 fn write_row(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
@@ -193,8 +266,15 @@ fn write_record(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     }
     let (delimiter, mut text) = (m.as_string(a[1])?, String::new());
     if m.as_boolean(a[2])? {
-        let names: Vec<_> = (0..m.store.len(a[0])).map(|at| unquoted(m, entry(m, a[0], at).0)).collect();
+        let names: Vec<_> = (0..m.store.len(a[0]))
+            .map(|at| unquoted(m, entry(m, a[0], at).0))
+            .collect();
         text = names.join(&delimiter) + "\n";
     }
-    write(m, a[3], &(text + &texts(m, a[0]).join(&delimiter) + "\n"), true)
+    write(
+        m,
+        a[3],
+        &(text + &texts(m, a[0]).join(&delimiter) + "\n"),
+        true,
+    )
 }

@@ -25,8 +25,12 @@ pub(super) const TABLE: &[Native] = &[
         encode(m, &mut text, function)?;
         write(m, a[0], &text, false)
     }),
-    JSON.impure("ndJsonSerialize", &[0, 0], |m, a, _| lines(m, a[1]).and_then(|text| write(m, a[0], &text, false))),
-    JSON.impure("JsonDeserialize", &[0], |m, a, _| read_lines(m, a[0]).and_then(|text| decode(m, a[0], &text, 0))),
+    JSON.impure("ndJsonSerialize", &[0, 0], |m, a, _| {
+        lines(m, a[1]).and_then(|text| write(m, a[0], &text, false))
+    }),
+    JSON.impure("JsonDeserialize", &[0], |m, a, _| {
+        read_lines(m, a[0]).and_then(|text| decode(m, a[0], &text, 0))
+    }),
     JSON.impure("ndJsonDeserialize", &[0], decode_lines),
 ];
 
@@ -59,23 +63,38 @@ fn quote(out: &mut String, text: &str) {
 
 fn encode(m: &mut Machine, out: &mut String, value: ValueId) -> Eval<()> {
     match value.kind() {
-        Kind::Boolean => out.push_str(if value == ValueId::TRUE { "true" } else { "false" }),
+        Kind::Boolean => out.push_str(if value == ValueId::TRUE {
+            "true"
+        } else {
+            "false"
+        }),
         Kind::Integer => out.push_str(&m.store.text(value)),
         Kind::String | Kind::Model => quote(out, m.store.name(value)),
         Kind::Set => encode_items(m, out, value, false)?,
         Kind::Function => encode_items(m, out, value, !m.store.is_sequence(value))?,
-        Kind::Symbolic | Kind::Place => return Err(m.mismatch("a value that is small enough to write as JSON", value)),
+        Kind::Symbolic | Kind::Place => {
+            return Err(m.mismatch("a value that is small enough to write as JSON", value))
+        }
     }
     Ok(())
 }
 
-fn encode_items(m: &mut Machine, out: &mut String, collection: ValueId, as_object: bool) -> Eval<()> {
+fn encode_items(
+    m: &mut Machine,
+    out: &mut String,
+    collection: ValueId,
+    as_object: bool,
+) -> Eval<()> {
     out.push(if as_object { '{' } else { '[' });
     for at in 0..m.store.len(collection) {
         m.descend()?;
         out.push_str(if at == 0 { "" } else { "," });
         if as_object {
-            let key = if m.store.is_sequence(collection) { ValueId::index(at) } else { entry(m, collection, at).0 };
+            let key = if m.store.is_sequence(collection) {
+                ValueId::index(at)
+            } else {
+                entry(m, collection, at).0
+            };
             quote(out, &unquoted(m, key));
             out.push(':');
         }
@@ -87,7 +106,11 @@ fn encode_items(m: &mut Machine, out: &mut String, collection: ValueId, as_objec
 
 fn decode_lines(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let (start, text) = (m.stack.len(), read_lines(m, a[0])?);
-    for (at, line) in text.lines().enumerate().filter(|(_, line)| !line.trim().is_empty()) {
+    for (at, line) in text
+        .lines()
+        .enumerate()
+        .filter(|(_, line)| !line.trim().is_empty())
+    {
         m.tick()?;
         let value = decode(m, a[0], line, at)?;
         m.stack.push(value);
@@ -98,15 +121,24 @@ fn decode_lines(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 /// Parses one document, which starts after `skipped_lines` lines of the file at `path`.
 fn decode(m: &mut Machine, path: ValueId, text: &str, skipped_lines: usize) -> Eval {
     let mut parser = serde_json::Deserializer::from_str(text);
-    Decoder(m).deserialize(&mut parser).and_then(|value| parser.end().map(|()| value)).map_err(|error| {
-        let (message, line, column) = (error.to_string(), error.line() + skipped_lines, error.column());
-        let cause = message.rsplit_once(" at line ").map_or(&*message, |(cause, _)| cause);
-        m.fail(format!(
-            "cannot read the JSON at {}:{line}:{column}: {cause}{}",
-            unquoted(m, path),
-            context(text, &error)
-        ))
-    })
+    Decoder(m)
+        .deserialize(&mut parser)
+        .and_then(|value| parser.end().map(|()| value))
+        .map_err(|error| {
+            let (message, line, column) = (
+                error.to_string(),
+                error.line() + skipped_lines,
+                error.column(),
+            );
+            let cause = message
+                .rsplit_once(" at line ")
+                .map_or(&*message, |(cause, _)| cause);
+            m.fail(format!(
+                "cannot read the JSON at {}:{line}:{column}: {cause}{}",
+                unquoted(m, path),
+                context(text, &error)
+            ))
+        })
 }
 
 /// Returns the end of the message for `error`, which shows the offending part of `text`.
@@ -117,9 +149,13 @@ fn context(text: &str, error: &serde_json::Error) -> String {
         return "; the file is empty".to_owned();
     }
 
-    let line = text.lines().nth(error.line().saturating_sub(1)).filter(|_| error.is_syntax());
+    let line = text
+        .lines()
+        .nth(error.line().saturating_sub(1))
+        .filter(|_| error.is_syntax());
     let rest = line.and_then(|line| line.get(error.column().saturating_sub(1)..));
-    rest.map(|rest| format!(", at `{rest:.SHOWN_CHARACTERS$}`")).unwrap_or_default()
+    rest.map(|rest| format!(", at `{rest:.SHOWN_CHARACTERS$}`"))
+        .unwrap_or_default()
 }
 
 /// A visitor that interns names in the order of the document, which is the order that TLC gives them.
@@ -146,7 +182,11 @@ impl<'de> Visitor<'de> for Decoder<'_> {
 
     fn visit_i64<E: de::Error>(self, number: i64) -> Result<ValueId, E> {
         // TLC keeps the low 32 bits, so that a log may have large numbers in fields that the specification ignores.
-        let number = if self.0.store.dialect == Dialect::Tlc { i64::from(number as i32) } else { number };
+        let number = if self.0.store.dialect == Dialect::Tlc {
+            i64::from(number as i32)
+        } else {
+            number
+        };
         Ok(self.0.store.integer(number))
     }
 

@@ -16,9 +16,13 @@ pub(super) const TABLE: &[Native] = &[
         .impure("RandomElement", &[0], |m, a, _| element(drawing(m), a[0]))
         .passing(Passing::Symbolic),
     RANDOMIZATION
-        .impure("RandomSubset", &[0, 0], |m, a, operators| subset(drawing(m), a, operators))
+        .impure("RandomSubset", &[0, 0], |m, a, operators| {
+            subset(drawing(m), a, operators)
+        })
         .passing(Passing::Symbolic),
-    RANDOMIZATION.impure("RandomSetOfSubsets", &[0, 0, 0], |m, a, operators| set_of_subsets(drawing(m), a, operators)),
+    RANDOMIZATION.impure("RandomSetOfSubsets", &[0, 0, 0], |m, a, operators| {
+        set_of_subsets(drawing(m), a, operators)
+    }),
 ];
 
 /// Records that the results of the check depend on its seed, and returns `m`.
@@ -39,7 +43,9 @@ fn element(m: &mut Machine, value: ValueId) -> Eval {
             let range = m.as_integer(m.store.item(set, 0))?..=m.as_integer(m.store.item(set, 1))?;
             Ok(m.store.integer(m.random.i64(range)))
         }
-        Some(Symbolic::FunctionSet) => tabulate(m, m.store.item(set, 0), |m, _| element(m, m.store.item(set, 1))),
+        Some(Symbolic::FunctionSet) => tabulate(m, m.store.item(set, 0), |m, _| {
+            element(m, m.store.item(set, 1))
+        }),
         Some(Symbolic::Product) => {
             let start = m.stack.len();
             for at in 1..m.store.len(set) {
@@ -48,7 +54,9 @@ fn element(m: &mut Machine, value: ValueId) -> Eval {
             }
             Ok(m.finish_function(m.store.item(set, 0), start))
         }
-        Some(Symbolic::PowerSet) => m.explicit_set(m.store.item(set, 0)).and_then(|base| toss_coins(m, base, 0.5)),
+        Some(Symbolic::PowerSet) => m
+            .explicit_set(m.store.item(set, 0))
+            .and_then(|base| toss_coins(m, base, 0.5)),
         _ => match m.explicit_set(set).map(|set| (set, m.store.len(set)))? {
             (set, 0) => Err(m.mismatch("a non-empty set", set)),
             (set, len) => Ok(m.store.item(set, m.random.usize(..len))),
@@ -60,7 +68,12 @@ fn element(m: &mut Machine, value: ValueId) -> Eval {
 fn toss_coins(m: &mut Machine, set: ValueId, probability: f64) -> Eval {
     m.tick()?;
     let start = m.stack.len();
-    m.stack.extend(m.store.items(set).iter().filter(|_| m.random.f64() < probability));
+    m.stack.extend(
+        m.store
+            .items(set)
+            .iter()
+            .filter(|_| m.random.f64() < probability),
+    );
     Ok(m.finish_sorted_set(start))
 }
 
@@ -103,9 +116,13 @@ fn set_of_subsets(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let (count, mean, set) = (natural(m, a[0])?, natural(m, a[1])?, m.explicit_set(a[2])?);
     let (start, len) = (m.stack.len(), m.store.len(set));
     if len < 63 && count as u64 > 1 << len {
-        return Err(m.fail(format!("cannot pick {count} subsets of a set with {len} elements")));
+        return Err(m.fail(format!(
+            "cannot pick {count} subsets of a set with {len} elements"
+        )));
     } else if mean > len {
-        return Err(m.fail(format!("the subsets of a set with {len} elements cannot have the average size {mean}")));
+        return Err(m.fail(format!(
+            "the subsets of a set with {len} elements cannot have the average size {mean}"
+        )));
     }
     m.check_size(count as u64)?;
     for _ in 0..count {

@@ -12,7 +12,9 @@ use crate::value::{Kind, ValueId};
 pub(super) const TABLE: &[Native] = &[
     Module::overrides("TLC").stateful("TLCGet", &[0], get),
     Module::overrides("TLC").stateful("TLCSet", &[0, 0], set),
-    Module::overrides("TLCExt").stateful("TLCGetOrDefault", &[0, 0], |m, a, _| Ok(read(m, a[0])?.unwrap_or(a[1]))),
+    Module::overrides("TLCExt").stateful("TLCGetOrDefault", &[0, 0], |m, a, _| {
+        Ok(read(m, a[0])?.unwrap_or(a[1]))
+    }),
     Module::definitions("TLCExt").stateful("TLCGetAndSet", &[0, 2, 0, 0], get_and_set),
 ];
 
@@ -28,12 +30,19 @@ fn key(m: &mut Machine, value: ValueId) -> Eval<Value> {
     if is_named || m.store.as_integer(value).is_some_and(|number| number >= 0) {
         return Ok(m.store.to_value(value));
     }
-    Err(m.mismatch("a register: a natural number, or a string that starts with \"s:\"", value))
+    Err(m.mismatch(
+        "a register: a natural number, or a string that starts with \"s:\"",
+        value,
+    ))
 }
 
 fn read(m: &mut Machine, register: ValueId) -> Eval<Option<ValueId>> {
     let key = key(m, register)?;
-    Ok(m.run.registers.lock().get(&key).map(|value| m.store.intern_value(value)))
+    Ok(m.run
+        .registers
+        .lock()
+        .get(&key)
+        .map(|value| m.store.intern_value(value)))
 }
 
 fn get(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
@@ -43,13 +52,20 @@ fn get(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     }
     read(m, a[0])?.ok_or_else(|| {
         let register = m.excerpt(a[0]);
-        m.fail(format!("the register {register} has no value: give it one with `TLCSet` first"))
+        m.fail(format!(
+            "the register {register} has no value: give it one with `TLCSet` first"
+        ))
     })
 }
 
 fn set(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     match (a[0].kind() == Kind::String).then(|| &**m.store.name(a[0])) {
-        Some("exit") => _ = m.run.is_exiting.fetch_or(a[1] == ValueId::TRUE && !m.is_replaying, Ordering::Relaxed),
+        Some("exit") => {
+            _ = m
+                .run
+                .is_exiting
+                .fetch_or(a[1] == ValueId::TRUE && !m.is_replaying, Ordering::Relaxed)
+        }
         // TLC waits for a key press, which a check without a terminal cannot do.
         Some("pause") => {}
         _ => {
@@ -70,7 +86,14 @@ fn get_and_set(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
 fn configuration(m: &mut Machine) -> ValueId {
     let (options, string) = (&m.run.options, |text: &str| Value::Str(text.into()));
     let mut defaults = vec![
-        ("mode", string(if options.is_simulation { "simulate" } else { "bfs" })),
+        (
+            "mode",
+            string(if options.is_simulation {
+                "simulate"
+            } else {
+                "bfs"
+            }),
+        ),
         ("deadlock", Value::Bool(true)),
         // A specification that calls `TLCGet` in a step is checked on one thread.
         ("worker", Value::Int(1)),
@@ -82,7 +105,9 @@ fn configuration(m: &mut Machine) -> ValueId {
         defaults.extend([("depth", Value::Int(-1)), ("traces", Value::Int(-1))]);
     }
     let settings = m.run.host.settings().into_iter().chain(defaults);
-    let fields: Vec<_> = settings.map(|(name, value)| (name, m.store.intern_value(&value))).collect();
+    let fields: Vec<_> = settings
+        .map(|(name, value)| (name, m.store.intern_value(&value)))
+        .collect();
     record(m, &fields)
 }
 
@@ -92,11 +117,18 @@ fn action(m: &mut Machine) -> ValueId {
         return m.store.intern_value(&action);
     }
 
-    let mut location =
-        ["beginLine", "beginColumn", "endLine", "endColumn"].map(|name| (name, ValueId::index(0))).to_vec();
+    let mut location = ["beginLine", "beginColumn", "endLine", "endColumn"]
+        .map(|name| (name, ValueId::index(0)))
+        .to_vec();
     location.push(("module", m.store.string("--TLA+ BUILTINS--")));
     let location = record(m, &location);
-    record(m, &[("name", m.store.string("UnnamedAction")), ("location", location)])
+    record(
+        m,
+        &[
+            ("name", m.store.string("UnnamedAction")),
+            ("location", location),
+        ],
+    )
 }
 
 /// Evaluates `TLCGet(name)` for a name that is not a register.
@@ -122,9 +154,19 @@ fn fact(m: &mut Machine, name: &str) -> Eval {
         "stats" => {
             let names: &[_] = match is_simulation {
                 true => &["traces", "duration", "generated", "worker"],
-                false => &["queue", "distinct", "initial", "generated", "diameter", "duration", "worker"],
+                false => &[
+                    "queue",
+                    "distinct",
+                    "initial",
+                    "generated",
+                    "diameter",
+                    "duration",
+                    "worker",
+                ],
             };
-            let fields = names.iter().map(|name| Ok((*name, count(m, number(name).unwrap_or_default())?)));
+            let fields = names
+                .iter()
+                .map(|name| Ok((*name, count(m, number(name).unwrap_or_default())?)));
             let fields = fields.collect::<Eval<Vec<_>>>()?;
             Ok(record(m, &fields))
         }
@@ -133,16 +175,28 @@ fn fact(m: &mut Machine, name: &str) -> Eval {
         "revision" => {
             // Specifications compare the timestamp with the date of the TLC feature that they need.
             let [timestamp, zero] = [m.integer(TLC_TIMESTAMP)?, ValueId::index(0)];
-            let [date, tag, calver] = ["2026-04-01T00:00:00.0Z", env!("CARGO_PKG_VERSION"), "2026.04.01.000000"]
-                .map(|text| m.store.string(text));
+            let [date, tag, calver] = [
+                "2026-04-01T00:00:00.0Z",
+                env!("CARGO_PKG_VERSION"),
+                "2026.04.01.000000",
+            ]
+            .map(|text| m.store.string(text));
             Ok(record(
                 m,
-                &[("count", zero), ("timestamp", timestamp), ("date", date), ("tag", tag), ("calver", calver)],
+                &[
+                    ("count", zero),
+                    ("timestamp", timestamp),
+                    ("date", date),
+                    ("tag", tag),
+                    ("calver", calver),
+                ],
             ))
         }
         "all" | "all:named" => {
             let registers = m.run.registers.lock().clone();
-            let wanted = registers.iter().filter(|(key, _)| matches!(key, Value::Int(_)) == (name == "all"));
+            let wanted = registers
+                .iter()
+                .filter(|(key, _)| matches!(key, Value::Int(_)) == (name == "all"));
             let entries = wanted.map(|(key, value)| {
                 let value = m.store.intern_value(value);
                 (m.store.intern_value(key), m.store.sequence(&[value]))
@@ -153,9 +207,13 @@ fn fact(m: &mut Machine, name: &str) -> Eval {
         // TLC evaluates `\cdot` only if this property is set, and this evaluator always does.
         "-Dtlc2.tool.impl.Tool.cdot" => Ok(m.store.string("true")),
         // A Java system property that is not set has its own name as its value.
-        _ if name.starts_with("-D") => {
-            Ok(m.store.string(m.run.options.properties.get(&name[2..]).map_or(name, String::as_str)))
-        }
+        _ if name.starts_with("-D") => Ok(m.store.string(
+            m.run
+                .options
+                .properties
+                .get(&name[2..])
+                .map_or(name, String::as_str),
+        )),
         _ => match number(name) {
             Some(number) => count(m, number),
             None => Err(m.fail(format!("`TLCGet(\"{name}\")` is not supported"))),

@@ -16,9 +16,13 @@ pub(super) const TABLE: &[Native] = &[
     SEQUENCES.cheap("Append", &[0, 0], append),
     SEQUENCES.cheap("\\o", &[0, 0], |m, a, _| concatenate(m, a[0], a[1])),
     SEQUENCES.cheap("SubSeq", &[0, 0, 0], sub_sequence),
-    SEQUENCES.pure("SelectSeq", &[0, 1], |m, a, o| select(m, a[0], |m, item| o[0].test(m, &[item]))),
+    SEQUENCES.pure("SelectSeq", &[0, 1], |m, a, o| {
+        select(m, a[0], |m, item| o[0].test(m, &[item]))
+    }),
     Module::overrides("FiniteSets")
-        .cheap("IsFiniteSet", &[0], |m, a, _| is_finite(m, a[0]).map(ValueId::boolean))
+        .cheap("IsFiniteSet", &[0], |m, a, _| {
+            is_finite(m, a[0]).map(ValueId::boolean)
+        })
         .passing(Passing::Symbolic),
     REALS.cheap("Real", &[], real),
     REALS.cheap("/", &[0, 0], real),
@@ -31,7 +35,9 @@ fn real(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
 
 fn non_empty(m: &mut Machine, value: ValueId) -> Eval {
     match m.explicit_sequence(value)? {
-        sequence if sequence == m.store.empty_sequence => Err(m.mismatch("a non-empty sequence", sequence)),
+        sequence if sequence == m.store.empty_sequence => {
+            Err(m.mismatch("a non-empty sequence", sequence))
+        }
         sequence => Ok(sequence),
     }
 }
@@ -66,7 +72,11 @@ pub(super) fn concatenate(m: &mut Machine, one: ValueId, other: ValueId) -> Eval
         m.check_size((one.len() + other.len()) as u64 / 16)?;
         return Ok(m.store.string(&[&*one, &*other].concat()));
     }
-    let (start, one, other) = (m.stack.len(), m.explicit_sequence(one)?, m.explicit_sequence(other)?);
+    let (start, one, other) = (
+        m.stack.len(),
+        m.explicit_sequence(one)?,
+        m.explicit_sequence(other)?,
+    );
     if one == m.store.empty_sequence {
         return Ok(other);
     } else if other == m.store.empty_sequence {
@@ -93,8 +103,13 @@ pub(crate) fn units(m: &mut Machine, string: ValueId) -> Vec<u32> {
 /// Returns the string with these [units]. Half of a surrogate pair becomes the replacement character.
 pub(super) fn string_of_units(m: &Machine, units: &[u32]) -> ValueId {
     let text = match m.store.dialect {
-        Dialect::Tlc => String::from_utf16_lossy(&units.iter().map(|unit| *unit as u16).collect::<Vec<_>>()),
-        Dialect::Rust => units.iter().filter_map(|unit| char::from_u32(*unit)).collect(),
+        Dialect::Tlc => {
+            String::from_utf16_lossy(&units.iter().map(|unit| *unit as u16).collect::<Vec<_>>())
+        }
+        Dialect::Rust => units
+            .iter()
+            .filter_map(|unit| char::from_u32(*unit))
+            .collect(),
     };
     m.store.string(&text)
 }
@@ -103,7 +118,9 @@ fn sub_sequence(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let text = (a[0].kind() == Kind::String).then(|| units(m, a[0]));
     let len = match &text {
         Some(text) => text.len(),
-        None => m.explicit_sequence(a[0]).map(|sequence| m.store.len(sequence))?,
+        None => m
+            .explicit_sequence(a[0])
+            .map(|sequence| m.store.len(sequence))?,
     };
     let range = match (m.as_integer(a[1])?, m.as_integer(a[2])?) {
         (from, to) if from > to => 0..0,
@@ -127,7 +144,9 @@ pub(super) const LONG_PREFIX: usize = 16;
 /// prefixes of a growing log therefore takes linear rather than quadratic time in each state.
 pub(super) fn prefix(m: &mut Machine, sequence: ValueId, len: usize) -> Eval {
     let build = |m: &mut Machine, sequence, len| {
-        m.cached(Operation::Prefix, [sequence, ValueId::index(len)], |m| Ok(slice(m, sequence, 0..len)))
+        m.cached(Operation::Prefix, [sequence, ValueId::index(len)], |m| {
+            Ok(slice(m, sequence, 0..len))
+        })
     };
     match m.store.len(sequence) {
         whole if whole == len => Ok(sequence),
@@ -142,7 +161,11 @@ pub(super) fn prefix(m: &mut Machine, sequence: ValueId, len: usize) -> Eval {
 
 /// Returns the subsequence of the elements that pass `test`.
 #[inline]
-fn select(m: &mut Machine, value: ValueId, test: impl Fn(&mut Machine, ValueId) -> Eval<bool>) -> Eval {
+fn select(
+    m: &mut Machine,
+    value: ValueId,
+    test: impl Fn(&mut Machine, ValueId) -> Eval<bool>,
+) -> Eval {
     let (start, sequence) = (m.stack.len(), m.explicit_sequence(value)?);
     for at in 0..m.store.len(sequence) {
         let item = m.store.item(sequence, at);
@@ -162,8 +185,12 @@ fn is_finite(m: &mut Machine, value: ValueId) -> Eval<bool> {
     let set = m.as_set(value)?;
     if m.size(set) != Size::Infinite {
         // An operand may not be a set at all.
-        if matches!(m.store.form(set), Some(Symbolic::Union | Symbolic::PowerSet)) {
-            (0..m.store.len(set)).try_for_each(|at| is_finite(m, m.store.item(set, at)).map(drop))?;
+        if matches!(
+            m.store.form(set),
+            Some(Symbolic::Union | Symbolic::PowerSet)
+        ) {
+            (0..m.store.len(set))
+                .try_for_each(|at| is_finite(m, m.store.item(set, at)).map(drop))?;
         }
         return Ok(true);
     }

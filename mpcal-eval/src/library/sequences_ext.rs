@@ -20,19 +20,37 @@ pub(super) const TABLE: &[Native] = &[
         Ok(slice(m, set, 0..m.store.len(set)))
     }),
     OVERRIDES.pure("SetToSeqs", &[0], |m, a, _| {
-        m.explicit_set(a[0]).and_then(|set| permutations(m, set, Machine::finish_sequence))
+        m.explicit_set(a[0])
+            .and_then(|set| permutations(m, set, Machine::finish_sequence))
     }),
     DEFINITIONS.pure("ToBag", &[0], to_bag),
     OVERRIDES.cheap("Contains", &[0, 0], |m, a, _| {
-        Ok(ValueId::boolean(find(m, &a[..1], Direction::Forward, |m, item| m.equal(item, a[1]))?.is_some()))
+        Ok(ValueId::boolean(
+            find(m, &a[..1], Direction::Forward, |m, item| {
+                m.equal(item, a[1])
+            })?
+            .is_some(),
+        ))
     }),
     OVERRIDES.cheap("IsPrefix", &[0, 0], is_prefix),
-    OVERRIDES.pure("SelectInSeq", &[0, 1], |m, a, o| index_of_match(m, a, o, Direction::Forward)),
-    OVERRIDES.pure("SelectInSubSeq", &[0, 0, 0, 1], |m, a, o| index_of_match(m, a, o, Direction::Forward)),
-    OVERRIDES.pure("SelectLastInSeq", &[0, 1], |m, a, o| index_of_match(m, a, o, Direction::Backward)),
-    OVERRIDES.pure("SelectLastInSubSeq", &[0, 0, 0, 1], |m, a, o| index_of_match(m, a, o, Direction::Backward)),
-    OVERRIDES.pure("RemoveFirst", &[0, 0], |m, a, _| remove_first(m, a[0], |m, item| m.equal(item, a[1]))),
-    OVERRIDES.pure("RemoveFirstMatch", &[0, 1], |m, a, o| remove_first(m, a[0], |m, item| o[0].test(m, &[item]))),
+    OVERRIDES.pure("SelectInSeq", &[0, 1], |m, a, o| {
+        index_of_match(m, a, o, Direction::Forward)
+    }),
+    OVERRIDES.pure("SelectInSubSeq", &[0, 0, 0, 1], |m, a, o| {
+        index_of_match(m, a, o, Direction::Forward)
+    }),
+    OVERRIDES.pure("SelectLastInSeq", &[0, 1], |m, a, o| {
+        index_of_match(m, a, o, Direction::Backward)
+    }),
+    OVERRIDES.pure("SelectLastInSubSeq", &[0, 0, 0, 1], |m, a, o| {
+        index_of_match(m, a, o, Direction::Backward)
+    }),
+    OVERRIDES.pure("RemoveFirst", &[0, 0], |m, a, _| {
+        remove_first(m, a[0], |m, item| m.equal(item, a[1]))
+    }),
+    OVERRIDES.pure("RemoveFirstMatch", &[0, 1], |m, a, o| {
+        remove_first(m, a[0], |m, item| o[0].test(m, &[item]))
+    }),
     OVERRIDES.pure("Suffixes", &[0], suffixes),
     OVERRIDES.pure("AllSubSeqs", &[0], scattered_subsequences),
     OVERRIDES.pure("LongestCommonPrefix", &[0], longest_common_prefix),
@@ -41,7 +59,9 @@ pub(super) const TABLE: &[Native] = &[
     DEFINITIONS.pure("IndexFirstSubSeq", &[0, 0], index_of_part),
     DEFINITIONS.pure("ReplaceSubSeqAt", &[0, 0, 0, 0], replace_at),
     OVERRIDES.pure("ReplaceFirstSubSeq", &[0, 0, 0], |m, a, _| replace(m, a, 1)),
-    OVERRIDES.pure("ReplaceAllSubSeqs", &[0, 0, 0], |m, a, _| replace(m, a, usize::MAX)),
+    OVERRIDES.pure("ReplaceAllSubSeqs", &[0, 0, 0], |m, a, _| {
+        replace(m, a, usize::MAX)
+    }),
 ];
 
 #[derive(Clone, Copy)]
@@ -65,7 +85,10 @@ fn find(
         if m.as_integer(from)? > m.as_integer(to)? {
             return Ok(None);
         }
-        if let Some(index) = [from, to].into_iter().find(|index| !range.contains(&index.sequence_position())) {
+        if let Some(index) = [from, to]
+            .into_iter()
+            .find(|index| !range.contains(&index.sequence_position()))
+        {
             return Err(m.outside_domain(sequence, index));
         }
         range = from.sequence_position()..to.sequence_position() + 1;
@@ -84,11 +107,19 @@ fn find(
 
 #[inline]
 fn index_of_match(m: &mut Machine, a: &[ValueId], o: &[Operator], direction: Direction) -> Eval {
-    Ok(ValueId::index(find(m, a, direction, |m, item| o[0].test(m, &[item]))?.map_or(0, |at| at + 1)))
+    Ok(ValueId::index(
+        find(m, a, direction, |m, item| o[0].test(m, &[item]))?.map_or(0, |at| at + 1),
+    ))
 }
 
-fn remove_first(m: &mut Machine, sequence: ValueId, test: impl Fn(&mut Machine, ValueId) -> Eval<bool>) -> Eval {
-    let Some(at) = find(m, &[sequence], Direction::Forward, test)? else { return Ok(sequence) };
+fn remove_first(
+    m: &mut Machine,
+    sequence: ValueId,
+    test: impl Fn(&mut Machine, ValueId) -> Eval<bool>,
+) -> Eval {
+    let Some(at) = find(m, &[sequence], Direction::Forward, test)? else {
+        return Ok(sequence);
+    };
     let start = m.stack.len();
     m.stack.extend_from_slice(m.store.items(sequence));
     m.stack.remove(start + at);
@@ -97,12 +128,21 @@ fn remove_first(m: &mut Machine, sequence: ValueId, test: impl Fn(&mut Machine, 
 
 fn to_bag(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let function = m.explicit_function(a[0])?;
-    bag_of_entries(m, m.store.items(function).iter().map(|item| (*item, ValueId::index(1))).collect())
+    bag_of_entries(
+        m,
+        m.store
+            .items(function)
+            .iter()
+            .map(|item| (*item, ValueId::index(1)))
+            .collect(),
+    )
 }
 
 fn is_prefix(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     if a[0].kind() == Kind::String {
-        return Ok(ValueId::boolean(m.as_string(a[1])?.starts_with(&**m.store.name(a[0]))));
+        return Ok(ValueId::boolean(
+            m.as_string(a[1])?.starts_with(&**m.store.name(a[0])),
+        ));
     }
     let (part, whole) = (m.explicit_sequence(a[0])?, m.explicit_sequence(a[1])?);
     let len = m.store.len(part);
@@ -111,7 +151,13 @@ fn is_prefix(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     } else if len >= LONG_PREFIX && prefix(m, whole, len)? == part {
         return Ok(ValueId::TRUE);
     }
-    match m.store.items(part).iter().zip(m.store.items(whole)).find(|(one, other)| one != other) {
+    match m
+        .store
+        .items(part)
+        .iter()
+        .zip(m.store.items(whole))
+        .find(|(one, other)| one != other)
+    {
         Some((&one, &other)) => m.equal(one, other).map(ValueId::boolean),
         None => Ok(ValueId::TRUE),
     }
@@ -134,7 +180,13 @@ fn scattered_subsequences(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eva
     for mask in 0..count {
         m.tick()?;
         let from = m.stack.len();
-        m.stack.extend(items.iter().enumerate().filter(|(at, _)| mask >> at & 1 == 1).map(|(_, item)| *item));
+        m.stack.extend(
+            items
+                .iter()
+                .enumerate()
+                .filter(|(at, _)| mask >> at & 1 == 1)
+                .map(|(_, item)| *item),
+        );
         let subsequence = m.finish_sequence(from);
         m.stack.push(subsequence);
     }
@@ -146,7 +198,8 @@ fn letters(m: &mut Machine, model: ValueId, value: ValueId) -> Eval<Vec<u32>> {
     if model.kind() == Kind::String {
         return m.as_string(value).map(|_| units(m, value));
     }
-    m.explicit_sequence(value).map(|sequence| m.store.items(sequence).iter().map(|item| item.0).collect())
+    m.explicit_sequence(value)
+        .map(|sequence| m.store.items(sequence).iter().map(|item| item.0).collect())
 }
 
 /// Returns the string or sequence with these [letters].
@@ -161,11 +214,22 @@ fn word(m: &mut Machine, model: ValueId, letters: &[u32]) -> ValueId {
 
 fn longest_common_prefix(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let set = m.explicit_set(a[0])?;
-    let first = m.store.items(set).first().copied().ok_or_else(|| m.mismatch("a non-empty set", set))?;
+    let first = m
+        .store
+        .items(set)
+        .first()
+        .copied()
+        .ok_or_else(|| m.mismatch("a non-empty set", set))?;
     let mut prefix = letters(m, first, first)?;
     for at in 1..m.store.len(set) {
         let other = letters(m, first, m.store.item(set, at))?;
-        prefix.truncate(prefix.iter().zip(other).take_while(|(one, other)| *one == other).count());
+        prefix.truncate(
+            prefix
+                .iter()
+                .zip(other)
+                .take_while(|(one, other)| *one == other)
+                .count(),
+        );
     }
     Ok(word(m, first, &prefix))
 }
@@ -176,8 +240,15 @@ fn flatten(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     }
     let (start, parts) = (m.stack.len(), m.explicit_sequence(a[0])?);
     let len = m.store.len(parts);
-    if let Some(&first) = m.store.items(parts).first().filter(|first| len == 1 || first.kind() == Kind::String) {
-        return (1..len).try_fold(first, |text, at| concatenate(m, text, m.store.item(parts, at)));
+    if let Some(&first) = m
+        .store
+        .items(parts)
+        .first()
+        .filter(|first| len == 1 || first.kind() == Kind::String)
+    {
+        return (1..len).try_fold(first, |text, at| {
+            concatenate(m, text, m.store.item(parts, at))
+        });
     }
     for at in 0..len {
         let part = m.explicit_sequence(m.store.item(parts, at))?;
@@ -195,7 +266,12 @@ fn interleave(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     } else if one.is_empty() {
         return Ok(m.store.sequence(a));
     }
-    let parts: Vec<_> = one.into_iter().zip(other).flat_map(<[_; 2]>::from).map(|e| m.store.sequence(&[e])).collect();
+    let parts: Vec<_> = one
+        .into_iter()
+        .zip(other)
+        .flat_map(<[_; 2]>::from)
+        .map(|e| m.store.sequence(&[e]))
+        .collect();
     Ok(m.store.sequence(&parts))
 }
 
@@ -209,15 +285,34 @@ fn index_of_part(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 fn replace_at(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (new, old, whole) = (letters(m, a[3], a[1])?, letters(m, a[3], a[2])?, letters(m, a[3], a[3])?);
+    let (new, old, whole) = (
+        letters(m, a[3], a[1])?,
+        letters(m, a[3], a[2])?,
+        letters(m, a[3], a[3])?,
+    );
     let at = a[0].sequence_position();
-    let before = whole.get(..at).ok_or_else(|| m.outside_domain(a[3], a[0]))?;
-    Ok(word(m, a[3], &[before, &new, whole.get(at + old.len()..).unwrap_or_default()].concat()))
+    let before = whole
+        .get(..at)
+        .ok_or_else(|| m.outside_domain(a[3], a[0]))?;
+    Ok(word(
+        m,
+        a[3],
+        &[
+            before,
+            &new,
+            whole.get(at + old.len()..).unwrap_or_default(),
+        ]
+        .concat(),
+    ))
 }
 
 /// Replaces the first `limit` occurrences of `a[1]` in `a[2]` by `a[0]`. The empty sequence occurs before each element.
 fn replace(m: &mut Machine, a: &[ValueId], mut limit: usize) -> Eval {
-    let (new, old, whole) = (letters(m, a[2], a[0])?, letters(m, a[2], a[1])?, letters(m, a[2], a[2])?);
+    let (new, old, whole) = (
+        letters(m, a[2], a[0])?,
+        letters(m, a[2], a[1])?,
+        letters(m, a[2], a[2])?,
+    );
     if old == whole {
         return Ok(a[0]);
     }

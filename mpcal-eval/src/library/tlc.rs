@@ -24,22 +24,35 @@ pub(super) const TABLE: &[Native] = &[
     TLC.impure("PrintT", &[0], |m, a, _| Ok(print(m, a, ValueId::TRUE))),
     TLC.impure("JavaTime", &[], |m, _, _| m.integer(seconds_since_epoch())),
     TLC.pure("Permutations", &[0], all_permutations),
-    TLC.pure("SortSeq", &[0, 2], |m, a, o| m.explicit_sequence(a[0]).and_then(|items| sort(m, items, &o[0]))),
-    TLC.cheap("Any", &[], |m, _, _| Ok(m.store.symbolic(Symbolic::Universe, &[]))),
+    TLC.pure("SortSeq", &[0, 2], |m, a, o| {
+        m.explicit_sequence(a[0])
+            .and_then(|items| sort(m, items, &o[0]))
+    }),
+    TLC.cheap("Any", &[], |m, _, _| {
+        Ok(m.store.symbolic(Symbolic::Universe, &[]))
+    }),
     TLC.pure("ToString", &[0], to_string),
     TLC.cheap("TLCEval", &[0], |_, a, _| Ok(a[0])),
     Module::definitions("TLCExt").impure("AssertEq", &[0, 0], assert_equal),
-    EXTENSION.impure("AssertError", &[0, 0], assert_error).passing(Passing::ByName),
+    EXTENSION
+        .impure("AssertError", &[0, 0], assert_error)
+        .passing(Passing::ByName),
     EXTENSION.cheap("TLCModelValue", &[0], model_value),
     EXTENSION.cheap(CACHE, &[0, 0], |_, a, _| Ok(a[0])),
     EXTENSION.pure("TLCFP", &[0], fingerprint),
-    EXTENSION.impure("TLCDefer", &[0], |_, _, _| Ok(ValueId::TRUE)).passing(Passing::ByName),
+    EXTENSION
+        .impure("TLCDefer", &[0], |_, _, _| Ok(ValueId::TRUE))
+        .passing(Passing::ByName),
     // TLC asks the user whether to take a step for which the argument is false. The default answer is yes.
-    EXTENSION.cheap("PickSuccessor", &[0], |m, a, _| m.as_boolean(a[0]).map(|_| ValueId::TRUE)),
+    EXTENSION.cheap("PickSuccessor", &[0], |m, a, _| {
+        m.as_boolean(a[0]).map(|_| ValueId::TRUE)
+    }),
     EXTENSION.stateful("CounterExample", &[], counterexample),
     EXTENSION.pure("ToTrace", &[0], to_trace),
     EXTENSION.stateful("Trace", &[], trace),
-    EXTENSION.impure("TLCEvalDefinition", &[0], |m, _, _| Err(m.fail("`TLCEvalDefinition` is not supported"))),
+    EXTENSION.impure("TLCEvalDefinition", &[0], |m, _, _| {
+        Err(m.fail("`TLCEvalDefinition` is not supported"))
+    }),
     Module::definitions("Toolbox").stateful("_TETrace", &[], trace_explorer),
     Module::definitions("Toolbox").stateful("_TEPosition", &[], trace_explorer),
 ];
@@ -64,8 +77,11 @@ fn to_string(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     if m.store.dialect == Dialect::Tlc {
         return Ok(m.store.string(&m.store.text(a[0])));
     }
-    let has_free_order = |part: ValueId| part.is_function() && !m.store.is_sequence(part) && m.store.len(part) > 1;
-    if m.store.any_part(a[0], &mut |part| part.is_set() || has_free_order(part)) {
+    let has_free_order =
+        |part: ValueId| part.is_function() && !m.store.is_sequence(part) && m.store.len(part) > 1;
+    if m.store
+        .any_part(a[0], &mut |part| part.is_set() || has_free_order(part))
+    {
         m.notice(Difference::Printing);
     }
     Ok(m.store.string(&m.store.to_value(a[0]).to_string()))
@@ -82,7 +98,9 @@ fn print(m: &Machine, values: &[ValueId], result: ValueId) -> ValueId {
 
 /// Returns the Unix time, cut to 31 bits as in TLC.
 fn seconds_since_epoch() -> i64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs() as i64 & i64::from(i32::MAX))
+    SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .map_or(0, |time| time.as_secs() as i64 & i64::from(i32::MAX))
 }
 
 fn all_permutations(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
@@ -109,7 +127,9 @@ fn sort(m: &mut Machine, items: ValueId, is_before: &Operator) -> Eval {
 fn assert_equal(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let is_equal = m.equal(a[0], a[1])?;
     if !is_equal {
-        [m.store.string("Assertion failed"), a[0], a[1]].into_iter().for_each(|line| _ = print(m, &[line], line));
+        [m.store.string("Assertion failed"), a[0], a[1]]
+            .into_iter()
+            .for_each(|line| _ = print(m, &[line], line));
     }
     Ok(ValueId::boolean(is_equal))
 }
@@ -125,7 +145,9 @@ fn assert_error(m: &mut Machine, _: &[ValueId], o: &[Operator]) -> Eval {
 /// Returns the 32-bit FNV-1a hash of the value's text, which is the same on every thread.
 fn fingerprint(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let step = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-    m.integer(i64::from(m.store.text(a[0]).bytes().fold(0x811c_9dc5, step) as i32))
+    m.integer(i64::from(
+        m.store.text(a[0]).bytes().fold(0x811c_9dc5, step) as i32,
+    ))
 }
 
 fn model_value(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
@@ -138,7 +160,10 @@ fn counterexample(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
     let found = m.run.counterexample.lock().clone();
     Ok(match found.transpose().map_err(|cause| m.fail(cause))? {
         Some(found) => m.store.intern_value(&found),
-        None => record(m, &[("state", m.store.empty_set), ("action", m.store.empty_set)]),
+        None => record(
+            m,
+            &[("state", m.store.empty_set), ("action", m.store.empty_set)],
+        ),
     })
 }
 
@@ -153,11 +178,18 @@ fn trace(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
 
     let earlier = match m.level {
         0 | 1 => Some(Vec::new()),
-        level => m.run.history().and_then(|history| history.states_before(level)),
+        level => m
+            .run
+            .history()
+            .and_then(|history| history.states_before(level)),
     };
-    let earlier = earlier.ok_or_else(|| m.fail("`Trace` has no value here: the path to this state is unknown"))?;
+    let earlier = earlier
+        .ok_or_else(|| m.fail("`Trace` has no value here: the path to this state is unknown"))?;
 
-    let mut states: Vec<_> = earlier.iter().map(|state| m.store.intern_value(state)).collect();
+    let mut states: Vec<_> = earlier
+        .iter()
+        .map(|state| m.store.intern_value(state))
+        .collect();
     states.push(record(m, &fields));
     Ok(m.store.sequence(&states))
 }
@@ -165,7 +197,11 @@ fn trace(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
 /// Returns the states of a counterexample, which holds them as pairs of a position and a state.
 fn to_trace(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let (start, states) = (m.stack.len(), field(m, a[0], "state")?);
-    m.any(states, |m, pair| m.apply(pair, ValueId::index(2)).map(|state| m.stack.push(state)).map(|()| false))?;
+    m.any(states, |m, pair| {
+        m.apply(pair, ValueId::index(2))
+            .map(|state| m.stack.push(state))
+            .map(|()| false)
+    })?;
     Ok(m.finish_sequence(start))
 }
 

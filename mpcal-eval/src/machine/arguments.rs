@@ -45,13 +45,18 @@ impl Machine {
         self.work_limit = limit;
         let result = code.run(self);
         self.work_limit = u64::MAX;
-        result.map(Some).or_else(|failed| match self.take_error(failed) {
-            error if error.kind == ErrorKind::Recursion || error.kind == ErrorKind::Stopped && self.work >= limit => {
-                self.stack.truncate(depth);
-                Ok(None)
-            }
-            error => Err(self.raise(error)),
-        })
+        result
+            .map(Some)
+            .or_else(|failed| match self.take_error(failed) {
+                error
+                    if error.kind == ErrorKind::Recursion
+                        || error.kind == ErrorKind::Stopped && self.work >= limit =>
+                {
+                    self.stack.truncate(depth);
+                    Ok(None)
+                }
+                error => Err(self.raise(error)),
+            })
     }
 
     /// Returns a new thunk for the closure with this index.

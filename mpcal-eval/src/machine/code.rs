@@ -24,7 +24,10 @@ impl Code {
     }
 
     /// Returns code that runs `function`, and attributes its errors and differences to `location` unless they have one.
-    pub(crate) fn at(location: Location, function: impl Fn(&mut Machine) -> Eval + Send + Sync + 'static) -> Self {
+    pub(crate) fn at(
+        location: Location,
+        function: impl Fn(&mut Machine) -> Eval + Send + Sync + 'static,
+    ) -> Self {
         Self::new(move |m| match function(m) {
             Ok(value) if m.noticed.is_none() => Ok(value),
             result => m.conclude(result, location),
@@ -90,7 +93,10 @@ pub(crate) struct LazyCell {
 }
 
 impl LazyCell {
-    pub(crate) const EMPTY: Self = Self { value: ValueId::NONE, reads: ReadSet::EMPTY };
+    pub(crate) const EMPTY: Self = Self {
+        value: ValueId::NONE,
+        reads: ReadSet::EMPTY,
+    };
 }
 
 /// The locals that a binder assigns.
@@ -114,7 +120,10 @@ impl Pattern {
         if !m.store.is_sequence(value) || m.store.len(value) != parts.len() {
             return Err(m.mismatch(&format!("a tuple of length {}", parts.len()), value));
         }
-        parts.iter().enumerate().try_for_each(|(at, part)| part.bind(m, m.store.item(value, at)))
+        parts
+            .iter()
+            .enumerate()
+            .try_for_each(|(at, part)| part.bind(m, m.store.item(value, at)))
     }
 }
 
@@ -130,8 +139,10 @@ impl Frame {
     #[inline]
     pub(crate) fn preserve<T>(&self, m: &mut Machine, work: impl FnOnce(&mut Machine) -> T) -> T {
         let (locals, cells) = (m.saved_locals.len(), m.saved_cells.len());
-        m.saved_locals.extend_from_slice(&m.locals[self.locals.clone()]);
-        m.saved_cells.extend_from_slice(&m.cells[self.cells.clone()]);
+        m.saved_locals
+            .extend_from_slice(&m.locals[self.locals.clone()]);
+        m.saved_cells
+            .extend_from_slice(&m.cells[self.cells.clone()]);
         let result = work(m);
         m.locals[self.locals.clone()].copy_from_slice(&m.saved_locals[locals..]);
         m.cells[self.cells.clone()].copy_from_slice(&m.saved_cells[cells..]);
@@ -152,7 +163,10 @@ impl Operator {
     #[inline]
     pub(crate) fn call(&self, m: &mut Machine, arguments: &[ValueId]) -> Eval {
         m.tick()?;
-        self.parameters.iter().zip(arguments).for_each(|(local, value)| m.locals[*local as usize] = *value);
+        self.parameters
+            .iter()
+            .zip(arguments)
+            .for_each(|(local, value)| m.locals[*local as usize] = *value);
         self.body.forced(m)
     }
 
@@ -183,13 +197,25 @@ const CAPTURED: usize = 3;
 impl Machine {
     #[inline(always)]
     pub(crate) fn empty_cells(&mut self, cells: &[u32]) {
-        cells.iter().for_each(|cell| self.cells[*cell as usize].value = ValueId::NONE);
+        cells
+            .iter()
+            .for_each(|cell| self.cells[*cell as usize].value = ValueId::NONE);
     }
 
     /// Returns the items of a symbolic filter or function over `set` with the closure that has this index.
     pub(crate) fn capture(&self, set: ValueId, closure: usize) -> Vec<ValueId> {
-        let captured = self.closures[closure].captured.iter().map(|local| self.locals[*local as usize]);
-        [set, ValueId::index(closure), ValueId::index(self.state.side)].into_iter().chain(captured).collect()
+        let captured = self.closures[closure]
+            .captured
+            .iter()
+            .map(|local| self.locals[*local as usize]);
+        [
+            set,
+            ValueId::index(closure),
+            ValueId::index(self.state.side),
+        ]
+        .into_iter()
+        .chain(captured)
+        .collect()
     }
 
     /// Runs the closure of a symbolic filter or function on the forced value `argument`.
@@ -200,10 +226,14 @@ impl Machine {
         let (locals, cells) = (self.saved_locals.len(), self.saved_cells.len());
         for (at, local) in closure.captured.iter().enumerate() {
             let value = self.store.item(symbolic, CAPTURED + at);
-            self.saved_locals.push(std::mem::replace(&mut self.locals[*local as usize], value));
+            self.saved_locals
+                .push(std::mem::replace(&mut self.locals[*local as usize], value));
         }
         for cell in &closure.cells {
-            self.saved_cells.push(std::mem::replace(&mut self.cells[*cell as usize], LazyCell::EMPTY));
+            self.saved_cells.push(std::mem::replace(
+                &mut self.cells[*cell as usize],
+                LazyCell::EMPTY,
+            ));
         }
         let side = std::mem::replace(&mut self.state.side, side);
         self.closure_depth += 1;
@@ -212,7 +242,11 @@ impl Machine {
             closure.body.run(m)
         });
         (self.state.side, self.closure_depth) = (side, self.closure_depth - 1);
-        for (local, value) in closure.captured.iter().zip(self.saved_locals.drain(locals..)) {
+        for (local, value) in closure
+            .captured
+            .iter()
+            .zip(self.saved_locals.drain(locals..))
+        {
             self.locals[*local as usize] = value;
         }
         for (cell, saved) in closure.cells.iter().zip(self.saved_cells.drain(cells..)) {

@@ -22,17 +22,21 @@ impl Machine {
     }
 
     fn is_selection(&self, set: ValueId) -> bool {
-        matches!(self.store.form(set), Some(Symbolic::Filter | Symbolic::Intersection | Symbolic::Difference))
+        matches!(
+            self.store.form(set),
+            Some(Symbolic::Filter | Symbolic::Intersection | Symbolic::Difference)
+        )
     }
 
     fn passes(&mut self, filters: &[ValueId], candidate: ValueId) -> Eval<bool> {
         for filter in filters {
             let is_member = match self.store.form(*filter) {
-                Some(Symbolic::Filter) => {
-                    self.call_closure(*filter, candidate).and_then(|holds| self.as_boolean(holds))?
-                }
+                Some(Symbolic::Filter) => self
+                    .call_closure(*filter, candidate)
+                    .and_then(|holds| self.as_boolean(holds))?,
                 form => {
-                    self.contains(self.store.item(*filter, 1), candidate)? == (form == Some(Symbolic::Intersection))
+                    self.contains(self.store.item(*filter, 1), candidate)?
+                        == (form == Some(Symbolic::Intersection))
                 }
             };
             if !is_member {
@@ -98,7 +102,12 @@ impl Machine {
     /// Returns `true` if a test of membership in `set` may run the condition of a filter.
     pub(super) fn has_filter(&self, set: ValueId) -> bool {
         self.store.form(set).is_some_and(|form| {
-            form == Symbolic::Filter || self.store.items(set).iter().any(|item| self.has_filter(*item))
+            form == Symbolic::Filter
+                || self
+                    .store
+                    .items(set)
+                    .iter()
+                    .any(|item| self.has_filter(*item))
         })
     }
 
@@ -114,12 +123,16 @@ impl Machine {
     }
 
     fn test_candidates(&mut self, set: ValueId) -> Eval<()> {
-        let is_unchecked = self.is_selection(set) && self.has_filter(set) && self.store.forced(set).is_none();
+        let is_unchecked =
+            self.is_selection(set) && self.has_filter(set) && self.store.forced(set).is_none();
         if !is_unchecked || !self.size(set).is_at_most(MAX_CHECKED_CANDIDATES) {
             return Ok(());
         }
 
-        let test = |m: &mut Self| m.stream_reclaiming(set, &mut |_, _| Ok(false)).map(ValueId::boolean);
+        let test = |m: &mut Self| {
+            m.stream_reclaiming(set, &mut |_, _| Ok(false))
+                .map(ValueId::boolean)
+        };
         if self.store.reads_state(set) {
             return test(self).map(drop);
         }

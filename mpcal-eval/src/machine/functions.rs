@@ -70,7 +70,9 @@ impl Machine {
             }
         } else if !function.is_function() {
             let (key, value) = (self.excerpt(key), self.excerpt(function));
-            return Err(self.fail(format!("{value} is not a function, so it cannot be applied to {key}")));
+            return Err(self.fail(format!(
+                "{value} is not a function, so it cannot be applied to {key}"
+            )));
         }
         Err(self.outside_domain(function, key))
     }
@@ -84,7 +86,9 @@ impl Machine {
     /// Fails if `function` is symbolic and has no value at some key, although TLC would have built it in full.
     #[cold]
     pub(crate) fn check_function(&mut self, function: ValueId) -> Eval<()> {
-        let Some(base) = self.eager_base(function) else { return Ok(()) };
+        let Some(base) = self.eager_base(function) else {
+            return Ok(());
+        };
         self.force_part(base).map(drop)
     }
 
@@ -100,21 +104,32 @@ impl Machine {
 
         let domain = [self.store.item(function, 0)];
         let has_several_binders = self.store.form(domain[0]) == Some(Symbolic::Product);
-        let sets = if has_several_binders { &self.store.items(domain[0])[1..] } else { &domain };
-        (self.closures[closure].is_eager && sets.iter().all(|set| self.is_listed_in_tlc(*set))).then_some(function)
+        let sets = if has_several_binders {
+            &self.store.items(domain[0])[1..]
+        } else {
+            &domain
+        };
+        (self.closures[closure].is_eager && sets.iter().all(|set| self.is_listed_in_tlc(*set)))
+            .then_some(function)
     }
 
     /// Evaluates `DOMAIN function`. The function and the result may be lazy.
     pub(crate) fn domain(&mut self, function: ValueId) -> Eval {
         let (shape, len) = match self.split_shape(function) {
             Some(split) => split,
-            None if self.store.form(function) == Some(Symbolic::Function) => return Ok(self.store.item(function, 0)),
+            None if self.store.form(function) == Some(Symbolic::Function) => {
+                return Ok(self.store.item(function, 0))
+            }
             None => {
                 let function = self.explicit_function(function)?;
                 (self.store.shape(function), self.store.len(function))
             }
         };
-        Ok(if shape == ValueId::SEQUENCE { self.interval(1, len as i64) } else { shape })
+        Ok(if shape == ValueId::SEQUENCE {
+            self.interval(1, len as i64)
+        } else {
+            shape
+        })
     }
 
     /// Evaluates `[function EXCEPT ![k1][k2]… = new]`. The forced keys are on the stack in the range `from..to`, and `new`
@@ -137,7 +152,9 @@ impl Machine {
             return self.except_outside(function, self.stack[from]);
         };
         let old = self.store.item(function, at);
-        let value = self.except(old, [from + 1, to], new).and_then(|value| self.force(value))?;
+        let value = self
+            .except(old, [from + 1, to], new)
+            .and_then(|value| self.force(value))?;
         if value == old {
             return Ok(function);
         }
@@ -176,8 +193,17 @@ impl Machine {
             return Ok(function);
         }
         let old = self.apply(function, key)?;
-        let value = self.except(old, [from + 1, to], new).and_then(|value| self.force(value))?;
-        let items = [domain, ValueId::index(UPDATE_CLOSURE), ValueId::index(NOW), function, key, value];
+        let value = self
+            .except(old, [from + 1, to], new)
+            .and_then(|value| self.force(value))?;
+        let items = [
+            domain,
+            ValueId::index(UPDATE_CLOSURE),
+            ValueId::index(NOW),
+            function,
+            key,
+            value,
+        ];
         Ok(self.store.symbolic(Symbolic::Function, &items))
     }
 
@@ -195,7 +221,14 @@ impl Machine {
         let (pattern, captured) = (Pattern::Name(3), vec![0, 1, 2]);
         self.closures.insert(
             UPDATE_CLOSURE,
-            Arc::new(Closure { pattern, body, captured, cells: Vec::new(), frame: Frame::default(), is_eager: false }),
+            Arc::new(Closure {
+                pattern,
+                body,
+                captured,
+                cells: Vec::new(),
+                frame: Frame::default(),
+                is_eager: false,
+            }),
         );
     }
 }

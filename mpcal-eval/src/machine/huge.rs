@@ -8,18 +8,30 @@ use crate::value::{Kind, Symbolic, ValueId};
 
 /// Returns `true` for a form whose sets are equal exactly if their items are, provided that no item is empty.
 fn is_constructor(form: Symbolic) -> bool {
-    matches!(form, Symbolic::PowerSet | Symbolic::FunctionSet | Symbolic::Product | Symbolic::Sequences)
+    matches!(
+        form,
+        Symbolic::PowerSet | Symbolic::FunctionSet | Symbolic::Product | Symbolic::Sequences
+    )
 }
 
 impl Machine {
     /// Returns the description of a large symbolic set in which each small operand of a constructor is explicit.
     #[cold]
     pub(super) fn normalized(&mut self, set: ValueId) -> Eval {
-        let Some(form) = self.store.form(set).filter(|form| is_constructor(*form)) else { return Ok(set) };
+        let Some(form) = self.store.form(set).filter(|form| is_constructor(*form)) else {
+            return Ok(set);
+        };
 
         let mut items = self.store.items(set).to_vec();
-        for item in items.iter_mut().filter(|item| item.kind() == Kind::Symbolic) {
-            *item = if self.size(*item).is_large() { self.normalized(*item)? } else { self.explicit_set(*item)? };
+        for item in items
+            .iter_mut()
+            .filter(|item| item.kind() == Kind::Symbolic)
+        {
+            *item = if self.size(*item).is_large() {
+                self.normalized(*item)?
+            } else {
+                self.explicit_set(*item)?
+            };
         }
         Ok(self.store.symbolic(form, &items))
     }
@@ -30,15 +42,22 @@ impl Machine {
 
         match (self.store.form(one), self.store.form(other)) {
             _ if self.store.are_comparable_kinds(one, other) => true,
-            (Some(Interval), Some(Interval)) | (Some(Naturals | Integers), Some(Naturals | Integers)) => one != other,
+            (Some(Interval), Some(Interval))
+            | (Some(Naturals | Integers), Some(Naturals | Integers)) => one != other,
             (Some(form), Some(other_form)) if form == other_form && is_constructor(form) => {
                 let [left, right] = [one, other].map(|set| self.store.items(set));
-                let differ = |(a, b): (&ValueId, &ValueId)| a != b && self.undecided_parts(*a, *b).is_none();
-                let has_empty_item = left.iter().chain(right).any(|item| *item == self.store.empty_set);
+                let differ =
+                    |(a, b): (&ValueId, &ValueId)| a != b && self.undecided_parts(*a, *b).is_none();
+                let has_empty_item = left
+                    .iter()
+                    .chain(right)
+                    .any(|item| *item == self.store.empty_set);
                 !has_empty_item && (left.len() != right.len() || left.iter().zip(right).any(differ))
             }
             _ => {
-                let size = |set: ValueId| (set.is_set() || set.kind() == Kind::Symbolic).then(|| self.size(set));
+                let size = |set: ValueId| {
+                    (set.is_set() || set.kind() == Kind::Symbolic).then(|| self.size(set))
+                };
                 matches!((size(one), size(other)), (Some(Size::Exactly(a)), Some(Size::Exactly(b))) if a != b)
             }
         }
@@ -58,7 +77,11 @@ impl Machine {
             return Ok(());
         }
 
-        let undecided = self.store.items(collection).iter().find_map(|item| self.undecided_parts(element, *item));
+        let undecided = self
+            .store
+            .items(collection)
+            .iter()
+            .find_map(|item| self.undecided_parts(element, *item));
         undecided.map_or(Ok(()), |(one, other)| Err(self.incomparable(one, other)))
     }
 
@@ -79,8 +102,15 @@ impl Machine {
                 }
 
                 is_found = true;
-                let rivals = if value.is_set() { m.store.items(value) } else { &[] };
-                if let Some((one, other)) = rivals.iter().find_map(|rival| m.undecided_parts(item, *rival)) {
+                let rivals = if value.is_set() {
+                    m.store.items(value)
+                } else {
+                    &[]
+                };
+                if let Some((one, other)) = rivals
+                    .iter()
+                    .find_map(|rival| m.undecided_parts(item, *rival))
+                {
                     return Err(m.incomparable(one, other));
                 }
             }

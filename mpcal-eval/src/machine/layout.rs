@@ -82,11 +82,17 @@ impl Layout {
             components: Vec::new(),
             leaves: (0..count as u32).collect(),
         };
-        for (variable, shape) in shapes.iter().enumerate().filter(|(_, shape)| **shape != Shape::Slot) {
+        for (variable, shape) in shapes
+            .iter()
+            .enumerate()
+            .filter(|(_, shape)| **shape != Shape::Slot)
+        {
             layout.place(variable, shape);
         }
         layout.components = vec![u32::MAX; layout.slot_count];
-        for slot in (0..layout.slot_count).filter(|slot| *slot >= count || shapes.get(*slot) == Some(&Shape::Slot)) {
+        for slot in (0..layout.slot_count)
+            .filter(|slot| *slot >= count || shapes.get(*slot) == Some(&Shape::Slot))
+        {
             layout.components[slot] = layout.slots.len() as u32;
             layout.slots.push(slot as u32);
         }
@@ -95,7 +101,10 @@ impl Layout {
 
     /// Returns the slots that can hold a value: all but those of split variables.
     pub(crate) fn value_slots(&self) -> impl Iterator<Item = u32> + '_ {
-        self.slots.iter().copied().chain(self.state_count as u32..self.variables.len() as u32)
+        self.slots
+            .iter()
+            .copied()
+            .chain(self.state_count as u32..self.variables.len() as u32)
     }
 
     /// Allocates the slots and descendants of `node`.
@@ -107,10 +116,14 @@ impl Layout {
                 self.leaves.push(node as u32);
             }
             Shape::Split(domain, children) => {
-                self.nodes.extend((0..children.len() as u32).map(|at| leaf(0, Some((node as u32, at)))));
-                (first_child as usize..).zip(children).for_each(|(child, shape)| self.place(child, shape));
+                self.nodes
+                    .extend((0..children.len() as u32).map(|at| leaf(0, Some((node as u32, at)))));
+                (first_child as usize..)
+                    .zip(children)
+                    .for_each(|(child, shape)| self.place(child, shape));
                 let own = &mut self.nodes[node];
-                (own.shape, own.first_child, own.child_count) = (*domain, first_child, children.len() as u32);
+                (own.shape, own.first_child, own.child_count) =
+                    (*domain, first_child, children.len() as u32);
             }
         }
         let own = &mut self.nodes[node];
@@ -121,5 +134,12 @@ impl Layout {
 
 fn leaf(slot: u32, parent: Option<(u32, u32)>) -> Node {
     let reads = ReadSet::of_slots(slot..slot + 1);
-    Node { shape: ValueId::NONE, first_child: 0, child_count: 0, slots: slot..slot + 1, reads, parent }
+    Node {
+        shape: ValueId::NONE,
+        first_child: 0,
+        child_count: 0,
+        slots: slot..slot + 1,
+        reads,
+        parent,
+    }
 }

@@ -22,7 +22,14 @@ impl Machine {
     pub(super) fn force_part(&mut self, value: ValueId) -> Eval {
         self.force(value).map_err(|failed| {
             let is_eager = self.eager_base(value).is_some();
-            self.mark_lazy(failed, if is_eager { Laziness::IfApplied } else { Laziness::IfUnused })
+            self.mark_lazy(
+                failed,
+                if is_eager {
+                    Laziness::IfApplied
+                } else {
+                    Laziness::IfUnused
+                },
+            )
         })
     }
 
@@ -45,7 +52,11 @@ impl Machine {
     /// Records that the evaluation that has just failed is the first operand of an application.
     #[cold]
     pub(crate) fn mark_applied(&mut self, failed: Failed) -> Failed {
-        if self.error.as_ref().is_some_and(|error| error.laziness == Laziness::IfApplied) {
+        if self
+            .error
+            .as_ref()
+            .is_some_and(|error| error.laziness == Laziness::IfApplied)
+        {
             return self.mark_lazy(failed, Laziness::IfUnused);
         }
         failed

@@ -21,7 +21,9 @@ impl Machine {
             self.check_absent(set, element)?;
         }
         match *self.store.items(set) {
-            [first, ..] if self.store.dialect == Dialect::Rust => self.reject_in_rust(set, first, element),
+            [first, ..] if self.store.dialect == Dialect::Rust => {
+                self.reject_in_rust(set, first, element)
+            }
             [.., last] if last.kind() != element.kind() => self.reject_beside(last, element),
             _ => Ok(false),
         }
@@ -31,8 +33,10 @@ impl Machine {
     fn reject_in_rust(&mut self, set: ValueId, first: ValueId, element: ValueId) -> Eval<bool> {
         if first.kind() != element.kind() {
             self.reject_beside(first, element)?;
-        } else if let Some((one, other)) =
-            self.is_strict.then(|| self.store.incomparable_parts(element, first)).flatten()
+        } else if let Some((one, other)) = self
+            .is_strict
+            .then(|| self.store.incomparable_parts(element, first))
+            .flatten()
         {
             return Err(self.incomparable(one, other));
         }
@@ -77,7 +81,9 @@ impl Machine {
             return Ok(self.reject_model_value(element));
         }
         let (set, element) = (self.excerpt(set), self.excerpt(element));
-        Err(self.fail(format!("cannot test whether {element} is in {set}: the elements are of another kind")))
+        Err(self.fail(format!(
+            "cannot test whether {element} is in {set}: the elements are of another kind"
+        )))
     }
 
     fn contains_lazy(&mut self, set: ValueId, element: ValueId) -> Eval<bool> {
@@ -85,12 +91,15 @@ impl Machine {
         let Some(form) = self.store.form(set) else {
             let element = self.force(element)?;
             return if element.is_lazy() {
-                Ok(self.store.position(set, element).is_some() || self.check_absent(set, element).map(|()| false)?)
+                Ok(self.store.position(set, element).is_some()
+                    || self.check_absent(set, element).map(|()| false)?)
             } else {
                 self.contains(set, element)
             };
         };
-        if !(element.is_set() || element.is_function()) || self.store.reads_state(set) || self.store.has_nested_closures
+        if !(element.is_set() || element.is_function())
+            || self.store.reads_state(set)
+            || self.store.has_nested_closures
         {
             return self.matches(set, form, element);
         }
@@ -105,11 +114,13 @@ impl Machine {
         match form {
             Symbolic::Interval | Symbolic::Naturals | Symbolic::Integers => {
                 let element = self.resolve(element)?;
-                let Some(number) = self.store.as_integer(element) else { return self.reject(set, element) };
+                let Some(number) = self.store.as_integer(element) else {
+                    return self.reject(set, element);
+                };
                 Ok(match form {
-                    Symbolic::Interval => {
-                        (self.as_integer(item(self, 0))?..=self.as_integer(item(self, 1))?).contains(&number)
-                    }
+                    Symbolic::Interval => (self.as_integer(item(self, 0))?
+                        ..=self.as_integer(item(self, 1))?)
+                        .contains(&number),
                     _ => number >= 0 || form == Symbolic::Integers,
                 })
             }
@@ -119,12 +130,16 @@ impl Machine {
             },
             Symbolic::Universe => Ok(true),
             Symbolic::PowerSet => match self.resolve(element)? {
-                element if self.is_strict && element.is_set() => {
-                    self.any(element, |m, member| Ok(!m.contains(item(m, 0), member)?)).map(|is_outside| !is_outside)
+                element if self.is_strict && element.is_set() => self
+                    .any(element, |m, member| Ok(!m.contains(item(m, 0), member)?))
+                    .map(|is_outside| !is_outside),
+                element if element.is_set() || element.is_lazy() => {
+                    self.is_subset(element, item(self, 0))
                 }
-                element if element.is_set() || element.is_lazy() => self.is_subset(element, item(self, 0)),
                 // Here TLC refuses even a model value.
-                element if self.store.dialect == Dialect::Tlc => Err(self.mismatch("a set", element)),
+                element if self.store.dialect == Dialect::Tlc => {
+                    Err(self.mismatch("a set", element))
+                }
                 element => self.reject(set, element),
             },
             Symbolic::FunctionSet | Symbolic::Product | Symbolic::Sequences => {
@@ -137,14 +152,19 @@ impl Machine {
                 self.stack.truncate(start);
                 is_member
             }
-            Symbolic::Intersection | Symbolic::Difference => Ok(self.contains(item(self, 0), element)?
+            Symbolic::Intersection | Symbolic::Difference => Ok(self
+                .contains(item(self, 0), element)?
                 && self.contains(item(self, 1), element)? == (form == Symbolic::Intersection)),
             Symbolic::Filter => {
                 let element = self.force(element)?;
                 Ok(self.contains(item(self, 0), element)?
-                    && self.call_closure(set, element).and_then(|holds| self.as_boolean(holds))?)
+                    && self
+                        .call_closure(set, element)
+                        .and_then(|holds| self.as_boolean(holds))?)
             }
-            Symbolic::Function | Symbolic::Thunk | Symbolic::Unsplit => Err(self.mismatch("a set", set)),
+            Symbolic::Function | Symbolic::Thunk | Symbolic::Unsplit => {
+                Err(self.mismatch("a set", set))
+            }
         }
     }
 
@@ -153,7 +173,11 @@ impl Machine {
     /// TLC searches the operands that it lists before those that it holds symbolically. A set of scalars is of the first
     /// kind. The order matters because a search for an element of the wrong kind is an error.
     #[inline]
-    pub(crate) fn union_contains(&mut self, [from, to]: [usize; 2], element: ValueId) -> Eval<bool> {
+    pub(crate) fn union_contains(
+        &mut self,
+        [from, to]: [usize; 2],
+        element: ValueId,
+    ) -> Eval<bool> {
         self.check_scalar_operands([from, to])?;
 
         for wants_scalars in [true, false] {
@@ -165,7 +189,9 @@ impl Machine {
                 match self.catch(|m| m.contains(set, element))? {
                     Ok(false) => {}
                     Ok(true) => return Ok(true),
-                    Err(error) => return self.search_other_operands([from, to], set, element, error),
+                    Err(error) => {
+                        return self.search_other_operands([from, to], set, element, error)
+                    }
                 }
             }
         }
@@ -177,14 +203,30 @@ impl Machine {
     #[inline]
     pub(crate) fn promote_listed(&mut self, start: usize, at: usize) -> Eval<()> {
         let set = self.stack[at];
-        let last = set.is_set().then(|| self.store.items(set).last().copied()).flatten();
-        let Some(collection) = last.filter(|last| last.is_collection()) else { return Ok(()) };
+        let last = set
+            .is_set()
+            .then(|| self.store.items(set).last().copied())
+            .flatten();
+        let Some(collection) = last.filter(|last| last.is_collection()) else {
+            return Ok(());
+        };
 
-        let partners = if at == start { &self.stack[at + 1..at + 2] } else { &self.stack[start..at] };
-        if partners.iter().all(|partner| self.last_scalar(*partner).is_some()) {
-            let mut scalars = partners.iter().filter_map(|partner| self.last_scalar(*partner));
+        let partners = if at == start {
+            &self.stack[at + 1..at + 2]
+        } else {
+            &self.stack[start..at]
+        };
+        if partners
+            .iter()
+            .all(|partner| self.last_scalar(*partner).is_some())
+        {
+            let mut scalars = partners
+                .iter()
+                .filter_map(|partner| self.last_scalar(*partner));
             match scalars.find(|scalar| scalar.kind() != Kind::Model) {
-                Some(scalar) if self.store.dialect == Dialect::Tlc => return Err(self.incomparable(scalar, collection)),
+                Some(scalar) if self.store.dialect == Dialect::Tlc => {
+                    return Err(self.incomparable(scalar, collection))
+                }
                 Some(_) => self.notice(Difference::Incomparable),
                 None => {}
             }
@@ -198,7 +240,9 @@ impl Machine {
     #[inline]
     fn last_scalar(&self, set: ValueId) -> Option<ValueId> {
         let is_listed = set.is_set() || self.store.form(set) == Some(Symbolic::Interval);
-        is_listed.then(|| self.store.items(set).last().copied())?.filter(|last| last.kind() < Kind::Set)
+        is_listed
+            .then(|| self.store.items(set).last().copied())?
+            .filter(|last| last.kind() < Kind::Set)
     }
 
     /// Fails if the dialect cannot form the union of the values in this range of the stack.
@@ -210,11 +254,19 @@ impl Machine {
                 self.as_set(self.stack[at])?;
             }
 
-            let Some(last) = self.last_scalar(self.stack[at]).filter(|last| last.kind() != Kind::Model) else {
+            let Some(last) = self
+                .last_scalar(self.stack[at])
+                .filter(|last| last.kind() != Kind::Model)
+            else {
                 continue;
             };
-            match previous.replace(last).filter(|previous| previous.kind() != last.kind()) {
-                Some(previous) if self.store.dialect == Dialect::Tlc => return Err(self.incomparable(previous, last)),
+            match previous
+                .replace(last)
+                .filter(|previous| previous.kind() != last.kind())
+            {
+                Some(previous) if self.store.dialect == Dialect::Tlc => {
+                    return Err(self.incomparable(previous, last))
+                }
                 Some(_) => self.notice(Difference::Incomparable),
                 None => {}
             }
@@ -238,7 +290,9 @@ impl Machine {
         for at in from..to {
             let set = self.stack[at];
             let may_come_first = may_come_later && set.is_set();
-            if (may_come_first || is_tolerated) && self.catch(|m| m.contains(set, element))? == Ok(true) {
+            if (may_come_first || is_tolerated)
+                && self.catch(|m| m.contains(set, element))? == Ok(true)
+            {
                 if !may_come_first {
                     self.notice(Difference::Incomparable);
                 }
@@ -253,7 +307,11 @@ impl Machine {
         let (function, shape, len) = match self.split_shape(element) {
             Some((shape, len)) => (element, shape, len),
             None => match self.force(element)? {
-                function if function.is_function() => (function, self.store.shape(function), self.store.len(function)),
+                function if function.is_function() => (
+                    function,
+                    self.store.shape(function),
+                    self.store.len(function),
+                ),
                 other => return self.reject(set, other),
             },
         };
@@ -261,7 +319,9 @@ impl Machine {
         let has_domain = match form {
             Symbolic::FunctionSet => {
                 let domain = self.force(first)?;
-                domain.is_set() && self.store.shape_of(domain) == shape && self.store.len(domain) == len
+                domain.is_set()
+                    && self.store.shape_of(domain) == shape
+                    && self.store.len(domain) == len
             }
             Symbolic::Product => first == shape && self.store.len(set) == len + 1,
             _ => shape == ValueId::SEQUENCE,
@@ -269,7 +329,8 @@ impl Machine {
         if !has_domain {
             // Neither TLC nor the generated Rust compares a record with a non-empty sequence.
             let is_record_set = form == Symbolic::Product && first != ValueId::SEQUENCE;
-            let is_other_kind = form == Symbolic::Sequences || is_record_set && shape == ValueId::SEQUENCE && len > 0;
+            let is_other_kind = form == Symbolic::Sequences
+                || is_record_set && shape == ValueId::SEQUENCE && len > 0;
             return if (self.is_strict || self.store.dialect == Dialect::Tlc) && is_other_kind {
                 self.reject(set, function)
             } else {
@@ -306,7 +367,10 @@ impl Machine {
         }
         let bound = |at| self.store.item(one, at);
         match (self.store.form(one), self.store.form(other)) {
-            (Some(Symbolic::Interval), Some(Symbolic::Interval | Symbolic::Naturals | Symbolic::Integers)) => {
+            (
+                Some(Symbolic::Interval),
+                Some(Symbolic::Interval | Symbolic::Naturals | Symbolic::Integers),
+            ) => {
                 let (low, high) = (bound(0), bound(1));
                 return Ok(self.contains(other, low)? && self.contains(other, high)?);
             }
@@ -316,8 +380,10 @@ impl Machine {
             }
             _ => {}
         }
-        let compute =
-            |m: &mut Self| m.any_reclaiming(one, |m, e| Ok(!m.includes(other, e)?)).map(|any| ValueId::boolean(!any));
+        let compute = |m: &mut Self| {
+            m.any_reclaiming(one, |m, e| Ok(!m.includes(other, e)?))
+                .map(|any| ValueId::boolean(!any))
+        };
         let result = if self.store.reads_state(one) || self.store.reads_state(other) {
             compute(self)
         } else {

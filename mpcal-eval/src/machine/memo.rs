@@ -141,11 +141,16 @@ impl Predictor {
     fn locate(&self, hash: u128, values: &[ValueId]) -> (usize, usize) {
         let high = (hash >> 64) as u64;
         let selector = (high >> 58) as usize % SELECTOR_COUNT;
-        let value = |register: u16| values.get(usize::from(register)).map_or(0, |value| u64::from(value.0));
+        let value = |register: u16| {
+            values
+                .get(usize::from(register))
+                .map_or(0, |value| u64::from(value.0))
+        };
         let [first, second] = self.selectors[selector].map(value);
         (
             selector,
-            ((high ^ (first << 32 | second)).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 54) as usize % PREDICTION_COUNT,
+            ((high ^ (first << 32 | second)).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 54) as usize
+                % PREDICTION_COUNT,
         )
     }
 }
@@ -165,8 +170,13 @@ impl Table {
     #[cold]
     fn review(&mut self, key_len: usize) {
         let (hits, misses) = (u64::from(self.hits), u64::from(self.misses));
-        let lookup =
-            LOOKUP_WORK + key_len as u64 / 4 + if self.entries.len() > CACHED_PAIRS { CACHE_MISS_WORK } else { 0 };
+        let lookup = LOOKUP_WORK
+            + key_len as u64 / 4
+            + if self.entries.len() > CACHED_PAIRS {
+                CACHE_MISS_WORK
+            } else {
+                0
+            };
         if hits * self.miss_work / misses >= (hits + misses) * lookup + misses * INSERTION_WORK {
             self.strikes = self.strikes.saturating_sub(1);
         } else {
@@ -206,7 +216,11 @@ impl MemoTables {
 
     /// Empties each table that has had an insertion since the machine had done this much `work`.
     pub(super) fn forget_since(&mut self, work: u64) {
-        for table in self.tables.iter_mut().filter(|table| table.written_at >= work && !table.entries.is_empty()) {
+        for table in self
+            .tables
+            .iter_mut()
+            .filter(|table| table.written_at >= work && !table.entries.is_empty())
+        {
             self.bytes -= size_of_val(&table.entries[MIN_PAIRS..]);
             table.entries = vec![[0; 2]; MIN_PAIRS];
             table.insertions = 0;
@@ -215,7 +229,10 @@ impl MemoTables {
 
     /// Removes all entries and predictions.
     pub(crate) fn clear(&mut self) {
-        *self = Self { tables: vec![Table::default(); self.tables.len()], ..Self::default() };
+        *self = Self {
+            tables: vec![Table::default(); self.tables.len()],
+            ..Self::default()
+        };
     }
 }
 
@@ -231,7 +248,11 @@ impl Machine {
 
     /// Returns the result of `compute` at this site, from the memo table if possible.
     #[inline(always)]
-    pub(crate) fn memoized(&mut self, site: &Site, compute: impl FnOnce(&mut Self) -> Eval) -> Eval {
+    pub(crate) fn memoized(
+        &mut self,
+        site: &Site,
+        compute: impl FnOnce(&mut Self) -> Eval,
+    ) -> Eval {
         if self.skips(site) {
             return compute(self);
         }
@@ -240,7 +261,12 @@ impl Machine {
             Err(hash) => {
                 let lookup = self.begin(hash);
                 let result = compute(self);
-                self.end(site, lookup, result.as_ref().ok().map(|value| value.0), false);
+                self.end(
+                    site,
+                    lookup,
+                    result.as_ref().ok().map(|value| value.0),
+                    false,
+                );
                 result
             }
         }
@@ -250,36 +276,56 @@ impl Machine {
     fn assigned_hash(&self) -> u128 {
         self.state.unassigned.iter().fold(0, |hash: u128, word| {
             let low = FACTORS[1].wrapping_mul(u128::from(*word as u32));
-            hash.rotate_left(37).wrapping_add(low).wrapping_add(FACTORS[2].wrapping_mul(u128::from(word >> 32)))
+            hash.rotate_left(37)
+                .wrapping_add(low)
+                .wrapping_add(FACTORS[2].wrapping_mul(u128::from(word >> 32)))
         })
     }
 
     #[inline(always)]
     fn key_hash(&self, hash: u128, set: &KeySet) -> u128 {
-        let start = hash.wrapping_add(set.salt).wrapping_add(if set.reads_next { self.assigned_hash() } else { 0 });
+        let start = hash.wrapping_add(set.salt).wrapping_add(if set.reads_next {
+            self.assigned_hash()
+        } else {
+            0
+        });
         set.registers.iter().fold(start, |hash, register| {
             let value = self.state.values[*register as usize];
-            hash.wrapping_add(self.memo.factors[*register as usize].wrapping_mul(u128::from(value.0)))
+            hash.wrapping_add(
+                self.memo.factors[*register as usize].wrapping_mul(u128::from(value.0)),
+            )
         })
     }
 
     /// Returns the site's stored result for the current locals and state. On a miss, returns the argument for
     /// [`begin`](Self::begin). The result of an action also depends on the variables that are assigned already.
     pub(crate) fn look_up(&mut self, site: &Site, is_action: bool) -> Result<u32, u128> {
-        let mut hash = if self.state.side == NEXT { FACTORS[0] } else { 0 };
+        let mut hash = if self.state.side == NEXT {
+            FACTORS[0]
+        } else {
+            0
+        };
         for (local, factor) in site.locals.iter().zip(&FACTORS[3..]) {
-            hash = hash.wrapping_add(factor.wrapping_mul(u128::from(self.locals[*local as usize].0)));
+            hash =
+                hash.wrapping_add(factor.wrapping_mul(u128::from(self.locals[*local as usize].0)));
         }
         if is_action {
             hash = hash.wrapping_add(self.assigned_hash());
         }
         self.work += LOOKUP_WORK;
         let table = &self.memo.tables[site.table];
-        let Some(predictor) = &table.predictor else { return Err(hash) };
-        let set = &self.memo.key_sets[usize::from(predictor.predictions[predictor.locate(hash, &self.state.values).1])];
+        let Some(predictor) = &table.predictor else {
+            return Err(hash);
+        };
+        let set = &self.memo.key_sets
+            [usize::from(predictor.predictions[predictor.locate(hash, &self.state.values).1])];
         let key = self.key_hash(hash, set);
         let [first, second] = table.entries[table.pair(key)];
-        let entry = if (first ^ key) >> 32 == 0 { first } else { second };
+        let entry = if (first ^ key) >> 32 == 0 {
+            first
+        } else {
+            second
+        };
         if (entry ^ key) >> 32 != 0 {
             return Err(hash);
         }
@@ -292,31 +338,56 @@ impl Machine {
     /// Starts to record the reads and the work of an evaluation that missed.
     #[inline]
     pub(crate) fn begin(&mut self, hash: u128) -> Lookup {
-        Lookup { hash, work: self.work, reads: std::mem::replace(&mut self.state.reads, ReadSet::EMPTY) }
+        Lookup {
+            hash,
+            work: self.work,
+            reads: std::mem::replace(&mut self.state.reads, ReadSet::EMPTY),
+        }
     }
 
     /// Ends the evaluation that [`begin`](Self::begin) started, and stores its result if it has one.
     ///
     /// An action starts with an empty trail. What it reads in the next state is therefore either its own write or a copy
     /// of the current state.
-    pub(crate) fn end(&mut self, site: &Site, lookup: Lookup, result: Option<u32>, is_action: bool) {
+    pub(crate) fn end(
+        &mut self,
+        site: &Site,
+        lookup: Lookup,
+        result: Option<u32>,
+        is_action: bool,
+    ) {
         let own = self.state.reads;
         self.state.reads = lookup.reads.union(own);
         // A hit would skip the differences from TLC that the callers have yet to record.
-        let Some(result) = result.filter(|_| self.withheld == 0) else { return };
+        let Some(result) = result.filter(|_| self.withheld == 0) else {
+            return;
+        };
         let work = self.work - lookup.work;
-        let set = self.predict(site, lookup.hash, if is_action { own.on_side(NOW) } else { own });
+        let set = self.predict(
+            site,
+            lookup.hash,
+            if is_action { own.on_side(NOW) } else { own },
+        );
         let key = self.key_hash(lookup.hash, &self.memo.key_sets[set]);
         let key_len = self.memo.key_sets[set].registers.len();
         let MemoTables { tables, bytes, .. } = &mut self.memo;
         let table = &mut tables[site.table];
         table.insertions += 1;
         table.written_at = self.work;
-        let may_grow = table.entries.len() < if table.strikes > 1 { CACHED_PAIRS / 4 } else { MAX_PAIRS };
+        let may_grow = table.entries.len()
+            < if table.strikes > 1 {
+                CACHED_PAIRS / 4
+            } else {
+                MAX_PAIRS
+            };
         if table.insertions > table.entries.len() && may_grow && *bytes < MAX_BYTES {
             let larger = vec![[0; 2]; table.entries.len() * 2];
             let old = std::mem::replace(&mut table.entries, larger);
-            old.as_flattened().iter().rev().filter(|entry| **entry != 0).for_each(|entry| table.insert(*entry));
+            old.as_flattened()
+                .iter()
+                .rev()
+                .filter(|entry| **entry != 0)
+                .for_each(|entry| table.insert(*entry));
             (table.insertions, *bytes) = (0, *bytes + size_of_val(&old[..]));
         }
         table.insert(key >> 32 << 32 | u128::from(result));
@@ -330,13 +401,24 @@ impl Machine {
     /// Updates the site's predictor with the `reads` of an evaluation, and returns the key set that it now predicts.
     fn predict(&mut self, site: &Site, hash: u128, reads: ReadSet) -> usize {
         let reads = reads.intersection(self.state_registers());
-        let mut predictor = self.memo.tables[site.table].predictor.take().unwrap_or_else(|| {
-            self.memo.tables[site.table].entries = vec![[0; 2]; MIN_PAIRS];
-            let (selectors, common) = ([[UNSEEN; 2]; SELECTOR_COUNT], [UNSEEN; SELECTOR_COUNT]);
-            Box::new(Predictor { selectors, common, predictions: [0; PREDICTION_COUNT] })
-        });
+        let mut predictor = self.memo.tables[site.table]
+            .predictor
+            .take()
+            .unwrap_or_else(|| {
+                self.memo.tables[site.table].entries = vec![[0; 2]; MIN_PAIRS];
+                let (selectors, common) = ([[UNSEEN; 2]; SELECTOR_COUNT], [UNSEEN; SELECTOR_COUNT]);
+                Box::new(Predictor {
+                    selectors,
+                    common,
+                    predictions: [0; PREDICTION_COUNT],
+                })
+            });
         let (selector, _) = predictor.locate(hash, &self.state.values);
-        let known = self.memo.key_sets.get(usize::from(predictor.common[selector])).map(|set| set.reads);
+        let known = self
+            .memo
+            .key_sets
+            .get(usize::from(predictor.common[selector]))
+            .map(|set| set.reads);
         if known != Some(reads) {
             let common = known.map_or(reads, |known| known.intersection(reads));
             if known != Some(common) {
@@ -345,7 +427,12 @@ impl Machine {
             // While all evaluations read the same registers, there is nothing to select.
             let registers = &self.memo.key_sets[usize::from(predictor.common[selector])].registers;
             let is_selective = known.is_some() && registers.len() <= 3;
-            let register = |at: usize| registers.get(at).filter(|_| is_selective).map_or(UNSEEN, |r| *r as u16);
+            let register = |at: usize| {
+                registers
+                    .get(at)
+                    .filter(|_| is_selective)
+                    .map_or(UNSEEN, |r| *r as u16)
+            };
             predictor.selectors[selector] = [register(0), register(1)];
         }
         let (_, at) = predictor.locate(hash, &self.state.values);
@@ -364,7 +451,9 @@ impl Machine {
             return all;
         }
         let slots = self.state.layout.value_slots();
-        let now = slots.fold(ReadSet::EMPTY, |all, slot| all.union(ReadSet::of_slots(slot..slot + 1)));
+        let now = slots.fold(ReadSet::EMPTY, |all, slot| {
+            all.union(ReadSet::of_slots(slot..slot + 1))
+        });
         let all = now.union(now.on_side(NEXT));
         self.memo.state_registers = Some(all);
         self.memo.factors = (0..self.state.values.len() as u64).map(factor).collect();
@@ -375,15 +464,37 @@ impl Machine {
 
     /// Returns the id of a set of registers. If there are too many sets, returns that of all registers.
     fn key_set(&mut self, reads: ReadSet) -> u16 {
-        let MemoTables { key_sets, key_set_ids, .. } = &mut self.memo;
+        let MemoTables {
+            key_sets,
+            key_set_ids,
+            ..
+        } = &mut self.memo;
         if let Some(id) = key_set_ids.get(&reads) {
             return *id;
         }
-        let Some(id) = u16::try_from(key_sets.len()).ok().filter(|id| *id != UNSEEN) else { return 1 };
-        let all = self.state.layout.value_slots().flat_map(|slot| [2 * slot, 2 * slot + 1]);
-        let registers: Box<[u32]> = all.filter(|register| reads.contains(*register as usize)).collect();
-        let reads_next = registers.iter().any(|register| *register as usize % 2 == NEXT);
-        key_sets.push(KeySet { reads, registers, salt: factor((2 << 40) + u64::from(id)), reads_next });
+        let Some(id) = u16::try_from(key_sets.len())
+            .ok()
+            .filter(|id| *id != UNSEEN)
+        else {
+            return 1;
+        };
+        let all = self
+            .state
+            .layout
+            .value_slots()
+            .flat_map(|slot| [2 * slot, 2 * slot + 1]);
+        let registers: Box<[u32]> = all
+            .filter(|register| reads.contains(*register as usize))
+            .collect();
+        let reads_next = registers
+            .iter()
+            .any(|register| *register as usize % 2 == NEXT);
+        key_sets.push(KeySet {
+            reads,
+            registers,
+            salt: factor((2 << 40) + u64::from(id)),
+            reads_next,
+        });
         key_set_ids.insert(reads, id);
         id
     }

@@ -41,7 +41,10 @@ struct Nursery {
 impl Region {
     #[inline(always)]
     pub(crate) fn new(m: &Machine) -> Self {
-        Self { limit: m.store.node_bytes() + GRACE_BYTES, nursery: None }
+        Self {
+            limit: m.store.node_bytes() + GRACE_BYTES,
+            nursery: None,
+        }
     }
 
     /// Ends an iteration, and frees the unreachable young values if there are enough of them.
@@ -134,7 +137,8 @@ impl Machine {
         self.spare_states.clear();
         self.state.forget_built();
         self.memo.forget_since(nursery.work);
-        self.forced_thunks.retain(|thunk, _| !young.contains(*thunk));
+        self.forced_thunks
+            .retain(|thunk, _| !young.contains(*thunk));
 
         let mut roots = Vec::new();
         self.update_roots(nursery, &mut |root| {
@@ -143,13 +147,23 @@ impl Machine {
         });
 
         let moved = self.store.reclaim(young, roots, &mut self.shared);
-        self.update_roots(nursery, &mut |root| moved.get(&root).copied().unwrap_or(root));
+        self.update_roots(nursery, &mut |root| {
+            moved.get(&root).copied().unwrap_or(root)
+        });
     }
 
     /// Replaces each id that may keep a young value alive by the result of `update`.
     fn update_roots(&mut self, nursery: Nursery, update: &mut dyn FnMut(ValueId) -> ValueId) {
-        let cells = self.cells.iter_mut().chain(self.forced_thunks.values_mut()).map(|cell| &mut cell.value);
-        let lists = [&mut self.stack[nursery.stack_len..], &mut self.constants, &mut self.intervals];
+        let cells = self
+            .cells
+            .iter_mut()
+            .chain(self.forced_thunks.values_mut())
+            .map(|cell| &mut cell.value);
+        let lists = [
+            &mut self.stack[nursery.stack_len..],
+            &mut self.constants,
+            &mut self.intervals,
+        ];
         for root in lists.into_iter().flatten().chain(cells) {
             *root = update(*root);
         }

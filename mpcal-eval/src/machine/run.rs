@@ -115,19 +115,33 @@ impl Run {
     }
 
     pub(crate) fn is_in_library(&self, location: Location) -> bool {
-        self.libraries.iter().any(|library| (library.start..library.end).contains(&location.start))
+        self.libraries
+            .iter()
+            .any(|library| (library.start..library.end).contains(&location.start))
     }
 
     /// Returns the reason why evaluation must stop, if a limit has been reached.
     pub(super) fn stop_reason(&self, store: &Store, shared: &SharedStore) -> Option<String> {
-        let Options { deadline, interrupt, memory, .. } = self.options;
+        let Options {
+            deadline,
+            interrupt,
+            memory,
+            ..
+        } = self.options;
         let (own, states) = (store.bytes(), shared.bytes());
         if interrupt.is_some_and(|flag| flag.load(Ordering::Relaxed)) {
             Some("the check was interrupted".to_owned())
         } else if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
             Some("the time limit was reached".to_owned())
-        } else if store.is_full() || states > SharedStore::MAX_BYTES || memory.is_some_and(|max| own + states > max) {
-            let (what, bytes) = if own > states { ("one evaluation", own) } else { ("the states", states) };
+        } else if store.is_full()
+            || states > SharedStore::MAX_BYTES
+            || memory.is_some_and(|max| own + states > max)
+        {
+            let (what, bytes) = if own > states {
+                ("one evaluation", own)
+            } else {
+                ("the states", states)
+            };
             Some(format!(
                 "out of memory: the values of {what} take {} MB; use smaller constants, or bound the variables with a CONSTRAINT",
                 bytes / 1_000_000

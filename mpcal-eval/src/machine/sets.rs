@@ -51,7 +51,12 @@ impl Machine {
         let key = (u64::from(one.0) << 32 | u64::from(other.0)) + ((operation as u64) << 24);
         let at = (key.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (64 - CACHE_BITS)) as usize;
         self.work += 1;
-        if let Some([.., result]) = self.operations.0.get(at).filter(|e| e[..3] == [operation as u32, one.0, other.0]) {
+        if let Some([.., result]) = self
+            .operations
+            .0
+            .get(at)
+            .filter(|e| e[..3] == [operation as u32, one.0, other.0])
+        {
             return Ok(ValueId(*result));
         }
         let result = compute(self)?;
@@ -116,11 +121,17 @@ impl Machine {
     #[inline]
     pub(crate) fn as_unchecked_set(&mut self, value: ValueId) -> Eval {
         if value.is_set() || value.kind() == Kind::Symbolic || self.is_strict {
-            return self.as_set(value).map_err(|failed| self.mark_lazy(failed, Laziness::IfUnused));
+            return self
+                .as_set(value)
+                .map_err(|failed| self.mark_lazy(failed, Laziness::IfUnused));
         }
 
         let value = self.resolve(value)?;
-        Ok(if value.is_set() { value } else { self.store.symbolic(Symbolic::Union, &[value]) })
+        Ok(if value.is_set() {
+            value
+        } else {
+            self.store.symbolic(Symbolic::Union, &[value])
+        })
     }
 
     /// Returns the set `low..high`.
@@ -132,15 +143,22 @@ impl Machine {
             let bounds = [low, high].map(|bound| self.store.integer(bound));
             return self.store.symbolic(Symbolic::Interval, &bounds);
         }
-        let at = (0..SMALL_SET as i64).contains(&low).then(|| (low * SMALL_SET as i64 + high - low) as usize);
-        if let Some(known) = at.and_then(|at| self.intervals.get(at)).filter(|known| **known != ValueId::NONE) {
+        let at = (0..SMALL_SET as i64)
+            .contains(&low)
+            .then(|| (low * SMALL_SET as i64 + high - low) as usize);
+        if let Some(known) = at
+            .and_then(|at| self.intervals.get(at))
+            .filter(|known| **known != ValueId::NONE)
+        {
             return *known;
         }
         let start = self.stack.len();
-        self.stack.extend((low..=high).map(|number| self.store.integer(number)));
+        self.stack
+            .extend((low..=high).map(|number| self.store.integer(number)));
         let set = self.finish_sorted_set(start);
         if let Some(at) = at {
-            self.intervals.resize((SMALL_SET * SMALL_SET) as usize, ValueId::NONE);
+            self.intervals
+                .resize((SMALL_SET * SMALL_SET) as usize, ValueId::NONE);
             self.intervals[at] = set;
         }
         set
@@ -152,7 +170,9 @@ impl Machine {
         let set = self.as_set(value)?;
         let limit = match self.store.form(set) {
             None => return Ok(set),
-            Some(Symbolic::Union | Symbolic::Intersection | Symbolic::Difference) => SMALL_COMBINATION,
+            Some(Symbolic::Union | Symbolic::Intersection | Symbolic::Difference) => {
+                SMALL_COMBINATION
+            }
             Some(_) => SMALL_SET,
         };
         if self.size(set).is_at_most(limit) {
@@ -172,7 +192,9 @@ impl Machine {
         } else if one == self.store.empty_set {
             Ok(other)
         } else if one.is_set() && other.is_set() {
-            self.cached(Operation::Union, [one, other], |m| m.explicit_union(one, other))
+            self.cached(Operation::Union, [one, other], |m| {
+                m.explicit_union(one, other)
+            })
         } else {
             Ok(self.store.symbolic(Symbolic::Union, &[one, other]))
         }
@@ -180,7 +202,12 @@ impl Machine {
 
     /// Evaluates `one \cup other`. `is_listed` is `true` for each operand that TLC certainly lists.
     #[inline(always)]
-    pub(crate) fn union_with_listed(&mut self, one: ValueId, other: ValueId, is_listed: [bool; 2]) -> Eval {
+    pub(crate) fn union_with_listed(
+        &mut self,
+        one: ValueId,
+        other: ValueId,
+        is_listed: [bool; 2],
+    ) -> Eval {
         let union = self.union(one, other)?;
         if union.is_set() {
             return Ok(union);
@@ -201,7 +228,10 @@ impl Machine {
     fn explicit_union(&mut self, one: ValueId, other: ValueId) -> Eval {
         let [left, right] = [one, other].map(|set| self.store.item(set, self.store.len(set) - 1));
         let has_scalars = left.kind() < Kind::Set || right.kind() < Kind::Set;
-        if self.store.dialect == Dialect::Rust || !has_scalars || self.store.are_comparable_kinds(left, right) {
+        if self.store.dialect == Dialect::Rust
+            || !has_scalars
+            || self.store.are_comparable_kinds(left, right)
+        {
             return Ok(self.merge(one, other));
         }
 
@@ -220,14 +250,20 @@ impl Machine {
 
     /// Returns the union of two explicit sets, by inserting the elements of the smaller one into the larger one.
     fn merge(&mut self, one: ValueId, other: ValueId) -> ValueId {
-        let (large, small) = if self.store.len(one) < self.store.len(other) { (other, one) } else { (one, other) };
+        let (large, small) = if self.store.len(one) < self.store.len(other) {
+            (other, one)
+        } else {
+            (one, other)
+        };
         let (start, store) = (self.stack.len(), &self.store);
         let mut rest = store.items(large);
         for element in store.items(small) {
             self.work += 2;
             if store.position(large, *element).is_none() {
                 let before;
-                (before, rest) = rest.split_at(rest.partition_point(|e| store.compare(*e, *element) == Ordering::Less));
+                (before, rest) = rest.split_at(
+                    rest.partition_point(|e| store.compare(*e, *element) == Ordering::Less),
+                );
                 self.stack.extend_from_slice(before);
                 self.stack.push(*element);
             }
@@ -251,7 +287,11 @@ impl Machine {
             (true, _) => self.select(Operation::Intersection, one, other),
             (false, true) => self.select(Operation::Intersection, other, one),
             (false, false) => {
-                let sets = if self.size(one) == Size::Infinite { [other, one] } else { [one, other] };
+                let sets = if self.size(one) == Size::Infinite {
+                    [other, one]
+                } else {
+                    [one, other]
+                };
                 Ok(self.store.symbolic(Symbolic::Intersection, &sets))
             }
         }
@@ -300,7 +340,13 @@ impl Machine {
             self.stack[at] = self.operand(set)?;
         }
         let union = if self.stack[start..].iter().all(|set| set.is_set()) {
-            self.check_size(self.stack[start..].iter().map(|set| self.store.len(*set) as u64).sum::<u64>() / 16)?;
+            self.check_size(
+                self.stack[start..]
+                    .iter()
+                    .map(|set| self.store.len(*set) as u64)
+                    .sum::<u64>()
+                    / 16,
+            )?;
             for at in start..end {
                 let set = self.stack[at];
                 self.stack.extend_from_slice(self.store.items(set));
@@ -332,9 +378,19 @@ impl Machine {
         }
 
         match *self.store.items(set) {
-            [first, .., last] if first.kind() != last.kind() && self.store.dialect == Dialect::Tlc => {
-                let mut others = self.store.items(set).iter().filter(|element| element.kind() != Kind::Model);
-                match others.next().copied().filter(|first| first.kind() != last.kind() && !last.is_lazy()) {
+            [first, .., last]
+                if first.kind() != last.kind() && self.store.dialect == Dialect::Tlc =>
+            {
+                let mut others = self
+                    .store
+                    .items(set)
+                    .iter()
+                    .filter(|element| element.kind() != Kind::Model);
+                match others
+                    .next()
+                    .copied()
+                    .filter(|first| first.kind() != last.kind() && !last.is_lazy())
+                {
                     Some(first) => Err(self.incomparable(first, last)),
                     None => Ok(()),
                 }

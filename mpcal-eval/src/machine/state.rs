@@ -100,11 +100,22 @@ impl Registers {
     pub(crate) fn new(layout: Arc<Layout>) -> Self {
         let count = layout.variables.len();
         let first = |set: usize| {
-            let word = |at: usize| u64::MAX.checked_shr(64 - set.saturating_sub(at * 64).min(64) as u32).unwrap_or(0);
+            let word = |at: usize| {
+                u64::MAX
+                    .checked_shr(64 - set.saturating_sub(at * 64).min(64) as u32)
+                    .unwrap_or(0)
+            };
             (0..count.div_ceil(64)).map(word).collect()
         };
-        let is_place = |register: usize| register / 2 < count && layout.nodes[register / 2].child_count > 0;
-        let value = |register| if is_place(register) { ValueId::place(register) } else { ValueId::NONE };
+        let is_place =
+            |register: usize| register / 2 < count && layout.nodes[register / 2].child_count > 0;
+        let value = |register| {
+            if is_place(register) {
+                ValueId::place(register)
+            } else {
+                ValueId::NONE
+            }
+        };
         Self {
             values: (0..2 * layout.slot_count).map(value).collect(),
             side: NOW,
@@ -146,7 +157,10 @@ impl Registers {
 
     #[inline(always)]
     pub(crate) fn is_complete(&self) -> bool {
-        self.unassigned.iter().zip(&self.required).all(|(word, required)| word & required == 0)
+        self.unassigned
+            .iter()
+            .zip(&self.required)
+            .all(|(word, required)| word & required == 0)
     }
 
     /// Marks as assigned the variables in the mask `variables`, which belongs to word `word` of `unassigned`.
@@ -164,14 +178,20 @@ impl Registers {
 
     #[inline(always)]
     pub(crate) fn mark(&self) -> Mark {
-        Mark { trail: self.trail.len() as u32, assignments: self.assignments.len() as u32, weight: self.weight }
+        Mark {
+            trail: self.trail.len() as u32,
+            assignments: self.assignments.len() as u32,
+            weight: self.weight,
+        }
     }
 
     #[inline(always)]
     pub(crate) fn undo(&mut self, mark: Mark) {
         self.weight = mark.weight;
         while self.assignments.len() > mark.assignments as usize {
-            let Some((word, old)) = self.assignments.pop() else { break };
+            let Some((word, old)) = self.assignments.pop() else {
+                break;
+            };
             self.unassigned[word as usize] = old;
         }
         while self.trail.len() > mark.trail as usize {
@@ -198,7 +218,11 @@ impl Registers {
     /// Undoes every assignment.
     #[inline(always)]
     pub(crate) fn rewind(&mut self) {
-        self.undo(Mark { trail: 0, assignments: 0, weight: 1 });
+        self.undo(Mark {
+            trail: 0,
+            assignments: 0,
+            weight: 1,
+        });
     }
 
     /// Returns `true` if a variable has the same value on both sides.
@@ -207,16 +231,26 @@ impl Registers {
         let node = &self.layout.nodes[variable];
         self.reads = self.reads.union(node.reads).union(node.reads.on_side(NEXT));
         let registers = &self.values[2 * node.slots.start as usize..2 * node.slots.end as usize];
-        registers.as_chunks().0.iter().all(|[now, next]| now == next)
+        registers
+            .as_chunks()
+            .0
+            .iter()
+            .all(|[now, next]| now == next)
     }
 
     /// Returns `true` if a variable differs between the sides. Only that answer counts as a read, and only of the slot
     /// that differs, so the caller's result must not depend on the answer `false`.
     #[inline]
     pub(crate) fn has_changed(&mut self, variable: usize) -> bool {
-        let mut registers = self.layout.nodes[variable].slots.clone().map(|slot| 2 * slot as usize);
+        let mut registers = self.layout.nodes[variable]
+            .slots
+            .clone()
+            .map(|slot| 2 * slot as usize);
         let changed = registers.find(|now| self.values[*now] != self.values[now + NEXT]);
-        changed.into_iter().flat_map(|now| [now, now + NEXT]).for_each(|register| self.reads.insert(register));
+        changed
+            .into_iter()
+            .flat_map(|now| [now, now + NEXT])
+            .for_each(|register| self.reads.insert(register));
         changed.is_some()
     }
 
@@ -224,10 +258,20 @@ impl Registers {
     fn fork_into(&self, fork: &mut Self) {
         fork.rewind();
         fork.reads = ReadSet::EMPTY;
-        for (variable, node) in self.layout.nodes[..self.layout.state_count].iter().enumerate() {
+        for (variable, node) in self.layout.nodes[..self.layout.state_count]
+            .iter()
+            .enumerate()
+        {
             let is_set = self.side == NOW || self.is_assigned(variable);
             for slot in node.slots.clone().map(|slot| slot as usize) {
-                fork.load(slot, if is_set { self.values[2 * slot + self.side] } else { ValueId::NONE });
+                fork.load(
+                    slot,
+                    if is_set {
+                        self.values[2 * slot + self.side]
+                    } else {
+                        ValueId::NONE
+                    },
+                );
             }
         }
     }
@@ -250,12 +294,17 @@ impl Machine {
     pub(crate) fn unassigned(&mut self, variable: usize) -> Failed {
         self.state.reads.insert(2 * variable + self.state.side);
         let name = self.state.layout.variables[variable].clone();
-        let has_current =
-            self.state.values[2 * self.state.layout.nodes[variable].slots.start as usize] != ValueId::NONE;
+        let has_current = self.state.values
+            [2 * self.state.layout.nodes[variable].slots.start as usize]
+            != ValueId::NONE;
         self.fail(match (has_current, self.state.side) {
             (true, _) => format!("`{name}'` is used before the action gives it a value"),
-            (false, NEXT) => format!("`{name}` is used before the initial predicate gives it a value"),
-            (false, _) => format!("the variable `{name}` has no value here: only constants may be used"),
+            (false, NEXT) => {
+                format!("`{name}` is used before the initial predicate gives it a value")
+            }
+            (false, _) => {
+                format!("the variable `{name}` has no value here: only constants may be used")
+            }
         })
     }
 
@@ -283,7 +332,10 @@ impl Machine {
     #[inline(always)]
     pub(super) fn apply_place(&mut self, place: usize, key: ValueId) -> Eval {
         let node = &self.state.layout.nodes[place / 2];
-        match self.store.key_position(node.shape, node.child_count as usize, key) {
+        match self
+            .store
+            .key_position(node.shape, node.child_count as usize, key)
+        {
             Some(at) => self.child(place, at),
             None => self.apply_outside_layout(place, key),
         }
@@ -299,12 +351,19 @@ impl Machine {
     #[cold]
     fn part_of_unsplit(&mut self, unsplit: ValueId, node: usize) -> Eval {
         if self.store.form(unsplit) != Some(Symbolic::Unsplit) {
-            return Err(self.fail("a variable is used before the initial predicate gives it a value"));
+            return Err(
+                self.fail("a variable is used before the initial predicate gives it a value")
+            );
         }
-        match self.state.layout.nodes[node].parent.filter(|_| self.store.item(unsplit, 0) != ValueId::index(node)) {
+        match self.state.layout.nodes[node]
+            .parent
+            .filter(|_| self.store.item(unsplit, 0) != ValueId::index(node))
+        {
             None => Ok(self.store.item(unsplit, 1)),
             Some((parent, at)) => {
-                let key = self.store.key(self.state.layout.nodes[parent as usize].shape, at as usize);
+                let key = self
+                    .store
+                    .key(self.state.layout.nodes[parent as usize].shape, at as usize);
                 let function = self.part_of_unsplit(unsplit, parent as usize)?;
                 self.apply(function, key)
             }
@@ -319,7 +378,11 @@ impl Machine {
         if !first.is_lazy() {
             return None;
         }
-        let owner = self.store.form(first).and_then(|_| self.store.item(first, 0).as_small()).unwrap_or(0) as usize;
+        let owner = self
+            .store
+            .form(first)
+            .and_then(|_| self.store.item(first, 0).as_small())
+            .unwrap_or(0) as usize;
         // An ancestor has a lower index than its descendants.
         (owner <= node).then_some((first, owner))
     }
@@ -330,13 +393,17 @@ impl Machine {
         let place = value.as_place()?;
         let node = &self.state.layout.nodes[place / 2];
         let split = (node.shape, node.child_count as usize);
-        self.covering(place / 2, place % 2).is_none().then_some(split)
+        self.covering(place / 2, place % 2)
+            .is_none()
+            .then_some(split)
     }
 
     /// Replaces a place by its value, and returns any other value unchanged.
     #[inline(always)]
     pub(crate) fn resolve(&mut self, value: ValueId) -> Eval {
-        value.as_place().map_or(Ok(value), |place| self.build_place(place))
+        value
+            .as_place()
+            .map_or(Ok(value), |place| self.build_place(place))
     }
 
     /// Returns the value of a node on one side, built from its slots.
@@ -367,7 +434,8 @@ impl Machine {
     /// Compares the two sides of one variable slot by slot. Returns `None` for any other pair of values.
     pub(super) fn equal_places(&mut self, one: ValueId, other: ValueId) -> Option<bool> {
         let (one, other) = (one.as_place()?, other.as_place()?);
-        (one ^ other == 1 && one / 2 < self.state.layout.variables.len()).then(|| self.state.is_unchanged(one / 2))
+        (one ^ other == 1 && one / 2 < self.state.layout.variables.len())
+            .then(|| self.state.is_unchanged(one / 2))
     }
 
     /// Writes `value` to a node of the next state.
@@ -379,15 +447,24 @@ impl Machine {
         }
         self.work += 1;
         let own = &self.state.layout.nodes[node];
-        let (slots, first_child, count) = (own.slots.clone(), own.first_child as usize, own.child_count as usize);
+        let (slots, first_child, count) = (
+            own.slots.clone(),
+            own.first_child as usize,
+            own.child_count as usize,
+        );
         if count == 0 {
             self.state.write(slots.start as usize, value);
-        } else if value.is_function() && self.store.shape(value) == own.shape && self.store.len(value) == count {
+        } else if value.is_function()
+            && self.store.shape(value) == own.shape
+            && self.store.len(value) == count
+        {
             for at in 0..count {
                 self.write_node(first_child + at, self.store.item(value, at))?;
             }
         } else {
-            let unsplit = self.store.symbolic(Symbolic::Unsplit, &[ValueId::index(node), value]);
+            let unsplit = self
+                .store
+                .symbolic(Symbolic::Unsplit, &[ValueId::index(node), value]);
             slots.for_each(|slot| self.state.write(slot as usize, unsplit));
         }
         Ok(())
@@ -396,7 +473,9 @@ impl Machine {
     #[cold]
     pub(crate) fn unstorable(&mut self, value: ValueId) -> Failed {
         let text = self.excerpt(value);
-        self.fail(format!("{text} is infinite or too large, so it cannot be part of a state"))
+        self.fail(format!(
+            "{text} is infinite or too large, so it cannot be part of a state"
+        ))
     }
 
     /// Applies one clause of an `EXCEPT` to a variable of the next state, and writes only the slots that the clause
@@ -411,12 +490,20 @@ impl Machine {
         let (mut node, mut from) = (variable, from);
         while from < to {
             let own = &self.state.layout.nodes[node];
-            let position = || self.store.key_position(own.shape, own.child_count as usize, self.stack[from]);
-            let Some(at) = (own.child_count > 0).then(position).flatten() else { break };
+            let position = || {
+                self.store
+                    .key_position(own.shape, own.child_count as usize, self.stack[from])
+            };
+            let Some(at) = (own.child_count > 0).then(position).flatten() else {
+                break;
+            };
             (node, from) = (own.first_child as usize + at, from + 1);
         }
         if let Some((_, owner)) = self.covering(node, NEXT) {
-            while let Some((parent, _)) = self.state.layout.nodes[node].parent.filter(|_| node != owner) {
+            while let Some((parent, _)) = self.state.layout.nodes[node]
+                .parent
+                .filter(|_| node != owner)
+            {
                 (node, from) = (parent as usize, from - 1);
             }
         }
@@ -442,8 +529,12 @@ impl Machine {
     /// Runs `work` on a step from the state that is being read, in which nothing is assigned yet.
     #[inline]
     pub(crate) fn in_new_step<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
-        let (side, outer) = (self.state.side, std::mem::replace(&mut self.state.reads, ReadSet::EMPTY));
-        let is_free = side == NOW && self.state.assignments.is_empty() && self.state.trail.is_empty();
+        let (side, outer) = (
+            self.state.side,
+            std::mem::replace(&mut self.state.reads, ReadSet::EMPTY),
+        );
+        let is_free =
+            side == NOW && self.state.assignments.is_empty() && self.state.trail.is_empty();
         let (result, reads) = if is_free {
             let (mark, label) = (self.state.mark(), self.state.label);
             let result = work(self);
@@ -451,13 +542,17 @@ impl Machine {
             self.state.label = label;
             (result, self.state.reads)
         } else {
-            let spare = self.spare_states.pop().filter(|spare| Arc::ptr_eq(&spare.layout, &self.state.layout));
+            let spare = self
+                .spare_states
+                .pop()
+                .filter(|spare| Arc::ptr_eq(&spare.layout, &self.state.layout));
             let mut fork = spare.unwrap_or_else(|| Registers::new(self.state.layout.clone()));
             self.state.fork_into(&mut fork);
             let saved = std::mem::replace(&mut self.state, fork);
             let result = work(self);
             let reads = self.state.reads;
-            self.spare_states.push(std::mem::replace(&mut self.state, saved));
+            self.spare_states
+                .push(std::mem::replace(&mut self.state, saved));
             (result, reads)
         };
         self.state.reads = outer.union(reads.on_side(side));

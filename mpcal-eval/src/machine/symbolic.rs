@@ -37,7 +37,9 @@ impl Size {
         match (self, other) {
             (Self::Infinite, _) | (_, Self::Infinite) => Self::Infinite,
             (Self::Exactly(a), Self::Exactly(b)) => Self::Exactly(operation(a, b)),
-            (Self::Exactly(a) | Self::AtMost(a), Self::Exactly(b) | Self::AtMost(b)) => Self::AtMost(operation(a, b)),
+            (Self::Exactly(a) | Self::AtMost(a), Self::Exactly(b) | Self::AtMost(b)) => {
+                Self::AtMost(operation(a, b))
+            }
         }
     }
 
@@ -58,7 +60,11 @@ impl Machine {
     pub(crate) fn size(&self, set: ValueId) -> Size {
         let Some(form) = self.store.form(set) else {
             // An unchecked operand counts as small, so that each use tries to build it and fails.
-            return if set.is_set() { Size::Exactly(self.store.len(set) as u64) } else { Size::AtMost(1) };
+            return if set.is_set() {
+                Size::Exactly(self.store.len(set) as u64)
+            } else {
+                Size::AtMost(1)
+            };
         };
         if let Some(explicit) = self.store.forced(set) {
             return self.size(explicit);
@@ -75,20 +81,32 @@ impl Machine {
                 (Size::Exactly(0), _) => Size::Exactly(1),
                 (Size::Exactly(_), Size::Exactly(0)) => Size::Exactly(0),
                 // An empty range has one function if the domain turns out to be empty.
-                (domain @ Size::AtMost(_), Size::Exactly(0) | Size::AtMost(0)) => domain.combine(domain, |_, _| 1),
+                (domain @ Size::AtMost(_), Size::Exactly(0) | Size::AtMost(0)) => {
+                    domain.combine(domain, |_, _| 1)
+                }
                 (domain, range) => range.combine(domain, power),
             },
             Symbolic::Product if sizes(1).any(|size| size == Size::Exactly(0)) => Size::Exactly(0),
-            Symbolic::Product => sizes(1).fold(Size::Exactly(1), |all, size| all.combine(size, u64::saturating_mul)),
+            Symbolic::Product => sizes(1).fold(Size::Exactly(1), |all, size| {
+                all.combine(size, u64::saturating_mul)
+            }),
             Symbolic::Sequences if self.size(items[0]) == Size::Exactly(0) => Size::Exactly(1),
             Symbolic::Union => {
-                let add = |all: Size, size| (size != Size::Infinite).then(|| all.combine(size, u64::saturating_add));
-                sizes(0).try_fold(Size::AtMost(0), add).unwrap_or(Size::Infinite)
+                let add = |all: Size, size| {
+                    (size != Size::Infinite).then(|| all.combine(size, u64::saturating_add))
+                };
+                sizes(0)
+                    .try_fold(Size::AtMost(0), add)
+                    .unwrap_or(Size::Infinite)
             }
-            Symbolic::Intersection | Symbolic::Difference | Symbolic::Filter => self.size(items[0]).inexact(),
-            Symbolic::Naturals | Symbolic::Integers | Symbolic::Strings | Symbolic::Universe | Symbolic::Sequences => {
-                Size::Infinite
+            Symbolic::Intersection | Symbolic::Difference | Symbolic::Filter => {
+                self.size(items[0]).inexact()
             }
+            Symbolic::Naturals
+            | Symbolic::Integers
+            | Symbolic::Strings
+            | Symbolic::Universe
+            | Symbolic::Sequences => Size::Infinite,
             Symbolic::Function | Symbolic::Thunk | Symbolic::Unsplit => Size::Infinite,
         }
     }
@@ -96,7 +114,11 @@ impl Machine {
     /// Returns `true` if a filter of `set`, or a function over it, should be evaluated only where it is used. The generated
     /// Rust builds it in full.
     pub(crate) fn defers_elements(&self, set: ValueId) -> bool {
-        !self.size(set).is_at_most(if self.is_strict { MAX_ELEMENTS } else { MAX_CACHED_ELEMENTS })
+        !self.size(set).is_at_most(if self.is_strict {
+            MAX_ELEMENTS
+        } else {
+            MAX_CACHED_ELEMENTS
+        })
     }
 
     /// Returns `true` if `set` has a form that TLC lists, and is small enough to build. TLC evaluates a filter of such a
@@ -107,7 +129,9 @@ impl Machine {
             None => set.is_set(),
             Some(Symbolic::Interval) => self.size(set).is_at_most(MAX_ELEMENTS),
             Some(Symbolic::Union) => operands().all(|operand| self.is_listed_in_tlc(*operand)),
-            Some(Symbolic::Intersection | Symbolic::Difference) => self.is_listed_in_tlc(self.store.item(set, 0)),
+            Some(Symbolic::Intersection | Symbolic::Difference) => {
+                self.is_listed_in_tlc(self.store.item(set, 0))
+            }
             Some(_) => false,
         }
     }
@@ -116,9 +140,9 @@ impl Machine {
     #[inline]
     pub(crate) fn check_size(&mut self, count: u64) -> Eval<()> {
         if count > MAX_ELEMENTS {
-            return Err(
-                self.fail(format!("this value has more than {MAX_ELEMENTS} elements, which is too many to build"))
-            );
+            return Err(self.fail(format!(
+                "this value has more than {MAX_ELEMENTS} elements, which is too many to build"
+            )));
         }
         Ok(())
     }
@@ -135,13 +159,23 @@ impl Machine {
     }
 
     fn force_lazy(&mut self, value: ValueId) -> Eval {
-        let Some(form) = self.store.form(value) else { return self.resolve(value) };
+        let Some(form) = self.store.form(value) else {
+            return self.resolve(value);
+        };
         if let Some(explicit) = self.store.forced(value) {
             return Ok(explicit);
         }
 
-        let value = if self.size(value).is_at_most(MAX_ELEMENTS) { value } else { self.normalized(value)? };
-        if self.is_too_large(if form == Symbolic::Function { self.store.item(value, 0) } else { value }) {
+        let value = if self.size(value).is_at_most(MAX_ELEMENTS) {
+            value
+        } else {
+            self.normalized(value)?
+        };
+        if self.is_too_large(if form == Symbolic::Function {
+            self.store.item(value, 0)
+        } else {
+            value
+        }) {
             self.store.has_huge_parts = true;
             self.store.has_nested_closures |= self.store.reads_state(value);
             Ok(value)
@@ -158,15 +192,24 @@ impl Machine {
             Size::Infinite => true,
             Size::Exactly(count) => count > MAX_ELEMENTS,
             Size::AtMost(count) => {
-                let is_union = count > MAX_ELEMENTS && self.store.form(set) == Some(Symbolic::Union);
-                is_union && self.store.items(set).iter().any(|part| self.is_too_large(*part))
+                let is_union =
+                    count > MAX_ELEMENTS && self.store.form(set) == Some(Symbolic::Union);
+                is_union
+                    && self
+                        .store
+                        .items(set)
+                        .iter()
+                        .any(|part| self.is_too_large(*part))
             }
         }
     }
 
     /// Returns the explicit function for a symbolic one.
     fn tabulate(&mut self, function: ValueId) -> Eval {
-        let (start, domain) = (self.stack.len(), self.explicit_set(self.store.item(function, 0))?);
+        let (start, domain) = (
+            self.stack.len(),
+            self.explicit_set(self.store.item(function, 0))?,
+        );
         self.any_reclaiming(domain, |m, key| {
             let value = m.call_closure(function, key)?;
             let value = m.force(value)?;
@@ -190,7 +233,11 @@ impl Machine {
 
     fn build(&mut self, value: ValueId) -> Eval {
         let set = self.as_set(value)?;
-        if let Some(explicit) = if set.is_set() { Some(set) } else { self.store.forced(set) } {
+        if let Some(explicit) = if set.is_set() {
+            Some(set)
+        } else {
+            self.store.forced(set)
+        } {
             return Ok(explicit);
         }
         let start = self.stack.len();
@@ -198,9 +245,9 @@ impl Machine {
             Size::Infinite => return Err(self.not_enumerable(set)),
             Size::Exactly(count) if count > MAX_ELEMENTS => {
                 let text = self.excerpt(set);
-                return Err(
-                    self.fail(format!("{text} has more than {MAX_ELEMENTS} elements, which is too many to build"))
-                );
+                return Err(self.fail(format!(
+                    "{text} has more than {MAX_ELEMENTS} elements, which is too many to build"
+                )));
             }
             _ if self.store.form(set) == Some(Symbolic::Union) => {
                 for at in 0..self.store.len(set) {
@@ -236,7 +283,11 @@ impl Machine {
         value: ValueId,
         mut visit: impl FnMut(&mut Self, ValueId) -> Eval<bool>,
     ) -> Eval<bool> {
-        let set = if value.is_set() { value } else { self.enumerable(value)? };
+        let set = if value.is_set() {
+            value
+        } else {
+            self.enumerable(value)?
+        };
         if !set.is_set() {
             return self.stream(set, &mut visit);
         }
@@ -260,7 +311,11 @@ impl Machine {
         value: ValueId,
         mut visit: impl FnMut(&mut Self, ValueId) -> Eval<bool>,
     ) -> Eval<bool> {
-        let set = if value.is_set() { value } else { self.enumerable(value)? };
+        let set = if value.is_set() {
+            value
+        } else {
+            self.enumerable(value)?
+        };
         if !set.is_set() {
             return self.stream_reclaiming(set, &mut visit);
         }
@@ -301,17 +356,25 @@ impl Machine {
 
     /// Enumerates a symbolic set like [`any`](Self::any), without building it.
     fn stream(&mut self, set: ValueId, visit: Visitor<'_>) -> Eval<bool> {
-        let (Some(form), size) = (self.store.form(set), self.size(set)) else { return self.any(set, visit) };
+        let (Some(form), size) = (self.store.form(set), self.size(set)) else {
+            return self.any(set, visit);
+        };
         if size == Size::Infinite {
             return Err(self.not_enumerable(set));
         }
         if size == Size::Exactly(0) {
             return Ok(false);
         }
-        let limit = if form == Symbolic::PowerSet { 1 << MAX_RUST_BASE } else { MAX_RUST_ELEMENTS };
+        let limit = if form == Symbolic::PowerSet {
+            1 << MAX_RUST_BASE
+        } else {
+            MAX_RUST_ELEMENTS
+        };
         if self.is_strict && matches!(size, Size::Exactly(count) if count > limit) {
             let text = self.excerpt(set);
-            return Err(self.fail(format!("{text} is too large to enumerate: it has more than {limit} elements")));
+            return Err(self.fail(format!(
+                "{text} is too large to enumerate: it has more than {limit} elements"
+            )));
         }
         let items = self.store.items(set).to_vec();
         match form {
@@ -336,11 +399,17 @@ impl Machine {
             }
             Symbolic::FunctionSet => {
                 let domain = self.explicit_set(items[0])?;
-                self.any_function(self.store.shape_of(domain), &vec![items[1]; self.store.len(domain)], visit)
+                self.any_function(
+                    self.store.shape_of(domain),
+                    &vec![items[1]; self.store.len(domain)],
+                    visit,
+                )
             }
             Symbolic::Product => self.any_function(items[0], &items[1..], visit),
             Symbolic::Sequences => visit(self, self.store.empty_sequence),
-            Symbolic::Intersection | Symbolic::Difference | Symbolic::Filter => self.stream_selection(set, visit),
+            Symbolic::Intersection | Symbolic::Difference | Symbolic::Filter => {
+                self.stream_selection(set, visit)
+            }
             _ => {
                 let set = self.explicit_set(set)?;
                 self.any(set, visit)
@@ -349,26 +418,47 @@ impl Machine {
     }
 
     /// Enumerates the subsets with `size` elements of the explicit set `base`, like [`any`](Self::any).
-    pub(crate) fn any_subset(&mut self, base: ValueId, size: usize, visit: Visitor<'_>) -> Eval<bool> {
-        let Some(slack) = self.store.len(base).checked_sub(size) else { return Ok(false) };
+    pub(crate) fn any_subset(
+        &mut self,
+        base: ValueId,
+        size: usize,
+        visit: Visitor<'_>,
+    ) -> Eval<bool> {
+        let Some(slack) = self.store.len(base).checked_sub(size) else {
+            return Ok(false);
+        };
         let mut chosen: Vec<_> = (0..size).collect();
         loop {
             self.tick()?;
             let start = self.stack.len();
-            self.stack.extend(chosen.iter().map(|at| self.store.item(base, *at)));
+            self.stack
+                .extend(chosen.iter().map(|at| self.store.item(base, *at)));
             let subset = self.finish_sorted_set(start);
             if visit(self, subset)? {
                 return Ok(true);
             }
-            let Some(at) = (0..size).rfind(|at| chosen[*at] < at + slack) else { return Ok(false) };
+            let Some(at) = (0..size).rfind(|at| chosen[*at] < at + slack) else {
+                return Ok(false);
+            };
             let first = chosen[at] + 1;
-            chosen[at..].iter_mut().zip(first..).for_each(|(position, next)| *position = next);
+            chosen[at..]
+                .iter_mut()
+                .zip(first..)
+                .for_each(|(position, next)| *position = next);
         }
     }
 
     /// Enumerates the functions with this shape that take each value from the corresponding set of `ranges`.
-    fn any_function(&mut self, shape: ValueId, ranges: &[ValueId], visit: Visitor<'_>) -> Eval<bool> {
-        let ranges = ranges.iter().map(|range| self.explicit_set(*range)).collect::<Eval<Vec<_>>>()?;
+    fn any_function(
+        &mut self,
+        shape: ValueId,
+        ranges: &[ValueId],
+        visit: Visitor<'_>,
+    ) -> Eval<bool> {
+        let ranges = ranges
+            .iter()
+            .map(|range| self.explicit_set(*range))
+            .collect::<Eval<Vec<_>>>()?;
         if ranges.contains(&self.store.empty_set) {
             return Ok(false);
         }
@@ -376,13 +466,20 @@ impl Machine {
         loop {
             self.tick()?;
             let start = self.stack.len();
-            self.stack.extend(ranges.iter().zip(&digits).map(|(range, at)| self.store.item(*range, *at)));
+            self.stack.extend(
+                ranges
+                    .iter()
+                    .zip(&digits)
+                    .map(|(range, at)| self.store.item(*range, *at)),
+            );
             let function = self.finish_function(shape, start);
             if visit(self, function)? {
                 return Ok(true);
             }
             let is_open = |at: &usize| digits[*at] + 1 < self.store.len(ranges[*at]);
-            let Some(at) = (0..digits.len()).rfind(is_open) else { return Ok(false) };
+            let Some(at) = (0..digits.len()).rfind(is_open) else {
+                return Ok(false);
+            };
             digits[at] += 1;
             digits[at + 1..].fill(0);
         }
@@ -392,7 +489,10 @@ impl Machine {
     pub(super) fn equal_lazy(&mut self, one: ValueId, other: ValueId) -> Eval<bool> {
         // A filter, a function or a union equals itself only if it has a value.
         if one == other
-            && !matches!(self.store.form(one), Some(Symbolic::Filter | Symbolic::Function | Symbolic::Union))
+            && !matches!(
+                self.store.form(one),
+                Some(Symbolic::Filter | Symbolic::Function | Symbolic::Union)
+            )
         {
             return Ok(true);
         }
@@ -400,14 +500,21 @@ impl Machine {
             return Ok(equal);
         }
         let (one, other) = (self.resolve(one)?, self.resolve(other)?);
-        let is_set = |value: ValueId| value.is_set() || self.store.form(value).is_some_and(|f| f != Symbolic::Function);
+        let is_set = |value: ValueId| {
+            value.is_set()
+                || self
+                    .store
+                    .form(value)
+                    .is_some_and(|f| f != Symbolic::Function)
+        };
         if is_set(one) && is_set(other) {
             if one == self.store.empty_set || other == self.store.empty_set {
                 self.check_filter(one)?;
                 self.check_filter(other)?;
                 return Ok(self.is_empty(one)? && self.is_empty(other)?);
             }
-            if matches!((self.size(one), self.size(other)), (Size::Exactly(a), Size::Exactly(b)) if a != b) {
+            if matches!((self.size(one), self.size(other)), (Size::Exactly(a), Size::Exactly(b)) if a != b)
+            {
                 return Ok(false);
             }
         }
@@ -424,7 +531,15 @@ impl Machine {
     pub(crate) fn is_empty(&mut self, set: ValueId) -> Eval<bool> {
         match (self.size(set), self.store.form(set)) {
             (Size::Exactly(count), _) => Ok(count == 0),
-            (_, Some(Symbolic::Naturals | Symbolic::Integers | Symbolic::Strings | Symbolic::Universe)) => Ok(false),
+            (
+                _,
+                Some(
+                    Symbolic::Naturals
+                    | Symbolic::Integers
+                    | Symbolic::Strings
+                    | Symbolic::Universe,
+                ),
+            ) => Ok(false),
             (_, Some(Symbolic::PowerSet | Symbolic::Sequences)) => Ok(false),
             _ => Ok(!self.any(set, |_, _| Ok(true))?),
         }

@@ -36,12 +36,18 @@ impl Machine {
 
     /// Runs `work`, and attributes the differences that it withholds to `location`.
     #[inline]
-    pub(crate) fn attributing(&mut self, location: Location, work: impl FnOnce(&mut Self) -> Eval) -> Eval {
+    pub(crate) fn attributing(
+        &mut self,
+        location: Location,
+        work: impl FnOnce(&mut Self) -> Eval,
+    ) -> Eval {
         let outer = std::mem::take(&mut self.withheld);
         let result = work(self);
         let own = std::mem::replace(&mut self.withheld, outer);
         if own != 0 && result.is_ok() {
-            let found = Difference::NAMES.iter().filter(|(difference, _)| own >> *difference as u32 & 1 != 0);
+            let found = Difference::NAMES
+                .iter()
+                .filter(|(difference, _)| own >> *difference as u32 & 1 != 0);
             found.for_each(|(difference, _)| self.attribute(*difference, location));
         }
         result
@@ -49,9 +55,16 @@ impl Machine {
 
     /// Notices the difference that `find` returns for two values. Only the answer `None` is cached.
     #[inline]
-    fn watch(&mut self, operation: Operation, pair: [ValueId; 2], find: impl FnOnce(&Self) -> Option<Difference>) {
+    fn watch(
+        &mut self,
+        operation: Operation,
+        pair: [ValueId; 2],
+        find: impl FnOnce(&Self) -> Option<Difference>,
+    ) {
         let _ = self.cached(operation, pair, |m| {
-            find(m).into_iter().for_each(|difference| m.notice(difference));
+            find(m)
+                .into_iter()
+                .for_each(|difference| m.notice(difference));
             Ok(ValueId::TRUE)
         });
     }
@@ -59,13 +72,16 @@ impl Machine {
     /// Returns `true` if TLC can compare any two values of the kind of `one`, and `other` is of that kind.
     #[inline]
     fn are_alike_scalars(&self, one: ValueId, other: ValueId) -> bool {
-        one.is_same_scalar_kind(other) && (one.kind() != Kind::Model || !self.store.names.has_typed_model_values())
+        one.is_same_scalar_kind(other)
+            && (one.kind() != Kind::Model || !self.store.names.has_typed_model_values())
     }
 
     /// Notices a difference if TLC may refuse to sort the explicit set `set`, and returns the set.
     #[inline]
     pub(crate) fn watched_set(&mut self, set: ValueId) -> ValueId {
-        if self.is_watching && matches!(*self.store.items(set), [a, .., b] if !self.are_alike_scalars(a, b)) {
+        if self.is_watching
+            && matches!(*self.store.items(set), [a, .., b] if !self.are_alike_scalars(a, b))
+        {
             self.watch(Operation::Sortable, [set; 2], |m| m.store.refusal_in(set));
         }
         set
@@ -74,10 +90,18 @@ impl Machine {
     /// Notices a difference if TLC may refuse to compare the forced value `element` with those of the explicit set `set`.
     #[inline]
     pub(super) fn watch_absence(&mut self, set: ValueId, element: ValueId) {
-        if self.is_watching && self.store.items(set).last().is_some_and(|last| !self.are_alike_scalars(*last, element))
+        if self.is_watching
+            && self
+                .store
+                .items(set)
+                .last()
+                .is_some_and(|last| !self.are_alike_scalars(*last, element))
         {
             self.watch(Operation::Absent, [set, element], |m| {
-                m.store.items(set).iter().find_map(|member| m.store.refusal(element, *member))
+                m.store
+                    .items(set)
+                    .iter()
+                    .find_map(|member| m.store.refusal(element, *member))
             });
         }
     }
@@ -85,7 +109,11 @@ impl Machine {
     /// Returns `true` if differences are detected, and TLC may enumerate the explicit set `set` in another order.
     #[inline]
     pub(crate) fn depends_on_names(&self, set: ValueId) -> bool {
-        self.is_watching && !self.store.items(set).is_sorted_by(|a, b| self.store.certain_order(*a, *b).is_some())
+        self.is_watching
+            && !self
+                .store
+                .items(set)
+                .is_sorted_by(|a, b| self.store.certain_order(*a, *b).is_some())
     }
 
     /// Returns the first reason why TLC may be unable to build the forced value `value`.
@@ -93,9 +121,10 @@ impl Machine {
         let (store, mut found) = (&self.store, None);
         store.any_part(value, &mut |part| {
             found = match part.kind() {
-                Kind::Integer => {
-                    store.as_integer(part).filter(|n| i32::try_from(*n).is_err()).map(|_| Difference::LargeInteger)
-                }
+                Kind::Integer => store
+                    .as_integer(part)
+                    .filter(|n| i32::try_from(*n).is_err())
+                    .map(|_| Difference::LargeInteger),
                 Kind::Set => store.refusal_in(part),
                 Kind::Function if !store.is_sequence(part) => store.refusal_in(store.shape(part)),
                 _ => None,
@@ -125,7 +154,8 @@ impl Machine {
         }
         let mut is_later = false;
         let is_rival = |m: &mut Self, other| {
-            let is_candidate = is_later && (is_unsorted || m.store.certain_order(chosen, other).is_none());
+            let is_candidate =
+                is_later && (is_unsorted || m.store.certain_order(chosen, other).is_none());
             is_later |= other == chosen;
             Ok(is_candidate && m.catch(|m| holds(m, other))?.unwrap_or(true))
         };

@@ -38,8 +38,9 @@ pub(super) struct Digests {
 }
 
 fn mix(mut hash: u128) -> u128 {
-    hash =
-        (hash ^ hash >> 64).wrapping_add(0x6a09_e667_f3bc_c908).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835);
+    hash = (hash ^ hash >> 64)
+        .wrapping_add(0x6a09_e667_f3bc_c908)
+        .wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835);
     hash = (hash ^ hash >> 61).wrapping_mul(0xd6e8_feb8_6659_fd93_2545_f491_4f6c_dd1d);
     hash ^ hash >> 64
 }
@@ -54,42 +55,70 @@ fn of_scalar(store: &Store, value: ValueId) -> u128 {
         return u128::from(value.0) << 8;
     }
     let text = store.name(value).as_bytes();
-    let word = |bytes: &[u8]| bytes.iter().fold(0, |word, byte| word << 8 | u128::from(*byte));
-    text.chunks(16).map(word).fold(pair(value.kind() as u128, text.len() as u128), pair)
+    let word = |bytes: &[u8]| {
+        bytes
+            .iter()
+            .fold(0, |word, byte| word << 8 | u128::from(*byte))
+    };
+    text.chunks(16)
+        .map(word)
+        .fold(pair(value.kind() as u128, text.len() as u128), pair)
 }
 
 impl Permutations {
     pub(super) fn identity() -> Self {
-        Self { moved: Vec::new(), images: vec![Vec::new()] }
+        Self {
+            moved: Vec::new(),
+            images: vec![Vec::new()],
+        }
     }
 
     /// Evaluates `code` to a set of permutations, and returns the group that they generate.
     pub(super) fn generated_by(m: &mut Machine, code: &Code) -> Eval<Self> {
         let set = code.run(m).and_then(|set| m.explicit_set(set))?;
         let (functions, mut moved) = (m.store.items(set).to_vec(), Vec::new());
-        for function in
-            functions.iter().filter(|function| **function != m.store.empty_sequence).copied().collect::<Vec<_>>()
+        for function in functions
+            .iter()
+            .filter(|function| **function != m.store.empty_sequence)
+            .copied()
+            .collect::<Vec<_>>()
         {
-            let keys =
-                function.is_function().then(|| m.store.shape(function)).filter(|shape| *shape != ValueId::SEQUENCE);
+            let keys = function
+                .is_function()
+                .then(|| m.store.shape(function))
+                .filter(|shape| *shape != ValueId::SEQUENCE);
             let is_permutation = keys.is_some_and(|keys| {
                 let (keys, images) = (m.store.items(keys), m.store.items(function));
-                keys.iter().all(|key| key.kind() == Kind::Model && images.contains(key))
+                keys.iter()
+                    .all(|key| key.kind() == Kind::Model && images.contains(key))
             });
             match keys.filter(|_| is_permutation) {
                 Some(keys) => moved.extend(m.store.items(keys)),
-                None => return Err(m.mismatch("a permutation of model values in the SYMMETRY", function)),
+                None => {
+                    return Err(
+                        m.mismatch("a permutation of model values in the SYMMETRY", function)
+                    )
+                }
             }
         }
         moved.sort_unstable_by_key(|value: &ValueId| value.0);
         moved.dedup();
-        let index = |value| moved.iter().position(|known| *known == value).unwrap_or_default() as u32;
+        let index = |value| {
+            moved
+                .iter()
+                .position(|known| *known == value)
+                .unwrap_or_default() as u32
+        };
         let image = |function: &ValueId| {
-            moved.iter().map(|key| index(m.store.lookup(*function, *key).unwrap_or(*key))).collect()
+            moved
+                .iter()
+                .map(|key| index(m.store.lookup(*function, *key).unwrap_or(*key)))
+                .collect()
         };
         let candidates: Vec<Vec<u32>> = functions.iter().map(image).collect();
         let mut images = vec![(0..moved.len() as u32).collect::<Vec<_>>()];
-        let (mut known, mut generators) = (images.iter().cloned().collect::<HashSet<_>>(), Vec::new());
+        let (mut known, mut generators) =
+            (images.iter().cloned().collect::<HashSet<_>>(), Vec::new());
         for candidate in candidates {
             if known.contains(&candidate) {
                 continue;
@@ -99,11 +128,16 @@ impl Permutations {
             while at < images.len() {
                 for generator in &generators {
                     m.tick()?;
-                    let product: Vec<_> = images[at].iter().map(|index| generator[*index as usize]).collect();
+                    let product: Vec<_> = images[at]
+                        .iter()
+                        .map(|index| generator[*index as usize])
+                        .collect();
                     images.extend(known.insert(product.clone()).then_some(product));
                 }
                 if images.len() > MAX_PERMUTATIONS {
-                    return Err(m.fail(format!("the SYMMETRY generates more than {MAX_PERMUTATIONS} permutations")));
+                    return Err(m.fail(format!(
+                        "the SYMMETRY generates more than {MAX_PERMUTATIONS} permutations"
+                    )));
                 }
                 at += 1;
             }
@@ -119,7 +153,9 @@ impl Permutations {
     pub(super) fn fix(&self, store: &Store, value: ValueId) -> bool {
         let mut digests = Digests::default();
         let row = digests.of_value(self, store, value);
-        digests.hashes[row..][..self.len()].iter().all(|hash| *hash == digests.hashes[row])
+        digests.hashes[row..][..self.len()]
+            .iter()
+            .all(|hash| *hash == digests.hashes[row])
     }
 }
 
@@ -135,19 +171,24 @@ impl Digests {
                 // The first item of an unsplit value is a node of the layout, which the slot's path already identifies.
                 for at in usize::from(value.is_lazy())..store.len(value) {
                     let item = self.of_value(group, store, store.item(value, at));
-                    let key =
-                        value.is_function().then(|| self.of_value(group, store, store.key(store.shape(value), at)));
+                    let key = value
+                        .is_function()
+                        .then(|| self.of_value(group, store, store.key(store.shape(value), at)));
                     for (n, sum) in sums.iter_mut().enumerate() {
                         let item = self.hashes[item + n];
-                        *sum = sum.wrapping_add(key.map_or(item, |key| pair(self.hashes[key + n], item)));
+                        *sum = sum
+                            .wrapping_add(key.map_or(item, |key| pair(self.hashes[key + n], item)));
                     }
                 }
             }
-            _ => match (group.moved.iter().position(|moved| *moved == value), store.as_integer(value)) {
+            _ => match (
+                group.moved.iter().position(|moved| *moved == value),
+                store.as_integer(value),
+            ) {
                 (Some(at), _) => {
-                    sums.iter_mut()
-                        .zip(&group.images)
-                        .for_each(|(sum, image)| *sum = of_scalar(store, group.moved[image[at] as usize]));
+                    sums.iter_mut().zip(&group.images).for_each(|(sum, image)| {
+                        *sum = of_scalar(store, group.moved[image[at] as usize])
+                    });
                 }
                 (None, Some(number)) => sums.fill((number as u128) << 8 | 16),
                 (None, None) => sums.fill(of_scalar(store, value)),
@@ -161,7 +202,13 @@ impl Digests {
 
     /// Returns the offset of the hashes that `value` contributes to a state in which `slot` holds it.
     #[inline]
-    fn contribution(&mut self, group: &Permutations, m: &Machine, slot: usize, value: ValueId) -> usize {
+    fn contribution(
+        &mut self,
+        group: &Permutations,
+        m: &Machine,
+        slot: usize,
+        value: ValueId,
+    ) -> usize {
         let key = (slot as u64) << 32 | u64::from(value.0);
         match self.contributions.get(&key) {
             Some(row) => *row as usize,
@@ -170,7 +217,14 @@ impl Digests {
     }
 
     #[inline(never)]
-    fn new_contribution(&mut self, group: &Permutations, m: &Machine, slot: usize, value: ValueId, key: u64) -> usize {
+    fn new_contribution(
+        &mut self,
+        group: &Permutations,
+        m: &Machine,
+        slot: usize,
+        value: ValueId,
+        key: u64,
+    ) -> usize {
         let (nodes, row) = (&m.state.layout.nodes, self.of_value(group, &m.store, value));
         let mut hashes = self.hashes[row..][..group.len()].to_vec();
         let mut node = m.state.layout.leaves[slot] as usize;
@@ -184,7 +238,8 @@ impl Digests {
                 .for_each(|(hash, key)| *hash = pair(*key, *hash ^ u128::from(is_owner)));
         }
         let row = self.hashes.len();
-        self.hashes.extend(hashes.into_iter().map(|hash| pair(node as u128, hash)));
+        self.hashes
+            .extend(hashes.into_iter().map(|hash| pair(node as u128, hash)));
         self.contributions.insert(key, row as u32);
         row
     }
@@ -195,7 +250,13 @@ impl Digests {
             // Row 0 is all zeros: the contribution of a slot that has not been loaded.
             let zeros = vec![0; group.len()];
             let loaded = vec![(ValueId::NONE, 0); m.state.layout.slot_count];
-            *self = Self { hashes: zeros.clone(), current: zeros.clone(), scratch: zeros, loaded, ..Self::default() };
+            *self = Self {
+                hashes: zeros.clone(),
+                current: zeros.clone(),
+                scratch: zeros,
+                loaded,
+                ..Self::default()
+            };
         }
         for slot in m.state.layout.slots.iter().map(|slot| *slot as usize) {
             let (value, (known, old)) = (m.state.values[2 * slot], self.loaded[slot]);
@@ -221,14 +282,21 @@ impl Digests {
             for (slot, value) in changes {
                 let new = self.contribution(group, m, slot as usize, value);
                 let old = self.loaded[slot as usize].1 as usize;
-                sum = sum.wrapping_sub(self.hashes[old]).wrapping_add(self.hashes[new]);
+                sum = sum
+                    .wrapping_sub(self.hashes[old])
+                    .wrapping_add(self.hashes[new]);
             }
             return mix(sum);
         }
         self.scratch.copy_from_slice(&self.current);
         for (slot, value) in changes {
             let new = self.contribution(group, m, slot as usize, value);
-            exchange(&mut self.scratch, &self.hashes, self.loaded[slot as usize].1 as usize, new);
+            exchange(
+                &mut self.scratch,
+                &self.hashes,
+                self.loaded[slot as usize].1 as usize,
+                new,
+            );
         }
         mix(self.scratch.iter().copied().min().unwrap_or_default())
     }
@@ -240,7 +308,13 @@ impl Digests {
     }
 
     /// Returns the digest of the values of `view` on one side of the step.
-    pub(super) fn of_view(&mut self, group: &Permutations, m: &mut Machine, view: &[Code], side: usize) -> Eval<u128> {
+    pub(super) fn of_view(
+        &mut self,
+        group: &Permutations,
+        m: &mut Machine,
+        view: &[Code],
+        side: usize,
+    ) -> Eval<u128> {
         if self.hashes.len() > MAX_CACHED {
             *self = Self::default();
         }
@@ -252,7 +326,10 @@ impl Digests {
                 return Err(m.unstorable(value));
             }
             let row = self.of_value(group, &m.store, value);
-            self.scratch.iter_mut().zip(&self.hashes[row..]).for_each(|(sum, hash)| *sum = mix(*sum ^ hash));
+            self.scratch
+                .iter_mut()
+                .zip(&self.hashes[row..])
+                .for_each(|(sum, hash)| *sum = mix(*sum ^ hash));
         }
         Ok(mix(self.scratch.iter().copied().min().unwrap_or_default()))
     }

@@ -33,6 +33,10 @@ impl Program {
 
     /// Adds to the [`differences`](Self::differences) one that another process has found.
     pub fn add_difference(&self, location: Location, difference: Difference) {
-        self.prototype.run.differences.lock().insert((location, difference));
+        self.prototype
+            .run
+            .differences
+            .lock()
+            .insert((location, difference));
     }
 }

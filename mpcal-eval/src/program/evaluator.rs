@@ -57,11 +57,15 @@ struct Successors {
 
 #[inline(always)]
 fn export(m: &mut Machine, value: ValueId) -> Eval<u32> {
-    m.shared.export(&mut m.store, value).map_err(|reason| match reason {
-        Unstorable::Incomparable(one, other) => m.incomparable(one, other),
-        Unstorable::Symbolic(part) => m.unstorable(part),
-        Unstorable::TooDeep => m.fail(format!("a variable's value is nested more than {MAX_DEPTH} levels deep")),
-    })
+    m.shared
+        .export(&mut m.store, value)
+        .map_err(|reason| match reason {
+            Unstorable::Incomparable(one, other) => m.incomparable(one, other),
+            Unstorable::Symbolic(part) => m.unstorable(part),
+            Unstorable::TooDeep => m.fail(format!(
+                "a variable's value is nested more than {MAX_DEPTH} levels deep"
+            )),
+        })
 }
 
 /// Records that the formula called `name` has left a variable without a value.
@@ -71,7 +75,9 @@ fn incomplete(m: &mut Machine, name: &str, prime: &str) -> Failed {
         .iter()
         .enumerate()
         .filter(|(at, _)| !m.state.is_assigned(*at));
-    let missing: Vec<_> = missing.map(|(_, variable)| format!("`{variable}{prime}`")).collect();
+    let missing: Vec<_> = missing
+        .map(|(_, variable)| format!("`{variable}{prime}`"))
+        .collect();
     m.fail(format!("{name} gives no value to {}", missing.join(", ")))
 }
 
@@ -81,9 +87,18 @@ impl Successors {
     fn decode(&mut self, m: &mut Machine, mut words: &[u32], labels: &[Label]) -> Eval<()> {
         while !words.is_empty() {
             let (solution, len) = Solution::decode(words, m.state.unassigned.len());
-            let Solution { label, weight, writes, .. } = solution;
+            let Solution {
+                label,
+                weight,
+                writes,
+                ..
+            } = solution;
             words = &words[len..];
-            if solution.unassigned().zip(&m.state.required).any(|(unassigned, required)| unassigned & required != 0) {
+            if solution
+                .unassigned()
+                .zip(&m.state.required)
+                .any(|(unassigned, required)| unassigned & required != 0)
+            {
                 solution
                     .unassigned()
                     .enumerate()
@@ -97,11 +112,16 @@ impl Successors {
                 if *value != m.state.values[2 * *slot as usize].0 {
                     let id = export(m, ValueId(*value))
                         .map_err(|failed| m.locate(failed, labels[label as usize].location))?;
-                    self.changes.push([m.state.layout.components[*slot as usize], id]);
+                    self.changes
+                        .push([m.state.layout.components[*slot as usize], id]);
                     self.writes.push((*slot, ValueId(*value)));
                 }
             }
-            self.list.push(Successor { label, weight, changes: start..self.changes.len() as u32 });
+            self.list.push(Successor {
+                label,
+                weight,
+                changes: start..self.changes.len() as u32,
+            });
         }
         Ok(())
     }
@@ -112,8 +132,16 @@ impl Evaluator {
     #[must_use]
     pub fn new(program: Arc<Program>) -> Self {
         let machine = program.prototype.clone();
-        let growth = machine.run.options.memory.map_or(MAX_GROWTH, |memory| MAX_GROWTH.min(memory / 4));
-        let (max_bytes, found, digests) = (machine.store.bytes() + growth, Successors::default(), Digests::default());
+        let growth = machine
+            .run
+            .options
+            .memory
+            .map_or(MAX_GROWTH, |memory| MAX_GROWTH.min(memory / 4));
+        let (max_bytes, found, digests) = (
+            machine.store.bytes() + growth,
+            Successors::default(),
+            Digests::default(),
+        );
         Self {
             program,
             machine,
@@ -147,9 +175,17 @@ impl Evaluator {
     ///
     /// # Errors
     /// Fails if the initial predicate cannot be evaluated, or leaves a variable without a value.
-    pub fn each_initial(mut self, visit: &mut dyn FnMut(&[u32]) -> ControlFlow<()>) -> Result<(), Error> {
-        let Some((initial, _)) = &self.program.behaviour else { return Ok(()) };
-        let (layout, sink) = (self.machine.state.layout.clone(), RefCell::new((visit, Vec::new())));
+    pub fn each_initial(
+        mut self,
+        visit: &mut dyn FnMut(&[u32]) -> ControlFlow<()>,
+    ) -> Result<(), Error> {
+        let Some((initial, _)) = &self.program.behaviour else {
+            return Ok(());
+        };
+        let (layout, sink) = (
+            self.machine.state.layout.clone(),
+            RefCell::new((visit, Vec::new())),
+        );
         self.machine.state.side = NEXT;
         let emit = |m: &mut Machine| {
             if !m.state.is_complete() {
@@ -192,10 +228,18 @@ impl Evaluator {
 
     #[cold]
     fn start_again(&mut self) {
-        let Machine { level, is_replaying, .. } = self.machine;
+        let Machine {
+            level,
+            is_replaying,
+            ..
+        } = self.machine;
         let random = self.machine.random.clone();
         *self = Self::new(self.program.clone());
-        (self.machine.level, self.machine.is_replaying, self.machine.random) = (level, is_replaying, random);
+        (
+            self.machine.level,
+            self.machine.is_replaying,
+            self.machine.random,
+        ) = (level, is_replaying, random);
     }
 
     /// Prepares the machine for computing the successors of the current state.
@@ -207,8 +251,11 @@ impl Evaluator {
         if self.program.is_impure && !m.run.options.is_simulation {
             // Random choices depend only on the state, so that a counterexample can be reconstructed.
             let seed = match m.store.names.are_portable() {
-                true => self.seeds.of_state(&Permutations::identity(), m) as u64 ^ m.run.options.seed,
-                false => foldhash::quality::FixedState::with_seed(m.run.options.seed).hash_one(&self.loaded),
+                true => {
+                    self.seeds.of_state(&Permutations::identity(), m) as u64 ^ m.run.options.seed
+                }
+                false => foldhash::quality::FixedState::with_seed(m.run.options.seed)
+                    .hash_one(&self.loaded),
             };
             m.random.seed(seed);
         }
@@ -227,12 +274,20 @@ impl Evaluator {
     /// # Errors
     /// Fails in the same cases as [`compute_successors`](Self::compute_successors).
     #[doc(hidden)]
-    pub fn compute_successors_with_arguments(&mut self, arguments: &mut Vec<Vec<Option<Value>>>) -> Result<(), Error> {
+    pub fn compute_successors_with_arguments(
+        &mut self,
+        arguments: &mut Vec<Vec<Option<Value>>>,
+    ) -> Result<(), Error> {
         let arguments = RefCell::new(arguments);
         self.machine.memo.is_tracing = true;
         self.machine.keeps_arguments = true;
         let computed = self.collect_successors(&|m| {
-            arguments.borrow_mut().push(m.traced_arguments.iter().map(|(_, value)| value.clone()).collect());
+            arguments.borrow_mut().push(
+                m.traced_arguments
+                    .iter()
+                    .map(|(_, value)| value.clone())
+                    .collect(),
+            );
             COLLECT(m)
         });
         self.machine.memo.is_tracing = false;
@@ -241,12 +296,17 @@ impl Evaluator {
     }
 
     #[inline(always)]
-    fn collect_successors(&mut self, collect: &dyn Fn(&mut Machine) -> Eval<bool>) -> Result<(), Error> {
+    fn collect_successors(
+        &mut self,
+        collect: &dyn Fn(&mut Machine) -> Eval<bool>,
+    ) -> Result<(), Error> {
         self.begin_step();
         self.found.list.clear();
         self.found.changes.clear();
         self.found.writes.clear();
-        let (Some((_, next)), labels) = (&self.program.behaviour, &self.program.labels) else { return Ok(()) };
+        let (Some((_, next)), labels) = (&self.program.behaviour, &self.program.labels) else {
+            return Ok(());
+        };
         let (m, found) = (&mut self.machine, &mut self.found);
         m.memo.pending.clear();
         let computed = m.enter(|m| m.tick().and_then(|()| next.run(m, collect)));
@@ -275,8 +335,13 @@ impl Evaluator {
     /// Returns the name and arguments of the action that yields the successor with the index `at`, such as `Send(1)`.
     pub fn describe(&mut self, at: usize) -> String {
         self.begin_step();
-        let (Some((_, next)), labels) = (&self.program.behaviour, &self.program.labels) else { return String::new() };
-        let (found, m) = (RefCell::new((0, labels[0].name.to_string())), &mut self.machine);
+        let (Some((_, next)), labels) = (&self.program.behaviour, &self.program.labels) else {
+            return String::new();
+        };
+        let (found, m) = (
+            RefCell::new((0, labels[0].name.to_string())),
+            &mut self.machine,
+        );
         let was_muted = std::mem::replace(&mut m.is_replaying, true);
         m.memo.is_tracing = true;
         // An error after the successor does not concern its name.
@@ -286,8 +351,17 @@ impl Evaluator {
                 *count += 1;
                 if *count > at {
                     let name = &labels[m.state.label as usize].name;
-                    let arguments = m.traced_arguments.iter().map(|(text, _)| &**text).collect::<Vec<_>>().join(", ");
-                    *text = if arguments.is_empty() { name.to_string() } else { format!("{name}({arguments})") };
+                    let arguments = m
+                        .traced_arguments
+                        .iter()
+                        .map(|(text, _)| &**text)
+                        .collect::<Vec<_>>()
+                        .join(", ");
+                    *text = if arguments.is_empty() {
+                        name.to_string()
+                    } else {
+                        format!("{name}({arguments})")
+                    };
                 }
                 Ok(*count > at)
             })
@@ -299,7 +373,8 @@ impl Evaluator {
     /// Selects the step to the successor with the index `at`.
     #[inline]
     pub fn select(&mut self, at: usize) {
-        let (Range { start, end }, state) = (self.found.list[at].changes.clone(), &mut self.machine.state);
+        let (Range { start, end }, state) =
+            (self.found.list[at].changes.clone(), &mut self.machine.state);
         state.rewind();
         self.found.writes[start as usize..end as usize]
             .iter()
@@ -312,7 +387,13 @@ impl Evaluator {
     pub fn select_state(&mut self, next: &[u32]) {
         let m = &mut self.machine;
         m.state.rewind();
-        for (at, (_, new)) in self.loaded.iter().zip(next).enumerate().filter(|(_, (old, new))| old != new) {
+        for (at, (_, new)) in self
+            .loaded
+            .iter()
+            .zip(next)
+            .enumerate()
+            .filter(|(_, (old, new))| old != new)
+        {
             let value = m.shared.import(&mut m.store, *new);
             m.state.write(m.state.layout.slots[at] as usize, value);
         }
@@ -348,15 +429,25 @@ impl Evaluator {
     pub fn digest(&mut self, successor: Option<usize>) -> Result<u128, Error> {
         if self.program.view.is_some() {
             successor.into_iter().for_each(|at| self.select(at));
-            let (view, side) = (self.program.view.as_deref().unwrap_or_default(), successor.map_or(NOW, |_| NEXT));
-            return self.machine.enter(|m| self.digests.of_view(&self.program.permutations, m, view, side));
+            let (view, side) = (
+                self.program.view.as_deref().unwrap_or_default(),
+                successor.map_or(NOW, |_| NEXT),
+            );
+            return self.machine.enter(|m| {
+                self.digests
+                    .of_view(&self.program.permutations, m, view, side)
+            });
         }
         if !std::mem::replace(&mut self.has_digests, true) {
             self.digests.load(&self.program.permutations, &self.machine);
         }
         let Range { start, end } = successor.map_or(0..0, |at| self.found.list[at].changes.clone());
-        let writes = self.found.writes[start as usize..end as usize].iter().copied();
-        Ok(self.digests.of_changes(&self.program.permutations, &self.machine, writes))
+        let writes = self.found.writes[start as usize..end as usize]
+            .iter()
+            .copied();
+        Ok(self
+            .digests
+            .of_changes(&self.program.permutations, &self.machine, writes))
     }
 
     /// Returns a hash like [`digest`](Self::digest), but without regard to the `VIEW` and the `SYMMETRY`.
@@ -366,7 +457,9 @@ impl Evaluator {
         self.seeds.load(&identity, &self.machine);
 
         let Range { start, end } = successor.map_or(0..0, |at| self.found.list[at].changes.clone());
-        let writes = self.found.writes[start as usize..end as usize].iter().copied();
+        let writes = self.found.writes[start as usize..end as usize]
+            .iter()
+            .copied();
         self.seeds.of_changes(&identity, &self.machine, writes)
     }
 
@@ -382,21 +475,41 @@ impl Evaluator {
         self.converted_variables(Store::to_displayed)
     }
 
-    fn converted_variables(&mut self, convert: fn(&Store, ValueId) -> Value) -> Vec<(Arc<str>, Value)> {
+    fn converted_variables(
+        &mut self,
+        convert: fn(&Store, ValueId) -> Value,
+    ) -> Vec<(Arc<str>, Value)> {
         let layout = &self.machine.state.layout;
         let names = layout.variables[..layout.state_count].to_vec();
         let value = |m: &mut Machine, at| {
-            m.variable(at).and_then(|value| m.resolve(value)).map(|value| convert(&m.store, value))
+            m.variable(at)
+                .and_then(|value| m.resolve(value))
+                .map(|value| convert(&m.store, value))
         };
-        let values = self.machine.enter(|m| (0..names.len()).map(|at| value(m, at)).collect::<Eval<Vec<_>>>());
+        let values = self.machine.enter(|m| {
+            (0..names.len())
+                .map(|at| value(m, at))
+                .collect::<Eval<Vec<_>>>()
+        });
         names.into_iter().zip(values.unwrap_or_default()).collect()
     }
 
     /// Returns the fields of the `ALIAS` on the selected step, or `None` if there is no alias or it is not a record.
     pub fn alias(&mut self) -> Option<Vec<(Arc<str>, Value)>> {
         let (code, m) = (self.program.alias.as_ref()?, &mut self.machine);
-        let record = m.enter(|m| code.forced(m)).ok().filter(|value| m.store.is_record(*value))?;
-        let fields = m.store.items(m.store.shape(record)).iter().zip(m.store.items(record));
-        Some(fields.map(|(name, value)| (m.store.name(*name).clone(), m.store.to_displayed(*value))).collect())
+        let record = m
+            .enter(|m| code.forced(m))
+            .ok()
+            .filter(|value| m.store.is_record(*value))?;
+        let fields = m
+            .store
+            .items(m.store.shape(record))
+            .iter()
+            .zip(m.store.items(record));
+        Some(
+            fields
+                .map(|(name, value)| (m.store.name(*name).clone(), m.store.to_displayed(*value)))
+                .collect(),
+        )
     }
 }

@@ -47,7 +47,15 @@ pub(crate) struct Exchange {
 /// Returns the lengths of the longest common prefix and of the longest common suffix that does not overlap it.
 fn common_ends(one: &[ValueId], other: &[ValueId]) -> [usize; 2] {
     let prefix = one.iter().zip(other).take_while(|(a, b)| a == b).count();
-    [prefix, one[prefix..].iter().rev().zip(other[prefix..].iter().rev()).take_while(|(a, b)| a == b).count()]
+    [
+        prefix,
+        one[prefix..]
+            .iter()
+            .rev()
+            .zip(other[prefix..].iter().rev())
+            .take_while(|(a, b)| a == b)
+            .count(),
+    ]
 }
 
 /// Returns `true` if the distinct collections in `value` have fewer than `limit` items in all.
@@ -86,21 +94,30 @@ impl Exchange {
             Value::Int(number) => store.integer(*number),
             Value::Str(text) => self.import_name(store, text, false),
             Value::Model(name) => self.import_name(store, name, true),
-            Value::Set(_) | Value::Seq(_) | Value::Function(_) => self.import_collection(store, value),
+            Value::Set(_) | Value::Seq(_) | Value::Function(_) => {
+                self.import_collection(store, value)
+            }
         }
     }
 
     fn import_name(&mut self, store: &Store, text: &Str, is_model: bool) -> ValueId {
         let ids = &mut self.ids[usize::from(is_model)];
         ids.get(text).copied().unwrap_or_else(|| {
-            let id = if is_model { store.model_value(text) } else { store.string(text) };
+            let id = if is_model {
+                store.model_value(text)
+            } else {
+                store.string(text)
+            };
             ids.insert(text.clone(), id);
             id
         })
     }
 
     fn import_collection(&mut self, store: &mut Store, value: &Value) -> ValueId {
-        if let Some(id) = value.address().and_then(|address| self.addresses.get(&address)) {
+        if let Some(id) = value
+            .address()
+            .and_then(|address| self.addresses.get(&address))
+        {
             return *id;
         }
         let mut import = |items: &mut dyn Iterator<Item = &Value>, store: &mut Store| -> Vec<_> {
@@ -117,7 +134,10 @@ impl Exchange {
             }
             Value::Function(function) => {
                 let values = import(&mut function.values(), store);
-                let keys: Vec<_> = function.keys().map(|key| self.import(store, &key)).collect();
+                let keys: Vec<_> = function
+                    .keys()
+                    .map(|key| self.import(store, &key))
+                    .collect();
                 let domain = store.sorted_set(&keys);
                 store.function(store.shape_of(domain), &values)
             }
@@ -134,21 +154,32 @@ impl Exchange {
         if !id.is_set() && !id.is_function() {
             return 0;
         }
-        self.part_counts.get(store.heap.link(id).0 as usize).copied().unwrap_or(0)
+        self.part_counts
+            .get(store.heap.link(id).0 as usize)
+            .copied()
+            .unwrap_or(0)
     }
 
     /// Returns the number of parts in the converted entries of `collection` at these positions.
     fn count_parts(&self, store: &Store, collection: ValueId, positions: Range<usize>) -> u64 {
         let has_keys = collection.is_function() && !store.is_sequence(collection);
-        let keys = if has_keys { &store.items(store.shape(collection))[positions.clone()] } else { &[] };
+        let keys = if has_keys {
+            &store.items(store.shape(collection))[positions.clone()]
+        } else {
+            &[]
+        };
         let items = &store.items(collection)[positions];
 
-        let nested = items.iter().chain(keys).map(|part| self.part_count(store, *part));
+        let nested = items
+            .iter()
+            .chain(keys)
+            .map(|part| self.part_count(store, *part));
         nested.fold(items.len() as u64, u64::saturating_add)
     }
 
     fn remember(&mut self, store: &mut Store, id: ValueId, value: &Value, part_count: u64) {
-        self.addresses.extend(value.address().map(|address| (address, id)));
+        self.addresses
+            .extend(value.address().map(|address| (address, id)));
         // The versions of a large collection share most of their storage.
         self.bytes += (4 + store.len(id).min(LARGE) + store.len(id) / 16) * size_of::<Value>();
         if store.heap.link(id) != ValueId::NONE {
@@ -161,7 +192,8 @@ impl Exchange {
             self.functions.insert(store.shape(id), id);
         }
         if store.len(id) >= LARGE {
-            self.templates.drain(..usize::from(self.templates.len() == TEMPLATE_COUNT));
+            self.templates
+                .drain(..usize::from(self.templates.len() == TEMPLATE_COUNT));
             self.templates.push(id);
         }
     }
@@ -182,7 +214,9 @@ impl Exchange {
                 };
 
                 let part_count = self.part_count(store, id);
-                if part_count > EXPORTED_PARTS && is_stored_in_fewer(store, id, part_count / MAX_EXPANSION) {
+                if part_count > EXPORTED_PARTS
+                    && is_stored_in_fewer(store, id, part_count / MAX_EXPANSION)
+                {
                     return Err(id);
                 }
                 value
@@ -192,19 +226,36 @@ impl Exchange {
     }
 
     fn text(&mut self, store: &Store, id: ValueId) -> Str {
-        self.texts.entry(id).or_insert_with(|| Str::from(&**store.name(id))).clone()
+        self.texts
+            .entry(id)
+            .or_insert_with(|| Str::from(&**store.name(id)))
+            .clone()
     }
 
     fn export_collection(&mut self, store: &mut Store, id: ValueId) -> Result<Value, ValueId> {
-        let same_shape = self.functions.get(&store.shape(id)).copied().filter(|_| id.is_function());
+        let same_shape = self
+            .functions
+            .get(&store.shape(id))
+            .copied()
+            .filter(|_| id.is_function());
         let similar = self.similar(store, id);
-        let (template, [prefix, suffix]) = similar.or(same_shape.map(|other| (other, [0; 2]))).unwrap_or((id, [0; 2]));
+        let (template, [prefix, suffix]) = similar
+            .or(same_shape.map(|other| (other, [0; 2])))
+            .unwrap_or((id, [0; 2]));
         let (len, shape) = (store.len(id), store.shape(id));
-        let old = self.values.get(store.heap.link(template).0 as usize).cloned();
-        let (removed, added) = (prefix..old.as_ref().map_or(0, |_| store.len(template) - suffix), prefix..len - suffix);
+        let old = self
+            .values
+            .get(store.heap.link(template).0 as usize)
+            .cloned();
+        let (removed, added) = (
+            prefix..old.as_ref().map_or(0, |_| store.len(template) - suffix),
+            prefix..len - suffix,
+        );
         let kept_count = match prefix + suffix {
             0 => 0,
-            _ => self.part_count(store, template).saturating_sub(self.count_parts(store, template, removed.clone())),
+            _ => self
+                .part_count(store, template)
+                .saturating_sub(self.count_parts(store, template, removed.clone())),
         };
 
         let value = match old {
@@ -220,11 +271,16 @@ impl Exchange {
             Some(Value::Seq(mut sequence)) if store.len(template) == len && prefix + suffix > 0 => {
                 for at in added {
                     let item = self.export(store, store.item(id, at))?;
-                    sequence.at_mut(at as i64 + 1).into_iter().for_each(|old| *old = item.clone());
+                    sequence
+                        .at_mut(at as i64 + 1)
+                        .into_iter()
+                        .for_each(|old| *old = item.clone());
                 }
                 Value::Seq(sequence)
             }
-            Some(Value::Seq(sequence)) if suffix == len => Value::Seq(sequence.part(removed.end, removed.end + len)),
+            Some(Value::Seq(sequence)) if suffix == len => {
+                Value::Seq(sequence.part(removed.end, removed.end + len))
+            }
             Some(Value::Seq(sequence)) => {
                 let mut sequence = sequence.part(0, prefix);
                 for at in prefix..len {
@@ -257,8 +313,16 @@ impl Exchange {
     fn build(&mut self, store: &mut Store, id: ValueId) -> Result<Value, ValueId> {
         let (len, shape) = (store.len(id), store.shape(id));
         if id.is_function() && shape != ValueId::SEQUENCE {
-            let entry = |at| Ok((self.export(store, store.key(shape, at))?, self.export(store, store.item(id, at))?));
-            return (0..len).map(entry).collect::<Result<Function<_, _>, _>>().map(Value::Function);
+            let entry = |at| {
+                Ok((
+                    self.export(store, store.key(shape, at))?,
+                    self.export(store, store.item(id, at))?,
+                ))
+            };
+            return (0..len)
+                .map(entry)
+                .collect::<Result<Function<_, _>, _>>()
+                .map(Value::Function);
         }
         let items = (0..len).map(|at| self.export(store, store.item(id, at)));
         if id.is_set() {
@@ -273,14 +337,22 @@ impl Exchange {
     fn similar(&self, store: &Store, id: ValueId) -> Option<(ValueId, [usize; 2])> {
         let len = Some(store.len(id)).filter(|len| *len >= LARGE)?;
         let form = |value: ValueId| (value.is_set(), store.is_sequence(value));
-        self.templates.iter().rev().filter(|template| form(**template) == form(id)).find_map(|template| {
-            let mut ends = common_ends(store.items(*template), store.items(id));
-            if form(id) == (false, false) && store.shape(*template) != store.shape(id) {
-                let keys = common_ends(store.items(store.shape(*template)), store.items(store.shape(id)));
-                ends = [ends[0].min(keys[0]), ends[1].min(keys[1])];
-            }
-            (2 * (ends[0] + ends[1]) > len.max(store.len(*template))).then_some((*template, ends))
-        })
+        self.templates
+            .iter()
+            .rev()
+            .filter(|template| form(**template) == form(id))
+            .find_map(|template| {
+                let mut ends = common_ends(store.items(*template), store.items(id));
+                if form(id) == (false, false) && store.shape(*template) != store.shape(id) {
+                    let keys = common_ends(
+                        store.items(store.shape(*template)),
+                        store.items(store.shape(id)),
+                    );
+                    ends = [ends[0].min(keys[0]), ends[1].min(keys[1])];
+                }
+                (2 * (ends[0] + ends[1]) > len.max(store.len(*template)))
+                    .then_some((*template, ends))
+            })
     }
 }
 
@@ -302,9 +374,16 @@ mod tests {
             match random.u8(..3) {
                 0 if entries.len() > 20 => drop(entries.remove(at)),
                 1 => entries[at].1 = random.i64(0..3),
-                _ => entries.insert(at + random.usize(..2), (random.i64(0..200), random.i64(0..3))),
+                _ => entries.insert(
+                    at + random.usize(..2),
+                    (random.i64(0..200), random.i64(0..3)),
+                ),
             }
-            let pairs = || entries.iter().map(|(key, value)| (Value::Int(*key), Value::Int(*value)));
+            let pairs = || {
+                entries
+                    .iter()
+                    .map(|(key, value)| (Value::Int(*key), Value::Int(*value)))
+            };
             for value in [
                 Value::Set(pairs().map(|(key, _)| key).collect()),
                 Value::Seq(pairs().map(|(_, value)| value).collect()),

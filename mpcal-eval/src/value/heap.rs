@@ -22,7 +22,11 @@ impl<const SHIFT: u32> Heap<SHIFT> {
 
     pub(super) fn new() -> Self {
         // The payloads 0 and 1 are the Booleans, so no node may have them.
-        Self { words: vec![ValueId::NONE; 2 << SHIFT], table: vec![0; 1 << 10], count: 0 }
+        Self {
+            words: vec![ValueId::NONE; 2 << SHIFT],
+            table: vec![0; 1 << 10],
+            count: 0,
+        }
     }
 
     #[inline(always)]
@@ -75,22 +79,36 @@ impl<const SHIFT: u32> Heap<SHIFT> {
         let (hash, mask) = (hash(shape, items), self.table.len() - 1);
         let mut at = hash as usize & mask;
         while self.table[at] != 0 {
-            let (known, id) = ((self.table[at] >> 32) as u32, ValueId(self.table[at] as u32));
-            if known == hash && id.tag() == tag && self.shape(id) == shape && self.items(id) == items {
+            let (known, id) = (
+                (self.table[at] >> 32) as u32,
+                ValueId(self.table[at] as u32),
+            );
+            if known == hash
+                && id.tag() == tag
+                && self.shape(id) == shape
+                && self.items(id) == items
+            {
                 return id;
             }
             at = (at + 1) & mask;
         }
-        let payload = u32::try_from(self.words.len() >> SHIFT).ok().filter(|payload| *payload < PAYLOAD_MASK);
-        let id = ValueId::new(tag, payload.expect("evaluation stops before a heap is full"));
+        let payload = u32::try_from(self.words.len() >> SHIFT)
+            .ok()
+            .filter(|payload| *payload < PAYLOAD_MASK);
+        let id = ValueId::new(
+            tag,
+            payload.expect("evaluation stops before a heap is full"),
+        );
         let word_count = HEADER + items.len() + (1 << SHIFT);
         if self.words.try_reserve(word_count).is_err() {
             // Doubling can fail long before the budget for values is reached.
             self.words.reserve_exact(word_count + self.words.len() / 4);
         }
-        self.words.extend([ValueId(items.len() as u32), ValueId::NONE, shape]);
+        self.words
+            .extend([ValueId(items.len() as u32), ValueId::NONE, shape]);
         self.words.extend_from_slice(items);
-        self.words.resize(self.words.len().next_multiple_of(1 << SHIFT), ValueId::NONE);
+        self.words
+            .resize(self.words.len().next_multiple_of(1 << SHIFT), ValueId::NONE);
         self.table[at] = u64::from(hash) << 32 | u64::from(id.0);
         self.count += 1;
         if self.count * 2 > self.table.len() {
@@ -119,7 +137,11 @@ impl<const SHIFT: u32> Heap<SHIFT> {
     }
 
     /// Removes the nodes from `first_payload` on, and calls `on_removal` with the id and the link of each.
-    pub(super) fn truncate(&mut self, first_payload: u32, mut on_removal: impl FnMut(ValueId, ValueId)) {
+    pub(super) fn truncate(
+        &mut self,
+        first_payload: u32,
+        mut on_removal: impl FnMut(ValueId, ValueId),
+    ) {
         let mask = self.table.len() - 1;
         let mut payload = first_payload;
         while payload < self.next_payload() {
@@ -157,7 +179,12 @@ impl<const SHIFT: u32> Heap<SHIFT> {
     /// Returns the ids of all nodes, oldest first. A node's items are older than the node.
     pub(super) fn ids(&self) -> Vec<ValueId> {
         let mut ids = Vec::with_capacity(self.count);
-        ids.extend(self.table.iter().filter(|entry| **entry != 0).map(|entry| ValueId(*entry as u32)));
+        ids.extend(
+            self.table
+                .iter()
+                .filter(|entry| **entry != 0)
+                .map(|entry| ValueId(*entry as u32)),
+        );
         ids.sort_unstable_by_key(|id| id.payload());
         ids
     }
@@ -173,7 +200,11 @@ fn hash(shape: ValueId, items: &[ValueId]) -> u32 {
     let pair = |a: ValueId, b: ValueId| u64::from(a.0) << 32 | u64::from(b.0);
     let (fours, rest) = items.as_chunks::<4>();
     let start = pair(shape, ValueId(items.len() as u32));
-    let hash = fours.iter().fold(fold(start, 0), |hash, [a, b, c, d]| fold(hash ^ pair(*a, *b), pair(*c, *d)));
-    let hash = rest.iter().fold(hash, |hash, item| fold(hash, u64::from(item.0)));
+    let hash = fours.iter().fold(fold(start, 0), |hash, [a, b, c, d]| {
+        fold(hash ^ pair(*a, *b), pair(*c, *d))
+    });
+    let hash = rest
+        .iter()
+        .fold(hash, |hash, item| fold(hash, u64::from(item.0)));
     (hash ^ hash >> 32) as u32
 }

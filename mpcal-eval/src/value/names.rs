@@ -58,11 +58,16 @@ impl Names {
         if let Some(index) = self.indices.read().get(text) {
             return *index;
         }
-        *self.indices.write().entry(text.into()).or_insert_with_key(|text| self.texts.push(text.clone()) as u32)
+        *self
+            .indices
+            .write()
+            .entry(text.into())
+            .or_insert_with_key(|text| self.texts.push(text.clone()) as u32)
     }
 
     pub(super) fn intern_model_value(&self, name: &str) -> u32 {
-        self.has_typed_model_values.fetch_or(model_type(name).is_some(), atomic::Ordering::Relaxed);
+        self.has_typed_model_values
+            .fetch_or(model_type(name).is_some(), atomic::Ordering::Relaxed);
         self.intern(name)
     }
 

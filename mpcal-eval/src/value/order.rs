@@ -47,7 +47,11 @@ impl Store {
                 return Err(left.len().cmp(&right.len()));
             }
             (one, other) = if self.shape(one) == self.shape(other) {
-                left.iter().copied().zip(right.iter().copied()).find(|(a, b)| a != b).ok_or(Ordering::Equal)?
+                left.iter()
+                    .copied()
+                    .zip(right.iter().copied())
+                    .find(|(a, b)| a != b)
+                    .ok_or(Ordering::Equal)?
             } else {
                 self.first_different_entry(one, other, order)
             };
@@ -57,12 +61,27 @@ impl Store {
 
     /// Returns the pair of keys or values that orders two functions with different domains of the same size. TLC
     /// compares all keys first, and the generated Rust compares entry by entry.
-    fn first_different_entry(&self, one: ValueId, other: ValueId, order: Dialect) -> (ValueId, ValueId) {
+    fn first_different_entry(
+        &self,
+        one: ValueId,
+        other: ValueId,
+        order: Dialect,
+    ) -> (ValueId, ValueId) {
         let entries = (0..self.len(one)).flat_map(|at| {
-            let values = (order == Dialect::Rust).then(|| (self.item(one, at), self.item(other, at)));
-            [Some((self.key(self.shape(one), at), self.key(self.shape(other), at))), values]
+            let values =
+                (order == Dialect::Rust).then(|| (self.item(one, at), self.item(other, at)));
+            [
+                Some((
+                    self.key(self.shape(one), at),
+                    self.key(self.shape(other), at),
+                )),
+                values,
+            ]
         });
-        entries.flatten().find(|(a, b)| a != b).expect("different shapes have different keys")
+        entries
+            .flatten()
+            .find(|(a, b)| a != b)
+            .expect("different shapes have different keys")
     }
 
     /// Returns `true` if the dialect can compare the two forced values, looking only at their kinds.
@@ -82,8 +101,14 @@ impl Store {
 
     /// Returns the pair of parts that TLC would refuse to compare while it compares two forced values.
     #[inline]
-    pub(crate) fn incomparable_parts(&self, one: ValueId, other: ValueId) -> Option<(ValueId, ValueId)> {
-        self.first_difference(one, other, Dialect::Tlc).ok().filter(|(a, b)| !self.are_comparable_kinds(*a, *b))
+    pub(crate) fn incomparable_parts(
+        &self,
+        one: ValueId,
+        other: ValueId,
+    ) -> Option<(ValueId, ValueId)> {
+        self.first_difference(one, other, Dialect::Tlc)
+            .ok()
+            .filter(|(a, b)| !self.are_comparable_kinds(*a, *b))
     }
 
     /// Returns the position of the forced value `element` in an explicit set.
@@ -103,10 +128,14 @@ impl Store {
 
     fn search(&self, elements: &[ValueId], element: ValueId) -> Option<usize> {
         if elements.len() > SCAN_LIMIT {
-            return elements.binary_search_by(|known| self.compare(*known, element)).ok();
+            return elements
+                .binary_search_by(|known| self.compare(*known, element))
+                .ok();
         }
         // A loop without an early exit is vectorized.
-        let found = (1_u32..).zip(elements).fold(0, |sum, (at, known)| sum | if *known == element { at } else { 0 });
+        let found = (1_u32..).zip(elements).fold(0, |sum, (at, known)| {
+            sum | if *known == element { at } else { 0 }
+        });
         (found as usize).checked_sub(1)
     }
 }

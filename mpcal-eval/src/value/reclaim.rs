@@ -21,7 +21,10 @@ impl Generation {
 impl Store {
     /// Returns the generation of the values that are interned from now on.
     pub(crate) fn next_generation(&self) -> Generation {
-        Generation { first_payload: self.heap.next_payload(), forced_count: self.forced_log.len() }
+        Generation {
+            first_payload: self.heap.next_payload(),
+            forced_count: self.forced_log.len(),
+        }
     }
 
     /// Frees the values of the generation `young` that `roots` do not reach, and returns the new ids of the others.
@@ -34,12 +37,16 @@ impl Store {
         // The link from a symbolic value to its explicit form is the only reference from an old node to a young one.
         let mut forced = self.forced_log.split_off(young.forced_count);
         forced.retain(|symbolic| !young.contains(*symbolic));
-        let links: Vec<_> = forced.iter().map(|symbolic| self.heap.link(*symbolic)).collect();
+        let links: Vec<_> = forced
+            .iter()
+            .map(|symbolic| self.heap.link(*symbolic))
+            .collect();
         roots.extend(&links);
 
         let copy = |id| (id, self.shape(id), self.items(id).to_vec());
         let survivors: Vec<_> = self.reachable(young, roots).into_iter().map(copy).collect();
-        self.heap.truncate(young.first_payload, |id, link| shared.forget(id, link));
+        self.heap
+            .truncate(young.first_payload, |id, link| shared.forget(id, link));
 
         let mut moved = HashMap::default();
         for (id, shape, mut items) in survivors {
@@ -47,7 +54,11 @@ impl Store {
             if id.tag() != BOXED {
                 items.iter_mut().for_each(|item| *item = relocated(*item));
             }
-            let shape = if id.is_function() { relocated(shape) } else { shape };
+            let shape = if id.is_function() {
+                relocated(shape)
+            } else {
+                shape
+            };
             moved.insert(id, self.heap.intern(id.tag(), shape, &items));
         }
 

@@ -44,7 +44,10 @@ impl SharedStore {
     pub(crate) const MAX_BYTES: u64 = SharedHeap::MAX_BYTES / 8 * 7;
 
     pub(crate) fn new() -> Self {
-        Self { heap: Mutex::new(Heap::new()), bytes: AtomicU64::new(0) }
+        Self {
+            heap: Mutex::new(Heap::new()),
+            bytes: AtomicU64::new(0),
+        }
     }
 
     pub(crate) fn bytes(&self) -> u64 {
@@ -80,8 +83,14 @@ impl SharedStore {
         let mut heap = self.heap.lock();
         while let Some(([id, shape, len], rest)) = words.split_first_chunk() {
             let (items, rest) = rest.split_at_checked(*len as usize)?;
-            let (id, items) = (ValueId(*id), items.iter().copied().map(ValueId).collect::<Vec<_>>());
-            if id.is_immediate() || id.tag() == PLACE || heap.intern(id.tag(), ValueId(*shape), &items) != id {
+            let (id, items) = (
+                ValueId(*id),
+                items.iter().copied().map(ValueId).collect::<Vec<_>>(),
+            );
+            if id.is_immediate()
+                || id.tag() == PLACE
+                || heap.intern(id.tag(), ValueId(*shape), &items) != id
+            {
                 return None;
             }
             words = rest;
@@ -93,7 +102,10 @@ impl SharedStore {
 
 impl SharedValues {
     pub(crate) fn new(store: Arc<SharedStore>) -> Self {
-        Self { store, local: Vec::new() }
+        Self {
+            store,
+            local: Vec::new(),
+        }
     }
 
     /// Returns the shared id of the forced value `value`.
@@ -110,7 +122,10 @@ impl SharedValues {
 
     #[inline(never)]
     fn export_new(&mut self, store: &mut Store, value: ValueId) -> Result<u32, Unstorable> {
-        let Self { store: shared, local } = self;
+        let Self {
+            store: shared,
+            local,
+        } = self;
         let mut heap = shared.heap.lock();
         let id = export(&mut heap, local, store, value, &mut Vec::new(), 0);
         shared.bytes.store(heap.bytes(), Ordering::Relaxed);
@@ -119,7 +134,11 @@ impl SharedValues {
 
     /// Forgets the local id `value` of a node that is freed, if its `link` is a shared id.
     pub(super) fn forget(&mut self, value: ValueId, link: ValueId) {
-        if let Some(known) = self.local.get_mut(link.payload() as usize).filter(|known| **known == value) {
+        if let Some(known) = self
+            .local
+            .get_mut(link.payload() as usize)
+            .filter(|known| **known == value)
+        {
             *known = ValueId::NONE;
         }
     }
@@ -170,7 +189,9 @@ fn export(
     if value.tag() == SET && store.dialect == Dialect::Tlc {
         // TLC sorts a set when it fingerprints a state. If any two elements are incomparable, two neighbours are.
         let mut pairs = store.items(value).windows(2);
-        if let Some((one, other)) = pairs.find_map(|pair| store.incomparable_parts(pair[0], pair[1])) {
+        if let Some((one, other)) =
+            pairs.find_map(|pair| store.incomparable_parts(pair[0], pair[1]))
+        {
             return Err(Unstorable::Incomparable(one, other));
         }
     }
@@ -180,7 +201,11 @@ fn export(
     }
     for at in 0..store.len(value) {
         let item = store.item(value, at);
-        let item = if value.tag() == BOXED { item } else { export(heap, local, store, item, scratch, depth + 1)? };
+        let item = if value.tag() == BOXED {
+            item
+        } else {
+            export(heap, local, store, item, scratch, depth + 1)?
+        };
         scratch.push(item);
     }
     let shared = heap.intern(value.tag(), shape, &scratch[start..]);
@@ -193,11 +218,24 @@ fn import(heap: &SharedHeap, local: &mut Vec<ValueId>, store: &mut Store, id: Va
     if id.is_immediate() || id == ValueId::SEQUENCE {
         return id;
     }
-    if let Some(known) = local.get(id.payload() as usize).filter(|known| **known != ValueId::NONE) {
+    if let Some(known) = local
+        .get(id.payload() as usize)
+        .filter(|known| **known != ValueId::NONE)
+    {
         return *known;
     }
-    let shape = if id.tag() == FUNCTION { import(heap, local, store, heap.shape(id)) } else { heap.shape(id) };
-    let item = |item: &ValueId| if id.tag() == BOXED { *item } else { import(heap, local, store, *item) };
+    let shape = if id.tag() == FUNCTION {
+        import(heap, local, store, heap.shape(id))
+    } else {
+        heap.shape(id)
+    };
+    let item = |item: &ValueId| {
+        if id.tag() == BOXED {
+            *item
+        } else {
+            import(heap, local, store, *item)
+        }
+    };
     let items: Vec<_> = heap.items(id).iter().map(item).collect();
     let value = store.heap.intern(id.tag(), shape, &items);
     remember(local, store, id, value);

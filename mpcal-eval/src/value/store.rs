@@ -122,7 +122,11 @@ impl Store {
     #[inline]
     pub(crate) fn integer(&mut self, number: i64) -> ValueId {
         ValueId::small(number).unwrap_or_else(|| {
-            self.heap.intern(BOXED, ValueId::NONE, &[ValueId((number >> 32) as u32), ValueId(number as u32)])
+            self.heap.intern(
+                BOXED,
+                ValueId::NONE,
+                &[ValueId((number >> 32) as u32), ValueId(number as u32)],
+            )
         })
     }
 
@@ -168,7 +172,9 @@ impl Store {
     pub(crate) fn shape_of(&self, domain: ValueId) -> ValueId {
         match self.items(domain) {
             [] => ValueId::SEQUENCE,
-            keys if keys[0] == ValueId::index(1) && keys[keys.len() - 1] == ValueId::index(keys.len()) => {
+            keys if keys[0] == ValueId::index(1)
+                && keys[keys.len() - 1] == ValueId::index(keys.len()) =>
+            {
                 ValueId::SEQUENCE
             }
             _ => domain,
@@ -238,9 +244,18 @@ impl Store {
     }
 
     /// Returns a symbolic value that depends on the state if `reads_state` is `true`, or if one of its items does.
-    pub(crate) fn closure(&mut self, form: Symbolic, items: &[ValueId], reads_state: bool) -> ValueId {
+    pub(crate) fn closure(
+        &mut self,
+        form: Symbolic,
+        items: &[ValueId],
+        reads_state: bool,
+    ) -> ValueId {
         let reads_state = reads_state || items.iter().any(|item| self.reads_state(*item));
-        self.heap.intern(SYMBOLIC, ValueId(form as u32 | if reads_state { READS_STATE } else { 0 }), items)
+        self.heap.intern(
+            SYMBOLIC,
+            ValueId(form as u32 | if reads_state { READS_STATE } else { 0 }),
+            items,
+        )
     }
 
     /// Returns the form of a symbolic value, or `None` for any other value.

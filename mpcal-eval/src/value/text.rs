@@ -41,7 +41,11 @@ impl Store {
     }
 
     pub(crate) fn is_record_shape(&self, shape: ValueId) -> bool {
-        shape != ValueId::SEQUENCE && self.items(shape).iter().all(|key| key.kind() == Kind::String)
+        shape != ValueId::SEQUENCE
+            && self
+                .items(shape)
+                .iter()
+                .all(|key| key.kind() == Kind::String)
     }
 
     fn write(&self, out: &mut String, value: ValueId, limit: usize) {
@@ -50,20 +54,32 @@ impl Store {
         }
         match value.kind() {
             Kind::Model => out.push_str(self.name(value)),
-            Kind::Boolean => out.push_str(if value == ValueId::TRUE { "TRUE" } else { "FALSE" }),
+            Kind::Boolean => out.push_str(if value == ValueId::TRUE {
+                "TRUE"
+            } else {
+                "FALSE"
+            }),
             Kind::Integer => _ = write!(out, "{}", self.as_integer(value).unwrap_or_default()),
             Kind::String => _ = write!(out, "{}", Value::Str((&**self.name(value)).into())),
             Kind::Set => self.write_list(out, ["{", ", ", "}"], self.items(value), limit),
             Kind::Function if self.is_sequence(value) => {
                 self.write_list(out, ["<<", ", ", ">>"], self.items(value), limit);
             }
-            Kind::Function => self.write_entries(out, self.shape(value), self.items(value), " |-> ", limit),
+            Kind::Function => {
+                self.write_entries(out, self.shape(value), self.items(value), " |-> ", limit)
+            }
             Kind::Symbolic => self.write_symbolic(out, value, limit),
             Kind::Place => out.push_str("a variable"),
         }
     }
 
-    fn write_list(&self, out: &mut String, [open, between, close]: [&str; 3], items: &[ValueId], limit: usize) {
+    fn write_list(
+        &self,
+        out: &mut String,
+        [open, between, close]: [&str; 3],
+        items: &[ValueId],
+        limit: usize,
+    ) {
         out.push_str(open);
         for (at, item) in items.iter().enumerate() {
             if out.len() > limit {
@@ -76,13 +92,25 @@ impl Store {
     }
 
     /// Writes a record with `arrow` after each field, or else a function as `(key :> value @@ …)`.
-    fn write_entries(&self, out: &mut String, shape: ValueId, values: &[ValueId], arrow: &str, limit: usize) {
+    fn write_entries(
+        &self,
+        out: &mut String,
+        shape: ValueId,
+        values: &[ValueId],
+        arrow: &str,
+        limit: usize,
+    ) {
         let is_word = |key: &ValueId| {
             let name = self.name(*key);
-            name.contains(|c: char| c.is_alphabetic()) && name.chars().all(|c| c.is_alphanumeric() || c == '_')
+            name.contains(|c: char| c.is_alphabetic())
+                && name.chars().all(|c| c.is_alphanumeric() || c == '_')
         };
         let is_record = self.is_record_shape(shape) && self.items(shape).iter().all(is_word);
-        let [open, between, close] = if is_record { ["[", ", ", "]"] } else { ["(", " @@ ", ")"] };
+        let [open, between, close] = if is_record {
+            ["[", ", ", "]"]
+        } else {
+            ["(", " @@ ", ")"]
+        };
         for (at, (key, value)) in self.items(shape).iter().zip(values).enumerate() {
             if out.len() > limit {
                 return;
@@ -110,8 +138,12 @@ impl Store {
             Symbolic::Universe => (["ANY", "", ""], items),
             Symbolic::PowerSet => (["SUBSET ", "", ""], items),
             Symbolic::FunctionSet => (["[", " -> ", "]"], items),
-            Symbolic::Product if items[0] == ValueId::SEQUENCE => (["(", " \\X ", ")"], &items[1..]),
-            Symbolic::Product => return self.write_entries(out, items[0], &items[1..], ": ", limit),
+            Symbolic::Product if items[0] == ValueId::SEQUENCE => {
+                (["(", " \\X ", ")"], &items[1..])
+            }
+            Symbolic::Product => {
+                return self.write_entries(out, items[0], &items[1..], ": ", limit)
+            }
             Symbolic::Sequences => (["Seq(", "", ")"], items),
             Symbolic::Union => (["(", " \\cup ", ")"], items),
             Symbolic::Intersection => (["(", " \\cap ", ")"], items),
@@ -135,7 +167,10 @@ impl Store {
             Kind::Set => Value::Set(items().collect()),
             Kind::Function if self.is_sequence(value) => Value::Seq(items().collect()),
             Kind::Function => {
-                let keys = self.items(self.shape(value)).iter().map(|key| self.to_value(*key));
+                let keys = self
+                    .items(self.shape(value))
+                    .iter()
+                    .map(|key| self.to_value(*key));
                 Value::function(keys.zip(items()).collect())
             }
             Kind::Symbolic | Kind::Place => Value::Model(self.excerpt(value).into()),
@@ -147,7 +182,10 @@ impl Store {
     pub(crate) fn to_displayed(&self, value: ValueId) -> Value {
         let mut part_counts = HashMap::default();
         let expanded = self.part_count(value, &mut part_counts);
-        let stored: u64 = part_counts.keys().map(|collection| self.len(*collection) as u64).sum();
+        let stored: u64 = part_counts
+            .keys()
+            .map(|collection| self.len(*collection) as u64)
+            .sum();
 
         if expanded > DISPLAYED_PARTS.max(stored * MAX_EXPANSION) {
             return Value::Model(self.excerpt(value).into());
@@ -166,7 +204,9 @@ impl Store {
 
         let domain = (value.is_function() && !self.is_sequence(value)).then(|| self.shape(value));
         let parts = self.items(value).iter().chain(&domain);
-        let count = parts.map(|part| self.part_count(*part, known)).fold(1, u64::saturating_add);
+        let count = parts
+            .map(|part| self.part_count(*part, known))
+            .fold(1, u64::saturating_add);
         known.insert(value, count);
         count
     }
@@ -179,16 +219,24 @@ impl Store {
             Value::Str(text) => self.string(text.as_str()),
             Value::Model(name) => self.model_value(name.as_str()),
             Value::Set(set) => {
-                let mut elements: Vec<_> = set.iter().map(|element| self.intern_value(element)).collect();
+                let mut elements: Vec<_> = set
+                    .iter()
+                    .map(|element| self.intern_value(element))
+                    .collect();
                 elements.sort_by(|a, b| self.compare(*a, *b));
                 self.sorted_set(&elements)
             }
             Value::Seq(sequence) => {
-                let elements: Vec<_> = sequence.iter().map(|element| self.intern_value(element)).collect();
+                let elements: Vec<_> = sequence
+                    .iter()
+                    .map(|element| self.intern_value(element))
+                    .collect();
                 self.sequence(&elements)
             }
             Value::Function(function) => {
-                let entry = |(key, value): (Value, &Value)| (self.intern_value(&key), self.intern_value(value));
+                let entry = |(key, value): (Value, &Value)| {
+                    (self.intern_value(&key), self.intern_value(value))
+                };
                 let entries = function.iter().map(entry).collect();
                 self.function_of_entries(entries)
             }

@@ -26,7 +26,10 @@ pub struct ValueCodec {
 
 impl ValueCodec {
     pub(crate) fn new(store: &Store, shared: &SharedValues) -> Self {
-        Self { store: Store::new(store.names.clone(), store.dialect), shared: SharedValues::new(shared.store.clone()) }
+        Self {
+            store: Store::new(store.names.clone(), store.dialect),
+            shared: SharedValues::new(shared.store.clone()),
+        }
     }
 
     /// Returns `true` if `id` denotes the same value in every process, as those of Booleans and small integers do.
@@ -70,7 +73,10 @@ impl ValueCodec {
             *self = Self::new(&self.store, &self.shared);
         }
         let Self { store, shared } = self;
-        let mut parts: Vec<_> = parts.iter().map(|part| shared.import(store, *part)).collect();
+        let mut parts: Vec<_> = parts
+            .iter()
+            .map(|part| shared.import(store, *part))
+            .collect();
         let value = match bytes.split_first()? {
             (&MODEL, text) => store.model_value(str::from_utf8(text).ok()?),
             (&STRING, text) => store.string(str::from_utf8(text).ok()?),
@@ -82,7 +88,8 @@ impl ValueCodec {
             (&SEQUENCE, []) => store.sequence(&parts),
             (&FUNCTION, []) => {
                 let (keys, values) = parts.split_at(parts.len() / 2);
-                let mut entries: Vec<_> = keys.iter().copied().zip(values.iter().copied()).collect();
+                let mut entries: Vec<_> =
+                    keys.iter().copied().zip(values.iter().copied()).collect();
                 entries.sort_by(|(one, _), (other, _)| store.compare(*one, *other));
                 let (keys, values): (Vec<_>, Vec<_>) = entries.into_iter().unzip();
                 let domain = store.sorted_set(&keys);

@@ -2,7 +2,10 @@
 
 use std::collections::HashMap;
 
-use gen_lsp_types::{CodeAction, CodeActionKind, CodeActionParams, CodeActionResponse, Range, TextEdit, WorkspaceEdit};
+use gen_lsp_types::{
+    CodeAction, CodeActionKind, CodeActionParams, CodeActionResponse, Range, TextEdit,
+    WorkspaceEdit,
+};
 use mpcal_compiler::names::{Declaration, Kind};
 use mpcal_compiler::Span;
 
@@ -11,29 +14,53 @@ use crate::position;
 use crate::snapshot::Snapshot;
 
 /// Handles `textDocument/codeAction`.
-pub(super) fn code_actions(cx: &RequestContext<'_>, params: CodeActionParams) -> Option<Vec<CodeActionResponse>> {
+pub(super) fn code_actions(
+    cx: &RequestContext<'_>,
+    params: CodeActionParams,
+) -> Option<Vec<CodeActionResponse>> {
     let snapshot = cx.snapshot(&params.text_document.uri)?;
     let selection = position::span(&snapshot.source, params.range);
     let overlaps = |span: Span| span.start <= selection.end && selection.start <= span.end;
     let mut actions = Vec::new();
-    for d in snapshot.compilation().diagnostics().into_iter().filter(|d| overlaps(d.primary.span)) {
+    for d in snapshot
+        .compilation()
+        .diagnostics()
+        .into_iter()
+        .filter(|d| overlaps(d.primary.span))
+    {
         let Some(fix) = &d.fix else { continue };
         let title = match &d.help {
-            Some(help) => help.lines().next().unwrap_or_default().trim_end_matches(':').to_owned(),
+            Some(help) => help
+                .lines()
+                .next()
+                .unwrap_or_default()
+                .trim_end_matches(':')
+                .to_owned(),
             None => format!("write `{}`", fix.text.trim()),
         };
-        let change = workspace_edit(snapshot, position::range(&snapshot.source, fix.span), fix.text.clone());
+        let change = workspace_edit(
+            snapshot,
+            position::range(&snapshot.source, fix.span),
+            fix.text.clone(),
+        );
         actions.push(CodeAction {
             title,
             kind: Some(CodeActionKind::QuickFix),
-            diagnostics: diagnostics::to_lsp(snapshot, snapshot.compilation().sources(), &d).map(|d| vec![d]),
+            diagnostics: diagnostics::to_lsp(snapshot, snapshot.compilation().sources(), &d)
+                .map(|d| vec![d]),
             is_preferred: Some(true),
             edit: Some(change),
             ..CodeAction::default()
         });
     }
     let names = snapshot.compilation().names();
-    actions.extend(names.declarations.iter().filter(|d| overlaps(d.span)).filter_map(|d| annotation(snapshot, d)));
+    actions.extend(
+        names
+            .declarations
+            .iter()
+            .filter(|d| overlaps(d.span))
+            .filter_map(|d| annotation(snapshot, d)),
+    );
     Some(actions.into_iter().map(CodeActionResponse::from).collect())
 }
 
@@ -44,9 +71,18 @@ fn annotation(snapshot: &Snapshot, d: &Declaration) -> Option<CodeAction> {
     // The annotation goes on its own line above the declaration, so the declaration must be the first on its line.
     let (line, _) = source.utf16(d.span.start);
     let start = source.from_utf16(line, 0);
-    let before = source.slice(Span { start, end: d.span.start });
-    let is_first = before.trim().is_empty() && matches!(d.kind, Kind::Global | Kind::Local | Kind::Constant);
-    let ty = &snapshot.compilation().declared_types().get(&d.span).filter(|_| is_first)?.apalache;
+    let before = source.slice(Span {
+        start,
+        end: d.span.start,
+    });
+    let is_first =
+        before.trim().is_empty() && matches!(d.kind, Kind::Global | Kind::Local | Kind::Constant);
+    let ty = &snapshot
+        .compilation()
+        .declared_types()
+        .get(&d.span)
+        .filter(|_| is_first)?
+        .apalache;
     // The annotation syntax cannot express a type that inference has named or has failed to determine.
     if ty.contains(['$', '[']) || ty.contains("Value") || ty.contains("model value") {
         return None;
@@ -63,5 +99,8 @@ fn annotation(snapshot: &Snapshot, d: &Declaration) -> Option<CodeAction> {
 
 fn workspace_edit(snapshot: &Snapshot, range: Range, new_text: String) -> WorkspaceEdit {
     let changes = HashMap::from([(snapshot.uri.clone(), vec![TextEdit { range, new_text }])]);
-    WorkspaceEdit { changes: Some(changes), ..WorkspaceEdit::default() }
+    WorkspaceEdit {
+        changes: Some(changes),
+        ..WorkspaceEdit::default()
+    }
 }

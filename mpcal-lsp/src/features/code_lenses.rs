@@ -25,17 +25,45 @@ const RUN: &str = "run";
 
 /// Handles `textDocument/codeLens`.
 pub(super) fn lenses(cx: &RequestContext<'_>, params: CodeLensParams) -> Option<Vec<CodeLens>> {
-    let snapshot = cx.snapshot(&params.text_document.uri).filter(|_| cx.has_lenses)?;
+    let snapshot = cx
+        .snapshot(&params.text_document.uri)
+        .filter(|_| cx.has_lenses)?;
     let (at, keyword, offered) = match snapshot.is_specification() {
-        true => (snapshot.module_keyword()?, "MODULE", &COMMANDS[..CHECK_COUNT]),
-        false => (snapshot.source.text.find("--mpcal")?, "--mpcal", &COMMANDS[..]),
+        true => (
+            snapshot.module_keyword()?,
+            "MODULE",
+            &COMMANDS[..CHECK_COUNT],
+        ),
+        false => (
+            snapshot.source.text.find("--mpcal")?,
+            "--mpcal",
+            &COMMANDS[..],
+        ),
     };
-    let range = position::range(&snapshot.source, snapshot.source.span(at..at + keyword.len()));
+    let range = position::range(
+        &snapshot.source,
+        snapshot.source.span(at..at + keyword.len()),
+    );
     let arguments = Some(vec![snapshot.uri.0.clone().into()]);
     let lens = |(title, command): (&str, &str)| {
-        let command =
-            Command { title: title.into(), tooltip: None, command: command.into(), arguments: arguments.clone() };
-        CodeLens { range, command: Some(command), data: None }
+        let command = Command {
+            title: title.into(),
+            tooltip: None,
+            command: command.into(),
+            arguments: arguments.clone(),
+        };
+        CodeLens {
+            range,
+            command: Some(command),
+            data: None,
+        }
     };
-    Some(offered.iter().copied().filter(|(title, _)| *title != RUN || snapshot.has_binary_target()).map(lens).collect())
+    Some(
+        offered
+            .iter()
+            .copied()
+            .filter(|(title, _)| *title != RUN || snapshot.has_binary_target())
+            .map(lens)
+            .collect(),
+    )
 }

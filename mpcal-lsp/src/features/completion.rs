@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use gen_lsp_types::{CompletionItem, CompletionItemKind, CompletionParams, CompletionResponse, InsertTextFormat};
+use gen_lsp_types::{
+    CompletionItem, CompletionItemKind, CompletionParams, CompletionResponse, InsertTextFormat,
+};
 use mpcal_compiler::names::{standard_operators, Importable, Kind};
 
 use super::RequestContext;
@@ -28,19 +30,28 @@ fn kind(kind: Kind) -> CompletionItemKind {
         Kind::Procedure => CompletionItemKind::Method,
         Kind::MappingMacro => CompletionItemKind::Interface,
         Kind::Archetype | Kind::Process => CompletionItemKind::Class,
-        Kind::Global | Kind::Local | Kind::StateVariable | Kind::Bound => CompletionItemKind::Variable,
+        Kind::Global | Kind::Local | Kind::StateVariable | Kind::Bound => {
+            CompletionItemKind::Variable
+        }
         Kind::Value | Kind::Ref => CompletionItemKind::Property,
         Kind::Label => CompletionItemKind::Event,
     }
 }
 
 /// Handles `textDocument/completion`.
-pub(super) fn complete(cx: &RequestContext<'_>, params: CompletionParams) -> Option<CompletionResponse> {
+pub(super) fn complete(
+    cx: &RequestContext<'_>,
+    params: CompletionParams,
+) -> Option<CompletionResponse> {
     let (snapshot, at) = cx.at(&params.text_document_position_params)?;
     let names = snapshot.compilation().names();
     let before = &snapshot.source.text[..at as usize];
     let typed = before.trim_end_matches(|c: char| c.is_ascii_alphanumeric() || c == '_');
-    let word = typed.trim_end().rsplit(|c: char| !c.is_ascii_alphanumeric()).next().unwrap_or_default();
+    let word = typed
+        .trim_end()
+        .rsplit(|c: char| !c.is_ascii_alphanumeric())
+        .next()
+        .unwrap_or_default();
     // Some keywords can be followed by only one kind of name.
     let expected_kind: Option<Kind> = match word {
         "goto" => Some(Kind::Label),
@@ -60,18 +71,37 @@ pub(super) fn complete(cx: &RequestContext<'_>, params: CompletionParams) -> Opt
         items.entry(label.to_owned()).or_insert(item);
     };
     let statement = typed.rsplit([';', '{', '}']).next().unwrap_or_default();
-    if statement.lines().any(|line| line.trim_start().starts_with("import ")) {
-        Importable::all().for_each(|item| add(item.name(), CompletionItemKind::Interface, item.header().to_owned()));
+    if statement
+        .lines()
+        .any(|line| line.trim_start().starts_with("import "))
+    {
+        Importable::all().for_each(|item| {
+            add(
+                item.name(),
+                CompletionItemKind::Interface,
+                item.header().to_owned(),
+            )
+        });
         return Some(items.into_values().collect::<Vec<_>>().into());
     }
-    let is_candidate =
-        |k: Kind| expected_kind.map_or(k != Kind::Label && k != Kind::Module, |expected_kind| expected_kind == k);
-    for (_, d) in names.visible_at(at).filter(|(_, d)| is_candidate(d.kind) && !d.name.is_empty()) {
+    let is_candidate = |k: Kind| {
+        expected_kind.map_or(k != Kind::Label && k != Kind::Module, |expected_kind| {
+            expected_kind == k
+        })
+    };
+    for (_, d) in names
+        .visible_at(at)
+        .filter(|(_, d)| is_candidate(d.kind) && !d.name.is_empty())
+    {
         add(&d.name, kind(d.kind), d.kind.description().to_owned());
     }
     if expected_kind.is_none() {
         for op in standard_operators() {
-            add(op.name, CompletionItemKind::Function, format!("{} {}", op.module, op.signature));
+            add(
+                op.name,
+                CompletionItemKind::Function,
+                format!("{} {}", op.module, op.signature),
+            );
         }
         for (label, text) in SNIPPETS {
             let item = CompletionItem {

@@ -21,7 +21,10 @@ pub(crate) fn compute(snapshot: &Snapshot) -> Option<BTreeMap<String, Vec<Diagno
     let mut add = |sources: &Sources, diagnostics: Vec<diagnostic::Diagnostic>| {
         for d in unreadable.take().into_iter().chain(diagnostics) {
             let at = location_in(snapshot, sources, d.primary.span);
-            let Some((Location { uri, .. }, converted)) = at.zip(to_lsp(snapshot, sources, &d)) else { continue };
+            let Some((Location { uri, .. }, converted)) = at.zip(to_lsp(snapshot, sources, &d))
+            else {
+                continue;
+            };
             let known = files.entry(uri.0).or_default();
             if !known.contains(&converted) {
                 known.push(converted);
@@ -31,15 +34,22 @@ pub(crate) fn compute(snapshot: &Snapshot) -> Option<BTreeMap<String, Vec<Diagno
     if snapshot.is_model() {
         // Each stage reuses the memoized results of the earlier ones. Running them one by one allows cancellation in
         // between.
-        let stages: [fn(&Compilation) -> bool; 4] =
-            [|c| c.model().is_some(), |c| c.normal().is_some(), Compilation::is_translatable, |c| c.rust().is_some()];
+        let stages: [fn(&Compilation) -> bool; 4] = [
+            |c| c.model().is_some(),
+            |c| c.normal().is_some(),
+            Compilation::is_translatable,
+            |c| c.rust().is_some(),
+        ];
         for stage in stages {
             if snapshot.is_outdated() {
                 return None;
             }
             stage(snapshot.compilation());
         }
-        add(snapshot.compilation().sources(), snapshot.compilation().diagnostics());
+        add(
+            snapshot.compilation().sources(),
+            snapshot.compilation().diagnostics(),
+        );
     }
     if let Some(specification) = snapshot.specification() {
         add(specification.sources(), specification.diagnostics());
@@ -49,7 +59,11 @@ pub(crate) fn compute(snapshot: &Snapshot) -> Option<BTreeMap<String, Vec<Diagno
 
 /// Converts a compiler diagnostic to an LSP diagnostic. Returns `None` if it points into a module that is built into
 /// the compiler.
-pub(crate) fn to_lsp(snapshot: &Snapshot, sources: &Sources, d: &diagnostic::Diagnostic) -> Option<Diagnostic> {
+pub(crate) fn to_lsp(
+    snapshot: &Snapshot,
+    sources: &Sources,
+    d: &diagnostic::Diagnostic,
+) -> Option<Diagnostic> {
     let related = d.further.iter().filter_map(|a| {
         Some(DiagnosticRelatedInformation {
             location: location_in(snapshot, sources, a.span)?,

@@ -16,8 +16,9 @@ pub(super) fn hints(cx: &RequestContext<'_>, params: InlayHintParams) -> Option<
     let visible = position::span(&snapshot.source, params.range);
     let types = compilation.declared_types();
     let declarations = compilation.names().declarations.iter();
-    let variables =
-        declarations.filter(|d| d.kind.is_variable() && visible.start <= d.span.start && d.span.end <= visible.end);
+    let variables = declarations.filter(|d| {
+        d.kind.is_variable() && visible.start <= d.span.start && d.span.end <= visible.end
+    });
     let hint = |position, text: String, kind| InlayHint {
         position,
         label: text.into(),
@@ -31,16 +32,27 @@ pub(super) fn hints(cx: &RequestContext<'_>, params: InlayHintParams) -> Option<
     let mut hints = Vec::new();
     for d in variables {
         // Place the hint after the whole of `net[_]`, not between the name and the brackets.
-        let rest = snapshot.source.text.get(d.span.end as usize..).unwrap_or_default();
+        let rest = snapshot
+            .source
+            .text
+            .get(d.span.end as usize..)
+            .unwrap_or_default();
         let brackets_length = (rest.len() - rest.trim_start_matches("[_]").len()) as u32;
-        let name = Span { end: d.span.end + brackets_length, ..d.span };
+        let name = Span {
+            end: d.span.end + brackets_length,
+            ..d.span
+        };
         let end = position::range(&snapshot.source, name).end;
         let macros: BTreeSet<_> = compilation.mapping_macros_of(d.span).into_iter().collect();
         if d.kind == Kind::Ref && !macros.is_empty() {
             let names: Vec<_> = macros.iter().map(|name| &**name).collect();
             hints.push(hint(end, format!("via {}", names.join(", ")), None));
         } else if let Some(ty) = types.get(&d.span).filter(|_| d.kind != Kind::Ref) {
-            hints.push(hint(end, format!(": {}", ty.apalache), Some(InlayHintKind::Type)));
+            hints.push(hint(
+                end,
+                format!(": {}", ty.apalache),
+                Some(InlayHintKind::Type),
+            ));
         }
     }
     Some(hints)

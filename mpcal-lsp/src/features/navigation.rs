@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use gen_lsp_types::{
-    Definition, DefinitionParams, DefinitionResponse, DocumentHighlight, DocumentHighlightParams, Location,
-    ReferenceParams, Uri,
+    Definition, DefinitionParams, DefinitionResponse, DocumentHighlight, DocumentHighlightParams,
+    Location, ReferenceParams, Uri,
 };
 use mpcal_compiler::names::{DeclarationId, Kind, Meaning};
 
@@ -19,11 +19,20 @@ pub(super) fn declarations(snapshot: &Snapshot, at: u32) -> Vec<DeclarationId> {
         Meaning::Declared(id) => Some(id),
         Meaning::Standard(_) => None,
     };
-    snapshot.compilation().names().at(at).iter().filter_map(id).collect()
+    snapshot
+        .compilation()
+        .names()
+        .at(at)
+        .iter()
+        .filter_map(id)
+        .collect()
 }
 
 /// Handles `textDocument/definition`.
-pub(super) fn definition(cx: &RequestContext<'_>, params: DefinitionParams) -> Option<DefinitionResponse> {
+pub(super) fn definition(
+    cx: &RequestContext<'_>,
+    params: DefinitionParams,
+) -> Option<DefinitionResponse> {
     let (snapshot, at) = cx.at(&params.text_document_position_params)?;
     let names = snapshot.compilation().names();
     let ids = declarations(snapshot, at).into_iter();
@@ -33,7 +42,10 @@ pub(super) fn definition(cx: &RequestContext<'_>, params: DefinitionParams) -> O
 
 /// Handles `textDocument/references`. Searches the document, the modules that it depends on, and the modules in the
 /// declaration's directory that depend on the declaring module.
-pub(super) fn references(cx: &RequestContext<'_>, params: ReferenceParams) -> Option<Vec<Location>> {
+pub(super) fn references(
+    cx: &RequestContext<'_>,
+    params: ReferenceParams,
+) -> Option<Vec<Location>> {
     let (snapshot, at) = cx.at(&params.text_document_position_params)?;
     let ids = declarations(snapshot, at);
     let mut locations = Vec::new();
@@ -41,8 +53,9 @@ pub(super) fn references(cx: &RequestContext<'_>, params: ReferenceParams) -> Op
         let names = snapshot.compilation().names();
         for id in ids {
             let declaration = names.declarations[*id].span;
-            let spans =
-                names.mentions_of(*id).filter(|span| params.context.include_declaration || *span != declaration);
+            let spans = names
+                .mentions_of(*id)
+                .filter(|span| params.context.include_declaration || *span != declaration);
             for location in spans.filter_map(|span| position::location(snapshot, span)) {
                 if !locations.contains(&location) {
                     locations.push(location);
@@ -51,7 +64,9 @@ pub(super) fn references(cx: &RequestContext<'_>, params: ReferenceParams) -> Op
         }
     };
     add(snapshot, &ids);
-    in_dependents(cx, snapshot, &ids).iter().for_each(|(other, ids)| add(other, ids));
+    in_dependents(cx, snapshot, &ids)
+        .iter()
+        .for_each(|(other, ids)| add(other, ids));
     Some(locations)
 }
 
@@ -67,32 +82,57 @@ pub(super) fn in_dependents(
     let names = snapshot.compilation().names();
     // Only top-level declarations are visible to other modules.
     let is_top_level = |id: &&DeclarationId| {
-        names.declarations[**id].within.is_some_and(|outer| names.declarations[outer].kind == Kind::Module)
+        names.declarations[**id]
+            .within
+            .is_some_and(|outer| names.declarations[outer].kind == Kind::Module)
     };
     let top_level = ids.iter().filter(is_top_level);
-    let locations: Vec<_> =
-        top_level.filter_map(|id| position::location(snapshot, names.declarations[*id].span)).collect();
+    let locations: Vec<_> = top_level
+        .filter_map(|id| position::location(snapshot, names.declarations[*id].span))
+        .collect();
     let files: BTreeSet<&String> = locations.iter().map(|location| &location.uri.0).collect();
-    let dependents = files.into_iter().flat_map(|file| cx.documents.dependents_of(&Uri(file.clone())));
-    let matches = dependents.filter(|dependent| dependent.uri != snapshot.uri).map(|dependent| {
-        let declarations = dependent.compilation().names().declarations.iter().enumerate();
-        let is_target =
-            |span| position::location(&dependent, span).is_some_and(|location| locations.contains(&location));
-        let matches = declarations.filter(|(_, d)| is_target(d.span)).map(|(id, _)| id).collect();
-        (dependent, matches)
-    });
+    let dependents = files
+        .into_iter()
+        .flat_map(|file| cx.documents.dependents_of(&Uri(file.clone())));
+    let matches = dependents
+        .filter(|dependent| dependent.uri != snapshot.uri)
+        .map(|dependent| {
+            let declarations = dependent
+                .compilation()
+                .names()
+                .declarations
+                .iter()
+                .enumerate();
+            let is_target = |span| {
+                position::location(&dependent, span)
+                    .is_some_and(|location| locations.contains(&location))
+            };
+            let matches = declarations
+                .filter(|(_, d)| is_target(d.span))
+                .map(|(id, _)| id)
+                .collect();
+            (dependent, matches)
+        });
     matches.collect()
 }
 
 /// Handles `textDocument/documentHighlight`.
-pub(super) fn highlights(cx: &RequestContext<'_>, params: DocumentHighlightParams) -> Option<Vec<DocumentHighlight>> {
+pub(super) fn highlights(
+    cx: &RequestContext<'_>,
+    params: DocumentHighlightParams,
+) -> Option<Vec<DocumentHighlight>> {
     let (snapshot, at) = cx.at(&params.text_document_position_params)?;
     let names = snapshot.compilation().names();
-    let spans = declarations(snapshot, at).into_iter().flat_map(|id| names.mentions_of(id));
+    let spans = declarations(snapshot, at)
+        .into_iter()
+        .flat_map(|id| names.mentions_of(id));
     let in_this_file = spans.filter(|span| span.end <= snapshot.source.end().end);
     Some(
         in_this_file
-            .map(|span| DocumentHighlight { range: position::range(&snapshot.source, span), kind: None })
+            .map(|span| DocumentHighlight {
+                range: position::range(&snapshot.source, span),
+                kind: None,
+            })
             .collect(),
     )
 }

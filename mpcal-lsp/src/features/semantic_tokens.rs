@@ -1,7 +1,10 @@
 //! Semantic tokens: highlighting of each name according to the kind of its declaration, which a grammar cannot
 //! determine.
 
-use gen_lsp_types::{SemanticToken, SemanticTokens, SemanticTokensLegend, SemanticTokensOptions, SemanticTokensParams};
+use gen_lsp_types::{
+    SemanticToken, SemanticTokens, SemanticTokensLegend, SemanticTokensOptions,
+    SemanticTokensParams,
+};
 use mpcal_compiler::names::{Kind, Meaning};
 
 use super::RequestContext;
@@ -9,8 +12,17 @@ use crate::position;
 
 /// The legend of token types. These are standard LSP types, so every editor has colours for them. A token's type is
 /// sent as an index into this list.
-const TYPES: [&str; 9] =
-    ["namespace", "class", "interface", "function", "macro", "variable", "parameter", "property", "enumMember"];
+const TYPES: [&str; 9] = [
+    "namespace",
+    "class",
+    "interface",
+    "function",
+    "macro",
+    "variable",
+    "parameter",
+    "property",
+    "enumMember",
+];
 // Token modifier bits, in the order of the legend in `options`.
 const DECLARATION: u32 = 1;
 const READONLY: u32 = 2;
@@ -20,7 +32,9 @@ pub(super) fn options() -> SemanticTokensOptions {
     SemanticTokensOptions {
         legend: SemanticTokensLegend {
             token_types: TYPES.map(str::to_owned).to_vec(),
-            token_modifiers: ["declaration", "readonly", "defaultLibrary"].map(str::to_owned).to_vec(),
+            token_modifiers: ["declaration", "readonly", "defaultLibrary"]
+                .map(str::to_owned)
+                .to_vec(),
         },
         full: Some(true.into()),
         ..SemanticTokensOptions::default()
@@ -44,7 +58,10 @@ fn classify(kind: Kind) -> (&'static str, u32) {
 }
 
 /// Handles `textDocument/semanticTokens/full`. Each token's position is encoded relative to the previous token.
-pub(super) fn tokens(cx: &RequestContext<'_>, params: SemanticTokensParams) -> Option<SemanticTokens> {
+pub(super) fn tokens(
+    cx: &RequestContext<'_>,
+    params: SemanticTokensParams,
+) -> Option<SemanticTokens> {
     let snapshot = cx.snapshot(&params.text_document.uri)?;
     let names = snapshot.compilation().names();
     let end = snapshot.source.end().end;
@@ -54,10 +71,22 @@ pub(super) fn tokens(cx: &RequestContext<'_>, params: SemanticTokensParams) -> O
         let (name, modifiers) = match m.meaning {
             Meaning::Declared(id) => {
                 let (name, modifiers) = classify(names.declarations[id].kind);
-                (name, modifiers | if names.declarations[id].span == m.span { DECLARATION } else { 0 })
+                (
+                    name,
+                    modifiers
+                        | if names.declarations[id].span == m.span {
+                            DECLARATION
+                        } else {
+                            0
+                        },
+                )
             }
             // The editor's grammar already highlights symbols and keywords.
-            Meaning::Standard(op) if op.module.is_empty() || !op.name.starts_with(char::is_alphabetic) => continue,
+            Meaning::Standard(op)
+                if op.module.is_empty() || !op.name.starts_with(char::is_alphabetic) =>
+            {
+                continue
+            }
             Meaning::Standard(_) => ("function", LIBRARY),
         };
         // A name in a macro body can have several mentions with the same span; emit only one token for them.
@@ -65,7 +94,11 @@ pub(super) fn tokens(cx: &RequestContext<'_>, params: SemanticTokensParams) -> O
             continue;
         }
         let range = position::range(&snapshot.source, m.span);
-        let delta_start = if range.start.line == line { range.start.character - start } else { range.start.character };
+        let delta_start = if range.start.line == line {
+            range.start.character - start
+        } else {
+            range.start.character
+        };
         let token_type = TYPES.iter().position(|t| *t == name).unwrap_or_default() as u32;
         data.push(SemanticToken {
             delta_line: range.start.line - line,
@@ -76,5 +109,8 @@ pub(super) fn tokens(cx: &RequestContext<'_>, params: SemanticTokensParams) -> O
         });
         (line, start) = (range.start.line, range.start.character);
     }
-    Some(SemanticTokens { result_id: None, data })
+    Some(SemanticTokens {
+        result_id: None,
+        data,
+    })
 }

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use gen_lsp_types::{
-    BaseSymbolInformation, DocumentSymbol, DocumentSymbolParams, DocumentSymbolResponse, SymbolInformation, SymbolKind,
-    WorkspaceSymbolParams, WorkspaceSymbolResponse,
+    BaseSymbolInformation, DocumentSymbol, DocumentSymbolParams, DocumentSymbolResponse,
+    SymbolInformation, SymbolKind, WorkspaceSymbolParams, WorkspaceSymbolResponse,
 };
 use mpcal_compiler::names::{DeclarationId, Kind, Names};
 
@@ -38,9 +38,17 @@ pub(super) fn document_symbols(
     let snapshot = cx.snapshot(&params.text_document.uri)?;
     let names = snapshot.compilation().names();
     // The outline starts below the module declaration, which would only repeat the file.
-    let top = names.declarations.iter().position(|d| d.kind == Kind::Module)?;
+    let top = names
+        .declarations
+        .iter()
+        .position(|d| d.kind == Kind::Module)?;
     let mut members: HashMap<DeclarationId, Vec<DeclarationId>> = HashMap::new();
-    for (id, d) in names.declarations.iter().enumerate().filter(|(_, d)| !d.name.is_empty()) {
+    for (id, d) in names
+        .declarations
+        .iter()
+        .enumerate()
+        .filter(|(_, d)| !d.name.is_empty())
+    {
         members.entry(d.within.unwrap_or(id)).or_default().push(id);
     }
     Some(nested_symbols(snapshot, names, &members, top).into())
@@ -54,15 +62,29 @@ fn nested_symbols(
     members: &HashMap<DeclarationId, Vec<DeclarationId>>,
     outer: DeclarationId,
 ) -> Vec<DocumentSymbol> {
-    let own = members.get(&outer).into_iter().flatten().filter(|id| **id != outer);
+    let own = members
+        .get(&outer)
+        .into_iter()
+        .flatten()
+        .filter(|id| **id != outer);
     let mut symbols: Vec<DocumentSymbol> = own
         .filter_map(|id| {
             let d = &names.declarations[*id];
             let range = position::range(&snapshot.source, d.whole);
             let selection_range = position::range(&snapshot.source, d.span);
-            let children = Some(nested_symbols(snapshot, names, members, *id)).filter(|c| !c.is_empty());
+            let children =
+                Some(nested_symbols(snapshot, names, members, *id)).filter(|c| !c.is_empty());
             let name = d.name.to_string();
-            Some(DocumentSymbol::new(name, None, kind(d.kind)?, None, None, range, selection_range, children))
+            Some(DocumentSymbol::new(
+                name,
+                None,
+                kind(d.kind)?,
+                None,
+                None,
+                range,
+                selection_range,
+                children,
+            ))
         })
         .collect();
     symbols.sort_by_key(|s| s.range.start);
@@ -78,12 +100,27 @@ pub(super) fn workspace_symbols(
     let mut symbols = Vec::new();
     for snapshot in cx.documents.iter().filter(|s| s.is_model()) {
         let names = snapshot.compilation().names();
-        for d in names.declarations.iter().filter(|d| d.name.to_lowercase().contains(&query)) {
-            let Some((kind, location)) = kind(d.kind).zip(position::location(snapshot, d.span)) else { continue };
+        for d in names
+            .declarations
+            .iter()
+            .filter(|d| d.name.to_lowercase().contains(&query))
+        {
+            let Some((kind, location)) = kind(d.kind).zip(position::location(snapshot, d.span))
+            else {
+                continue;
+            };
             let container = d.within.map(|id| names.declarations[id].name.to_string());
-            let base_symbol_information =
-                BaseSymbolInformation { name: d.name.to_string(), kind, tags: None, container_name: container };
-            symbols.push(SymbolInformation::new(None, location, base_symbol_information));
+            let base_symbol_information = BaseSymbolInformation {
+                name: d.name.to_string(),
+                kind,
+                tags: None,
+                container_name: container,
+            };
+            symbols.push(SymbolInformation::new(
+                None,
+                location,
+                base_symbol_information,
+            ));
         }
     }
     Some(symbols.into())

@@ -6,15 +6,21 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
-const MISSPELT_FIELD: &str = "--mpcal M { process (p = 1) variables r = [count |-> 0]; { a: r.count := r.cuont; } }";
+const MISSPELT_FIELD: &str =
+    "--mpcal M { process (p = 1) variables r = [count |-> 0]; { a: r.count := r.cuont; } }";
 
 /// Returns the flag that links the most recent build of the crate `name` in `directory`.
 fn extern_flag(directory: &Path, name: &str, prefix: &str, suffix: &str) -> String {
-    let builds = fs::read_dir(directory).unwrap().map(Result::unwrap).filter(|entry| {
-        let file = entry.file_name().to_string_lossy().into_owned();
-        file.starts_with(&format!("{prefix}{name}-")) && file.ends_with(suffix)
-    });
-    let newest = builds.max_by_key(|entry| entry.metadata().unwrap().modified().unwrap()).unwrap();
+    let builds = fs::read_dir(directory)
+        .unwrap()
+        .map(Result::unwrap)
+        .filter(|entry| {
+            let file = entry.file_name().to_string_lossy().into_owned();
+            file.starts_with(&format!("{prefix}{name}-")) && file.ends_with(suffix)
+        });
+    let newest = builds
+        .max_by_key(|entry| entry.metadata().unwrap().modified().unwrap())
+        .unwrap();
     format!("--extern={name}={}", newest.path().display())
 }
 
@@ -24,10 +30,21 @@ fn check(options: &str, builds: bool, expected: &str) {
     let executable = env::current_exe().unwrap();
     let libraries = executable.parent().unwrap();
     let mut rustc = Command::new("rustc")
-        .args(["-", "--edition=2021", "--crate-type=lib", "--emit=metadata", "-Dwarnings"])
+        .args([
+            "-",
+            "--edition=2021",
+            "--crate-type=lib",
+            "--emit=metadata",
+            "-Dwarnings",
+        ])
         .args(["--out-dir", env!("CARGO_TARGET_TMPDIR")])
         .arg(format!("-Ldependency={}", libraries.display()))
-        .arg(extern_flag(libraries, "mpcal_macros", DLL_PREFIX, DLL_SUFFIX))
+        .arg(extern_flag(
+            libraries,
+            "mpcal_macros",
+            DLL_PREFIX,
+            DLL_SUFFIX,
+        ))
         .arg(extern_flag(libraries, "mpcal_runtime", "lib", ".rlib"))
         .stdin(Stdio::piped())
         .stderr(Stdio::piped())
@@ -35,11 +52,19 @@ fn check(options: &str, builds: bool, expected: &str) {
         .unwrap();
 
     let source = format!("pub mod model {{ mpcal_macros::mpcal!({MISSPELT_FIELD:?}{options}); }}");
-    rustc.stdin.take().unwrap().write_all(source.as_bytes()).unwrap();
+    rustc
+        .stdin
+        .take()
+        .unwrap()
+        .write_all(source.as_bytes())
+        .unwrap();
 
     let output = rustc.wait_with_output().unwrap();
     let report = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() == builds && report.contains(expected), "{report}");
+    assert!(
+        output.status.success() == builds && report.contains(expected),
+        "{report}"
+    );
 }
 
 #[test]
@@ -50,7 +75,11 @@ fn a_warning_is_shown_and_does_not_fail_the_build() {
 #[test]
 fn a_denied_warning_fails_the_build() {
     check(r#", deny = "always-fails""#, false, "error[always-fails]");
-    check(r#", specialize_operators = true, deny = ["eager-read", "strict"],"#, false, "error[always-fails]");
+    check(
+        r#", specialize_operators = true, deny = ["eager-read", "strict"],"#,
+        false,
+        "error[always-fails]",
+    );
 }
 
 #[test]

@@ -28,7 +28,14 @@ pub(crate) fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 pub(crate) fn encode_bounded<T: Serialize + ?Sized>(value: &T, limit: usize) -> Option<Vec<u8>> {
     let mut buffer = BUFFER.take();
     buffer.clear();
-    let fits = postcard::serialize_with_flavor(value, BoundedSink { out: &mut buffer, limit }).is_ok();
+    let fits = postcard::serialize_with_flavor(
+        value,
+        BoundedSink {
+            out: &mut buffer,
+            limit,
+        },
+    )
+    .is_ok();
     if buffer.capacity() > MAX_RETAINED_CAPACITY {
         buffer.shrink_to_fit();
         return fits.then_some(buffer);
@@ -40,7 +47,8 @@ pub(crate) fn encode_bounded<T: Serialize + ?Sized>(value: &T, limit: usize) -> 
 
 /// Serializes a large value in two passes, so that the only allocation has the exact size.
 pub(crate) fn encode_exact<T: Serialize + ?Sized>(value: &T) -> Option<Vec<u8>> {
-    let size = postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()).ok()?;
+    let size =
+        postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()).ok()?;
     let mut bytes = Vec::with_capacity(size);
     postcard::serialize_with_flavor(value, Sink(&mut bytes)).ok()?;
     Some(bytes)
@@ -68,7 +76,10 @@ impl postcard::ser_flavors::Flavor for ByteBudget {
     }
 
     fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        self.0 = self.0.checked_sub(bytes.len()).ok_or(postcard::Error::SerializeBufferFull)?;
+        self.0 = self
+            .0
+            .checked_sub(bytes.len())
+            .ok_or(postcard::Error::SerializeBufferFull)?;
         Ok(())
     }
 
@@ -171,5 +182,7 @@ pub(crate) fn decode_dynamic(schema: &Schema, mut bytes: &[u8]) -> Option<Value>
 /// Deserializes a prefix of `bytes`. A panic counts as invalid input, because the bytes are untrusted and the
 /// `Deserialize` implementation may be user code.
 fn take<'b, T: Deserialize<'b>>(bytes: &'b [u8]) -> Option<(T, &'b [u8])> {
-    catch_unwind(AssertUnwindSafe(|| postcard::take_from_bytes(bytes))).ok()?.ok()
+    catch_unwind(AssertUnwindSafe(|| postcard::take_from_bytes(bytes)))
+        .ok()?
+        .ok()
 }

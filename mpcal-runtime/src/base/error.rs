@@ -84,5 +84,6 @@ pub(crate) fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, Box<Error>> {
 /// Returns the message in a panic's payload.
 pub(crate) fn panic_text(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().map(|s| (*s).to_owned());
-    text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_else(|| "unknown cause".to_owned())
+    text.or_else(|| panic.downcast_ref::<String>().cloned())
+        .unwrap_or_else(|| "unknown cause".to_owned())
 }

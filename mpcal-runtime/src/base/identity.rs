@@ -28,11 +28,16 @@ impl Identity {
     /// Creates an identity from a model's hash and the values of its constants.
     #[must_use]
     pub fn new(model: u64, constants: &impl Serialize) -> Self {
-        Self { model, constants: fnv(&encode(constants)) }
+        Self {
+            model,
+            constants: fnv(&encode(constants)),
+        }
     }
 }
 
 /// Returns the 64-bit FNV-1a hash of `bytes`.
 fn fnv(bytes: &[u8]) -> u64 {
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, b| (hash ^ u64::from(*b)).wrapping_mul(0x0100_0000_01b3))
+    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, b| {
+        (hash ^ u64::from(*b)).wrapping_mul(0x0100_0000_01b3)
+    })
 }

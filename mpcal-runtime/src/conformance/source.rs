@@ -122,7 +122,10 @@ where
         if !matches!(found, ReadOutcome::Value(_)) {
             section.abort();
         } else if !try_commit(&mut section).await {
-            return Err(self.violation("arrival", "a section failed to commit although nothing conflicted with it"));
+            return Err(self.violation(
+                "arrival",
+                "a section failed to commit although nothing conflicted with it",
+            ));
         }
         Ok(found)
     }
@@ -137,18 +140,34 @@ where
         let (mut feed, mut reader) = (self.make)().await;
         let before = self.peek(&mut reader);
         if self.behaviour == Behaviour::Queue {
-            self.expect_outcome("arrival", "read of an empty queue", &before, &ReadOutcome::Blocked)?;
+            self.expect_outcome(
+                "arrival",
+                "read of an empty queue",
+                &before,
+                &ReadOutcome::Blocked,
+            )?;
         }
         let first = self.changed(&mut feed, 0).await;
         if before == first {
-            return Err(self.violation("arrival", &format!("a read already returned {before:?} before the change")));
+            return Err(self.violation(
+                "arrival",
+                &format!("a read already returned {before:?} before the change"),
+            ));
         }
         self.expect_outcome("arrival", "first read", &self.peek(&mut reader), &first)?;
-        self.expect_outcome("arrival", "read after an aborted read", &self.take(&mut reader).await?, &first)?;
+        self.expect_outcome(
+            "arrival",
+            "read after an aborted read",
+            &self.take(&mut reader).await?,
+            &first,
+        )?;
         match self.behaviour {
-            Behaviour::Variable => {
-                self.expect_outcome("arrival", "read once more", &self.take(&mut reader).await?, &first)
-            }
+            Behaviour::Variable => self.expect_outcome(
+                "arrival",
+                "read once more",
+                &self.take(&mut reader).await?,
+                &first,
+            ),
             Behaviour::Queue => {
                 self.expect_outcome(
                     "arrival",
@@ -156,9 +175,22 @@ where
                     &self.take(&mut reader).await?,
                     &ReadOutcome::Blocked,
                 )?;
-                let (second, third) = (self.changed(&mut feed, 1).await, self.changed(&mut feed, 2).await);
-                self.expect_outcome("arrival", "second read", &self.take(&mut reader).await?, &second)?;
-                self.expect_outcome("arrival", "third read", &self.take(&mut reader).await?, &third)
+                let (second, third) = (
+                    self.changed(&mut feed, 1).await,
+                    self.changed(&mut feed, 2).await,
+                );
+                self.expect_outcome(
+                    "arrival",
+                    "second read",
+                    &self.take(&mut reader).await?,
+                    &second,
+                )?;
+                self.expect_outcome(
+                    "arrival",
+                    "third read",
+                    &self.take(&mut reader).await?,
+                    &third,
+                )
             }
         }
     }
@@ -171,14 +203,22 @@ where
             let mut section = section();
             self.read(&mut reader, &mut section);
             if waits {
-                let poll = |cx: &mut std::task::Context<'_>| std::task::Poll::Ready(section.poll_pre_commit(cx));
+                let poll = |cx: &mut std::task::Context<'_>| {
+                    std::task::Poll::Ready(section.poll_pre_commit(cx))
+                };
                 let _ = std::future::poll_fn(poll).await;
             }
             drop(section);
         }
         let change = timeout(EVENT_TIMEOUT, self.changed(&mut feed, 0)).await;
-        let change = change.map_err(|_| self.violation("dropped", "a dropped section blocks later changes"))?;
-        self.expect_outcome("dropped", "read after dropped sections", &self.take(&mut reader).await?, &change)
+        let change = change
+            .map_err(|_| self.violation("dropped", "a dropped section blocks later changes"))?;
+        self.expect_outcome(
+            "dropped",
+            "read after dropped sections",
+            &self.take(&mut reader).await?,
+            &change,
+        )
     }
 
     /// Checks that a critical section cannot commit after its read has become stale.
@@ -199,7 +239,10 @@ where
         let committed = try_commit(&mut slow).await;
         slow.abort();
         if committed {
-            Err(self.violation("stale", "a section committed although its read had become stale"))
+            Err(self.violation(
+                "stale",
+                "a section committed although its read had become stale",
+            ))
         } else {
             Ok(())
         }
@@ -213,18 +256,26 @@ where
         self.read(&mut reader, &mut waiting);
         waiting.next_path();
         if waiting.watch_set().is_empty() {
-            return Err(self.violation("wake-up", "the read staged no cell, so nothing can wake a blocked reader"));
+            return Err(self.violation(
+                "wake-up",
+                "the read staged no cell, so nothing can wake a blocked reader",
+            ));
         }
         let alarm = Arc::default();
         let mut sleep = Box::pin(waiting.watch_set().sleep(&alarm));
         if timeout(QUIET_PERIOD, &mut sleep).await.is_ok() {
-            return Err(self.violation("wake-up", "a blocked reader was woken although nothing changed"));
+            return Err(self.violation(
+                "wake-up",
+                "a blocked reader was woken although nothing changed",
+            ));
         }
         let woken = async {
             self.changed(&mut feed, 0).await;
             sleep.await
         };
         let woken = timeout(EVENT_TIMEOUT, woken).await;
-        woken.map(|_| ()).map_err(|_| self.violation("wake-up", "a change did not wake the blocked reader"))
+        woken
+            .map(|_| ())
+            .map_err(|_| self.violation("wake-up", "a change did not wake the blocked reader"))
     }
 }

@@ -44,7 +44,9 @@ impl Alias {
 /// Fails if a variable is used both directly and through a resource with state of its own.
 pub(super) fn check(aliases: &BTreeMap<&'static str, Vec<Alias>>) -> Result<()> {
     for (variable, aliases) in aliases {
-        let (direct, others): (Vec<_>, Vec<_>) = aliases.iter().partition(|alias| alias.provider == Provider::Variable);
+        let (direct, others): (Vec<_>, Vec<_>) = aliases
+            .iter()
+            .partition(|alias| alias.provider == Provider::Variable);
         for plain in direct {
             let conflicts = |other: &&&Alias| match other.provider {
                 Provider::Standard => true,
@@ -52,9 +54,14 @@ pub(super) fn check(aliases: &BTreeMap<&'static str, Vec<Alias>>) -> Result<()> 
                     (plain.is_written || other.is_written) && plain.overlaps(other)
                 }
             };
-            let Some(other) = others.iter().find(conflicts) else { continue };
+            let Some(other) = others.iter().find(conflicts) else {
+                continue;
+            };
             let (resource, remedy) = match other.provider {
-                Provider::Standard => ("a standard mapping macro", "add a `mapping` clause, or call"),
+                Provider::Standard => (
+                    "a standard mapping macro",
+                    "add a `mapping` clause, or call",
+                ),
                 Provider::Program | Provider::Variable => ("a binding", "call"),
             };
             return Err(Error::new(format!(
@@ -74,7 +81,14 @@ mod tests {
     fn is_accepted(aliases: [(Provider, Option<i64>, bool); 2]) -> bool {
         let alias = |(provider, key, is_written): (_, Option<i64>, _)| {
             let keys = key.map(|key| vec![Value::Int(key)]);
-            Alias { process: "p", parameter: "x", binding: "x", provider, keys, is_written }
+            Alias {
+                process: "p",
+                parameter: "x",
+                binding: "x",
+                provider,
+                keys,
+                is_written,
+            }
         };
         check(&BTreeMap::from([("x", aliases.map(alias).into())])).is_ok()
     }
@@ -82,10 +96,25 @@ mod tests {
     #[test]
     fn a_variable_is_not_split_between_a_resource_and_a_copy() {
         use Provider::{Program, Standard, Variable};
-        assert!(!is_accepted([(Variable, None, false), (Standard, None, false)]));
-        assert!(!is_accepted([(Variable, Some(1), false), (Program, None, true)]));
-        assert!(is_accepted([(Variable, Some(1), true), (Program, Some(2), true)]));
-        assert!(is_accepted([(Variable, None, false), (Program, None, false)]));
-        assert!(is_accepted([(Standard, None, false), (Program, None, true)]));
+        assert!(!is_accepted([
+            (Variable, None, false),
+            (Standard, None, false)
+        ]));
+        assert!(!is_accepted([
+            (Variable, Some(1), false),
+            (Program, None, true)
+        ]));
+        assert!(is_accepted([
+            (Variable, Some(1), true),
+            (Program, Some(2), true)
+        ]));
+        assert!(is_accepted([
+            (Variable, None, false),
+            (Program, None, false)
+        ]));
+        assert!(is_accepted([
+            (Standard, None, false),
+            (Program, None, true)
+        ]));
     }
 }

@@ -146,17 +146,28 @@ impl NodeSpec {
 
     /// Returns the address that the node binds.
     pub(super) fn listen_address(&self) -> SocketAddr {
-        self.listen.or_else(|| self.address.socket_addr()).unwrap_or_else(|| {
-            let is_local = self.address.to_string().starts_with("localhost:");
-            SocketAddr::from((if is_local { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED }, self.address.port()))
-        })
+        self.listen
+            .or_else(|| self.address.socket_addr())
+            .unwrap_or_else(|| {
+                let is_local = self.address.to_string().starts_with("localhost:");
+                SocketAddr::from((
+                    if is_local {
+                        Ipv4Addr::LOCALHOST
+                    } else {
+                        Ipv4Addr::UNSPECIFIED
+                    },
+                    self.address.port(),
+                ))
+            })
     }
 }
 
 /// Returns the node name that consists of `prefix` and the letters and digits of `id`, such as `server-1`.
 pub(super) fn name_with_id(prefix: &str, id: &Value) -> String {
     let id = id.to_string();
-    let words = id.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let words = id
+        .split(|c: char| !c.is_ascii_alphanumeric())
+        .filter(|word| !word.is_empty());
     words.fold(prefix.to_owned(), |name, word| format!("{name}-{word}"))
 }
 
@@ -164,7 +175,12 @@ impl<C> Cluster<C> {
     /// Describes a cluster of `nodes` with the default settings.
     pub fn new(constants: impl Into<Arc<C>>, nodes: impl IntoIterator<Item = NodeSpec>) -> Self {
         let nodes = nodes.into_iter().collect();
-        Self { constants: constants.into(), nodes, settings: Settings::default(), step_logs: None }
+        Self {
+            constants: constants.into(),
+            nodes,
+            settings: Settings::default(),
+            step_logs: None,
+        }
     }
 }
 
@@ -218,7 +234,10 @@ impl<C: ?Sized> Cluster<C> {
     ///
     /// By default, steps are recorded only if the environment variable `MPCAL_STEP_LOG` names a directory.
     #[must_use]
-    pub fn record_steps(mut self, open: impl Fn(&str) -> io::Result<StepLog> + Send + Sync + 'static) -> Self {
+    pub fn record_steps(
+        mut self,
+        open: impl Fn(&str) -> io::Result<StepLog> + Send + Sync + 'static,
+    ) -> Self {
         self.step_logs = Some(Arc::new(open));
         self
     }
@@ -235,20 +254,38 @@ impl<C: ?Sized> Cluster<C> {
     pub fn node_of(&self, id: impl Data) -> Result<&str> {
         let id = id.to_value();
         let node = self.nodes.iter().find(|node| node.processes.contains(&id));
-        node.map(|node| node.name.as_str()).ok_or_else(|| Error::new(format!("no node runs the process {id}")))
+        node.map(|node| node.name.as_str())
+            .ok_or_else(|| Error::new(format!("no node runs the process {id}")))
     }
 
     /// Returns the position of the node `name` in `nodes`.
     pub(super) fn position(&self, name: &str) -> Result<usize> {
-        let missing = || Error::new(format!("there is no node `{name}`; the nodes are {}", list(self.names())));
-        self.names().position(|known| known == name).ok_or_else(missing)
+        let missing = || {
+            Error::new(format!(
+                "there is no node `{name}`; the nodes are {}",
+                list(self.names())
+            ))
+        };
+        self.names()
+            .position(|known| known == name)
+            .ok_or_else(missing)
     }
 }
 
 impl<C: Any + Send + Sync> Cluster<C> {
     pub(super) fn erased(&self) -> AnyCluster {
-        let Self { constants, nodes, settings, step_logs } = self.clone();
-        Cluster { constants, nodes, settings, step_logs }
+        let Self {
+            constants,
+            nodes,
+            settings,
+            step_logs,
+        } = self.clone();
+        Cluster {
+            constants,
+            nodes,
+            settings,
+            step_logs,
+        }
     }
 }
 
@@ -265,7 +302,12 @@ impl<C: ?Sized> Clone for Cluster<C> {
 
 impl<C: fmt::Debug + ?Sized> fmt::Debug for Cluster<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { constants, nodes, settings, .. } = self;
+        let Self {
+            constants,
+            nodes,
+            settings,
+            ..
+        } = self;
         f.debug_struct("Cluster")
             .field("constants", constants)
             .field("nodes", nodes)

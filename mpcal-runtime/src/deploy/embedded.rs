@@ -40,8 +40,17 @@ impl<M: Wiring> Deployment<M> {
         let (plan, identity) = self.survey(&constants)?;
         super::aliasing::check(&plan.aliases)?;
         let partners = partners(&plan, outer)?;
-        let open = Box::new(move |core: &Arc<NodeCore>, launches: &mut Launches| self.wire(core, launches, None));
-        Ok(EmbeddedModel { name: M::NAME, constants, identity, plan: Arc::new(plan), partners, open })
+        let open = Box::new(move |core: &Arc<NodeCore>, launches: &mut Launches| {
+            self.wire(core, launches, None)
+        });
+        Ok(EmbeddedModel {
+            name: M::NAME,
+            constants,
+            identity,
+            plan: Arc::new(plan),
+            partners,
+            open,
+        })
     }
 }
 
@@ -70,10 +79,17 @@ impl NodeCore {
         for model in &self.plan.embedded {
             let channels = self.resources.lock().channels.clone();
             let core = Arc::new(Self {
-                cluster: AnyCluster { constants: model.constants.clone(), ..self.cluster.clone() },
+                cluster: AnyCluster {
+                    constants: model.constants.clone(),
+                    ..self.cluster.clone()
+                },
                 index: self.index,
                 plan: model.plan.clone(),
-                placement: model.partners.iter().map(|partner| self.placement[*partner]).collect(),
+                placement: model
+                    .partners
+                    .iter()
+                    .map(|partner| self.placement[*partner])
+                    .collect(),
                 model: model.name,
                 identity: model.identity,
                 stop: self.stop.clone(),
@@ -81,22 +97,39 @@ impl NodeCore {
                 resources: channels.map(NodeResources::new).unwrap_or_default().into(),
             });
             self.resources.lock().embedded.push(core.clone());
-            (model.open)(&core, launches).map_err(|error| error.about(format!("the model `{}`", model.name)))?;
+            (model.open)(&core, launches)
+                .map_err(|error| error.about(format!("the model `{}`", model.name)))?;
         }
         Ok(())
     }
 
     /// Returns the futures that wait until the messages of all models are delivered and their calls have ended.
     pub(super) fn drains(&self) -> Vec<Boxed<()>> {
-        let mut drains: Vec<_> = self.resources.lock().drains.iter().map(|drain| drain()).collect();
+        let mut drains: Vec<_> = self
+            .resources
+            .lock()
+            .drains
+            .iter()
+            .map(|drain| drain())
+            .collect();
         drains.extend(self.embedded().iter().flat_map(|core| core.drains()));
         drains
     }
 
     /// Returns the futures that wait until the queued messages of all models are handed over.
     pub(super) fn connection_waits(&self) -> Vec<Boxed<()>> {
-        let mut connection_waits: Vec<_> = self.resources.lock().connection_waits.iter().map(|wait| wait()).collect();
-        connection_waits.extend(self.embedded().iter().flat_map(|core| core.connection_waits()));
+        let mut connection_waits: Vec<_> = self
+            .resources
+            .lock()
+            .connection_waits
+            .iter()
+            .map(|wait| wait())
+            .collect();
+        connection_waits.extend(
+            self.embedded()
+                .iter()
+                .flat_map(|core| core.connection_waits()),
+        );
         connection_waits
     }
 
@@ -104,11 +137,21 @@ impl NodeCore {
     pub(super) fn watches(&self) -> Option<BTreeSet<WatchId>> {
         let mut watches: Option<BTreeSet<_>> = None;
         for ((reader, variable), ids) in &self.plan.detectors {
-            let Some(node) = self.placement[*reader] else { continue };
-            let watch = |id| WatchId::new(&self.cluster.nodes[node].name, &self.qualified(variable), id);
+            let Some(node) = self.placement[*reader] else {
+                continue;
+            };
+            let watch = |id| {
+                WatchId::new(
+                    &self.cluster.nodes[node].name,
+                    &self.qualified(variable),
+                    id,
+                )
+            };
 
             let local = (0..self.plan.processes.len()).filter(|process| self.is_local(*process));
-            let watched = local.map(|process| &self.plan.processes[process].id).filter(|id| ids.contains(id));
+            let watched = local
+                .map(|process| &self.plan.processes[process].id)
+                .filter(|id| ids.contains(id));
             watches.get_or_insert_default().extend(watched.map(watch));
         }
 
@@ -120,9 +163,17 @@ impl NodeCore {
 
     /// Updates the address books of all models, given the address of each process of this one.
     pub(super) fn update_addresses(&self, addresses: &[Option<Address>]) {
-        self.resources.lock().address_books.iter_mut().for_each(|update| update(addresses));
+        self.resources
+            .lock()
+            .address_books
+            .iter_mut()
+            .for_each(|update| update(addresses));
         for (core, model) in self.embedded().iter().zip(&self.plan.embedded) {
-            let addresses: Vec<_> = model.partners.iter().map(|partner| addresses[*partner].clone()).collect();
+            let addresses: Vec<_> = model
+                .partners
+                .iter()
+                .map(|partner| addresses[*partner].clone())
+                .collect();
             core.update_addresses(&addresses);
         }
     }
@@ -142,10 +193,18 @@ impl<C: Any + Send + Sync, I: Data> Process<C, I> {
     /// Fails if no model that was passed to `embed` has such a process, or if the node has ended.
     pub fn embedded<H: ProcessHandle>(&self) -> Result<H> {
         let (cores, id) = (self.node().core.embedded(), self.id().to_value());
-        let mut candidates = cores.iter().filter(|core| core.cluster.constants.is::<H::Constants>());
-        candidates.find_map(|core| NodeHandle::<H::Constants>::new(core).find(&id)).ok_or_else(|| {
-            Error::new(format!("no embedded model runs `{}({id})` on the node `{}`", H::NAME, self.node().name()))
-        })
+        let mut candidates = cores
+            .iter()
+            .filter(|core| core.cluster.constants.is::<H::Constants>());
+        candidates
+            .find_map(|core| NodeHandle::<H::Constants>::new(core).find(&id))
+            .ok_or_else(|| {
+                Error::new(format!(
+                    "no embedded model runs `{}({id})` on the node `{}`",
+                    H::NAME,
+                    self.node().name()
+                ))
+            })
     }
 }
 
@@ -153,12 +212,18 @@ impl<C: Any + Send + Sync, I: Data> Process<C, I> {
 ///
 /// Each pair of processes with the same id gets a channel that holds `capacity` values. The closures fit the `bind_`
 /// methods of two models only if both were built with the same seam.
-#[allow(clippy::type_complexity, reason = "the type of a closure cannot have an alias")]
+#[allow(
+    clippy::type_complexity,
+    reason = "the type of a closure cannot have an alias"
+)]
 pub fn seam<const SEAM: u64, S: Data, H: Data, SayerConstants, HearerConstants, I: Data>(
     capacity: usize,
 ) -> (
     impl Fn(&BindContext<SayerConstants, I>) -> Result<Says<SEAM, S>, BoxError> + Send + Sync + 'static,
-    impl Fn(&BindContext<HearerConstants, I>) -> Result<Hears<SEAM, S, H>, BoxError> + Send + Sync + 'static,
+    impl Fn(&BindContext<HearerConstants, I>) -> Result<Hears<SEAM, S, H>, BoxError>
+        + Send
+        + Sync
+        + 'static,
 )
 where
     SayerConstants: Any + Send + Sync,
@@ -166,10 +231,14 @@ where
 {
     let ends = move |core: &NodeCore, id: I| {
         let name = format!("the seam {SEAM:#x} of {}", id.to_value());
-        core.root().shared(&name, || Ok::<_, BoxError>(resource::seam::<SEAM, S, H>(capacity)))
+        core.root().shared(&name, || {
+            Ok::<_, BoxError>(resource::seam::<SEAM, S, H>(capacity))
+        })
     };
     (
         move |sayer: &BindContext<SayerConstants, I>| Ok(ends(&sayer.node().core, sayer.id())?.0),
-        move |hearer: &BindContext<HearerConstants, I>| Ok(ends(&hearer.node().core, hearer.id())?.1),
+        move |hearer: &BindContext<HearerConstants, I>| {
+            Ok(ends(&hearer.node().core, hearer.id())?.1)
+        },
     )
 }

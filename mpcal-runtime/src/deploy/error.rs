@@ -24,12 +24,18 @@ pub struct Error {
 
 impl Error {
     pub(super) fn new(message: impl Into<String>) -> Self {
-        Self { message: message.into(), is_port_unavailable: false }
+        Self {
+            message: message.into(),
+            is_port_unavailable: false,
+        }
     }
 
     /// Creates the error of a node that cannot listen.
     pub(super) fn of_port(message: String) -> Self {
-        Self { message, is_port_unavailable: true }
+        Self {
+            message,
+            is_port_unavailable: true,
+        }
     }
 
     /// Creates the error for a node's log that cannot be opened.
@@ -59,7 +65,10 @@ impl Error {
 
     /// Prefixes the message with the subject that failed.
     pub(super) fn about(self, subject: impl fmt::Display) -> Self {
-        Self { message: format!("{subject}: {}", self.message), ..self }
+        Self {
+            message: format!("{subject}: {}", self.message),
+            ..self
+        }
     }
 }
 
@@ -90,7 +99,11 @@ impl From<crate::base::error::Error> for Error {
 /// Formats `names` for a message, as in `` `a`, `b` ``. A long list is cut short.
 pub(super) fn list(names: impl IntoIterator<Item = impl fmt::Display>) -> String {
     const LIMIT: usize = 12;
-    let mut names: Vec<_> = names.into_iter().take(LIMIT + 1).map(|name| format!("`{name}`")).collect();
+    let mut names: Vec<_> = names
+        .into_iter()
+        .take(LIMIT + 1)
+        .map(|name| format!("`{name}`"))
+        .collect();
     if let Some(last) = names.get_mut(LIMIT) {
         *last = "…".to_owned();
     }

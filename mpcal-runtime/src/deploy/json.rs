@@ -12,7 +12,8 @@ use crate::value::{Data, Function, Schema, Value};
 
 /// Converts `json` to a value of the type `T`.
 pub(super) fn read<T: Data>(json: &Json) -> Result<T> {
-    let value = to_value(json, &readable::with(T::schema).unwrap_or(Schema::Value)).map_err(Error::new)?;
+    let value =
+        to_value(json, &readable::with(T::schema).unwrap_or(Schema::Value)).map_err(Error::new)?;
     Ok(T::from_value(&value)?)
 }
 
@@ -27,7 +28,10 @@ pub(super) fn write(value: &Value) -> Json {
         Value::Model(name) => readable::unwrap(value).unwrap_or_else(|| Json::from(&**name)),
         Value::Set(items) => items.iter().map(write).collect(),
         Value::Seq(items) => items.iter().map(write).collect(),
-        Value::Function(entries) => entries.iter().map(|(key, value)| (key_text(&key), write(value))).collect(),
+        Value::Function(entries) => entries
+            .iter()
+            .map(|(key, value)| (key_text(&key), write(value)))
+            .collect(),
     }
 }
 
@@ -41,37 +45,64 @@ pub(super) fn key_text(key: &Value) -> String {
 
 /// Converts `json` to a value that `schema` describes, or returns the reason why it is none.
 fn to_value(json: &Json, schema: &Schema) -> Result<Value, String> {
-    let items = |items: &[Json], schema| items.iter().map(|item| to_value(item, schema)).collect::<Result<Vec<_>, _>>();
+    let items = |items: &[Json], schema| {
+        items
+            .iter()
+            .map(|item| to_value(item, schema))
+            .collect::<Result<Vec<_>, _>>()
+    };
     Ok(match (schema, json) {
-        (schema, json) if readable::is_opaque(schema) => readable::wrap(json).map_err(|error| error.to_string())?,
-        (Schema::Bool | Schema::Value, Json::Bool(truth)) => Value::Bool(*truth),
-        (Schema::Int | Schema::Value, Json::Number(number)) => {
-            Value::Int(number.as_i64().ok_or_else(|| format!("expected a 64-bit integer, found {number}"))?)
+        (schema, json) if readable::is_opaque(schema) => {
+            readable::wrap(json).map_err(|error| error.to_string())?
         }
+        (Schema::Bool | Schema::Value, Json::Bool(truth)) => Value::Bool(*truth),
+        (Schema::Int | Schema::Value, Json::Number(number)) => Value::Int(
+            number
+                .as_i64()
+                .ok_or_else(|| format!("expected a 64-bit integer, found {number}"))?,
+        ),
         (Schema::Str | Schema::Value, Json::String(text)) => Value::Str(text.as_str().into()),
         (Schema::Model, Json::String(name)) => Value::Model(name.as_str().into()),
         (Schema::Constant(value), json) if write(value) == *json => value.clone(),
-        (Schema::Set(item), Json::Array(array)) => Value::Set(items(array, item)?.into_iter().collect()),
-        (Schema::Seq(item), Json::Array(array)) => Value::Seq(items(array, item)?.into_iter().collect()),
-        (Schema::Value, Json::Array(array)) => Value::Seq(items(array, schema)?.into_iter().collect()),
-        (Schema::Function(types), Json::Array(array)) => Value::Seq(items(array, &types.1)?.into_iter().collect()),
-        (Schema::Tuple(parts), Json::Array(array)) if parts.len() == array.len() => {
-            Value::Seq(array.iter().zip(parts).map(|(item, part)| to_value(item, part)).collect::<Result<_, _>>()?)
+        (Schema::Set(item), Json::Array(array)) => {
+            Value::Set(items(array, item)?.into_iter().collect())
         }
+        (Schema::Seq(item), Json::Array(array)) => {
+            Value::Seq(items(array, item)?.into_iter().collect())
+        }
+        (Schema::Value, Json::Array(array)) => {
+            Value::Seq(items(array, schema)?.into_iter().collect())
+        }
+        (Schema::Function(types), Json::Array(array)) => {
+            Value::Seq(items(array, &types.1)?.into_iter().collect())
+        }
+        (Schema::Tuple(parts), Json::Array(array)) if parts.len() == array.len() => Value::Seq(
+            array
+                .iter()
+                .zip(parts)
+                .map(|(item, part)| to_value(item, part))
+                .collect::<Result<_, _>>()?,
+        ),
         (Schema::Function(types), Json::Object(object)) => function(object, &types.0, &types.1)?,
         (Schema::Value, Json::Object(object)) => function(object, &Schema::Str, schema)?,
         (Schema::Record(fields, _), Json::Object(object)) if has_keys(object, fields) => {
             let field = |(name, schema): &(String, Schema)| {
-                let value = to_value(&object[name], schema).map_err(|reason| format!("in `{name}`: {reason}"))?;
+                let value = to_value(&object[name], schema)
+                    .map_err(|reason| format!("in `{name}`: {reason}"))?;
                 Ok((Value::Str(name.as_str().into()), value))
             };
             Value::function(fields.iter().map(field).collect::<Result<_, String>>()?)
         }
         (Schema::OneOf(variants), json) => {
             // A named constant, such as `Nil`, takes precedence over the string that is spelled like it.
-            let is_named = |variant: &&Schema| matches!(variant, Schema::Constant(_)) && !readable::is_opaque(variant);
+            let is_named = |variant: &&Schema| {
+                matches!(variant, Schema::Constant(_)) && !readable::is_opaque(variant)
+            };
             let (named, others): (Vec<_>, Vec<_>) = variants.iter().partition(is_named);
-            let found = named.into_iter().chain(others).find_map(|variant| to_value(json, variant).ok());
+            let found = named
+                .into_iter()
+                .chain(others)
+                .find_map(|variant| to_value(json, variant).ok());
             found.ok_or_else(|| format!("expected {}, found {json}", describe(schema)))?
         }
         _ => return Err(format!("expected {}, found {json}", describe(schema))),
@@ -85,9 +116,16 @@ fn has_keys(object: &Map<String, Json>, fields: &[(String, Schema)]) -> bool {
 fn function(object: &Map<String, Json>, keys: &Schema, values: &Schema) -> Result<Value, String> {
     let entry = |(key, value): (&String, &Json)| {
         let parsed = |reason| to_value(&serde_json::from_str(key).map_err(|_| reason)?, keys);
-        Ok((to_value(&key.as_str().into(), keys).or_else(parsed)?, to_value(value, values)?))
+        Ok((
+            to_value(&key.as_str().into(), keys).or_else(parsed)?,
+            to_value(value, values)?,
+        ))
     };
-    object.iter().map(entry).collect::<Result<Function<_, _>, String>>().map(Value::function)
+    object
+        .iter()
+        .map(entry)
+        .collect::<Result<Function<_, _>, String>>()
+        .map(Value::function)
 }
 
 /// Describes the JSON values that `schema` accepts.
@@ -104,7 +142,11 @@ fn describe(schema: &Schema) -> String {
             let field = |(name, schema): &(String, Schema)| format!("{name}: {}", describe(schema));
             format!("an object with {}", list(fields.iter().map(field)))
         }
-        Schema::OneOf(variants) => variants.iter().map(describe).collect::<Vec<_>>().join(" or "),
+        Schema::OneOf(variants) => variants
+            .iter()
+            .map(describe)
+            .collect::<Vec<_>>()
+            .join(" or "),
         Schema::Constant(_) if readable::is_opaque(schema) => "a value of its Rust type".to_owned(),
         Schema::Constant(value) => write(value).to_string(),
     }
@@ -125,7 +167,10 @@ mod tests {
         assert_eq!(value.0, Set::from([Atom::new("a"), Atom::new("b")]));
         assert_eq!(value.1.at(1), Ok(&Str::from("b")));
         assert_eq!(value.2.get(&2), Some(&true));
-        assert_eq!(write(&value.to_value()), json!([["a", "b"], ["b", "a"], {"2": true}]));
+        assert_eq!(
+            write(&value.to_value()),
+            json!([["a", "b"], ["b", "a"], {"2": true}])
+        );
     }
 
     #[test]
@@ -137,11 +182,17 @@ mod tests {
         }
         let payloads: Seq<Opaque<Bytes, Payloads>> = read(&json!(["hi"])).unwrap();
         assert_eq!(**payloads.at(1).unwrap(), "hi");
-        assert_eq!(write(&readable::with(|| payloads.to_value())), json!(["hi"]));
+        assert_eq!(
+            write(&readable::with(|| payloads.to_value())),
+            json!(["hi"])
+        );
     }
 
     #[test]
     fn a_mismatch_names_both_sides() {
-        assert_eq!(read::<Set<i64>>(&json!([1, "2"])).unwrap_err().to_string(), r#"expected an integer, found "2""#);
+        assert_eq!(
+            read::<Set<i64>>(&json!([1, "2"])).unwrap_err().to_string(),
+            r#"expected an integer, found "2""#
+        );
     }
 }

@@ -31,7 +31,10 @@ pub(super) trait DurableLink: Send + Sync {
 
 impl<K: Data, M: Data> DurableLink for Mailboxes<K, M> {
     fn settle(&self) -> Vec<(Value, usize)> {
-        Mailboxes::settle(self).into_iter().map(|(index, count)| (index.to_value(), count)).collect()
+        Mailboxes::settle(self)
+            .into_iter()
+            .map(|(index, count)| (index.to_value(), count))
+            .collect()
     }
 
     fn delivered(&self) -> Boxed<()> {
@@ -52,12 +55,15 @@ impl NodeCore {
         delivery: Delivery,
         settings: &ResourceSettings,
     ) -> Result<Mailboxes<K, M>> {
-        let mailboxes =
-            self.shared(&format!("the link {variable}"), || self.open_link::<K, M>(variable, delivery, settings))?;
+        let mailboxes = self.shared(&format!("the link {variable}"), || {
+            self.open_link::<K, M>(variable, delivery, settings)
+        })?;
 
         let opened = mailboxes.delivery();
         if opened != delivery {
-            let message = format!("`{variable}` is both a {opened} and a {delivery} link: map it in one way only");
+            let message = format!(
+                "`{variable}` is both a {opened} and a {delivery} link: map it in one way only"
+            );
             return Err(Error::new(message));
         }
         Ok(mailboxes)
@@ -70,10 +76,20 @@ impl NodeCore {
         settings: &ResourceSettings,
     ) -> Result<Mailboxes<K, M>> {
         let typed = |(index, process): (Value, usize)| Some((K::from_value(&index).ok()?, process));
-        let receivers: Vec<_> = self.plan.receivers(variable).into_iter().filter_map(typed).collect();
-        let local = receivers.iter().filter(|(_, process)| self.is_local(*process));
+        let receivers: Vec<_> = self
+            .plan
+            .receivers(variable)
+            .into_iter()
+            .filter_map(typed)
+            .collect();
+        let local = receivers
+            .iter()
+            .filter(|(_, process)| self.is_local(*process));
 
-        let config = MailboxConfig { delivery, ..self.mailbox_config(settings) };
+        let config = MailboxConfig {
+            delivery,
+            ..self.mailbox_config(settings)
+        };
         let builder = match self.plan.links.get(variable) {
             Some(link) => self.standard_builder(variable, link, &receivers, config),
             None => Mailboxes::builder(&config),
@@ -107,23 +123,42 @@ impl NodeCore {
     ) -> MailboxesBuilder<K, M> {
         let members = &self.plan.members[variable];
         let local = members.iter().filter(|process| self.is_local(**process));
-        let senders = local.map(|process| self.plan.processes[*process].id.to_string()).collect();
+        let senders = local
+            .map(|process| self.plan.processes[*process].id.to_string())
+            .collect();
 
         // A limit that the operator has left at its default must not block a send that the model allows.
         let default = MailboxConfig::default();
-        if (config.inbox_capacity, config.outbox_capacity) == (default.inbox_capacity, default.outbox_capacity) {
-            config.inbox_capacity = link.bounds.iter().copied().fold(default.inbox_capacity, usize::max);
+        if (config.inbox_capacity, config.outbox_capacity)
+            == (default.inbox_capacity, default.outbox_capacity)
+        {
+            config.inbox_capacity = link
+                .bounds
+                .iter()
+                .copied()
+                .fold(default.inbox_capacity, usize::max);
             config.outbox_capacity = config.inbox_capacity;
         }
         if config.max_messages == default.max_messages {
-            let inbox_count = receivers.iter().filter(|(_, process)| self.is_local(*process)).count();
-            let needed = config.inbox_capacity.saturating_mul(members.len() * inbox_count);
+            let inbox_count = receivers
+                .iter()
+                .filter(|(_, process)| self.is_local(*process))
+                .count();
+            let needed = config
+                .inbox_capacity
+                .saturating_mul(members.len() * inbox_count);
             config.max_messages = needed.max(default.max_messages);
         }
 
-        let absent = receivers.iter().filter(|(_, process)| self.placement[*process].is_none());
-        let mut unread: BTreeSet<K> =
-            link.indices.iter().flatten().filter_map(|index| K::from_value(index).ok()).collect();
+        let absent = receivers
+            .iter()
+            .filter(|(_, process)| self.placement[*process].is_none());
+        let mut unread: BTreeSet<K> = link
+            .indices
+            .iter()
+            .flatten()
+            .filter_map(|index| K::from_value(index).ok())
+            .collect();
         for (index, _) in receivers {
             unread.remove(index);
         }
@@ -140,7 +175,11 @@ impl NodeCore {
             let directory = self.data().join(format!("{}.set-aside", self.spec().name));
             mailboxes.set_aside(name.clone(), ids.clone(), directory);
         }
-        self.root().resources.lock().durable_links.push((name, Arc::new(mailboxes.clone())));
+        self.root()
+            .resources
+            .lock()
+            .durable_links
+            .push((name, Arc::new(mailboxes.clone())));
     }
 
     /// Returns the durable links of all models on the node, each with its name.
@@ -152,7 +191,11 @@ impl NodeCore {
     pub(super) fn undelivered(&self) -> Option<String> {
         let mut outboxes = Vec::new();
         for (name, link) in self.durable_links() {
-            outboxes.extend(link.settle().into_iter().map(|(index, count)| format!("{count} to `{name}[{index}]`")));
+            outboxes.extend(
+                link.settle()
+                    .into_iter()
+                    .map(|(index, count)| format!("{count} to `{name}[{index}]`")),
+            );
         }
         (!outboxes.is_empty()).then(|| outboxes.join(", "))
     }

@@ -19,7 +19,9 @@ use crate::base::identity::Identity;
 use crate::exec::node::{FinalState, StopHandle};
 use crate::host::{self, Address, Boxed, Channels, Listener};
 use crate::resource::DrainGoal;
-use crate::resource::{self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers};
+use crate::resource::{
+    self, Delivery, FailureDetector, Input, MailboxConfig, Mailboxes, Message, Output, Peers,
+};
 use crate::value::{Data, Value};
 use crate::wal::Wal;
 
@@ -77,7 +79,10 @@ pub(super) struct NodeResources {
 
 impl NodeResources {
     pub(super) fn new(channels: Channels) -> Self {
-        Self { channels: Some(channels), ..Self::default() }
+        Self {
+            channels: Some(channels),
+            ..Self::default()
+        }
     }
 }
 
@@ -85,7 +90,10 @@ type AddressUpdate = Box<dyn FnMut(&[Option<Address>]) + Send>;
 
 /// Returns the address of each process's node.
 pub(super) fn addresses(nodes: &[NodeSpec], placement: &Placement) -> Vec<Option<Address>> {
-    placement.iter().map(|node| node.map(|node| nodes[node].address.clone())).collect()
+    placement
+        .iter()
+        .map(|node| node.map(|node| nodes[node].address.clone()))
+        .collect()
 }
 
 impl NodeCore {
@@ -98,7 +106,10 @@ impl NodeCore {
     }
 
     pub(super) fn data(&self) -> &Path {
-        self.spec().data.as_deref().unwrap_or(&self.cluster.settings.data)
+        self.spec()
+            .data
+            .as_deref()
+            .unwrap_or(&self.cluster.settings.data)
     }
 
     fn ended(&self) -> Error {
@@ -117,7 +128,8 @@ impl NodeCore {
         let path = self.data().join(format!("{}.wal", self.spec().name));
         let opened = host::disk().create_directory(self.data());
         self.warn_of_foreign_logs();
-        let opened = opened.and_then(|()| Wal::open_with_watermark(&path, &self.cluster.settings.log));
+        let opened =
+            opened.and_then(|()| Wal::open_with_watermark(&path, &self.cluster.settings.log));
         let wal = opened.map_err(|error| Error::of_log(error, &path))?;
         tracing::info!(path = %path.display(), "opened the write-ahead log");
         wal.declare_opaque_sets(self.plan.opaque_sets.clone());
@@ -127,7 +139,9 @@ impl NodeCore {
     /// Warns if the data directory holds the log of a node that the cluster does not have.
     fn warn_of_foreign_logs(&self) {
         for file in host::disk().names(self.data()).unwrap_or_default() {
-            let Some(owner) = file.to_str().and_then(|file| file.strip_suffix(".wal")) else { continue };
+            let Some(owner) = file.to_str().and_then(|file| file.strip_suffix(".wal")) else {
+                continue;
+            };
             if self.cluster.nodes.iter().all(|node| node.name != owner) {
                 let directory = self.data().display();
                 tracing::warn!("no node reads {directory}/{owner}.wal: a renamed node starts from its initial values");
@@ -142,11 +156,19 @@ impl NodeCore {
         make: impl FnOnce() -> Result<T, E>,
     ) -> Result<T, E> {
         if let Some(known) = self.resources.lock().shared.get(name) {
-            let mismatch = || Error::new(format!("`{name}` is already open, and is not a `{}`", type_name::<T>()));
+            let mismatch = || {
+                Error::new(format!(
+                    "`{name}` is already open, and is not a `{}`",
+                    type_name::<T>()
+                ))
+            };
             return Ok(known.downcast_ref::<T>().ok_or_else(mismatch)?.clone());
         }
         let made = make()?;
-        self.resources.lock().shared.insert(name.to_owned(), Box::new(made.clone()));
+        self.resources
+            .lock()
+            .shared
+            .insert(name.to_owned(), Box::new(made.clone()));
         Ok(made)
     }
 
@@ -159,7 +181,13 @@ impl NodeCore {
     }
 
     pub(super) fn listener(&self, channel: &str) -> Result<Listener> {
-        Ok(self.resources.lock().channels.as_ref().ok_or_else(|| self.ended())?.listener(&self.qualified(channel)))
+        Ok(self
+            .resources
+            .lock()
+            .channels
+            .as_ref()
+            .ok_or_else(|| self.ended())?
+            .listener(&self.qualified(channel)))
     }
 
     /// Returns an address book for `channel` that follows the cluster's description. `receivers` has the process that
@@ -187,8 +215,16 @@ impl NodeCore {
 
     /// Returns the position in the plan of each process that has one of the `ids`.
     fn positions<K: Data>(&self, ids: impl IntoIterator<Item = K>) -> Vec<(K, usize)> {
-        let known: BTreeMap<_, _> = self.plan.processes.iter().map(|process| &process.id).zip(0..).collect();
-        ids.into_iter().filter_map(|id| known.get(&id.to_value()).map(|position| (id, *position))).collect()
+        let known: BTreeMap<_, _> = self
+            .plan
+            .processes
+            .iter()
+            .map(|process| &process.id)
+            .zip(0..)
+            .collect();
+        ids.into_iter()
+            .filter_map(|id| known.get(&id.to_value()).map(|position| (id, *position)))
+            .collect()
     }
 
     pub(super) fn mailbox_config(&self, settings: &ResourceSettings) -> MailboxConfig {
@@ -219,21 +255,43 @@ impl NodeCore {
     }
 
     /// Returns the node's failure detector `name`, which watches the nodes of the processes `ids`.
-    pub(super) fn detector<K: Data>(&self, name: &str, ids: impl IntoIterator<Item = K>) -> Result<FailureDetector<K>> {
+    pub(super) fn detector<K: Data>(
+        &self,
+        name: &str,
+        ids: impl IntoIterator<Item = K>,
+    ) -> Result<FailureDetector<K>> {
         self.shared(&format!("the failure detector {name}"), || {
             let peers = self.peers(HEARTBEATS, self.positions(ids));
-            Ok(FailureDetector::watch_peers(&peers, self.cluster.settings.failure_detector))
+            Ok(FailureDetector::watch_peers(
+                &peers,
+                self.cluster.settings.failure_detector,
+            ))
         })
     }
 
     /// Makes `handle` available to the program as the handle of a process's `parameter`.
     pub(super) fn provide(&self, process: usize, parameter: &'static str, handle: impl Any + Send) {
-        self.resources.lock().processes.entry(process).or_default().insert(parameter, Box::new(handle));
+        self.resources
+            .lock()
+            .processes
+            .entry(process)
+            .or_default()
+            .insert(parameter, Box::new(handle));
     }
 
     /// Returns the handle of a process's `parameter`, or `None` if it has none of the type `T`.
-    pub(super) fn provided<T: Clone + 'static>(&self, process: usize, parameter: &str) -> Option<T> {
-        self.resources.lock().processes.get(&process)?.get(parameter)?.downcast_ref().cloned()
+    pub(super) fn provided<T: Clone + 'static>(
+        &self,
+        process: usize,
+        parameter: &str,
+    ) -> Option<T> {
+        self.resources
+            .lock()
+            .processes
+            .get(&process)?
+            .get(parameter)?
+            .downcast_ref()
+            .cloned()
     }
 }
 
@@ -245,14 +303,20 @@ pub struct NodeHandle<C> {
 
 impl<C> Clone for NodeHandle<C> {
     fn clone(&self) -> Self {
-        Self { core: self.core.clone(), constants: self.constants.clone() }
+        Self {
+            core: self.core.clone(),
+            constants: self.constants.clone(),
+        }
     }
 }
 
 impl<C: Any + Send + Sync> NodeHandle<C> {
     pub(super) fn new(core: &Arc<NodeCore>) -> Self {
         let constants = core.cluster.constants.clone().downcast();
-        Self { core: core.clone(), constants: constants.expect("a node has the constants of its deployment's model") }
+        Self {
+            core: core.clone(),
+            constants: constants.expect("a node has the constants of its deployment's model"),
+        }
     }
 
     /// Returns the node's name.
@@ -288,15 +352,22 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
         let text = self.core.spec().settings.get(key).ok_or_else(|| {
             Error::new(format!("the node `{name}` has no setting `{key}`: add `settings.{key} = …` to its `[[node]]`"))
         })?;
-        text.parse().map_err(|error| Error::new(format!("the setting `{key}` of `{name}` is {text:?}: {error}")))
+        text.parse().map_err(|error| {
+            Error::new(format!(
+                "the setting `{key}` of `{name}` is {text:?}: {error}"
+            ))
+        })
     }
 
     /// Returns the handles of the node's instances of one process declaration. `H` is its generated handle type.
     #[must_use]
     pub fn processes<H: ProcessHandle<Constants = C>>(&self) -> Vec<H> {
         let all = self.core.plan.processes.iter().enumerate();
-        let local = all.filter(|(position, process)| process.name == H::NAME && self.core.is_local(*position));
-        local.map(|(position, _)| H::new(Process::new(&self.core, position))).collect()
+        let local = all
+            .filter(|(position, process)| process.name == H::NAME && self.core.is_local(*position));
+        local
+            .map(|(position, _)| H::new(Process::new(&self.core, position)))
+            .collect()
     }
 
     /// Returns the handle of the process `id`. `H` is the generated handle type of its declaration.
@@ -306,15 +377,27 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
     pub fn process<H: ProcessHandle<Constants = C>>(&self, id: impl Into<H::Id>) -> Result<H> {
         let id = id.into().to_value();
         self.find(&id).ok_or_else(|| {
-            let local = (0..self.core.placement.len()).filter(|process| self.core.is_local(*process));
+            let local =
+                (0..self.core.placement.len()).filter(|process| self.core.is_local(*process));
             let local = list(local.map(|process| self.core.plan.describe(process)));
-            Error::new(format!("`{}({id})` is not on the node `{}`, which runs {local}", H::NAME, self.name()))
+            Error::new(format!(
+                "`{}({id})` is not on the node `{}`, which runs {local}",
+                H::NAME,
+                self.name()
+            ))
         })
     }
 
     pub(super) fn find<H: ProcessHandle<Constants = C>>(&self, id: &Value) -> Option<H> {
-        let position = self.core.plan.processes.iter().position(|known| known.name == H::NAME && known.id == *id)?;
-        self.core.is_local(position).then(|| H::new(Process::new(&self.core, position)))
+        let position = self
+            .core
+            .plan
+            .processes
+            .iter()
+            .position(|known| known.name == H::NAME && known.id == *id)?;
+        self.core
+            .is_local(position)
+            .then(|| H::new(Process::new(&self.core, position)))
     }
 
     /// Returns the node's write-ahead log, which the first call opens. The node stops if the log fails, provided that
@@ -335,7 +418,9 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
         name: &str,
         make: impl FnOnce() -> Result<T, BoxError>,
     ) -> Result<T, BoxError> {
-        self.core.root().shared(&format!("the shared value {name}"), make)
+        self.core
+            .root()
+            .shared(&format!("the shared value {name}"), make)
     }
 
     /// Makes the node wait at shutdown until the peers have taken the messages sent through `mailboxes`. The node does
@@ -383,14 +468,23 @@ pub struct Process<C, I> {
 
 impl<C, I: Clone> Clone for Process<C, I> {
     fn clone(&self) -> Self {
-        Self { node: self.node.clone(), position: self.position, id: self.id.clone() }
+        Self {
+            node: self.node.clone(),
+            position: self.position,
+            id: self.id.clone(),
+        }
     }
 }
 
 impl<C: Any + Send + Sync, I: Data> Process<C, I> {
     pub(super) fn new(core: &Arc<NodeCore>, position: usize) -> Self {
-        let id = I::from_value(&core.plan.processes[position].id).expect("the plan has the id that the model computed");
-        Self { node: NodeHandle::new(core), position, id }
+        let id = I::from_value(&core.plan.processes[position].id)
+            .expect("the plan has the id that the model computed");
+        Self {
+            node: NodeHandle::new(core),
+            position,
+            id,
+        }
     }
 
     /// Returns the id of the process, which the model calls `self`.
@@ -416,7 +510,10 @@ impl<C: Any + Send + Sync, I: Data> Process<C, I> {
     /// Returns `None` if the process is still running or has failed, or if the state was already taken.
     #[must_use]
     pub fn final_state<S: 'static>(&self) -> Option<S> {
-        self.node.core.provided::<Arc<FinalState<S>>>(self.position, FINAL_STATE)?.take()
+        self.node
+            .core
+            .provided::<Arc<FinalState<S>>>(self.position, FINAL_STATE)?
+            .take()
     }
 
     /// Returns the handle of the archetype's `parameter`, such as one that a binding has
@@ -460,12 +557,17 @@ impl Target {
 
     /// Returns the names under which the cluster may configure the resource, the most specific first.
     pub(super) fn setting_names(&self) -> impl Iterator<Item = &'static str> {
-        [self.binding, self.parameter, self.channel()].into_iter().skip(if self.is_joint { 2 } else { 0 })
+        [self.binding, self.parameter, self.channel()]
+            .into_iter()
+            .skip(if self.is_joint { 2 } else { 0 })
     }
 
     pub(super) fn settings(&self, core: &NodeCore) -> ResourceSettings {
         let all = &core.cluster.settings.resources;
-        self.setting_names().find_map(|name| all.get(name)).cloned().unwrap_or_default()
+        self.setting_names()
+            .find_map(|name| all.get(name))
+            .cloned()
+            .unwrap_or_default()
     }
 }
 
@@ -497,7 +599,8 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
 
     /// Makes `handle` available as [`Process::handle`], under the name of the parameter.
     pub fn provide<T: Clone + Send + 'static>(&self, handle: T) {
-        self.core().provide(self.target.process, self.target.parameter, handle);
+        self.core()
+            .provide(self.target.process, self.target.parameter, handle);
     }
 
     /// Returns a queue that the process reads. Its `InputSender` becomes the [handle](Process::handle) of the
@@ -528,14 +631,18 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
     /// # Errors
     /// Fails if the mailboxes cannot be opened, or if they are open with other types or another delivery.
     pub fn mailboxes<K: Data, M: Data>(&self, delivery: Delivery) -> Result<Mailboxes<K, M>> {
-        self.core().mailboxes(self.target.channel(), delivery, &self.settings())
+        self.core()
+            .mailboxes(self.target.channel(), delivery, &self.settings())
     }
 
     /// Returns a failure detector for the processes `ids`.
     ///
     /// # Errors
     /// Fails if the parameter's variable already has a detector with another index type.
-    pub fn detector<K: Data>(&self, ids: impl IntoIterator<Item = K>) -> Result<FailureDetector<K>> {
+    pub fn detector<K: Data>(
+        &self,
+        ids: impl IntoIterator<Item = K>,
+    ) -> Result<FailureDetector<K>> {
         self.core().detector(self.target.channel(), ids)
     }
 
@@ -550,7 +657,8 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
 
     /// Returns the addresses of the [listeners](Self::listener) on the nodes of the processes `ids`.
     pub fn peers<K: Data>(&self, ids: impl IntoIterator<Item = K>) -> Peers<K> {
-        self.core().peers(self.target.channel(), self.core().positions(ids))
+        self.core()
+            .peers(self.target.channel(), self.core().positions(ids))
     }
 
     /// Returns the cluster's network settings for this resource, with the identity of the model and its constants.

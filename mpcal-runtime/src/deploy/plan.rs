@@ -65,13 +65,19 @@ pub(super) struct Claim {
 
 /// A fault in the description of a cluster.
 pub(super) struct Fault {
-    #[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only a cluster file has lines"))]
+    #[cfg_attr(
+        not(feature = "deploy"),
+        allow(dead_code, reason = "only a cluster file has lines")
+    )]
     pub(super) site: Site,
     pub(super) message: String,
 }
 
 /// The part of a cluster's description that has a fault.
-#[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only a cluster file has lines"))]
+#[cfg_attr(
+    not(feature = "deploy"),
+    allow(dead_code, reason = "only a cluster file has lines")
+)]
 pub(super) enum Site {
     Name { node: usize },
     Address { node: usize },
@@ -90,12 +96,29 @@ pub(super) type Placement = Vec<Option<usize>>;
 
 impl ResourceSettings {
     /// The names of all settings.
-    pub(super) const ALL: &'static [&'static str] =
-        &["duration", "jitter", "drift_percent", "timeout", "concurrency", "capacity", "max_frame", "max_message"];
+    pub(super) const ALL: &'static [&'static str] = &[
+        "duration",
+        "jitter",
+        "drift_percent",
+        "timeout",
+        "concurrency",
+        "capacity",
+        "max_frame",
+        "max_message",
+    ];
 
     /// Returns the name of each setting that is given, and `true` if its value is in range.
     fn given(&self) -> impl Iterator<Item = (&'static str, bool)> {
-        let Self { duration, jitter, drift_percent, timeout, concurrency, capacity, max_frame, max_message } = self;
+        let Self {
+            duration,
+            jitter,
+            drift_percent,
+            timeout,
+            concurrency,
+            capacity,
+            max_frame,
+            max_message,
+        } = self;
         let validity = [
             duration.map(|time| !time.is_zero()),
             jitter.map(|_| true),
@@ -106,7 +129,10 @@ impl ResourceSettings {
             max_frame.map(|size| size > 0),
             max_message.map(|size| size > 0),
         ];
-        Self::ALL.iter().zip(validity).filter_map(|(name, is_valid)| Some((*name, is_valid?)))
+        Self::ALL
+            .iter()
+            .zip(validity)
+            .filter_map(|(name, is_valid)| Some((*name, is_valid?)))
     }
 }
 
@@ -115,7 +141,10 @@ impl Plan {
     pub(super) fn embed(&mut self, model: EmbeddedModel) -> Result<()> {
         // The name of a model tells its channels from those of the others.
         if self.embedded.iter().any(|other| other.name == model.name) {
-            return Err(Error::new(format!("the model `{}` is embedded twice: call `embed` once for it", model.name)));
+            return Err(Error::new(format!(
+                "the model `{}` is embedded twice: call `embed` once for it",
+                model.name
+            )));
         }
         for (name, settings) in &model.plan.resources {
             self.resources.entry(name).or_default().extend(settings);
@@ -130,9 +159,15 @@ impl Plan {
         if self.missing.is_empty() {
             return Ok(());
         }
-        let lines: String = self.missing.iter().map(|line| format!("\n  {line}")).collect();
+        let lines: String = self
+            .missing
+            .iter()
+            .map(|line| format!("\n  {line}"))
+            .collect();
         let help = "call these methods on `deployment()`, or call `.in_memory()` to run the macros as the checker does";
-        Err(Error::new(format!("the model leaves bindings open:{lines}\n{help}")))
+        Err(Error::new(format!(
+            "the model leaves bindings open:{lines}\n{help}"
+        )))
     }
 
     /// Returns the process's name in messages, such as `server(1)`.
@@ -159,7 +194,11 @@ impl Plan {
             }
         }
         for EmbeddedModel { plan, partners, .. } in &self.embedded {
-            ties.extend(plan.ties().into_iter().map(|(one, other, shared)| (partners[one], partners[other], shared)));
+            ties.extend(
+                plan.ties()
+                    .into_iter()
+                    .map(|(one, other, shared)| (partners[one], partners[other], shared)),
+            );
         }
         ties.retain(|(first, second, _)| first != second);
         ties
@@ -176,14 +215,26 @@ impl Plan {
         };
         // A cluster file names processes by id, so it cannot separate processes that have the same one.
         let mut first_with = BTreeMap::new();
-        let namesakes = self.processes.iter().enumerate().map(|(n, p)| (*first_with.entry(&p.id).or_insert(n), n));
-        for (first, second) in self.ties().into_iter().map(|(first, second, _)| (first, second)).chain(namesakes) {
+        let namesakes = self
+            .processes
+            .iter()
+            .enumerate()
+            .map(|(n, p)| (*first_with.entry(&p.id).or_insert(n), n));
+        for (first, second) in self
+            .ties()
+            .into_iter()
+            .map(|(first, second, _)| (first, second))
+            .chain(namesakes)
+        {
             let (first, second) = (root(&parents, first), root(&parents, second));
             parents[first.max(second)] = first.min(second);
         }
         let mut groups: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for process in 0..parents.len() {
-            groups.entry(root(&parents, process)).or_default().push(process);
+            groups
+                .entry(root(&parents, process))
+                .or_default()
+                .push(process);
         }
         groups.into_values().collect()
     }
@@ -194,17 +245,31 @@ impl Plan {
         let mut names = BTreeSet::new();
         let mut nodes = Vec::new();
         for (n, group) in groups.iter().enumerate() {
-            let port = u16::try_from(if base_port == 0 { 0 } else { usize::from(base_port) + n }).map_err(|_| {
-                Error::new(format!("{} nodes do not fit above port {base_port}: choose a lower one", groups.len()))
+            let port = u16::try_from(if base_port == 0 {
+                0
+            } else {
+                usize::from(base_port) + n
+            })
+            .map_err(|_| {
+                Error::new(format!(
+                    "{} nodes do not fit above port {base_port}: choose a lower one",
+                    groups.len()
+                ))
             })?;
             let mut name = self.node_name(group);
             while !names.insert(name.clone()) {
                 name = format!("{name}-{n}");
             }
             let mut seen = BTreeSet::new();
-            let ids = group.iter().map(|process| self.processes[*process].id.clone());
+            let ids = group
+                .iter()
+                .map(|process| self.processes[*process].id.clone());
             let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-            nodes.push(NodeSpec::new(name, address, ids.filter(|id| seen.insert(id.clone()))));
+            nodes.push(NodeSpec::new(
+                name,
+                address,
+                ids.filter(|id| seen.insert(id.clone())),
+            ));
         }
         Ok(nodes)
     }
@@ -212,7 +277,9 @@ impl Plan {
     /// Names a node after its first process: `server-1`, or `server` if the node runs all instances of `server`.
     fn node_name(&self, group: &[usize]) -> String {
         let PlannedProcess { name, id } = &self.processes[group[0]];
-        let is_here = |(n, process): (usize, &PlannedProcess)| process.name != *name || group.binary_search(&n).is_ok();
+        let is_here = |(n, process): (usize, &PlannedProcess)| {
+            process.name != *name || group.binary_search(&n).is_ok()
+        };
         if self.processes.iter().enumerate().all(is_here) {
             return (*name).to_owned();
         }
@@ -220,14 +287,25 @@ impl Plan {
     }
 
     /// Checks the description of a cluster against the model, and returns the node of each process.
-    pub(super) fn place(&self, nodes: &[NodeSpec], settings: &Settings) -> Result<Placement, Fault> {
+    pub(super) fn place(
+        &self,
+        nodes: &[NodeSpec],
+        settings: &Settings,
+    ) -> Result<Placement, Fault> {
         check_nodes(nodes)?;
         self.check_resources(settings)?;
-        let selection = Selection::new(self.processes.iter().map(|process| (process.name, &process.id)));
+        let selection = Selection::new(
+            self.processes
+                .iter()
+                .map(|process| (process.name, &process.id)),
+        );
         let mut sites: Vec<Option<(usize, usize)>> = vec![None; self.processes.len()];
         for (node, spec) in nodes.iter().enumerate() {
             for (item, id) in spec.processes.iter().enumerate() {
-                let fault = |message| Fault { site: Site::Process { node, item }, message };
+                let fault = |message| Fault {
+                    site: Site::Process { node, item },
+                    message,
+                };
                 let selected = selection.select(id);
                 if selected.is_empty() {
                     let known = list(self.processes.iter().map(|process| &process.id));
@@ -236,9 +314,14 @@ impl Plan {
                     )));
                 }
                 for process in selected {
-                    if let Some((other, _)) = sites[process].replace((node, item)).filter(|(other, _)| *other != node) {
+                    if let Some((other, _)) = sites[process]
+                        .replace((node, item))
+                        .filter(|(other, _)| *other != node)
+                    {
                         let (process, other) = (self.describe(process), &nodes[other].name);
-                        return Err(fault(format!("the process `{process}` is already on the node `{other}`")));
+                        return Err(fault(format!(
+                            "the process `{process}` is already on the node `{other}`"
+                        )));
                     }
                 }
             }
@@ -255,24 +338,40 @@ impl Plan {
                 self.describe(first),
                 self.describe(second),
             );
-            return Err(Fault { site: Site::Process { node, item }, message });
+            return Err(Fault {
+                site: Site::Process { node, item },
+                message,
+            });
         }
-        Ok(sites.into_iter().map(|site| site.map(|(node, _)| node)).collect())
+        Ok(sites
+            .into_iter()
+            .map(|site| site.map(|(node, _)| node))
+            .collect())
     }
 
     fn check_resources(&self, settings: &Settings) -> Result<(), Fault> {
         for (name, given) in &settings.resources {
-            let fault = |message| Fault { site: Site::Resource(name.clone()), message };
+            let fault = |message| Fault {
+                site: Site::Resource(name.clone()),
+                message,
+            };
             let Some(known) = self.resources.get(name.as_str()) else {
                 let known = list(self.resources.keys());
-                return Err(fault(format!("`{name}` is not a resource with settings; those are {known}")));
+                return Err(fault(format!(
+                    "`{name}` is not a resource with settings; those are {known}"
+                )));
             };
             for (setting, is_valid) in given.given() {
                 if !known.contains(setting) {
-                    return Err(fault(format!("`{name}` has no setting `{setting}`; it has {}", list(known))));
+                    return Err(fault(format!(
+                        "`{name}` has no setting `{setting}`; it has {}",
+                        list(known)
+                    )));
                 }
                 if !is_valid {
-                    return Err(fault(format!("the setting `{setting}` of `{name}` must be greater than 0")));
+                    return Err(fault(format!(
+                        "the setting `{setting}` of `{name}` must be greater than 0"
+                    )));
                 }
             }
         }
@@ -282,13 +381,24 @@ impl Plan {
     /// Returns the process that receives at each index of the link over `variable`.
     pub(super) fn receivers(&self, variable: &str) -> BTreeMap<Value, usize> {
         let mut receivers = self.inboxes.get(variable).cloned().unwrap_or_default();
-        if let Some(link) = self.links.get(variable).filter(|link| link.computed_readers.len() == 1) {
-            for (index, reader) in link.indices.iter().flatten().zip(link.computed_readers.iter().cycle()) {
+        if let Some(link) = self
+            .links
+            .get(variable)
+            .filter(|link| link.computed_readers.len() == 1)
+        {
+            for (index, reader) in link
+                .indices
+                .iter()
+                .flatten()
+                .zip(link.computed_readers.iter().cycle())
+            {
                 receivers.entry(index.clone()).or_insert(*reader);
             }
         }
         for process in self.members.get(variable).into_iter().flatten() {
-            receivers.entry(self.processes[*process].id.clone()).or_insert(*process);
+            receivers
+                .entry(self.processes[*process].id.clone())
+                .or_insert(*process);
         }
         receivers
     }
@@ -298,17 +408,34 @@ impl Plan {
 fn check_nodes(nodes: &[NodeSpec]) -> Result<(), Fault> {
     let (mut names, mut addresses) = (BTreeSet::new(), BTreeMap::new());
     for (node, NodeSpec { name, address, .. }) in nodes.iter().enumerate() {
-        let is_valid = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
+        let is_valid = name
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
         if !is_valid || name.is_empty() || name.starts_with(['.', '-']) {
-            let message = format!("{name:?} is not a node name: use ASCII letters and digits, with `-`, `_` or `.`");
-            return Err(Fault { site: Site::Name { node }, message });
+            let message = format!(
+                "{name:?} is not a node name: use ASCII letters and digits, with `-`, `_` or `.`"
+            );
+            return Err(Fault {
+                site: Site::Name { node },
+                message,
+            });
         }
         if !names.insert(name) {
-            return Err(Fault { site: Site::Name { node }, message: format!("there are two nodes named `{name}`") });
+            return Err(Fault {
+                site: Site::Name { node },
+                message: format!("there are two nodes named `{name}`"),
+            });
         }
-        if let Some(other) = addresses.insert(address.to_string(), name).filter(|_| address.port() != 0) {
-            let message = format!("the nodes `{other}` and `{name}` both have the address {address}");
-            return Err(Fault { site: Site::Address { node }, message });
+        if let Some(other) = addresses
+            .insert(address.to_string(), name)
+            .filter(|_| address.port() != 0)
+        {
+            let message =
+                format!("the nodes `{other}` and `{name}` both have the address {address}");
+            return Err(Fault {
+                site: Site::Address { node },
+                message,
+            });
         }
     }
     Ok(())

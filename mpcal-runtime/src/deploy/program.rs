@@ -44,16 +44,26 @@ impl<M: Wiring> Deployment<M> {
             ExitCode::from(code)
         };
         match Command::parse(std::env::args_os().skip(1)) {
-            Ok(command) => self.execute(command).map_or_else(|error| report(error, 1), |()| ExitCode::SUCCESS),
+            Ok(command) => self
+                .execute(command)
+                .map_or_else(|error| report(error, 1), |()| ExitCode::SUCCESS),
             Err(error) => report(error, 2),
         }
     }
 
     fn execute(&self, command: Command) -> Result<()> {
         logging::init();
-        let runtime = || tokio::runtime::Builder::new_multi_thread().enable_all().build();
+        let runtime = || {
+            tokio::runtime::Builder::new_multi_thread()
+                .enable_all()
+                .build()
+        };
         match command {
-            Command::Help => print(&format!("Runs the nodes of the model `{}`.\n\n{}", M::NAME, arguments::USAGE)),
+            Command::Help => print(&format!(
+                "Runs the nodes of the model `{}`.\n\n{}",
+                M::NAME,
+                arguments::USAGE
+            )),
             Command::PrintCluster { base_port } => {
                 let cluster = self.loopback(base_port)?;
                 self.check(&cluster)?;
@@ -64,9 +74,12 @@ impl<M: Wiring> Deployment<M> {
                 let scratch = ScratchDirectory::new()?;
                 runtime()?.block_on(self.run_all(data.as_deref().unwrap_or(&scratch.0), set_aside))
             }
-            Command::Node { cluster, node, data, set_aside } => {
-                runtime()?.block_on(self.run_one(&cluster, node, data, set_aside))
-            }
+            Command::Node {
+                cluster,
+                node,
+                data,
+                set_aside,
+            } => runtime()?.block_on(self.run_one(&cluster, node, data, set_aside)),
         }
     }
 
@@ -77,7 +90,11 @@ impl<M: Wiring> Deployment<M> {
 
         let console = Console::default();
         let mut running = self.start_all_with(&cluster, Some(&console)).await?;
-        let handles = running.nodes().iter().map(super::RunningNode::handle).collect();
+        let handles = running
+            .nodes()
+            .iter()
+            .map(super::RunningNode::handle)
+            .collect();
         tokio::select! {
             ended = console::attach(console, running.run()) => ended.map(drop),
             never = status::serve(status_requests, handles) => match never {},
@@ -125,7 +142,9 @@ impl<M: Wiring> Deployment<M> {
         let reload = || {
             let cluster = self.load(path)?;
             if M::identify(&cluster.constants)? != node.core.identity {
-                return Err(Error::new("the constants change only when all nodes restart"));
+                return Err(Error::new(
+                    "the constants change only when all nodes restart",
+                ));
             }
             node.update_peers(&cluster)
         };
@@ -152,9 +171,16 @@ fn own_name<C>(cluster: &Cluster<C>) -> Result<String> {
         return Ok(name.to_string_lossy().into_owned());
     }
     let from_kernel = || std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
-    let host = std::env::var("HOSTNAME").ok().or_else(from_kernel).or_else(|| std::env::var("COMPUTERNAME").ok());
+    let host = std::env::var("HOSTNAME")
+        .ok()
+        .or_else(from_kernel)
+        .or_else(|| std::env::var("COMPUTERNAME").ok());
     let host = host.as_deref().unwrap_or_default().trim();
-    let named = |wanted: &str| cluster.names().find(|name| name.eq_ignore_ascii_case(wanted));
+    let named = |wanted: &str| {
+        cluster
+            .names()
+            .find(|name| name.eq_ignore_ascii_case(wanted))
+    };
     named(host).or_else(|| named(host.split('.').next()?)).map(str::to_owned).ok_or_else(|| {
         let nodes = list(cluster.names());
         Error::new(format!(
@@ -168,7 +194,9 @@ struct ScratchDirectory(PathBuf);
 
 impl ScratchDirectory {
     fn new() -> Result<Self> {
-        Ok(Self(std::env::temp_dir().join(format!("mpcal-{:016x}", host::unique()?))))
+        Ok(Self(
+            std::env::temp_dir().join(format!("mpcal-{:016x}", host::unique()?)),
+        ))
     }
 }
 

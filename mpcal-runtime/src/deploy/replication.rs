@@ -9,7 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::error::{list, BoxError, Error, Result};
 use super::node::{addresses, BindContext, NodeCore, Target};
 use crate::host::{Address, Listener};
-use crate::resource::{Crdt, CrdtConfig, Peers, Replica, Replicated, ReplicatedConfig, ReplicatedSet};
+use crate::resource::{
+    Crdt, CrdtConfig, Peers, Replica, Replicated, ReplicatedConfig, ReplicatedSet,
+};
 use crate::value::{Data, Value};
 
 /// One member's connection to the others.
@@ -22,7 +24,10 @@ struct Membership {
 impl NodeCore {
     /// Returns the positions of the processes whose parameters over the variable of `target` the program binds.
     fn members(&self, target: &Target) -> &BTreeSet<usize> {
-        self.plan.members.get(target.channel()).expect("the survey has recorded each bound parameter")
+        self.plan
+            .members
+            .get(target.channel())
+            .expect("the survey has recorded each bound parameter")
     }
 
     /// Returns the name of the channel on which `process` takes part in `group`.
@@ -34,14 +39,20 @@ impl NodeCore {
     fn join_group(&self, group: &str, target: &Target) -> Result<Membership> {
         let route = |process: &usize| {
             let channel = self.qualified(&self.member_channel(group, *process));
-            (self.plan.processes[*process].id.clone(), (*process, channel))
+            (
+                self.plan.processes[*process].id.clone(),
+                (*process, channel),
+            )
         };
         let routes: BTreeMap<_, _> = self.members(target).iter().map(route).collect();
         let peers = Peers::new();
         let book = peers.clone();
         let update = move |addresses: &[Option<Address>]| {
             for (id, (process, channel)) in &routes {
-                match addresses[*process].as_ref().map(|address| address.channel(channel)) {
+                match addresses[*process]
+                    .as_ref()
+                    .map(|address| address.channel(channel))
+                {
                     address if address == book.get(id) => {}
                     Some(address) => drop(book.insert(id.clone(), address)),
                     None => drop(book.remove(id)),
@@ -51,7 +62,11 @@ impl NodeCore {
         update(&addresses(&self.cluster.nodes, &self.placement));
         self.resources.lock().address_books.push(Box::new(update));
         let listener = self.listener(&self.member_channel(group, target.process))?;
-        Ok(Membership { id: self.plan.processes[target.process].id.clone(), listener, peers })
+        Ok(Membership {
+            id: self.plan.processes[target.process].id.clone(),
+            listener,
+            peers,
+        })
     }
 
     fn crdt_config(&self, target: &Target) -> CrdtConfig {
@@ -66,22 +81,46 @@ impl NodeCore {
     /// Returns the replica of the process of `target`. The log stores it as `stored`, unless that is `None`.
     fn replica<C: Crdt>(&self, target: &Target, stored: Option<&str>) -> Result<Replica<C>> {
         let group = target.channel();
-        self.shared(&format!("the replica {}", self.member_channel(group, target.process)), || {
-            let (Membership { id, listener, peers }, config) =
-                (self.join_group(group, target)?, self.crdt_config(target));
-            let Some(stored) = stored else {
-                return Ok(Replica::open_with_peers(id, Some(listener), &peers, &config)?);
-            };
-            let (wal, name) = (self.wal()?, self.stored_name(stored, Some(&id))?);
-            Ok(Replica::durable_with_peers(id, Some(listener), &peers, &config, &wal, &name)?)
-        })
+        self.shared(
+            &format!("the replica {}", self.member_channel(group, target.process)),
+            || {
+                let (
+                    Membership {
+                        id,
+                        listener,
+                        peers,
+                    },
+                    config,
+                ) = (self.join_group(group, target)?, self.crdt_config(target));
+                let Some(stored) = stored else {
+                    return Ok(Replica::open_with_peers(
+                        id,
+                        Some(listener),
+                        &peers,
+                        &config,
+                    )?);
+                };
+                let (wal, name) = (self.wal()?, self.stored_name(stored, Some(&id))?);
+                Ok(Replica::durable_with_peers(
+                    id,
+                    Some(listener),
+                    &peers,
+                    &config,
+                    &wal,
+                    &name,
+                )?)
+            },
+        )
     }
 
     /// Returns the process's member of the set that holds the variable of `target`.
     fn replicated_set(&self, target: &Target) -> Result<ReplicatedSet<Value>> {
         let members = self.members(target);
         // A step can write to only one set, so variables with the same members share theirs.
-        let declarations: BTreeSet<_> = members.iter().map(|process| self.plan.processes[*process].name).collect();
+        let declarations: BTreeSet<_> = members
+            .iter()
+            .map(|process| self.plan.processes[*process].name)
+            .collect();
         let group = format!("replicated({})", Vec::from_iter(declarations).join(","));
         self.shared(&format!("the set {}", self.member_channel(&group, target.process)), || {
             // The address book defines the majority, so nodes must not disagree on its entries.
@@ -132,6 +171,10 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
     /// # Errors
     /// Fails if no node of the cluster runs one of the processes.
     pub fn replicated<T: Data>(&self, initial: T) -> Result<Replicated<Value, T>, BoxError> {
-        Ok(self.node().core.replicated_set(&self.target)?.variable(self.target.channel(), initial))
+        Ok(self
+            .node()
+            .core
+            .replicated_set(&self.target)?
+            .variable(self.target.channel(), initial))
     }
 }

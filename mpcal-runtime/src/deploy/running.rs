@@ -54,20 +54,35 @@ async fn join_services(services: &mut JoinSet<Result<()>>) -> Result<()> {
 /// Waits until the node's durable messages are delivered, or none of them has been for the time `peer_wait`.
 async fn deliver_durable(core: &NodeCore) {
     let mut before = None;
-    while let Some(messages) = core.undelivered().filter(|messages| before.as_ref() != Some(messages)) {
+    while let Some(messages) = core
+        .undelivered()
+        .filter(|messages| before.as_ref() != Some(messages))
+    {
         tracing::info!("waiting to deliver durable messages: {messages}");
         before = Some(messages);
 
-        let deliveries: Vec<_> = core.durable_links().iter().map(|(_, link)| link.delivered()).collect();
+        let deliveries: Vec<_> = core
+            .durable_links()
+            .iter()
+            .map(|(_, link)| link.delivered())
+            .collect();
         let _ = host::timeout(core.cluster.settings.peer_wait, join_all(deliveries)).await;
     }
 }
 
 impl Tasks {
     async fn join(&mut self) -> Result<Counters> {
-        let Self { core, node, services, .. } = self;
+        let Self {
+            core,
+            node,
+            services,
+            ..
+        } = self;
         let archetypes = async {
-            let counters = node.join().await.map_err(|error| core.explain_failure(&error))?;
+            let counters = node
+                .join()
+                .await
+                .map_err(|error| core.explain_failure(&error))?;
             // A node without processes exists for its services, so it runs until it is stopped.
             if !core.placement.contains(&Some(core.index)) {
                 core.stop.stopped().await;
@@ -107,18 +122,26 @@ impl Tasks {
 
         let watches = core.watches();
         let has_detectors = watches.is_some();
-        let announced =
-            self.monitor.finish(watches.unwrap_or_default(), core.cluster.settings.failure_detector.interval);
+        let announced = self.monitor.finish(
+            watches.unwrap_or_default(),
+            core.cluster.settings.failure_detector.interval,
+        );
         async move {
             if !has_detectors || core.stop.is_stopped() {
                 return;
             }
 
-            core.resources.lock().has_finished.store(true, Ordering::Relaxed);
+            core.resources
+                .lock()
+                .has_finished
+                .store(true, Ordering::Relaxed);
             let limit = core.cluster.settings.peer_wait;
             let consented = async {
                 if host::timeout(limit, announced).await.is_err() {
-                    tracing::warn!(?limit, "a failure detector is unreachable, and may take this exit for a crash");
+                    tracing::warn!(
+                        ?limit,
+                        "a failure detector is unreachable, and may take this exit for a crash"
+                    );
                 }
             };
             select(pin!(core.stop.stopped()), pin!(consented)).await;
@@ -130,7 +153,10 @@ impl Tasks {
     fn wait_for_absent_peers(&self) -> impl Future<Output = ()> + use<> {
         let core = self.core.clone();
         async move {
-            let connections = host::timeout(core.cluster.settings.peer_wait, join_all(core.connection_waits()));
+            let connections = host::timeout(
+                core.cluster.settings.peer_wait,
+                join_all(core.connection_waits()),
+            );
             tokio::select! {
                 biased;
                 () = core.stop.stopped() => {}
@@ -142,7 +168,9 @@ impl Tasks {
     /// Fails if the node holds durable messages although its processes have terminated, because a supervisor would not
     /// start it again.
     fn check_delivered(&self, has_terminated: bool) -> Result<()> {
-        let Some(messages) = self.core.undelivered() else { return Ok(()) };
+        let Some(messages) = self.core.undelivered() else {
+            return Ok(());
+        };
         let problem = format!(
             "the node `{}` holds undelivered durable messages ({messages}): they stay in its log, so start it again \
              while their receivers run",
@@ -161,7 +189,10 @@ impl Tasks {
         let limit = self.core.cluster.settings.drain;
         let drains = self.core.drains();
         if host::timeout(limit, join_all(drains)).await.is_err() {
-            tracing::warn!(?limit, "shutting down with undelivered messages or unfinished calls");
+            tracing::warn!(
+                ?limit,
+                "shutting down with undelivered messages or unfinished calls"
+            );
         }
         host::sleep(LINGER).await;
     }
@@ -183,7 +214,11 @@ impl Tasks {
         if outcome.is_ok() {
             let has_terminated = !self.core.stop.is_stopped();
             if !self.is_interrupted {
-                select(pin!(join(self.wait_for_absent_peers(), self.announce_finish())), signal).await;
+                select(
+                    pin!(join(self.wait_for_absent_peers(), self.announce_finish())),
+                    signal,
+                )
+                .await;
             }
             self.drain().await;
             outcome = self.check_delivered(has_terminated).and(outcome);
@@ -210,7 +245,10 @@ impl<C> Deref for RunningNode<C> {
 
 impl<C: Any + Send + Sync> RunningNode<C> {
     pub(super) fn new(tasks: Tasks) -> Self {
-        Self { handle: NodeHandle::new(&tasks.core), tasks }
+        Self {
+            handle: NodeHandle::new(&tasks.core),
+            tasks,
+        }
     }
 
     /// Returns a handle that can be moved to another task.
@@ -293,8 +331,15 @@ impl<C: Any + Send + Sync> NodeHandle<C> {
         let core = &self.core;
         let placement = core.plan.place(&cluster.nodes, &cluster.settings)?;
         let own = Some(cluster.position(self.name())?);
-        if placement.iter().enumerate().any(|(process, node)| (*node == own) != core.is_local(process)) {
-            return Err(Error::new(format!("the processes of `{}` change only when it restarts", self.name())));
+        if placement
+            .iter()
+            .enumerate()
+            .any(|(process, node)| (*node == own) != core.is_local(process))
+        {
+            return Err(Error::new(format!(
+                "the processes of `{}` change only when it restarts",
+                self.name()
+            )));
         }
         core.update_addresses(&addresses(&cluster.nodes, &placement));
         Ok(())
@@ -315,7 +360,13 @@ pub struct RunningCluster<C> {
 impl<C: Any + Send + Sync> RunningCluster<C> {
     pub(super) fn new(cluster: Cluster<C>, nodes: Vec<RunningNode<C>>) -> Self {
         let has_remote_peers = nodes.len() < cluster.nodes.len();
-        Self { cluster, nodes, has_remote_peers, signal: None, is_interrupted: false }
+        Self {
+            cluster,
+            nodes,
+            has_remote_peers,
+            signal: None,
+            is_interrupted: false,
+        }
     }
 
     /// Returns the description of the cluster, in which each port 0 is replaced by the port that was chosen.
@@ -333,7 +384,11 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     fn position(&self, name: &str) -> Result<usize> {
         self.cluster.position(name)?;
         let position = self.nodes.iter().position(|node| node.name() == name);
-        position.ok_or_else(|| Error::new(format!("the node `{name}` was taken out, or runs in another program")))
+        position.ok_or_else(|| {
+            Error::new(format!(
+                "the node `{name}` was taken out, or runs in another program"
+            ))
+        })
     }
 
     /// Returns the node `name`.
@@ -341,7 +396,8 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     /// # Errors
     /// Fails if there is no such node.
     pub fn node(&mut self, name: &str) -> Result<&mut RunningNode<C>> {
-        self.position(name).map(|position| &mut self.nodes[position])
+        self.position(name)
+            .map(|position| &mut self.nodes[position])
     }
 
     /// Takes the node `name` out, so that the caller can shut it down or drop it.
@@ -349,7 +405,8 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     /// # Errors
     /// Fails if there is no such node.
     pub fn take(&mut self, name: &str) -> Result<RunningNode<C>> {
-        self.position(name).map(|position| self.nodes.remove(position))
+        self.position(name)
+            .map(|position| self.nodes.remove(position))
     }
 
     /// Drops the node of the process `id`, which looks like a crash to its peers.
@@ -381,7 +438,10 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     /// Returns the handles of all instances of one process declaration. `H` is its generated handle type.
     #[must_use]
     pub fn processes<H: ProcessHandle<Constants = C>>(&self) -> Vec<H> {
-        self.nodes.iter().flat_map(|node| node.processes()).collect()
+        self.nodes
+            .iter()
+            .flat_map(|node| node.processes())
+            .collect()
     }
 
     /// Waits until all archetypes have ended, and returns the sum of their statistics.
@@ -398,11 +458,16 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     /// # Errors
     /// Returns the first failure of any node.
     pub async fn join_processes<H: ProcessHandle<Constants = C>>(&mut self) -> Result<Counters> {
-        self.join_nodes(|node| !node.processes::<H>().is_empty()).await
+        self.join_nodes(|node| !node.processes::<H>().is_empty())
+            .await
     }
 
-    async fn join_nodes(&mut self, is_awaited: impl Fn(&NodeHandle<C>) -> bool) -> Result<Counters> {
-        let (awaited, others): (Vec<_>, Vec<_>) = self.nodes.iter_mut().partition(|node| is_awaited(node));
+    async fn join_nodes(
+        &mut self,
+        is_awaited: impl Fn(&NodeHandle<C>) -> bool,
+    ) -> Result<Counters> {
+        let (awaited, others): (Vec<_>, Vec<_>) =
+            self.nodes.iter_mut().partition(|node| is_awaited(node));
         let failure = async {
             try_join_all(others.into_iter().map(named_join)).await?;
             pending().await
@@ -418,7 +483,10 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     ///
     /// # Errors
     /// Returns the error of `work`, or the first failure of any node.
-    pub async fn watch<T, E: From<Error>>(&mut self, work: impl Future<Output = Result<T, E>>) -> Result<T, E> {
+    pub async fn watch<T, E: From<Error>>(
+        &mut self,
+        work: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, E> {
         tokio::select! {
             biased;
             Err(error) = self.join() => Err(error.into()),
@@ -462,7 +530,11 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
         let terminated: Vec<_> = awaited.into_iter().map(NodeHandle::name).collect();
 
         if outcome.is_ok() && !is_interrupted && self.has_remote_peers {
-            let waits = join_all(self.nodes.iter().map(|node| node.tasks.wait_for_absent_peers()));
+            let waits = join_all(
+                self.nodes
+                    .iter()
+                    .map(|node| node.tasks.wait_for_absent_peers()),
+            );
             select(pin!(join(waits, announcements)), signal).await;
         }
         let closed = self.close(outcome.is_ok(), &terminated).await;
@@ -476,11 +548,23 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
         let mut results = Vec::new();
         if is_graceful && self.has_remote_peers {
             join_all(self.nodes.iter_mut().map(|node| node.tasks.drain())).await;
-            results.extend(self.nodes.iter().map(|node| node.tasks.check_delivered(terminated.contains(&node.name()))));
+            results.extend(self.nodes.iter().map(|node| {
+                node.tasks
+                    .check_delivered(terminated.contains(&node.name()))
+            }));
         }
 
-        let closed = join_all(self.nodes.iter_mut().map(|node| node.tasks.close(Ok(Counters::default())))).await;
-        closed.into_iter().map(|closed| closed.map(drop)).chain(results).collect()
+        let closed = join_all(
+            self.nodes
+                .iter_mut()
+                .map(|node| node.tasks.close(Ok(Counters::default()))),
+        )
+        .await;
+        closed
+            .into_iter()
+            .map(|closed| closed.map(drop))
+            .chain(results)
+            .collect()
     }
 
     /// Registers a `callback` that is called with each node once readiness is reported, as by [`run`](Self::run). From
@@ -500,7 +584,9 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
         self.signal.take().unwrap_or_else(|| {
             let signal = Box::pin(process::shutdown_signal());
             process::notify_ready();
-            self.nodes.iter_mut().for_each(|node| node.tasks.node.call_ready_callbacks());
+            self.nodes
+                .iter_mut()
+                .for_each(|node| node.tasks.node.call_ready_callbacks());
             signal
         })
     }
@@ -522,7 +608,10 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     /// Returns the first failure of any node.
     pub async fn run_processes<H: ProcessHandle<Constants = C>>(&mut self) -> Result<Counters> {
         let (signal, is_absent) = (self.take_signal(), self.processes::<H>().is_empty());
-        self.run_nodes(signal, move |node| is_absent || !node.processes::<H>().is_empty()).await
+        self.run_nodes(signal, move |node| {
+            is_absent || !node.processes::<H>().is_empty()
+        })
+        .await
     }
 
     /// Reports readiness, and waits for `work` like [`watch`](Self::watch). Ctrl-C or `SIGTERM` cancels the work and
@@ -568,7 +657,9 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
 }
 
 async fn named_join<C: Any + Send + Sync>(node: &mut RunningNode<C>) -> Result<Counters> {
-    node.join().await.map_err(|error| error.about(format!("node `{}`", node.name())))
+    node.join()
+        .await
+        .map_err(|error| error.about(format!("node `{}`", node.name())))
 }
 
 fn sum(all: Vec<Counters>) -> Counters {

@@ -29,9 +29,14 @@ impl<'p> Selection<'p> {
         if let Some(found) = self.by_id.get(item) {
             return found.clone();
         }
-        let Value::Str(text) = item else { return Vec::new() };
+        let Value::Str(text) = item else {
+            return Vec::new();
+        };
         let printed = self.by_id.iter().filter(|(id, _)| id.to_string() == **text);
-        let found: Vec<_> = printed.flat_map(|(_, positions)| positions).copied().collect();
+        let found: Vec<_> = printed
+            .flat_map(|(_, positions)| positions)
+            .copied()
+            .collect();
         match self.by_name.get(text.as_str()) {
             Some(instances) if found.is_empty() => instances.clone(),
             _ => found,

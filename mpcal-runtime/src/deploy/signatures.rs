@@ -42,8 +42,13 @@ impl<K: Data> Keyring<K> {
         public: impl IntoIterator<Item = (K, VerifyingKey)>,
     ) -> Self {
         let signing: BTreeMap<_, _> = signing.into_iter().collect();
-        let derived = signing.iter().map(|(signer, key)| (signer.clone(), key.verifying_key()));
-        Self { public: derived.chain(public).collect(), signing }
+        let derived = signing
+            .iter()
+            .map(|(signer, key)| (signer.clone(), key.verifying_key()));
+        Self {
+            public: derived.chain(public).collect(),
+            signing,
+        }
     }
 
     /// Returns the signing key of `signer`, or `None` if the keyring has at most its public key.
@@ -55,7 +60,9 @@ impl<K: Data> Keyring<K> {
 
 impl<K: fmt::Debug> fmt::Debug for Keyring<K> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Keyring").field("signers", &self.public.keys()).finish_non_exhaustive()
+        f.debug_struct("Keyring")
+            .field("signers", &self.public.keys())
+            .finish_non_exhaustive()
     }
 }
 
@@ -63,14 +70,23 @@ impl NodeCore {
     /// Returns the position in `signers` of the one that runs on this node.
     fn own_signer(&self, signers: &[Value]) -> Result<usize> {
         let placed = self.plan.processes.iter().zip(&self.placement);
-        let nodes: BTreeMap<_, _> = placed.filter_map(|(process, node)| Some((&process.id, (*node)?))).collect();
+        let nodes: BTreeMap<_, _> = placed
+            .filter_map(|(process, node)| Some((&process.id, (*node)?)))
+            .collect();
         if let Some(absent) = signers.iter().find(|signer| !nodes.contains_key(signer)) {
             let help = "add it to the cluster, or remove its key";
-            return Err(Error::new(format!("the keyring has a key for process {absent}, which no node runs: {help}")));
+            return Err(Error::new(format!(
+                "the keyring has a key for process {absent}, which no node runs: {help}"
+            )));
         }
-        let local: Vec<_> = (0..signers.len()).filter(|signer| nodes[&signers[*signer]] == self.index).collect();
+        let local: Vec<_> = (0..signers.len())
+            .filter(|signer| nodes[&signers[*signer]] == self.index)
+            .collect();
         let [own] = local[..] else {
-            let (name, local) = (&self.spec().name, list(local.iter().map(|signer| &signers[*signer])));
+            let (name, local) = (
+                &self.spec().name,
+                list(local.iter().map(|signer| &signers[*signer])),
+            );
             return Err(Error::new(format!(
                 "exactly one process of the node `{name}` must have a key in the keyring; those that do are {local}"
             )));
@@ -93,11 +109,18 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
         keys: &Keyring<K>,
         topics: impl IntoIterator<Item = T>,
     ) -> Result<Signed<K, T, V>, BoxError> {
-        self.node().core.shared(&format!("the statements {}", self.target.channel()), || {
-            let signed = Signed::open_among(self.signers(keys)?, self.listener()?, topics, &self.mailbox_config())?;
-            self.node().drain(signed.mailboxes());
-            Ok(signed)
-        })
+        self.node()
+            .core
+            .shared(&format!("the statements {}", self.target.channel()), || {
+                let signed = Signed::open_among(
+                    self.signers(keys)?,
+                    self.listener()?,
+                    topics,
+                    &self.mailbox_config(),
+                )?;
+                self.node().drain(signed.mailboxes());
+                Ok(signed)
+            })
     }
 
     /// Returns the node's resource for [signed](Self::signed) statements, together with the certificates of the values
@@ -105,34 +128,52 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
     ///
     /// # Errors
     /// Fails like [`signed`](Self::signed), or if `quorum` is 0 or exceeds the number of signers.
-    #[allow(clippy::type_complexity, reason = "an alias would hide the two resources")]
+    #[allow(
+        clippy::type_complexity,
+        reason = "an alias would hide the two resources"
+    )]
     pub fn certified<K: Data, G: Data, T: Data, V: Data>(
         &self,
         keys: &Keyring<K>,
         topics: impl IntoIterator<Item = (G, T)>,
         quorum: usize,
     ) -> Result<(Signed<K, (G, T), V>, Certificates<G, T, V>), BoxError> {
-        self.node().core.shared(&format!("the statements {}", self.target.channel()), || {
-            let count = keys.public.len();
-            if !(1..=count).contains(&quorum) {
-                return Err(format!("the quorum is {quorum}, but must be from 1 to the {count} signers").into());
-            }
-            let (signers, config) = (self.signers(keys)?, self.mailbox_config());
-            let (signed, certificates) = Signed::certified_among(signers, self.listener()?, topics, quorum, &config)?;
-            self.node().drain(signed.mailboxes());
-            Ok((signed, certificates))
-        })
+        self.node()
+            .core
+            .shared(&format!("the statements {}", self.target.channel()), || {
+                let count = keys.public.len();
+                if !(1..=count).contains(&quorum) {
+                    return Err(format!(
+                        "the quorum is {quorum}, but must be from 1 to the {count} signers"
+                    )
+                    .into());
+                }
+                let (signers, config) = (self.signers(keys)?, self.mailbox_config());
+                let (signed, certificates) =
+                    Signed::certified_among(signers, self.listener()?, topics, quorum, &config)?;
+                self.node().drain(signed.mailboxes());
+                Ok((signed, certificates))
+            })
     }
 
     fn signers<K: Data>(&self, keys: &Keyring<K>) -> Result<Signers<K>> {
         let ids: Vec<_> = keys.public.keys().map(Data::to_value).collect();
         let position = self.node().core.own_signer(&ids)?;
-        let (own, public) = keys.public.iter().nth(position).expect("each id comes from a key");
+        let (own, public) = keys
+            .public
+            .iter()
+            .nth(position)
+            .expect("each id comes from a key");
         let key = keys.signing.get(own).filter(|key| key.verifying_key() == *public).ok_or_else(|| {
             let id = &ids[position];
             Error::new(format!("the keyring has no signing key that matches the public key of process {id}: add it"))
         })?;
         let peers = self.peers(keys.public.keys().cloned());
-        Ok(Signers { own: own.clone(), key: key.clone(), keys: keys.public.clone(), peers })
+        Ok(Signers {
+            own: own.clone(),
+            key: key.clone(),
+            keys: keys.public.clone(),
+            peers,
+        })
     }
 }

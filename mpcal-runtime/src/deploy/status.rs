@@ -45,7 +45,9 @@ impl fmt::Display for ProcessStatus {
         if let Some(label) = self.label {
             write!(f, " at {label}")?;
         }
-        self.paths.iter().try_for_each(|path| write!(f, "\n  {path}"))
+        self.paths
+            .iter()
+            .try_for_each(|path| write!(f, "\n  {path}"))
     }
 }
 
@@ -71,11 +73,21 @@ impl<C> NodeHandle<C> {
 }
 
 async fn status_of(core: Arc<NodeCore>, process: usize) -> ProcessStatus {
-    let Report { activity, label, paths } = match core.provided::<Arc<Probe>>(process, PROBE) {
+    let Report {
+        activity,
+        label,
+        paths,
+    } = match core.provided::<Arc<Probe>>(process, PROBE) {
         Some(probe) => probe.ask().await,
         None => Activity::Stopped.into(),
     };
 
     let process = &core.plan.processes[process];
-    ProcessStatus { name: process.name, id: process.id.clone(), activity, label, paths }
+    ProcessStatus {
+        name: process.name,
+        id: process.id.clone(),
+        activity,
+        label,
+        paths,
+    }
 }

@@ -25,23 +25,46 @@ impl Plan {
             true => (*variable).to_owned(),
             false => format!("{variable}[_]"),
         };
-        let known: Vec<_> = self.durable_variables.iter().map(pattern).chain(self.durable.iter().cloned()).collect();
-        self.stored_names.keys().find(|name| !known.contains(name)).map_or(Ok(()), |name| {
-            Err(Error::new(format!("`stored_as` names `{name}`, but the model's durable state is {}", list(&known))))
-        })
+        let known: Vec<_> = self
+            .durable_variables
+            .iter()
+            .map(pattern)
+            .chain(self.durable.iter().cloned())
+            .collect();
+        self.stored_names
+            .keys()
+            .find(|name| !known.contains(name))
+            .map_or(Ok(()), |name| {
+                Err(Error::new(format!(
+                    "`stored_as` names `{name}`, but the model's durable state is {}",
+                    list(&known)
+                )))
+            })
     }
 }
 
 impl NodeCore {
     /// Returns the name under which the log stores `pattern` at `index`. Fails if other state has that name.
     pub(super) fn stored_name(&self, pattern: &str, index: Option<&Value>) -> Result<String> {
-        let name = fill(self.plan.stored_names.get(pattern).map_or(pattern, String::as_str), index);
-        let role = if self.outer.is_some() { "the embedded " } else { "" };
+        let name = fill(
+            self.plan
+                .stored_names
+                .get(pattern)
+                .map_or(pattern, String::as_str),
+            index,
+        );
+        let role = if self.outer.is_some() {
+            "the embedded "
+        } else {
+            ""
+        };
         let owner = format!("`{}` of {role}`{}`", fill(pattern, index), self.model);
         match self.root().resources.lock().stored.entry(name.clone()) {
             Entry::Occupied(known) if *known.get() != owner => {
                 let (other, help) = (known.get(), "give each a name of its own with `stored_as`");
-                return Err(Error::new(format!("{other} and {owner} would both be stored as `{name}`: {help}")));
+                return Err(Error::new(format!(
+                    "{other} and {owner} would both be stored as `{name}`: {help}"
+                )));
             }
             entry => entry.or_insert(owner),
         };

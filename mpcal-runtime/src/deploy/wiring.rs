@@ -65,7 +65,10 @@ pub trait Wiring: Model<Constants: Any + Clone> {
     fn checked() -> Option<Self::Constants>;
 
     /// Reads the constants from `source`. A constant that `source` lacks has its value in `base`.
-    fn constants(source: &mut impl ConstantSource, base: Option<&Self::Constants>) -> Result<Self::Constants>;
+    fn constants(
+        source: &mut impl ConstantSource,
+        base: Option<&Self::Constants>,
+    ) -> Result<Self::Constants>;
 
     /// Checks the model's assumptions, and returns the identity of a cluster with these constants.
     fn identify(constants: &Self::Constants) -> Eval<Identity>;
@@ -81,13 +84,19 @@ pub trait ConstantSource {
 
     /// Returns the value of a constant that only Rust code can give.
     fn operator<T: Clone>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
-        let missing = || Error::new(format!("the constant `{name}` is an operator: supply it with `.constants(…)`"));
+        let missing = || {
+            Error::new(format!(
+                "the constant `{name}` is an operator: supply it with `.constants(…)`"
+            ))
+        };
         base.cloned().ok_or_else(missing)
     }
 }
 
 /// The index type of a resource for a parameter that a process with an id of the type `I` uses only at `self`.
-#[diagnostic::on_unimplemented(message = "the resource has the index type `{Self}`, but must have `{I}` or no index")]
+#[diagnostic::on_unimplemented(
+    message = "the resource has the index type `{Self}`, but must have `{I}` or no index"
+)]
 pub trait OwnIndex<I: Data>: Data {
     /// Gives `resource` the index type `I`.
     fn erase<T: MappingMacro<Index = Self>>(id: I, resource: T) -> Erased<I, T::Read, T::Write>;
@@ -112,7 +121,8 @@ macro_rules! own_index {
 own_index!(i64, Str, Atom, Value);
 
 /// The closure of a `bind_` method, without the types of the constants and of the process id.
-pub(super) type Binder<I, R, W> = Box<dyn Fn(&Arc<NodeCore>, &Target) -> Result<Erased<I, R, W>> + Send + Sync>;
+pub(super) type Binder<I, R, W> =
+    Box<dyn Fn(&Arc<NodeCore>, &Target) -> Result<Erased<I, R, W>> + Send + Sync>;
 
 /// The closure of a `set_` method, which returns the argument of the process with the given id.
 pub(super) type Argument<I, T> = Box<dyn Fn(&I) -> T + Send + Sync>;
@@ -172,7 +182,11 @@ impl<'a> NodeWiring<'a> {
     }
 
     pub(super) fn new(mode: Mode<'a>, bindings: &'a Bindings) -> Self {
-        Self { mode, bindings, count: 0 }
+        Self {
+            mode,
+            bindings,
+            count: 0,
+        }
     }
 
     /// Visits the instance `id` of the process declaration `name`. Returns `None` if it runs on another node.
@@ -180,11 +194,19 @@ impl<'a> NodeWiring<'a> {
         let (position, id) = (self.count, id.to_value());
         self.count += 1;
         match &mut self.mode {
-            Mode::Survey(plan) => plan.processes.push(PlannedProcess { name, id: id.clone() }),
+            Mode::Survey(plan) => plan.processes.push(PlannedProcess {
+                name,
+                id: id.clone(),
+            }),
             Mode::Start(start) if !start.core.is_local(position) => return None,
             Mode::Start(_) => {}
         }
-        Some(ProcessWiring { node: self, position, name, id })
+        Some(ProcessWiring {
+            node: self,
+            position,
+            name,
+            id,
+        })
     }
 }
 
@@ -198,14 +220,31 @@ pub struct ProcessWiring<'p, 'a> {
 
 impl<'a> ProcessWiring<'_, 'a> {
     /// Returns the argument that the program passed to the method `name`, or else the result of `default`.
-    pub fn argument<I: Data, T: Data>(&self, name: &str, id: &I, default: impl FnOnce() -> Eval<T>) -> Eval<T> {
-        let Some(given) = self.node.bindings.arguments.get(name) else { return default() };
-        Ok(given.downcast_ref::<Argument<I, T>>().expect("a `set_` method has the type of its parameter")(id))
+    pub fn argument<I: Data, T: Data>(
+        &self,
+        name: &str,
+        id: &I,
+        default: impl FnOnce() -> Eval<T>,
+    ) -> Eval<T> {
+        let Some(given) = self.node.bindings.arguments.get(name) else {
+            return default();
+        };
+        Ok(given
+            .downcast_ref::<Argument<I, T>>()
+            .expect("a `set_` method has the type of its parameter")(
+            id,
+        ))
     }
 
     /// Starts to describe the `ref` parameter `name`.
     pub fn parameter<I, R, W>(&mut self, name: &'static str) -> Parameter<'_, 'a, I, R, W> {
-        let target = Target { process: self.position, parameter: name, binding: name, variable: None, is_joint: false };
+        let target = Target {
+            process: self.position,
+            parameter: name,
+            binding: name,
+            variable: None,
+            is_joint: false,
+        };
         let usage = Usage {
             target,
             name: self.name,
@@ -215,7 +254,11 @@ impl<'a> ProcessWiring<'_, 'a> {
             provider: Provider::Standard,
             is_written: false,
         };
-        Parameter { node: self.node, usage, types: PhantomData }
+        Parameter {
+            node: self.node,
+            usage,
+            types: PhantomData,
+        }
     }
 
     /// Runs an archetype whose label and local variables are lost in a crash.
@@ -238,9 +281,10 @@ impl<'a> ProcessWiring<'_, 'a> {
                 plan.durable.insert(pattern);
                 Ok(None)
             }
-            Mode::Start(Start { core, .. }) => {
-                Ok(Some((Arc::clone(core), core.stored_name(&pattern, Some(&self.id))?)))
-            }
+            Mode::Start(Start { core, .. }) => Ok(Some((
+                Arc::clone(core),
+                core.stored_name(&pattern, Some(&self.id))?,
+            ))),
         }
     }
 
@@ -250,7 +294,9 @@ impl<'a> ProcessWiring<'_, 'a> {
             start.spawns.push(Box::new(move |node| {
                 let mut driver = Driver::of(stepper);
                 let observer = core.clone();
-                driver.on_failure = Some(Box::new(move |section| observer.note_failure(process, section)));
+                driver.on_failure = Some(Box::new(move |section| {
+                    observer.note_failure(process, section)
+                }));
 
                 core.provide(process, PROBE, driver.probe.clone());
                 core.provide(process, FINAL_STATE, Arc::new(node.drive(driver)));
@@ -277,7 +323,9 @@ struct Usage {
 impl Usage {
     /// Returns the name under which the processes of a node share the parameter's variable, and the log stores it.
     fn storage_name(&self) -> String {
-        self.target.variable.map_or_else(|| self.own_name(), str::to_owned)
+        self.target
+            .variable
+            .map_or_else(|| self.own_name(), str::to_owned)
     }
 
     /// Returns a name that no other process or parameter has.
@@ -291,8 +339,14 @@ impl Usage {
 
     /// Records that the process uses a variable in the memory of its node.
     fn claim(&self, plan: &mut Plan) {
-        let Some(variable) = self.target.variable else { return };
-        let claim = |key| Claim { process: self.target.process, key, is_written: self.is_written };
+        let Some(variable) = self.target.variable else {
+            return;
+        };
+        let claim = |key| Claim {
+            process: self.target.process,
+            key,
+            is_written: self.is_written,
+        };
         let claims = plan.claims.entry(variable).or_default();
         match &self.keys {
             Some(keys) => claims.extend(keys.iter().cloned().map(Some).map(claim)),
@@ -302,7 +356,15 @@ impl Usage {
 
     /// Records where the parameter's resource comes from.
     fn alias(&self, plan: &mut Plan, provider: Provider) {
-        let Target { parameter, binding, variable: Some(variable), .. } = self.target else { return };
+        let Target {
+            parameter,
+            binding,
+            variable: Some(variable),
+            ..
+        } = self.target
+        else {
+            return;
+        };
         let (process, keys, is_written) = (self.name, self.keys.clone(), self.is_written);
         plan.aliases.entry(variable).or_default().push(Alias {
             process,
@@ -322,19 +384,38 @@ impl Usage {
     }
 
     /// Returns the resource that runs `mapping` itself, and logs that the environment is not a real one.
-    fn in_memory<T: MappingMacro>(&self, mapping: &str, resource: Option<T>) -> Erased<T::Index, T::Read, T::Write> {
-        tracing::info!("`{}` has no binding, so it runs the mapping macro `{mapping}` in memory", self.own_name());
-        Erased::new(resource.expect("a node with a missing binding starts only if the macros run in memory"))
+    fn in_memory<T: MappingMacro>(
+        &self,
+        mapping: &str,
+        resource: Option<T>,
+    ) -> Erased<T::Index, T::Read, T::Write> {
+        tracing::info!(
+            "`{}` has no binding, so it runs the mapping macro `{mapping}` in memory",
+            self.own_name()
+        );
+        Erased::new(
+            resource
+                .expect("a node with a missing binding starts only if the macros run in memory"),
+        )
     }
 
     /// Records a use of the variable's in-memory mapping macro, or that the program must call `method` instead.
     fn require(&self, plan: &mut Plan, bindings: &Bindings, mapping: &str, method: &str) {
-        let Target { parameter, binding, variable, .. } = &self.target;
+        let Target {
+            parameter,
+            binding,
+            variable,
+            ..
+        } = &self.target;
         if bindings.is_in_memory {
             plan.undivided.extend(*variable);
         } else {
-            let subject = format!("`{parameter}` of the process `{}` is mapped via `{mapping}`", self.name);
-            plan.missing.insert(format!("{subject}: `.{method}_{binding}(…)`"));
+            let subject = format!(
+                "`{parameter}` of the process `{}` is mapped via `{mapping}`",
+                self.name
+            );
+            plan.missing
+                .insert(format!("{subject}: `.{method}_{binding}(…)`"));
         }
     }
 }
@@ -432,16 +513,27 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             (Mode::Survey(plan), Some(_)) => {
                 usage.alias(plan, Provider::Program);
                 usage.configurable(plan, ResourceSettings::ALL);
-                plan.members.entry(usage.target.channel()).or_default().insert(usage.target.process);
+                plan.members
+                    .entry(usage.target.channel())
+                    .or_default()
+                    .insert(usage.target.process);
                 Ok(Erased::new(Unopened::default()))
             }
             (Mode::Start(start), None) => open(&usage, start),
             (Mode::Start(start), Some(binder)) => {
                 let binder = binder.downcast_ref::<Binder<I, R, W>>();
-                binder.expect("a `bind_` method has the types of its parameters")(start.core, &usage.target)
+                binder.expect("a `bind_` method has the types of its parameters")(
+                    start.core,
+                    &usage.target,
+                )
             }
         };
-        opened.map_err(|error| error.about(format!("`{}` of `{}({})`", usage.target.parameter, usage.name, usage.id)))
+        opened.map_err(|error| {
+            error.about(format!(
+                "`{}` of `{}({})`",
+                usage.target.parameter, usage.name, usage.id
+            ))
+        })
     }
 }
 

@@ -244,5 +244,10 @@ pub trait VisitVariables {
     ///
     /// A process-local variable has one copy for each instance of the process, and each copy is visited separately.
     /// `instance` is then the id of the process that owns the copy.
-    fn variable<T: Data>(&mut self, name: &'static str, instance: Option<Value>, variable: &Shared<T>);
+    fn variable<T: Data>(
+        &mut self,
+        name: &'static str,
+        instance: Option<Value>,
+        variable: &Shared<T>,
+    );
 }

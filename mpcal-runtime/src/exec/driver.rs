@@ -134,8 +134,12 @@ impl<A: Archetype> Driver<A> {
 
     /// Creates a driver around an existing stepper.
     pub(crate) fn of(mut stepper: Stepper<A>) -> Self {
-        let host = host::current().inspect(|host| host.started(&|| Inspection::of(stepper.archetype())));
-        stepper.section.observed = host.as_ref().is_some_and(|host| host.observes_effects()).then(Vec::new);
+        let host =
+            host::current().inspect(|host| host.started(&|| Inspection::of(stepper.archetype())));
+        stepper.section.observed = host
+            .as_ref()
+            .is_some_and(|host| host.observes_effects())
+            .then(Vec::new);
         Self {
             meter: Meter::new(stepper.archetype().name()),
             turn: Turn::new(host.is_none().then_some(host::now)),
@@ -190,7 +194,10 @@ impl<A: Archetype> Driver<A> {
             if is_probed {
                 self.stepper.section.explanation = Some(Box::default());
             }
-            let progress = calls.release_after(pin!(self.next_step())).await.map_err(|error| *error)?;
+            let progress = calls
+                .release_after(pin!(self.next_step()))
+                .await
+                .map_err(|error| *error)?;
             if is_probed {
                 self.report(progress);
             }
@@ -222,11 +229,24 @@ impl<A: Archetype> Driver<A> {
     /// Answers the probe after a step that was attempted with an explanation.
     #[cold]
     fn report(&mut self, progress: Progress) {
-        let paths = self.stepper.section.explanation.take().unwrap_or_default().paths;
+        let paths = self
+            .stepper
+            .section
+            .explanation
+            .take()
+            .unwrap_or_default()
+            .paths;
         let label = Some(self.stepper.archetype().label());
         self.probe.answer(&match progress {
-            Progress::Committed => Report { label, ..Activity::Running.into() },
-            Progress::Blocked => Report { activity: Activity::Blocked, label, paths },
+            Progress::Committed => Report {
+                label,
+                ..Activity::Running.into()
+            },
+            Progress::Blocked => Report {
+                activity: Activity::Blocked,
+                label,
+                paths,
+            },
             Progress::Done => Activity::Done.into(),
         });
     }
@@ -285,7 +305,8 @@ impl<A: Archetype> Driver<A> {
                 }
                 Outcome::Conflict => {
                     self.counters.conflicts += 1;
-                    self.meter.count(self.stepper.label(), CounterKind::Conflicts);
+                    self.meter
+                        .count(self.stepper.label(), CounterKind::Conflicts);
                     self.pessimistic_steps = PESSIMISTIC_STEPS;
                     self.stepper.section.retry_path_locked();
                 }
@@ -315,10 +336,17 @@ impl<A: Archetype> Driver<A> {
         let label = self.stepper.label();
         self.counters.commits += 1;
         self.meter.count(label, CounterKind::Commits);
-        tracing::trace!(archetype = self.stepper.archetype().name(), label, "committed");
+        tracing::trace!(
+            archetype = self.stepper.archetype().name(),
+            label,
+            "committed"
+        );
         if let Some(host) = &self.host {
             if let Some(accesses) = self.stepper.section.observed.as_mut().map(std::mem::take) {
-                host.committed(&StepEffects { accesses, unflushed: self.stepper.section.barrier().positions() });
+                host.committed(&StepEffects {
+                    accesses,
+                    unflushed: self.stepper.section.barrier().positions(),
+                });
             }
             host.stepped(&|| Inspection::of(self.stepper.archetype()));
         }

@@ -38,7 +38,10 @@ pub fn initial_states<T>(mut make: impl FnMut() -> Eval<T>) -> Eval<Vec<T>> {
         chooser.begin_at(&path);
         let guard = ChooserGuard::start(chooser);
         all.push(make()?);
-        if !guard.end().is_some_and(|chosen| chosen.successor_path(&mut path)) {
+        if !guard
+            .end()
+            .is_some_and(|chosen| chosen.successor_path(&mut path))
+        {
             return Ok(all);
         }
     }
@@ -49,9 +52,18 @@ pub fn initial_states<T>(mut make: impl FnMut() -> Eval<T>) -> Eval<Vec<T>> {
 /// # Errors
 /// Fails if `set` is empty.
 pub fn initial<T: Data>(set: &Set<T>) -> Eval<T> {
-    let of_many = |chooser: &mut Chooser| if set.len() > 1 { chooser.choose(set.len()) } else { 0 };
+    let of_many = |chooser: &mut Chooser| {
+        if set.len() > 1 {
+            chooser.choose(set.len())
+        } else {
+            0
+        }
+    };
     let chosen = CHOICES.with_borrow_mut(|choices| choices.as_mut().map_or(0, of_many));
-    set.iter().nth(chosen).cloned().ok_or_else(|| EvalError("a variable starts in an empty set".to_owned()))
+    set.iter()
+        .nth(chosen)
+        .cloned()
+        .ok_or_else(|| EvalError("a variable starts in an empty set".to_owned()))
 }
 
 /// A guard that sets the thread-local [`CHOICES`] while one initial state is built. Dropping the guard clears the

@@ -198,7 +198,10 @@ impl Node {
         let mailboxes = mailboxes.clone();
         self.shutdown_tasks.push(Box::pin(async move {
             if host::timeout(limit, mailboxes.flushed()).await.is_err() {
-                tracing::warn!(?limit, "shutting down with undelivered messages: the drain limit has passed");
+                tracing::warn!(
+                    ?limit,
+                    "shutting down with undelivered messages: the drain limit has passed"
+                );
             }
         }));
     }
@@ -245,7 +248,11 @@ impl Node {
         let state = ended.0.clone();
         self.start(Box::pin(async move {
             let result = run(&mut driver, &stop).await;
-            driver.probe.end(if driver.archetype().is_done() { Activity::Done } else { Activity::Stopped });
+            driver.probe.end(if driver.archetype().is_done() {
+                Activity::Done
+            } else {
+                Activity::Stopped
+            });
             result?;
 
             let counters = driver.counters();
@@ -356,7 +363,10 @@ impl Node {
     ///
     /// # Errors
     /// Returns the first failure of an archetype or of a write-ahead log.
-    pub async fn join_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters, Error> {
+    pub async fn join_until(
+        &mut self,
+        signal: impl Future<Output = ()>,
+    ) -> Result<Counters, Error> {
         self.wait_until(signal).await;
         self.take_outcome()
     }
@@ -406,7 +416,9 @@ impl Node {
         futures_util::future::join_all(self.shutdown_tasks.drain(..)).await;
         for log in &self.logs {
             if let (Err(error), true) = (log.close().await, self.outcome.is_ok()) {
-                self.outcome = Err(Error::Resource(format!("the write-ahead log has failed: {error}")));
+                self.outcome = Err(Error::Resource(format!(
+                    "the write-ahead log has failed: {error}"
+                )));
                 break;
             }
         }
@@ -448,15 +460,22 @@ pub struct Restarts {
 
 impl Default for Restarts {
     fn default() -> Self {
-        Self { most: 5, within: Duration::from_secs(60), pause: Duration::from_millis(100) }
+        Self {
+            most: 5,
+            within: Duration::from_secs(60),
+            pause: Duration::from_millis(100),
+        }
     }
 }
 
 /// Runs an archetype until it ends, fails, or is stopped.
 async fn run<A: Archetype>(driver: &mut Driver<A>, stop: &StopHandle) -> Result<(), Error> {
     let archetype = driver.archetype();
-    let span = tracing::info_span!("archetype", name = archetype.name(), process = %archetype.process());
-    until_stopped(Box::pin(driver.run()), stop).instrument(span).await
+    let span =
+        tracing::info_span!("archetype", name = archetype.name(), process = %archetype.process());
+    until_stopped(Box::pin(driver.run()), stop)
+        .instrument(span)
+        .await
 }
 
 /// Awaits `running`, the future that runs an archetype, but returns `Ok` early if the node is stopped.
@@ -480,7 +499,9 @@ async fn failure(logs: &[Wal]) -> Error {
     if logs.is_empty() {
         return std::future::pending().await;
     }
-    futures_util::future::select_all(logs.iter().map(|wal| Box::pin(wal.failure()))).await.0
+    futures_util::future::select_all(logs.iter().map(|wal| Box::pin(wal.failure())))
+        .await
+        .0
 }
 
 #[cfg(test)]
@@ -502,9 +523,17 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_cancelled_join_loses_no_result() {
-        for result in [Err(Error::Resource("broken".into())), Ok(Counters { commits: 3, ..Counters::default() })] {
+        for result in [
+            Err(Error::Resource("broken".into())),
+            Ok(Counters {
+                commits: 3,
+                ..Counters::default()
+            }),
+        ] {
             let mut node = node_with(result.clone());
-            assert!(host::timeout(Duration::from_secs(1), node.join()).await.is_err());
+            assert!(host::timeout(Duration::from_secs(1), node.join())
+                .await
+                .is_err());
             assert_eq!(node.join().await, result);
         }
     }
@@ -514,7 +543,11 @@ mod tests {
         let result = Err(Error::Resource("broken".into()));
         let mut node = node_with(result.clone());
         node.shutdown_tasks.push(Box::pin(pending()));
-        assert!(host::timeout(Duration::from_secs(3), node.run_until(pending())).await.is_err());
+        assert!(
+            host::timeout(Duration::from_secs(3), node.run_until(pending()))
+                .await
+                .is_err()
+        );
         assert_eq!(node.join().await, result);
     }
 }

@@ -45,7 +45,11 @@ pub(crate) struct Report {
 
 impl From<Activity> for Report {
     fn from(activity: Activity) -> Self {
-        Self { activity, label: None, paths: Vec::new() }
+        Self {
+            activity,
+            label: None,
+            paths: Vec::new(),
+        }
     }
 }
 
@@ -81,7 +85,10 @@ impl Probe {
         self.alarm.wake_task();
 
         let answer = host::timeout(ANSWER_LIMIT, answer).await;
-        answer.ok().and_then(Result::ok).unwrap_or_else(|| Activity::Committing.into())
+        answer
+            .ok()
+            .and_then(Result::ok)
+            .unwrap_or_else(|| Activity::Committing.into())
     }
 
     #[inline]
@@ -90,7 +97,10 @@ impl Probe {
     }
 
     /// Awaits `sleep`, which must wait on [`alarm`](Self::alarm). A request ends the wait with the default value.
-    pub(crate) async fn interrupt<T: Default>(&self, mut sleep: Pin<&mut impl Future<Output = T>>) -> T {
+    pub(crate) async fn interrupt<T: Default>(
+        &self,
+        mut sleep: Pin<&mut impl Future<Output = T>>,
+    ) -> T {
         poll_fn(|cx| match sleep.as_mut().poll(cx) {
             Poll::Pending if self.is_requested() => Poll::Ready(T::default()),
             polled => polled,
@@ -102,7 +112,10 @@ impl Probe {
     pub(crate) fn answer(&self, report: &Report) {
         let mut state = self.state.lock();
         self.is_requested.store(false, Ordering::SeqCst);
-        state.requests.drain(..).for_each(|request| drop(request.send(report.clone())));
+        state
+            .requests
+            .drain(..)
+            .for_each(|request| drop(request.send(report.clone())));
     }
 
     /// Answers all open and future requests with `activity`.

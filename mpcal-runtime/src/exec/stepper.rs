@@ -99,7 +99,15 @@ impl<A: Archetype> Stepper<A> {
     /// Creates a stepper that runs `archetype` from its current state.
     pub fn new(archetype: A) -> Self {
         let (section, label) = (Section::new(archetype.process()), archetype.label());
-        Self { archetype, section, label, before: None, has_run: false, failure: None, store: None }
+        Self {
+            archetype,
+            section,
+            label,
+            before: None,
+            has_run: false,
+            failure: None,
+            store: None,
+        }
     }
 
     /// Returns the archetype that this stepper runs.
@@ -120,7 +128,9 @@ impl<A: Archetype> Stepper<A> {
     /// Returns the archetype's local state after its last committed step.
     pub fn state(&mut self) -> &A::State {
         self.undo();
-        self.before.as_ref().unwrap_or_else(|| self.archetype.state())
+        self.before
+            .as_ref()
+            .unwrap_or_else(|| self.archetype.state())
     }
 
     /// Replaces the archetype's local state with `state`. The contents of its resources do not change.
@@ -192,7 +202,11 @@ impl<A: Archetype> Stepper<A> {
 
     /// Starts recording committed steps in `log`.
     pub(crate) fn record(&mut self, log: &StepLog) {
-        self.section.record(Recorder::new(log.clone(), self.archetype.name(), self.store.is_some()));
+        self.section.record(Recorder::new(
+            log.clone(),
+            self.archetype.name(),
+            self.store.is_some(),
+        ));
     }
 
     /// Begins a step at the current label. The runtime, not the caller, will make the step's `either` and `with`
@@ -234,7 +248,11 @@ impl<A: Archetype> Stepper<A> {
             self.section.release();
         }
         match (ready, self.failure.is_some()) {
-            (Poll::Ready(Ok(())), true) => Poll::Ready(self.failure.take().map_or(Ok(()), |error| Err(error.into()))),
+            (Poll::Ready(Ok(())), true) => Poll::Ready(
+                self.failure
+                    .take()
+                    .map_or(Ok(()), |error| Err(error.into())),
+            ),
             (ready, _) => ready,
         }
     }
@@ -265,7 +283,8 @@ impl<A: Archetype> Stepper<A> {
 
     fn run(&mut self) -> StepResult<()> {
         if self.store.is_some() || !self.archetype.is_local() {
-            self.before.get_or_insert_with(|| self.archetype.state().clone());
+            self.before
+                .get_or_insert_with(|| self.archetype.state().clone());
         }
         if let Some(recorder) = self.section.recorder() {
             recorder.begin();
@@ -293,7 +312,9 @@ impl<A: Archetype> Stepper<A> {
                 Outcome::Blocked
             }
             // A failure caused by stale reads, local or remote, is only a conflict.
-            Abort::Fatal(error) if self.section.is_valid() => Outcome::Failed(Box::new(self.with_context(error))),
+            Abort::Fatal(error) if self.section.is_valid() => {
+                Outcome::Failed(Box::new(self.with_context(error)))
+            }
             Abort::Fatal(_) | Abort::Conflict => Outcome::Conflict,
         }
     }

@@ -29,7 +29,13 @@ pub(super) struct Turn {
 
 impl Turn {
     pub(super) fn new(clock: Option<fn() -> Instant>) -> Self {
-        Self { clock, number: 0, attempt_count: 0, start: None, timed_count: 0 }
+        Self {
+            clock,
+            number: 0,
+            attempt_count: 0,
+            start: None,
+            timed_count: 0,
+        }
     }
 
     /// Begins the next turn.
@@ -78,12 +84,20 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn slow_steps_end_a_turn_early_once_they_are_sampled() {
         let lengths = turn_lengths(MAX_DURATION / 2).await;
-        assert!(lengths[SAMPLE_INTERVAL as usize..].iter().all(|length| *length == 2), "{lengths:?}");
+        assert!(
+            lengths[SAMPLE_INTERVAL as usize..]
+                .iter()
+                .all(|length| *length == 2),
+            "{lengths:?}"
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn fast_steps_run_up_to_the_limit_on_attempts() {
         let lengths = turn_lengths(Duration::from_micros(1)).await;
-        assert!(lengths.iter().all(|length| *length == MAX_ATTEMPTS), "{lengths:?}");
+        assert!(
+            lengths.iter().all(|length| *length == MAX_ATTEMPTS),
+            "{lengths:?}"
+        );
     }
 }

@@ -189,8 +189,14 @@ macro_rules! __over_variable {
         impl $name {
             /// Creates a resource whose reads and writes run this mapping macro's `read` and `write` code on the
             /// in-memory `variable`.
-            pub fn new(variable: &$crate::generated::Shared<$t>, constants: &::std::sync::Arc<Constants>) -> Self {
-                Self { variable: variable.clone(), constants: constants.clone() }
+            pub fn new(
+                variable: &$crate::generated::Shared<$t>,
+                constants: &::std::sync::Arc<Constants>,
+            ) -> Self {
+                Self {
+                    variable: variable.clone(),
+                    constants: constants.clone(),
+                }
             }
         }
         impl $marker for $name {}

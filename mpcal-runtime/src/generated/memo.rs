@@ -14,7 +14,11 @@ pub struct Memo<C, T> {
 impl<C, T> Memo<C, T> {
     /// Creates a cache for `operator` without evaluating it.
     pub fn new(constants: &Arc<C>, operator: fn(&C) -> T) -> Self {
-        Self { constants: constants.clone(), operator, value: OnceLock::new() }
+        Self {
+            constants: constants.clone(),
+            operator,
+            value: OnceLock::new(),
+        }
     }
 
     /// Returns the operator's value.

@@ -36,14 +36,20 @@ impl<A: Archetype, T: Data> Mirrored<A, T> {
     /// # Errors
     /// Fails like [`new`](Self::new).
     pub fn on_node(archetype: A, mirror: Option<&Shared<T>>, part: StatePart) -> Eval<Self> {
-        let mirrored = Self { archetype, mirror: mirror.cloned(), part };
+        let mirrored = Self {
+            archetype,
+            mirror: mirror.cloned(),
+            part,
+        };
         mirrored.publish()?;
         Ok(mirrored)
     }
 
     /// Updates the mirror outside a step.
     fn publish(&self) -> Eval<()> {
-        let Some(mirror) = &self.mirror else { return Ok(()) };
+        let Some(mirror) = &self.mirror else {
+            return Ok(());
+        };
         let id = self.archetype.process();
         let value = self.value()?;
 
@@ -57,11 +63,20 @@ impl<A: Archetype, T: Data> Mirrored<A, T> {
         match self.part {
             StatePart::Label(renamed) => {
                 let label = self.archetype.label();
-                Ok(super::text(renamed.iter().find(|(own, _)| *own == label).map_or(label, |(_, name)| name)))
+                Ok(super::text(
+                    renamed
+                        .iter()
+                        .find(|(own, _)| *own == label)
+                        .map_or(label, |(_, name)| name),
+                ))
             }
             StatePart::Variable(name) => {
-                let variable = A::variables_of(self.archetype.state()).into_iter().find(|(own, _)| *own == name);
-                variable.map(|(_, value)| value).ok_or_else(|| EvalError(format!("there is no variable `{name}`")))
+                let variable = A::variables_of(self.archetype.state())
+                    .into_iter()
+                    .find(|(own, _)| *own == name);
+                variable
+                    .map(|(_, value)| value)
+                    .ok_or_else(|| EvalError(format!("there is no variable `{name}`")))
             }
         }
     }
@@ -130,7 +145,9 @@ impl<A: Archetype, T: Data> Archetype for Mirrored<A, T> {
     }
 
     fn step(&mut self, section: &mut Section) -> StepResult<()> {
-        let Some(mirror) = &self.mirror else { return self.archetype.step(section) };
+        let Some(mirror) = &self.mirror else {
+            return self.archetype.step(section);
+        };
 
         let before = self.value()?;
         self.archetype.step(section)?;

@@ -18,7 +18,9 @@ impl<I: Data, T: Data> OwnVariable<I, T> {
     /// Fails if an initial value cannot be evaluated.
     pub fn new(ids: &Set<I>, mut initial: impl FnMut(I) -> Eval<T>) -> Eval<Self> {
         let variable = |id: &I| Ok((id.clone(), Shared::new(initial(id.clone())?)));
-        Ok(Self(Arc::new(ids.iter().map(variable).collect::<Eval<_>>()?)))
+        Ok(Self(Arc::new(
+            ids.iter().map(variable).collect::<Eval<_>>()?,
+        )))
     }
 
     /// Returns the copy that belongs to the process `id`.
@@ -26,12 +28,18 @@ impl<I: Data, T: Data> OwnVariable<I, T> {
     /// # Errors
     /// Fails if there is no process with that id.
     pub fn of(&self, id: &I) -> Eval<Shared<T>> {
-        self.0.get(id).cloned().ok_or_else(|| EvalError(format!("there is no process {}", id.to_value())))
+        self.0
+            .get(id)
+            .cloned()
+            .ok_or_else(|| EvalError(format!("there is no process {}", id.to_value())))
     }
 
     /// Returns the committed values as a function from process ids to values.
     pub fn load(&self) -> Function<I, T> {
-        self.0.iter().map(|(id, variable)| (id.clone(), variable.load())).collect()
+        self.0
+            .iter()
+            .map(|(id, variable)| (id.clone(), variable.load()))
+            .collect()
     }
 
     /// Sets each process's copy of the variable to that process's entry in `values`. Call this method outside any
@@ -61,6 +69,8 @@ impl<T: Data> Variable for Shared<T> {
 
 impl<I: Data, T: Data> Variable for OwnVariable<I, T> {
     fn show(&self, name: &'static str, visitor: &mut impl VisitVariables) {
-        self.0.iter().for_each(|(id, variable)| visitor.variable(name, Some(id.to_value()), variable));
+        self.0
+            .iter()
+            .for_each(|(id, variable)| visitor.variable(name, Some(id.to_value()), variable));
     }
 }

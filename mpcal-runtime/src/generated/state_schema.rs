@@ -28,17 +28,32 @@ pub struct FrameSchema {
 /// `labels` lists the archetype's labels except `Done`. `frames` describes its procedures, and must be sorted by
 /// `first_label`.
 #[must_use]
-pub fn state_schema(labels: &[&str], variables: Variables, frames: Vec<FrameSchema>) -> Option<Schema> {
+pub fn state_schema(
+    labels: &[&str],
+    variables: Variables,
+    frames: Vec<FrameSchema>,
+) -> Option<Schema> {
     let constant = |text: &str| Schema::Constant(Value::Str(text.into()));
     // Different procedures may use the same label, so qualify their labels with the procedure's name.
-    let qualified = |(index, label): (usize, &&str)| match frames.iter().rfind(|frame| frame.first_label <= index) {
+    let qualified = |(index, label): (usize, &&str)| match frames
+        .iter()
+        .rfind(|frame| frame.first_label <= index)
+    {
         Some(frame) => constant(&format!("{}.{label}", frame.name)),
         None => constant(label),
     };
-    let pc = Schema::OneOf(labels.iter().enumerate().map(qualified).chain([constant("Done")]).collect());
+    let pc = Schema::OneOf(
+        labels
+            .iter()
+            .enumerate()
+            .map(qualified)
+            .chain([constant("Done")])
+            .collect(),
+    );
     let fields = |variables: Variables| -> Option<Vec<(String, Schema)>> {
         let all = [("pc", Some(pc.clone()))].into_iter().chain(variables);
-        all.map(|(name, schema)| Some((name.to_owned(), schema?))).collect()
+        all.map(|(name, schema)| Some((name.to_owned(), schema?)))
+            .collect()
     };
     let frame = |frame: FrameSchema| {
         let mut fields = fields(frame.variables)?;
@@ -48,7 +63,10 @@ pub fn state_schema(labels: &[&str], variables: Variables, frames: Vec<FrameSche
     let mut state = fields(variables)?;
     if !frames.is_empty() {
         let frames = frames.into_iter().map(frame).collect::<Option<_>>()?;
-        state.push(("stack".to_owned(), Schema::Seq(Box::new(Schema::OneOf(frames)))));
+        state.push((
+            "stack".to_owned(),
+            Schema::Seq(Box::new(Schema::OneOf(frames))),
+        ));
     } else if state.iter().all(|(name, _)| name != "stack") {
         // A constant field takes no bytes, and lets a stored state be read after the model's last procedure is removed.
         state.push(("stack".to_owned(), Schema::Constant(Value::Seq(Seq::new()))));

@@ -48,7 +48,10 @@ impl Sleep {
     /// the timer.
     pub(crate) fn wake(&mut self, cx: &mut Context<'_>) {
         // Bypass tokio's cooperative budget: once that is used up, a poll returns without registering the waker.
-        if std::pin::pin!(unconstrained(&mut self.0)).poll(cx).is_ready() {
+        if std::pin::pin!(unconstrained(&mut self.0))
+            .poll(cx)
+            .is_ready()
+        {
             cx.waker().wake_by_ref();
         }
     }
@@ -67,7 +70,9 @@ impl Future for Sleep {
 /// # Cancel safety
 /// The future can be dropped at any time.
 pub(crate) fn sleep_until(at: Instant) -> Sleep {
-    Sleep(Box::pin(tokio::time::sleep_until(with(|host| host.runtime_clock(at)))))
+    Sleep(Box::pin(tokio::time::sleep_until(with(|host| {
+        host.runtime_clock(at)
+    }))))
 }
 
 /// Waits until `duration` has passed on the node's clock.
@@ -84,7 +89,8 @@ pub(crate) fn after(duration: Duration) -> Instant {
     // As in tokio, a deadline that overflows `Instant` becomes one 30 years from now.
     const FAR_FUTURE: Duration = Duration::from_secs(86_400 * 365 * 30);
     let now = now();
-    now.checked_add(duration).unwrap_or_else(|| now + FAR_FUTURE)
+    now.checked_add(duration)
+        .unwrap_or_else(|| now + FAR_FUTURE)
 }
 
 /// The error that [`timeout`] returns when its time limit has passed.
@@ -141,7 +147,9 @@ mod tests {
                 Poll::Pending
             }
         });
-        let woken = timeout(Duration::from_secs(1), woken).await.expect("the task is woken");
+        let woken = timeout(Duration::from_secs(1), woken)
+            .await
+            .expect("the task is woken");
         assert!(woken < Duration::from_millis(10), "after {woken:?}");
     }
 }

@@ -93,7 +93,11 @@ pub trait Disk: Debug + Send + Sync {
     /// Fails if an ancestor cannot be synced.
     fn sync_ancestors(&self, directory: &Path) -> io::Result<()> {
         for ancestor in directory.ancestors().skip(1) {
-            self.sync_directory(if ancestor.as_os_str().is_empty() { Path::new(".") } else { ancestor })?;
+            self.sync_directory(if ancestor.as_os_str().is_empty() {
+                Path::new(".")
+            } else {
+                ancestor
+            })?;
         }
         Ok(())
     }

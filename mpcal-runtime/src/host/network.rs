@@ -144,7 +144,12 @@ impl Stream {
     }
 
     /// Splits the stream into a read half and a write half that can be used independently.
-    pub fn into_split(self) -> (Box<dyn AsyncRead + Send + Unpin>, Box<dyn AsyncWrite + Send + Unpin>) {
+    pub fn into_split(
+        self,
+    ) -> (
+        Box<dyn AsyncRead + Send + Unpin>,
+        Box<dyn AsyncWrite + Send + Unpin>,
+    ) {
         match self.0 {
             StreamKind::Tcp(stream) => {
                 let (reader, writer) = stream.into_split();
@@ -168,7 +173,9 @@ impl Stream {
 /// Configures a new TCP connection: disables Nagle's algorithm, and enables keepalive to detect a dead peer.
 pub(super) fn configure_tcp(stream: TcpStream) -> io::Result<Stream> {
     stream.set_nodelay(true)?;
-    let keepalive = TcpKeepalive::new().with_time(KEEPALIVE_IDLE).with_interval(KEEPALIVE_IDLE / 3);
+    let keepalive = TcpKeepalive::new()
+        .with_time(KEEPALIVE_IDLE)
+        .with_interval(KEEPALIVE_IDLE / 3);
     SockRef::from(&stream).set_tcp_keepalive(&keepalive)?;
     Ok(stream.into())
 }
@@ -180,13 +187,21 @@ impl From<TcpStream> for Stream {
 }
 
 impl AsyncRead for Stream {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         self.inner().poll_read(cx, buffer)
     }
 }
 
 impl AsyncWrite for Stream {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         self.inner().poll_write(cx, bytes)
     }
 

@@ -25,7 +25,10 @@ use super::{Boxed, DatagramSocket, Disk, Host, Listener, Stream};
 /// The operating system as a [`Host`]. Tasks use it unless they run within another host.
 pub(super) struct Os;
 
-#[allow(clippy::disallowed_methods, reason = "this is the host that wraps these calls")]
+#[allow(
+    clippy::disallowed_methods,
+    reason = "this is the host that wraps these calls"
+)]
 impl Host for Os {
     fn clock(&self, at: Instant) -> Instant {
         at
@@ -44,7 +47,9 @@ impl Host for Os {
     }
 
     fn run_apart(&self, name: &str, work: Boxed<()>) -> io::Result<()> {
-        thread::Builder::new().name(name.to_owned()).spawn(|| block_on(work))?;
+        thread::Builder::new()
+            .name(name.to_owned())
+            .spawn(|| block_on(work))?;
         Ok(())
     }
 

@@ -46,7 +46,9 @@ use crate::txn::cell::{Cell, CellHeader};
 use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
 use crate::value::{Data, Eval};
-use crate::wal::{name_in_use, ChangeEmitter, Entry, FlushBarrier, LoggedResource, ResourceContent, Wal, PAYLOAD};
+use crate::wal::{
+    name_in_use, ChangeEmitter, Entry, FlushBarrier, LoggedResource, ResourceContent, Wal, PAYLOAD,
+};
 
 /// Settings for a CRDT [`Replica`].
 #[derive(Clone, Debug)]
@@ -66,7 +68,11 @@ pub struct CrdtConfig {
 
 impl Default for CrdtConfig {
     fn default() -> Self {
-        Self { deltas: 128, retry: Duration::from_millis(200), mailbox: MailboxConfig::default() }
+        Self {
+            deltas: 128,
+            retry: Duration::from_millis(200),
+            mailbox: MailboxConfig::default(),
+        }
     }
 }
 
@@ -143,7 +149,10 @@ struct ReplicaState<C> {
 impl<C> ReplicaState<C> {
     /// Returns the identity in the step log of the state after this number of further `changes`.
     fn version_after(&self, changes: u64) -> ReplicaVersion {
-        ReplicaVersion { incarnation: self.incarnation as u32, version: self.version + changes }
+        ReplicaVersion {
+            incarnation: self.incarnation as u32,
+            version: self.version + changes,
+        }
     }
 }
 
@@ -225,18 +234,31 @@ impl<C: Crdt> Replica<C> {
             let (id, state) = match content {
                 None => (crate::host::unique()?, Some(C::default())),
                 Some(content) => {
-                    let (id, stored) = content.bytes().and_then(decode_prefix).ok_or_else(|| types.undecodable())?;
+                    let (id, stored) = content
+                        .bytes()
+                        .and_then(decode_prefix)
+                        .ok_or_else(|| types.undecodable())?;
                     match (converter, layout) {
                         (None, _) => (id, decode(stored)),
-                        (Some(converter), Some(layout)) => (id, decode(&converter.structure(layout, stored)?)),
+                        (Some(converter), Some(layout)) => {
+                            (id, decode(&converter.structure(layout, stored)?))
+                        }
                         (Some(converter), None) => {
-                            return Err(converter.unsupported(PAYLOAD, "this CRDT type has no automatic conversion"));
+                            return Err(converter.unsupported(
+                                PAYLOAD,
+                                "this CRDT type has no automatic conversion",
+                            ));
                         }
                     }
                 }
             };
             let state = state.ok_or_else(|| types.undecodable())?;
-            Ok(Arc::new(ReplicaCell::new(id, Some((wal.clone(), name.into())), state, config)))
+            Ok(Arc::new(ReplicaCell::new(
+                id,
+                Some((wal.clone(), name.into())),
+                state,
+                config,
+            )))
         })?;
         if !is_new {
             return Err(name_in_use(name));
@@ -251,10 +273,24 @@ impl<C: Crdt> Replica<C> {
         peers: &Peers<K>,
         config: &CrdtConfig,
     ) -> io::Result<Self> {
-        let mailbox = MailboxConfig { delivery: Delivery::Relaxed, ..config.mailbox.clone() };
-        let links = Mailboxes::builder(&mailbox).optional_listener(listener).local([me.clone()]).peers(peers).open()?;
+        let mailbox = MailboxConfig {
+            delivery: Delivery::Relaxed,
+            ..config.mailbox.clone()
+        };
+        let links = Mailboxes::builder(&mailbox)
+            .optional_listener(listener)
+            .local([me.clone()])
+            .peers(peers)
+            .open()?;
         cell.start_incarnation(host::unique()?);
-        let gossip = gossip::run(Arc::downgrade(&cell), links, me, peers.clone(), config.retry, cell.notify.clone());
+        let gossip = gossip::run(
+            Arc::downgrade(&cell),
+            links,
+            me,
+            peers.clone(),
+            config.retry,
+            cell.notify.clone(),
+        );
         let weak = Arc::downgrade(&cell);
         *cell.task.lock() = Some(host::spawn(async move {
             let ended = AssertUnwindSafe(gossip).catch_unwind().await;
@@ -280,7 +316,10 @@ impl<C: Crdt> Drop for ReplicaCell<C> {
             task.abort();
         }
         if let Some((wal, name)) = &self.durable {
-            wal.release(name, || self.entry(&self.state.lock().whole).map(|(_, entry)| ResourceContent::whole(&entry)));
+            wal.release(name, || {
+                self.entry(&self.state.lock().whole)
+                    .map(|(_, entry)| ResourceContent::whole(&entry))
+            });
         }
     }
 }
@@ -313,7 +352,9 @@ impl<C: Crdt> ReplicaCell<C> {
         state.incarnation = incarnation;
         if self.durable.is_some() {
             let first = state.version_after(0);
-            state.step_log.record(|| ReplicaEvent::digest(first, &state.whole));
+            state
+                .step_log
+                .record(|| ReplicaEvent::digest(first, &state.whole));
         }
     }
 
@@ -325,7 +366,10 @@ impl<C: Crdt> ReplicaCell<C> {
     /// Records a panic of the gossip task, such as in `Crdt::merge`. Later reads and writes fail with its message.
     fn fail(&self, panic: &(dyn Any + Send)) {
         let _guard = self.core.outside_change();
-        self.state.lock().failed = Some(format!("CRDT replica stopped replicating: {}", panic_text(panic)));
+        self.state.lock().failed = Some(format!(
+            "CRDT replica stopped replicating: {}",
+            panic_text(panic)
+        ));
         self.core.changed();
     }
 
@@ -339,7 +383,9 @@ impl<C: Crdt> ReplicaCell<C> {
             // The step log must have each change that the write-ahead log has, even if the process is killed here.
             let to = state.version_after(1);
             if self.durable.is_some() {
-                state.step_log.record(|| ReplicaEvent::digest(to, &state.whole));
+                state
+                    .step_log
+                    .record(|| ReplicaEvent::digest(to, &state.whole));
             }
             state.step_log.record(|| ReplicaEvent::Merge(from, to));
             if let Some((wal, entry)) = self.entry(&state.whole) {
@@ -377,7 +423,9 @@ impl<C: Crdt> LoggedResource for ReplicaCell<C> {
     fn capture(&self) -> Option<ChangeEmitter> {
         let ((_, name), id) = (self.durable.clone()?, self.id);
         let whole = self.state.lock().whole.clone();
-        Some(Box::new(move |to| Entry::whole(&name, &(id, &whole)).into_emitter()(to)))
+        Some(Box::new(move |to| {
+            Entry::whole(&name, &(id, &whole)).into_emitter()(to)
+        }))
     }
 }
 
@@ -392,7 +440,12 @@ pub(super) struct CrdtStaging<C: Crdt> {
 
 impl<C: Crdt> Default for CrdtStaging<C> {
     fn default() -> Self {
-        Self { content: None, delta: None, entry: None, marks: FlushBarrier::default() }
+        Self {
+            content: None,
+            delta: None,
+            entry: None,
+            marks: FlushBarrier::default(),
+        }
     }
 }
 
@@ -404,11 +457,16 @@ impl<C: Crdt> Cell for ReplicaCell<C> {
     }
 
     fn log(&self, staged: &CrdtStaging<C>) -> Option<&Wal> {
-        self.durable.as_ref().filter(|_| staged.delta.is_some()).map(|(wal, _)| wal)
+        self.durable
+            .as_ref()
+            .filter(|_| staged.delta.is_some())
+            .map(|(wal, _)| wal)
     }
 
     fn encode(&self, staged: &mut CrdtStaging<C>) {
-        let (Some(_), Some(delta)) = (&self.durable, &staged.delta) else { return };
+        let (Some(_), Some(delta)) = (&self.durable, &staged.delta) else {
+            return;
+        };
         let mut whole = self.state.lock().whole.clone();
         staged.entry = whole.merge(delta).then(|| self.entry(&whole)).flatten();
     }
@@ -422,7 +480,9 @@ impl<C: Crdt> Cell for ReplicaCell<C> {
     }
 
     fn commit(&self, staged: &mut CrdtStaging<C>) {
-        let Some(delta) = staged.delta.take() else { return };
+        let Some(delta) = staged.delta.take() else {
+            return;
+        };
         let mut state = self.state.lock();
         if state.whole.merge(&delta) {
             self.changed(&mut state, delta, std::mem::take(&mut staged.marks));

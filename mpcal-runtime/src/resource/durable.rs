@@ -116,7 +116,10 @@ impl<T: Data> DurableLog<T> {
 
 impl<T: Data> DurableVariableCell<T> {
     fn open(wal: &Wal, name: &str, initial: T) -> io::Result<DurableHandle<Self>> {
-        DurableHandle::open(wal, name, initial, |_| Self { header: CellHeader::new(), value_type: PhantomData })
+        DurableHandle::open(wal, name, initial, |_| Self {
+            header: CellHeader::new(),
+            value_type: PhantomData,
+        })
     }
 }
 
@@ -130,7 +133,10 @@ struct DurableStaging<T> {
 
 impl<T> Default for DurableStaging<T> {
     fn default() -> Self {
-        Self { value: None, is_written: false }
+        Self {
+            value: None,
+            is_written: false,
+        }
     }
 }
 
@@ -174,11 +180,19 @@ macro_rules! resource {
             type Write = $value;
 
             fn read(&mut self, section: &mut Section, (): &()) -> StepResult<$value> {
-                Ok(self.0.stage(section)?.value.get_or_insert_with(|| self.0.state()).clone())
+                Ok(self
+                    .0
+                    .stage(section)?
+                    .value
+                    .get_or_insert_with(|| self.0.state())
+                    .clone())
             }
 
             fn write(&mut self, section: &mut Section, (): &(), value: $value) -> StepResult<()> {
-                *self.0.stage(section)? = DurableStaging { value: Some(value), is_written: true };
+                *self.0.stage(section)? = DurableStaging {
+                    value: Some(value),
+                    is_written: true,
+                };
                 Ok(())
             }
 

@@ -143,7 +143,13 @@ impl<K: Data> ReplicatedSet<K> {
         peers: &Peers<K>,
         config: &ReplicatedConfig,
     ) -> io::Result<Self> {
-        let cell = SetCell::new(&me, peers, config, AcceptorState::new(host::unique()?), |_| None)?;
+        let cell = SetCell::new(
+            &me,
+            peers,
+            config,
+            AcceptorState::new(host::unique()?),
+            |_| None,
+        )?;
         Self::start(Arc::new(cell), me, listener, peers, config)
     }
 
@@ -193,7 +199,8 @@ impl<K: Data> ReplicatedSet<K> {
         name: &str,
     ) -> io::Result<Self> {
         let other = || {
-            let message = format!("log entry `{name}` does not hold replicated variables: use another name");
+            let message =
+                format!("log entry `{name}` does not hold replicated variables: use another name");
             io::Error::new(io::ErrorKind::InvalidData, message)
         };
         // Each variable carries its own descriptor, so only the members' ids have a type here.
@@ -202,12 +209,17 @@ impl<K: Data> ReplicatedSet<K> {
             let acceptor = match content {
                 Some(content) => {
                     let stored = content.bytes().ok_or_else(other)?;
-                    let converted = converter.map(|c| c.structure(ACCEPTOR_LAYOUT, stored)).transpose()?;
+                    let converted = converter
+                        .map(|c| c.structure(ACCEPTOR_LAYOUT, stored))
+                        .transpose()?;
                     decode(converted.as_deref().unwrap_or(stored)).ok_or_else(other)?
                 }
                 None => AcceptorState::new(host::unique()?),
             };
-            SetCell::new(&me, peers, config, acceptor, |core| Some(ReplicatedLog::new(wal, name, core))).map(Arc::new)
+            SetCell::new(&me, peers, config, acceptor, |core| {
+                Some(ReplicatedLog::new(wal, name, core))
+            })
+            .map(Arc::new)
         })?;
         if !is_new {
             return Err(name_in_use(name));
@@ -232,11 +244,23 @@ impl<K: Data> ReplicatedSet<K> {
         peers: &Peers<K>,
         config: &ReplicatedConfig,
     ) -> io::Result<Self> {
-        let mailbox = MailboxConfig { delivery: Delivery::Relaxed, ..config.mailbox.clone() };
-        let links =
-            Mailboxes::<K, Message<K>>::builder(&mailbox).listener(listener).local([me.clone()]).peers(peers).open()?;
+        let mailbox = MailboxConfig {
+            delivery: Delivery::Relaxed,
+            ..config.mailbox.clone()
+        };
+        let links = Mailboxes::<K, Message<K>>::builder(&mailbox)
+            .listener(listener)
+            .local([me.clone()])
+            .peers(peers)
+            .open()?;
         let timers = DriverTimers::new(config.retry, config.heartbeat);
-        let task = host::spawn(driver::run(Arc::downgrade(&cell), cell.work.clone(), links, me, timers));
+        let task = host::spawn(driver::run(
+            Arc::downgrade(&cell),
+            cell.work.clone(),
+            links,
+            me,
+            timers,
+        ));
         *cell.task.lock() = Some(task);
         Ok(Self(cell))
     }
@@ -264,15 +288,21 @@ impl<K: Data> ReplicatedSet<K> {
     /// The stored value may have been written with a type other than `T`. A read then converts the value, either by
     /// matching up the names of its fields and variants, or with a registered [migration](Wal::migrate).
     pub fn variable<T: Data>(&self, name: &str, initial: T) -> Replicated<K, T> {
-        let types = self
-            .0
-            .log
-            .as_ref()
-            .map_or_else(|| ResourceTypes::new(name, vec![T::schema()]), |log| log.types_of::<T>(name));
+        let types = self.0.log.as_ref().map_or_else(
+            || ResourceTypes::new(name, vec![T::schema()]),
+            |log| log.types_of::<T>(name),
+        );
         // The descriptor is replicated beside the value, under a name that no model can have.
         let descriptor_name = format!("\0{name}").into();
         let (set, types) = (self.0.clone(), Arc::new(types));
-        Replicated { set, name: name.into(), descriptor_name, types, initial, decoded: Arc::default() }
+        Replicated {
+            set,
+            name: name.into(),
+            descriptor_name,
+            types,
+            initial,
+            decoded: Arc::default(),
+        }
     }
 }
 
@@ -312,7 +342,14 @@ impl<K: Data, T: Data> Clone for Replicated<K, T> {
     fn clone(&self) -> Self {
         let (set, name, decoded) = (self.set.clone(), self.name.clone(), self.decoded.clone());
         let (descriptor_name, types) = (self.descriptor_name.clone(), self.types.clone());
-        Self { set, name, descriptor_name, types, initial: self.initial.clone(), decoded }
+        Self {
+            set,
+            name,
+            descriptor_name,
+            types,
+            initial: self.initial.clone(),
+            decoded,
+        }
     }
 }
 
@@ -369,12 +406,20 @@ impl<K: Data, T: Data> Replicated<K, T> {
     /// # Errors
     /// Fails if the stored value does not fit this type.
     pub fn try_load(&self) -> io::Result<T> {
-        let values = self.set.state.lock().member.version().map(|version| version.state.clone());
+        let values = self
+            .set
+            .state
+            .lock()
+            .member
+            .version()
+            .map(|version| version.state.clone());
         self.decode(&values.unwrap_or_default())
     }
 
     fn decode(&self, values: &Values) -> io::Result<T> {
-        let Some(bytes) = values.get(&self.name) else { return Ok(self.initial.clone()) };
+        let Some(bytes) = values.get(&self.name) else {
+            return Ok(self.initial.clone());
+        };
         let descriptor = values.get(&self.descriptor_name);
         let log = self.set.log.as_ref().filter(|_| descriptor.is_none());
         let assumed = log.map(|log| log.assumed_descriptor(&self.name, &self.types));
@@ -394,14 +439,17 @@ impl<K: Data, T: Data> MappingMacro for Replicated<K, T> {
         let staged = section.stage(&self.set);
         self.set.pin_version(staged)?;
         if let Some(bytes) = staged.written.get(&*self.name) {
-            return Ok(decode(bytes).ok_or_else(|| Error::Resource(self.types.undecodable().to_string()))?);
+            return Ok(decode(bytes)
+                .ok_or_else(|| Error::Resource(self.types.undecodable().to_string()))?);
         }
         let version = staged.version.unwrap_or_default();
         let mut decoded = self.decoded.lock();
         if let Some((_, value)) = decoded.as_ref().filter(|(cached, _)| *cached == version) {
             return Ok(value.clone());
         }
-        let value = self.decode(&staged.values).map_err(|error| Error::Resource(error.to_string()))?;
+        let value = self
+            .decode(&staged.values)
+            .map_err(|error| Error::Resource(error.to_string()))?;
         *decoded = Some((version, value.clone()));
         Ok(value)
     }
@@ -410,7 +458,10 @@ impl<K: Data, T: Data> MappingMacro for Replicated<K, T> {
         let staged = section.stage(&self.set);
         self.set.pin_version(staged)?;
         staged.written.insert(self.name.to_string(), encode(&value));
-        staged.written.insert(self.descriptor_name.to_string(), self.types.descriptor().to_vec());
+        staged.written.insert(
+            self.descriptor_name.to_string(),
+            self.types.descriptor().to_vec(),
+        );
         Ok(())
     }
 

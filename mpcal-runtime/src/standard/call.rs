@@ -39,7 +39,10 @@ pub struct CallConfig {
 
 impl Default for CallConfig {
     fn default() -> Self {
-        Self { timeout: Duration::from_secs(10), concurrency: 64 }
+        Self {
+            timeout: Duration::from_secs(10),
+            concurrency: 64,
+        }
     }
 }
 
@@ -99,8 +102,15 @@ impl<A: Data> Service<A> {
         E: Display,
         F: Future<Output = Result<R, E>> + Send + 'static,
     {
-        let convert = |result: Result<R, E>| result.map(|value| value.to_value()).map_err(|error| format!("{error:#}"));
-        let config = CallConfig { concurrency: config.concurrency.max(1), ..*config };
+        let convert = |result: Result<R, E>| {
+            result
+                .map(|value| value.to_value())
+                .map_err(|error| format!("{error:#}"))
+        };
+        let config = CallConfig {
+            concurrency: config.concurrency.max(1),
+            ..*config
+        };
         Self(Arc::new(ServiceState {
             run: Box::new(move |argument| run(argument).map(convert).boxed()),
             config,
@@ -112,12 +122,25 @@ impl<A: Data> Service<A> {
     /// Returns the resource for one process. `I` is the parameter's index type, and `O` is the type that it reads.
     #[must_use]
     pub fn caller<I: Data, O: Data>(&self) -> Caller<I, A, O> {
-        Caller { service: self.0.clone(), table: CallTable::new(), is_queueing: false, outcome: PhantomData }
+        Caller {
+            service: self.0.clone(),
+            table: CallTable::new(),
+            is_queueing: false,
+            outcome: PhantomData,
+        }
     }
 
     /// Returns a resource that keeps its calls in `table`, and queues those beyond the concurrency limit.
-    pub(crate) fn queueing_caller<I: Data, O: Data>(&self, table: Arc<CallTable<I>>) -> Caller<I, A, O> {
-        Caller { service: self.0.clone(), table, is_queueing: true, outcome: PhantomData }
+    pub(crate) fn queueing_caller<I: Data, O: Data>(
+        &self,
+        table: Arc<CallTable<I>>,
+    ) -> Caller<I, A, O> {
+        Caller {
+            service: self.0.clone(),
+            table,
+            is_queueing: true,
+            outcome: PhantomData,
+        }
     }
 
     /// Returns the resource for a process whose state survives a crash, and which may therefore wait for a call that
@@ -125,7 +148,11 @@ impl<A: Data> Service<A> {
     ///
     /// # Errors
     /// Fails if the log holds other data under `name`.
-    pub fn durable_caller<I: Data, O: Data>(&self, wal: &Wal, name: &str) -> io::Result<Caller<I, A, O>> {
+    pub fn durable_caller<I: Data, O: Data>(
+        &self,
+        wal: &Wal,
+        name: &str,
+    ) -> io::Result<Caller<I, A, O>> {
         let caller = self.caller();
         caller.table.log_in(wal, name)?;
         Ok(caller)
@@ -146,7 +173,11 @@ impl<A: Data> Service<A> {
 impl<A> ServiceState<A> {
     /// Calls the closure, and returns the record that the model reads.
     async fn call(&self, argument: A) -> Value {
-        let _permit = self.permits.acquire().await.expect("the semaphore is never closed");
+        let _permit = self
+            .permits
+            .acquire()
+            .await
+            .expect("the semaphore is never closed");
         let running = AssertUnwindSafe(async move { (self.run)(argument).await }).catch_unwind();
         let error = match host::timeout(self.config.timeout, running).await {
             Ok(Ok(Ok(value))) => return Value::record([status("ok"), ("value", value)]),
@@ -208,7 +239,10 @@ pub(crate) struct CallStaging<I> {
 
 impl<I> Default for CallStaging<I> {
     fn default() -> Self {
-        Self { calls: Vec::new(), barrier: FlushBarrier::default() }
+        Self {
+            calls: Vec::new(),
+            barrier: FlushBarrier::default(),
+        }
     }
 }
 
@@ -226,7 +260,13 @@ impl<I: Data> Cell for CallTable<I> {
     fn commit(&self, _: &mut Self::Staged) {}
 
     fn committed(&self, staged: &mut Self::Staged) {
-        for StagedCall { index, number, result, unfinished } in staged.calls.drain(..) {
+        for StagedCall {
+            index,
+            number,
+            result,
+            unfinished,
+        } in staged.calls.drain(..)
+        {
             let calls = self.calls.clone();
             let barrier = staged.barrier.clone();
             host::spawn(async move {
@@ -256,7 +296,9 @@ impl<I: Data> CallTable<I> {
 
     /// Records the awaited calls in `wal` under `name`, and recovers those that are stored there.
     pub(crate) fn log_in(&self, wal: &Wal, name: &str) -> io::Result<()> {
-        self.awaited.lock().push(Durable::new(wal, name, Set::new())?);
+        self.awaited
+            .lock()
+            .push(Durable::new(wal, name, Set::new())?);
         Ok(())
     }
 
@@ -285,11 +327,20 @@ impl<I: Data, A: Data, O: Data> MappingMacro for Caller<I, A, O> {
     type Write = A;
 
     fn read(&mut self, section: &mut Section, index: &I) -> StepResult<O> {
-        if section.staged(&self.table).is_some_and(|staged| staged.calls.iter().any(|call| call.index == *index)) {
+        if section
+            .staged(&self.table)
+            .is_some_and(|staged| staged.calls.iter().any(|call| call.index == *index))
+        {
             let message = "cannot read the result of a call in the step that starts it: put a label before the read";
             return Err(Error::Resource(message.to_owned()).into());
         }
-        let result = match self.table.calls.get(section).get(index).map(|(_, result)| result.clone()) {
+        let result = match self
+            .table
+            .calls
+            .get(section)
+            .get(index)
+            .map(|(_, result)| result.clone())
+        {
             Some(result) if result == RUNNING => return Err(Abort::Retry),
             Some(result) => {
                 self.table.calls.get_mut(section).remove(index);
@@ -297,7 +348,9 @@ impl<I: Data, A: Data, O: Data> MappingMacro for Caller<I, A, O> {
                 result
             }
             // The log has a call that this run did not start, so a crash has ended it.
-            None if self.table.set_awaited(section, index, false)? => Value::record([status("failed")]),
+            None if self.table.set_awaited(section, index, false)? => {
+                Value::record([status("failed")])
+            }
             None => return Err(Abort::Retry),
         };
         O::from_value(&result).map_err(|error| {
@@ -310,10 +363,17 @@ impl<I: Data, A: Data, O: Data> MappingMacro for Caller<I, A, O> {
     }
 
     fn write(&mut self, section: &mut Section, index: &I, argument: A) -> StepResult<()> {
-        let ServiceState { unfinished, config, .. } = &*self.service;
+        let ServiceState {
+            unfinished, config, ..
+        } = &*self.service;
 
         // The model's state bounds the calls that a process awaits, but nothing bounds those that it abandons.
-        let abandons = self.table.calls.get(section).get(index).is_some_and(|(_, result)| *result == RUNNING);
+        let abandons = self
+            .table
+            .calls
+            .get(section)
+            .get(index)
+            .is_some_and(|(_, result)| *result == RUNNING);
         let is_limited = abandons || !self.is_queueing;
         // Only a step's first call waits for room. A step with more calls than the limit could otherwise never commit.
         let is_first = unfinished.change(section).is_none();
@@ -325,9 +385,17 @@ impl<I: Data, A: Data, O: Data> MappingMacro for Caller<I, A, O> {
         let number = self.table.next_number.fetch_add(1, Ordering::Relaxed);
         let service = self.service.clone();
         let result = async move { service.call(argument).await }.boxed();
-        let call = StagedCall { index: index.clone(), number, result, unfinished: unfinished.clone() };
+        let call = StagedCall {
+            index: index.clone(),
+            number,
+            result,
+            unfinished: unfinished.clone(),
+        };
 
-        self.table.calls.get_mut(section).insert(index.clone(), (number, RUNNING));
+        self.table
+            .calls
+            .get_mut(section)
+            .insert(index.clone(), (number, RUNNING));
         section.stage(&self.table).calls.push(call);
         self.table.set_awaited(section, index, true).map(drop)
     }

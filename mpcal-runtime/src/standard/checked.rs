@@ -42,7 +42,10 @@ impl<T: Data> RequestFilter<T> {
         }
 
         let request = readable::with(|| request.to_value()).to_string();
-        Err(RequestError::Refused { request, accepted: self.text })
+        Err(RequestError::Refused {
+            request,
+            accepted: self.text,
+        })
     }
 }
 

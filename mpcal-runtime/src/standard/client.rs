@@ -88,7 +88,11 @@ trait Pairings: Send + Sync {
 
 impl<Request: Data, Reply: Data> Pairings for HandleState<Request, Reply> {
     fn of(&self, process: &Value) -> Pairing {
-        self.pairings.lock().entry(process.clone()).or_insert_with(Pairing::sequential).clone()
+        self.pairings
+            .lock()
+            .entry(process.clone())
+            .or_insert_with(Pairing::sequential)
+            .clone()
     }
 }
 
@@ -103,7 +107,10 @@ impl PairingCache {
     fn of(&mut self, section: &Section) -> &mut Pairing {
         let process = section.process();
         self.cached.take_if(|(known, _)| known != process);
-        &mut self.cached.get_or_insert_with(|| (process.clone(), self.handle.of(process))).1
+        &mut self
+            .cached
+            .get_or_insert_with(|| (process.clone(), self.handle.of(process)))
+            .1
     }
 }
 
@@ -118,10 +125,14 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
         let (replies, receiver) = Backlog::open("the replies of a client".to_owned(), capacity);
 
         let reply_may_have_id = may_have_id::<Reply>();
-        let client = Client::new(sender.clone(), receiver, move |(key, reply): &(Value, Reply)| {
-            let id = reply_may_have_id.then(|| reply.to_value().field(ID_FIELD).ok().cloned());
-            id.flatten().unwrap_or_else(|| key.clone())
-        });
+        let client = Client::new(
+            sender.clone(),
+            receiver,
+            move |(key, reply): &(Value, Reply)| {
+                let id = reply_may_have_id.then(|| reply.to_value().field(ID_FIELD).ok().cloned());
+                id.flatten().unwrap_or_else(|| key.clone())
+            },
+        );
         // A random start keeps keys apart from those of other nodes and earlier runs. JSON numbers hold 53 bits.
         let first_key = host::unique().map_or(0, |random| (random >> 12) as i64) + 1;
         Self(Arc::new(HandleState {
@@ -138,13 +149,19 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     /// Returns a resource for a parameter that is mapped via `Requests`.
     #[must_use]
     pub fn requests(&self) -> RequestQueue<Request> {
-        RequestQueue { queue: self.0.requests.clone(), pairing: self.pairing() }
+        RequestQueue {
+            queue: self.0.requests.clone(),
+            pairing: self.pairing(),
+        }
     }
 
     /// Returns a resource for a parameter that is mapped via `Replies`.
     #[must_use]
     pub fn replies(&self) -> ReplyQueue<Reply> {
-        ReplyQueue { queue: self.0.replies.clone(), pairing: self.pairing() }
+        ReplyQueue {
+            queue: self.0.replies.clone(),
+            pairing: self.pairing(),
+        }
     }
 
     /// Submits `request`, and waits at most `limit` for its reply.
@@ -157,7 +174,11 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     /// Dropping the future has the same effect as a time-out.
     pub async fn call(&self, request: Request, limit: Duration) -> Result<Reply, AnswerError> {
         let (key, request) = self.with_key(request);
-        self.0.client.call(key.clone(), (key, request), limit).await.map(|(_, reply)| reply)
+        self.0
+            .client
+            .call(key.clone(), (key, request), limit)
+            .await
+            .map(|(_, reply)| reply)
     }
 
     /// Submits `request` without waiting for a reply. Waits while the queue is full.
@@ -172,17 +193,24 @@ impl<Request: Data, Reply: Data> ClientHandle<Request, Reply> {
     /// Declares that `process` may read a request before it has answered the previous one. `open_count` stores the
     /// number of its unanswered calls, if it still answers them after a crash.
     pub(crate) fn expect_overlap(&self, process: Value, open_count: Option<Durable<i64>>) {
-        self.0.pairings.lock().insert(process, Pairing::overlapping(open_count));
+        self.0
+            .pairings
+            .lock()
+            .insert(process, Pairing::overlapping(open_count));
     }
 
     fn pairing(&self) -> PairingCache {
-        PairingCache { handle: self.0.clone(), cached: None }
+        PairingCache {
+            handle: self.0.clone(),
+            cached: None,
+        }
     }
 
     /// Chooses the correlation key of `request`, and stores the key in the request if its `requestId` is 0.
     pub(super) fn with_key(&self, request: Request) -> (Value, Request) {
         let key = Value::Int(self.0.next_key.fetch_add(1, Ordering::Relaxed));
-        let Some(Value::Function(mut fields)) = self.0.may_have_id.then(|| request.to_value()) else {
+        let Some(Value::Function(mut fields)) = self.0.may_have_id.then(|| request.to_value())
+        else {
             return (key, request);
         };
         match fields.get_mut(&Value::Str(Str::literal(ID_FIELD))) {
@@ -229,7 +257,10 @@ impl<T: Data> MappingMacro for RequestQueue<T> {
     }
 
     fn write(&mut self, _: &mut Section, (): &(), _: T) -> StepResult<()> {
-        Err(Error::Resource("cannot write to `Requests`: write to `Replies` instead".to_owned()).into())
+        Err(
+            Error::Resource("cannot write to `Requests`: write to `Replies` instead".to_owned())
+                .into(),
+        )
     }
 }
 
@@ -245,7 +276,10 @@ impl<T: Data> MappingMacro for ReplyQueue<T> {
     type Write = T;
 
     fn read(&mut self, _: &mut Section, (): &()) -> StepResult<T> {
-        Err(Error::Resource("cannot read from `Replies`: read from `Requests` instead".to_owned()).into())
+        Err(
+            Error::Resource("cannot read from `Replies`: read from `Requests` instead".to_owned())
+                .into(),
+        )
     }
 
     fn write(&mut self, section: &mut Section, (): &(), reply: T) -> StepResult<()> {

@@ -24,7 +24,10 @@ pub struct LeaseConfig {
 
 impl Default for LeaseConfig {
     fn default() -> Self {
-        Self { duration: Duration::from_secs(2), drift_percent: 10 }
+        Self {
+            duration: Duration::from_secs(2),
+            drift_percent: 10,
+        }
     }
 }
 

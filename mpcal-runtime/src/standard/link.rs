@@ -100,6 +100,8 @@ fn expect_delivery(wrapper: &str, expected: Delivery, found: Delivery) -> io::Re
         Delivery::Reliable | Delivery::Relaxed => format!("set `delivery` to `{expected}`"),
         Delivery::Durable => "open them with a write-ahead log".to_owned(),
     };
-    let message = format!("`{wrapper}` needs {expected} delivery, but the mailboxes have {found} delivery: {remedy}");
+    let message = format!(
+        "`{wrapper}` needs {expected} delivery, but the mailboxes have {found} delivery: {remedy}"
+    );
     Err(io::Error::new(io::ErrorKind::InvalidInput, message))
 }

@@ -73,7 +73,10 @@ impl<K: Data, R: MappingMacro<Index = ()>> MappingMacro for Own<K, R> {
     }
 
     fn value(&self) -> Option<Value> {
-        Some(Value::function(Function::from_iter([(self.id.to_value(), self.resource.value()?)])))
+        Some(Value::function(Function::from_iter([(
+            self.id.to_value(),
+            self.resource.value()?,
+        )])))
     }
 }
 

@@ -52,7 +52,10 @@ struct Period {
 
 impl Period {
     fn from_now(duration: Duration) -> Self {
-        Self { duration, deadline: host::after(duration) }
+        Self {
+            duration,
+            deadline: host::after(duration),
+        }
     }
 }
 
@@ -101,8 +104,15 @@ impl<K: Data> Schedule<K> {
 
     /// Removes the timers that are due at `now`. Returns `true` if there were any.
     fn expire(&mut self, now: Instant) -> bool {
-        let mut has_expired = self.initial.take_if(|period| period.deadline <= now).is_some();
-        while let Some((_, index)) = self.by_deadline.first().filter(|(deadline, _)| *deadline <= now) {
+        let mut has_expired = self
+            .initial
+            .take_if(|period| period.deadline <= now)
+            .is_some();
+        while let Some((_, index)) = self
+            .by_deadline
+            .first()
+            .filter(|(deadline, _)| *deadline <= now)
+        {
             self.set(index.clone(), None);
             has_expired = true;
         }
@@ -137,7 +147,12 @@ impl<K: Data> TimerTable<K> {
 
     fn new(role: Role, durations: Range<Duration>) -> Self {
         let initial = (role != Role::Holder).then(|| Period::from_now(host::between(&durations)));
-        let schedule = Schedule { initial, running: BTreeMap::new(), by_deadline: BTreeSet::new(), alarm: None };
+        let schedule = Schedule {
+            initial,
+            running: BTreeMap::new(),
+            by_deadline: BTreeSet::new(),
+            alarm: None,
+        };
         let cell = Arc::new_cyclic(|this| TableCell {
             header: CellHeader::new(),
             this: this.clone(),
@@ -154,7 +169,9 @@ impl<K: Data> TimerTable<K> {
 impl<K: Data> TableCell<K> {
     /// Makes a task wake up no later than the next deadline.
     fn set_alarm(&self, schedule: &mut Schedule<K>) {
-        let Some(deadline) = schedule.next_deadline() else { return };
+        let Some(deadline) = schedule.next_deadline() else {
+            return;
+        };
         match &schedule.alarm {
             Some((wakes_at, _)) if *wakes_at <= deadline => return,
             Some((_, task)) => task.abort(),
@@ -200,7 +217,9 @@ impl<K: Data> Cell for TableCell<K> {
             let period = match change {
                 Change::Restart { .. } => {
                     let current = schedule.period(&index).map(|period| period.duration);
-                    Some(Period::from_now(current.unwrap_or_else(|| host::between(&self.durations))))
+                    Some(Period::from_now(
+                        current.unwrap_or_else(|| host::between(&self.durations)),
+                    ))
                 }
                 Change::Hold(period) => Some(period),
                 Change::Stop => None,
@@ -245,7 +264,8 @@ impl<K: Data> MappingMacro for TimerTable<K> {
             (Role::Holder, false) => Change::Stop,
             (Role::Countdown | Role::Grantor, true) => Change::Restart { has_fired: false },
             (Role::Countdown | Role::Grantor, false) => {
-                let message = "cannot write FALSE to a standard timer, which never stops: remove the write";
+                let message =
+                    "cannot write FALSE to a standard timer, which never stops: remove the write";
                 return Err(Error::Resource(message.to_owned()).into());
             }
         };

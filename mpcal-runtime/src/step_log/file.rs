@@ -70,14 +70,23 @@ impl Frames<'_> {
 impl StepFile {
     pub(super) fn create(path: &Path) -> io::Result<Self> {
         // Truncating the file instead would kill a process that still has it mapped.
-        if path.symlink_metadata().is_ok_and(|metadata| metadata.is_file()) {
+        if path
+            .symlink_metadata()
+            .is_ok_and(|metadata| metadata.is_file())
+        {
             let _ = fs::remove_file(path);
         }
         let mut file = crate::host::create_private_file(path)?;
         file.write_all(HEAD)?;
         let mapping = Mapping::of(&mut file, path)?;
         file.write_all(&STREAM_HEADER)?;
-        Ok(Self { file: Some(file), mapping, tail: Tail::new(0), write_count: 0, buffers: Default::default() })
+        Ok(Self {
+            file: Some(file),
+            mapping,
+            tail: Tail::new(0),
+            write_count: 0,
+            buffers: Default::default(),
+        })
     }
 
     /// Writes the frames that `build` adds, so that they survive the death of the process.
@@ -86,18 +95,32 @@ impl StepFile {
         let mut write = |bytes: &mut Vec<u8>| {
             // An earlier call may have panicked.
             bytes.clear();
-            let mut frames = Frames { bytes, tail: self.tail, longest: 0 };
+            let mut frames = Frames {
+                bytes,
+                tail: self.tail,
+                longest: 0,
+            };
             build(&mut frames);
             self.append(&frames);
             clear(bytes);
         };
         // An archetype may be dropped after the buffer, while its thread exits.
-        if FRAMES.try_with(|bytes| write(&mut bytes.borrow_mut())).is_err() {
+        if FRAMES
+            .try_with(|bytes| write(&mut bytes.borrow_mut()))
+            .is_err()
+        {
             write(&mut Vec::new());
         }
     }
 
-    fn append(&mut self, Frames { bytes, tail, longest }: &Frames<'_>) {
+    fn append(
+        &mut self,
+        Frames {
+            bytes,
+            tail,
+            longest,
+        }: &Frames<'_>,
+    ) {
         let at = tail::FRAMES_AT + self.tail.length();
         self.write_count = self.write_count.saturating_add(1);
         match &self.mapping {
@@ -108,7 +131,9 @@ impl StepFile {
                 self.tail = *tail;
             }
             _ if *longest > MAX_FRAME => {
-                self.fail(&format!("a frame of {longest} bytes exceeds the limit of {MAX_FRAME} bytes"));
+                self.fail(&format!(
+                    "a frame of {longest} bytes exceeds the limit of {MAX_FRAME} bytes"
+                ));
             }
             _ => self.flush(bytes),
         }
@@ -120,9 +145,12 @@ impl StepFile {
         let Some(file) = &mut self.file else { return };
         let [frames, blocks] = &mut self.buffers;
         frames.resize(self.tail.length(), 0);
-        self.mapping.iter().for_each(|mapping| mapping.read(tail::FRAMES_AT, frames));
+        self.mapping
+            .iter()
+            .for_each(|mapping| mapping.read(tail::FRAMES_AT, frames));
         frames.extend_from_slice(more);
-        let compresses = frames.len() >= std::mem::take(&mut self.write_count) as usize * MIN_COMPRESSED_WRITE;
+        let compresses =
+            frames.len() >= std::mem::take(&mut self.write_count) as usize * MIN_COMPRESSED_WRITE;
         encode_blocks(blocks, frames, compresses);
         if let Err(error) = file.write_all(blocks) {
             return self.fail(&error.to_string());
@@ -138,15 +166,22 @@ impl StepFile {
     /// Disables the log after an error. The node keeps running.
     fn fail(&mut self, why: &str) {
         self.file = None;
-        let _ = writeln!(io::stderr(), "cannot write the step log: {why}; no more steps will be recorded");
+        let _ = writeln!(
+            io::stderr(),
+            "cannot write the step log: {why}; no more steps will be recorded"
+        );
     }
 }
 
 /// Appends `bytes` to the `blocks` of an LZ4 frame. The library's frame encoder cannot be told to skip compression.
 fn encode_blocks(blocks: &mut Vec<u8>, bytes: &[u8], compresses: bool) {
     for chunk in bytes.chunks(MAX_BLOCK) {
-        let compressed = compresses.then(|| lz4_flex::block::compress(chunk)).filter(|own| own.len() < chunk.len());
-        let (block, flag) = compressed.as_deref().map_or((chunk, UNCOMPRESSED), |block| (block, 0));
+        let compressed = compresses
+            .then(|| lz4_flex::block::compress(chunk))
+            .filter(|own| own.len() < chunk.len());
+        let (block, flag) = compressed
+            .as_deref()
+            .map_or((chunk, UNCOMPRESSED), |block| (block, 0));
         blocks.extend_from_slice(&(block.len() as u32 | flag).to_le_bytes());
         blocks.extend_from_slice(block);
     }
@@ -184,20 +219,31 @@ mod mapping {
             file.write_all(&empty)?;
             // A mapping needs read access, which `file` lacks.
             let readable = File::options().read(true).write(true).open(path).ok();
-            Ok(readable.and_then(|file| MmapRegion::from_file(FileOffset::new(file, 0), tail::END).ok()).map(Self))
+            Ok(readable
+                .and_then(|file| MmapRegion::from_file(FileOffset::new(file, 0), tail::END).ok())
+                .map(Self))
         }
 
         pub(super) fn write(&self, at: usize, bytes: &[u8]) {
-            self.0.as_volatile_slice().write_slice(bytes, at).expect("the bytes end within the tail");
+            self.0
+                .as_volatile_slice()
+                .write_slice(bytes, at)
+                .expect("the bytes end within the tail");
         }
 
         pub(super) fn read(&self, at: usize, bytes: &mut [u8]) {
-            self.0.as_volatile_slice().read_slice(bytes, at).expect("the bytes end within the tail");
+            self.0
+                .as_volatile_slice()
+                .read_slice(bytes, at)
+                .expect("the bytes end within the tail");
         }
 
         /// Writes a word atomically, and after all earlier writes.
         pub(super) fn store(&self, at: usize, word: u64) {
-            self.0.as_volatile_slice().store(word.to_le(), at, Ordering::Release).expect("the word is aligned");
+            self.0
+                .as_volatile_slice()
+                .store(word.to_le(), at, Ordering::Release)
+                .expect("the word is aligned");
         }
     }
 }
@@ -234,7 +280,10 @@ mod tests {
     /// Returns the frames that a reader finds in the bytes of a file.
     fn frames_in(file: &[u8]) -> Vec<u8> {
         let has_tail = file[HEAD.len()..].starts_with(&tail::PREFIX);
-        let ((region, stream), mut frames) = (file.split_at(if has_tail { tail::END } else { HEAD.len() }), Vec::new());
+        let ((region, stream), mut frames) = (
+            file.split_at(if has_tail { tail::END } else { HEAD.len() }),
+            Vec::new(),
+        );
         // The stream has no end mark.
         let _ = lz4_flex::frame::FrameDecoder::new(stream).read_to_end(&mut frames);
         frames.extend(tail::frames_after(region, frames.len() as u64).unwrap_or_default());
@@ -246,18 +295,30 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("1.steps");
         let (mut file, mut expected) = (StepFile::create(&path).unwrap(), Vec::new());
-        for (count, length) in [(1, 0), (9_000, 20), (200, 1_000), (2, 3 * MAX_BLOCK), (5, 20)] {
+        for (count, length) in [
+            (1, 0),
+            (9_000, 20),
+            (200, 1_000),
+            (2, 3 * MAX_BLOCK),
+            (5, 20),
+        ] {
             for n in 0..count {
                 let rest = vec![n as u8; length];
                 file.write(|frames| frames.add(&7_u8, &rest));
                 expected.extend([&(length as u32 + 1).to_le_bytes()[..], &[7], &rest].concat());
             }
-            assert!(frames_in(&fs::read(&path).unwrap()) == expected, "{count} frames of {length} bytes");
+            assert!(
+                frames_in(&fs::read(&path).unwrap()) == expected,
+                "{count} frames of {length} bytes"
+            );
         }
         drop(file);
         let bytes = fs::read(&path).unwrap();
         assert!(frames_in(&bytes) == expected);
-        assert!(bytes.len() < expected.len() / 2, "the long frames are not compressed");
+        assert!(
+            bytes.len() < expected.len() / 2,
+            "the long frames are not compressed"
+        );
     }
 
     /// A process can be killed after any part of a flush has reached the stream, and before it has emptied the tail.
@@ -272,7 +333,10 @@ mod tests {
         let (after, expected) = (fs::read(&path).unwrap(), frames_in(&before));
         assert_eq!(expected.len(), 100 * 14);
         for end in before.len()..=after.len() {
-            assert!(frames_in(&[&before, &after[before.len()..end]].concat()) == expected, "the file ends at {end}");
+            assert!(
+                frames_in(&[&before, &after[before.len()..end]].concat()) == expected,
+                "the file ends at {end}"
+            );
         }
     }
 }

@@ -37,7 +37,11 @@ impl<T: MappingMacro> Binding for T {
     type Resource = Resource<T::Index, T::Read, T::Write>;
 
     fn bind(self, parameter: &'static str) -> Self::Resource {
-        Resource { parameter, is_mapped: false, bound: recorder::boxed(self) }
+        Resource {
+            parameter,
+            is_mapped: false,
+            bound: recorder::boxed(self),
+        }
     }
 }
 
@@ -65,7 +69,10 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
     /// The step log has every value that is read or written, even if the resource is a
     /// [variable](MappingMacro::is_variable), because trace validation passes those values to the macro.
     pub fn mapped(parameter: &'static str, bound: impl Bound<I, R, W>) -> Self {
-        Self { is_mapped: true, ..bound.bind(parameter) }
+        Self {
+            is_mapped: true,
+            ..bound.bind(parameter)
+        }
     }
 
     /// Returns the parameter's name and the resource's committed [value](MappingMacro::value).
@@ -91,7 +98,13 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
         }
         let value = value?;
         if let Some(recorder) = section.recorder() {
-            recorder.access(self.parameter, false, index, &value, !self.is_mapped && self.bound.is_variable());
+            recorder.access(
+                self.parameter,
+                false,
+                index,
+                &value,
+                !self.is_mapped && self.bound.is_variable(),
+            );
         }
         if section.observed.is_some() {
             self.observe(section, false, index, &value);
@@ -105,19 +118,30 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
     /// Returns the errors of [`MappingMacro::write`].
     pub fn write(&mut self, section: &mut Section, index: &I, value: W) -> StepResult<()> {
         if let Some(recorder) = section.recorder() {
-            recorder.access(self.parameter, true, index, &value, !self.is_mapped && self.bound.is_variable());
+            recorder.access(
+                self.parameter,
+                true,
+                index,
+                &value,
+                !self.is_mapped && self.bound.is_variable(),
+            );
         }
         if section.observed.is_some() {
             self.observe(section, true, index, &value);
         }
-        self.bound.write(section, index, value).inspect_err(|_| section.blame(|| Obstacle::Write(self.name(index))))
+        self.bound
+            .write(section, index, value)
+            .inspect_err(|_| section.blame(|| Obstacle::Write(self.name(index))))
     }
 
     /// Adds a read to `explanation`. `value` is `None` if the read is blocked.
     #[cold]
     fn explain_read(&self, explanation: &mut Explanation, index: &I, value: Option<&R>) {
         match value {
-            Some(value) => explanation.current.reads.push((self.name(index), value.to_value())),
+            Some(value) => explanation
+                .current
+                .reads
+                .push((self.name(index), value.to_value())),
             None => explanation.current.obstacle = Obstacle::Read(self.name(index)),
         }
     }
@@ -134,9 +158,22 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
     /// Adds an access to those that the host observes.
     #[cold]
     fn observe(&self, section: &mut Section, is_write: bool, index: &I, value: &impl Data) {
-        if let Some(accesses) = section.observed.as_mut().filter(|_| !self.bound.is_variable()) {
-            let (parameter, index, value) = (self.parameter.into(), index.to_value(), Some(value.to_value()));
-            accesses.push(mpcal_values::steps::Access { parameter, is_write, index, value });
+        if let Some(accesses) = section
+            .observed
+            .as_mut()
+            .filter(|_| !self.bound.is_variable())
+        {
+            let (parameter, index, value) = (
+                self.parameter.into(),
+                index.to_value(),
+                Some(value.to_value()),
+            );
+            accesses.push(mpcal_values::steps::Access {
+                parameter,
+                is_write,
+                index,
+                value,
+            });
         }
     }
 }

@@ -40,13 +40,18 @@ thread_local! {
 /// Increments the process-wide count of commits, which tells running critical sections that their reads may be stale.
 /// Call it after setting the `applying` flag of the cells to be changed, and before changing any of them.
 pub(crate) fn count_commit() {
-    COMMIT_COUNTS[SHARD.with(|shard| *shard)].0.fetch_add(1, Ordering::AcqRel);
+    COMMIT_COUNTS[SHARD.with(|shard| *shard)]
+        .0
+        .fetch_add(1, Ordering::AcqRel);
 }
 
 /// Returns the number of changes to cells that this process has counted so far. If two calls return the same number, no
 /// change was counted between them, so a critical section need not recheck its earlier reads.
 pub(crate) fn commit_count() -> u64 {
-    COMMIT_COUNTS.iter().map(|count| count.0.load(Ordering::Acquire)).sum()
+    COMMIT_COUNTS
+        .iter()
+        .map(|count| count.0.load(Ordering::Acquire))
+        .sum()
 }
 
 /// The maximum number of times that a reader spins while a concurrent commit is being applied. After that, the reader
@@ -141,7 +146,10 @@ impl CellHeader {
         let lock = self.commit_lock.lock();
         self.applying.store(true, Ordering::Release);
         count_commit();
-        OutsideChange { header: self, _lock: lock }
+        OutsideChange {
+            header: self,
+            _lock: lock,
+        }
     }
 
     /// Returns the sequence number of the current reservation, or `None` if the cell is not reserved.
@@ -151,7 +159,8 @@ impl CellHeader {
     ///
     /// The caller must hold the commit lock.
     pub(crate) fn reservation(&self) -> Option<u64> {
-        self.is_reserved(0).then(|| self.reservation_count.load(Ordering::Relaxed))
+        self.is_reserved(0)
+            .then(|| self.reservation_count.load(Ordering::Relaxed))
     }
 
     /// Records that the cell's content must not leave the node until `wal` is flushed up to `position`. This method is
@@ -211,7 +220,10 @@ impl CellHeader {
     /// Ends the reservation and wakes the critical sections that wait for the cell.
     pub(crate) fn release_reservation(&self) {
         self.reserved_by.store(0, Ordering::SeqCst);
-        self.reservation_waiters.lock().drain(..).for_each(Waker::wake);
+        self.reservation_waiters
+            .lock()
+            .drain(..)
+            .for_each(Waker::wake);
     }
 }
 
@@ -301,7 +313,11 @@ pub trait Cell: Send + Sync + 'static {
     /// # Errors
     /// An error prevents the commit. After [`Retry`](crate::Abort::Retry), the section tries another path through its
     /// choices.
-    fn poll_pre_commit(&self, _staged: &mut Self::Staged, _cx: &mut Context<'_>) -> Poll<StepResult<()>> {
+    fn poll_pre_commit(
+        &self,
+        _staged: &mut Self::Staged,
+        _cx: &mut Context<'_>,
+    ) -> Poll<StepResult<()>> {
         Poll::Ready(Ok(()))
     }
 

@@ -64,7 +64,10 @@ impl Chooser {
 
     #[inline]
     fn begin_round(&mut self) {
-        match self.starts[usize::from(self.is_selective)].iter().find(|(label, _)| *label == self.label) {
+        match self.starts[usize::from(self.is_selective)]
+            .iter()
+            .find(|(label, _)| *label == self.label)
+        {
             Some((_, start)) => self.start.clone_from(start),
             None => self.start.clear(),
         }
@@ -109,7 +112,8 @@ impl Chooser {
     /// Makes the next run of the critical section take the same `either` and `with` choices as the current run.
     pub(crate) fn repeat_path(&mut self) {
         self.plan.clear();
-        self.plan.extend(self.trace.iter().map(|(chosen, _)| *chosen));
+        self.plan
+            .extend(self.trace.iter().map(|(chosen, _)| *chosen));
         self.trace.clear();
     }
 
@@ -130,7 +134,11 @@ impl Chooser {
         let last = enabled.len() - 1;
         let planned = self.planned().min(last);
         let is_given = self.is_forced && self.trace.len() < self.plan.len();
-        let chosen = if is_given { planned } else { (planned..last).find(|at| enabled[*at]).unwrap_or(last) };
+        let chosen = if is_given {
+            planned
+        } else {
+            (planned..last).find(|at| enabled[*at]).unwrap_or(last)
+        };
         if chosen > planned {
             // The rest of the plan belongs to the skipped branch.
             self.plan.truncate(self.trace.len());
@@ -165,7 +173,11 @@ impl Chooser {
             return false;
         }
 
-        let Some((_, count)) = self.rejection_counts.iter_mut().find(|(label, _)| *label == self.label) else {
+        let Some((_, count)) = self
+            .rejection_counts
+            .iter_mut()
+            .find(|(label, _)| *label == self.label)
+        else {
             self.rejection_counts.push((self.label, 1));
             return false;
         };
@@ -193,7 +205,10 @@ impl Chooser {
             return;
         }
         let starts = &mut self.starts[usize::from(self.is_selective)];
-        let at = starts.iter().position(|(known, _)| *known == label).unwrap_or(starts.len());
+        let at = starts
+            .iter()
+            .position(|(known, _)| *known == label)
+            .unwrap_or(starts.len());
         if at == starts.len() {
             starts.push((label, Vec::new()));
         }
@@ -210,7 +225,12 @@ impl Chooser {
 /// `trace` lists the choices just made, as `(chosen, number of alternatives)`. For example, `[(0, 2), (2, 3)]` is
 /// followed by the plan `[1]`.
 fn successor(trace: &[(usize, usize)], plan: &mut Vec<usize>) -> bool {
-    let Some(last) = trace.iter().rposition(|(chosen, count)| chosen + 1 < *count) else { return false };
+    let Some(last) = trace
+        .iter()
+        .rposition(|(chosen, count)| chosen + 1 < *count)
+    else {
+        return false;
+    };
     plan.clear();
     plan.extend(trace[..=last].iter().map(|(chosen, _)| *chosen));
     plan[last] += 1;
@@ -222,7 +242,9 @@ fn successor(trace: &[(usize, usize)], plan: &mut Vec<usize>) -> bool {
 fn reaches(path: &[usize], start: &[usize]) -> bool {
     let length = path.len().max(start.len());
     let at = |list: &[usize], i: usize| list.get(i).copied().unwrap_or(0);
-    let ordering = (0..length).map(|i| at(path, i).cmp(&at(start, i))).find(|o| o.is_ne());
+    let ordering = (0..length)
+        .map(|i| at(path, i).cmp(&at(start, i)))
+        .find(|o| o.is_ne());
     ordering != Some(std::cmp::Ordering::Less)
 }
 
@@ -281,9 +303,15 @@ mod tests {
     fn skipping_a_branch_tries_every_path_of_the_next_branch() {
         let mut chooser = Chooser::default();
         chooser.begin("l");
-        assert_eq!([chooser.choose_enabled(&[true, true]), chooser.choose(3)], [0, 0]);
+        assert_eq!(
+            [chooser.choose_enabled(&[true, true]), chooser.choose(3)],
+            [0, 0]
+        );
         assert!(chooser.next_path());
-        assert_eq!([chooser.choose_enabled(&[true, true]), chooser.choose(3)], [0, 1]);
+        assert_eq!(
+            [chooser.choose_enabled(&[true, true]), chooser.choose(3)],
+            [0, 1]
+        );
         chooser.committed("l");
         chooser.begin("l");
         let mut tried = Vec::new();

@@ -18,7 +18,8 @@ use crate::txn::section::Section;
 use crate::txn::wait_list::Awaits;
 use crate::value::Data;
 use crate::wal::{
-    encode_in_chunks, ChangeEmitter, Converter, Entry, FlushBarrier, LoggedResource, ResourceContent, Wal,
+    encode_in_chunks, ChangeEmitter, Converter, Entry, FlushBarrier, LoggedResource,
+    ResourceContent, Wal,
 };
 
 /// A [`Cell`] whose state is stored in a write-ahead log and survives a crash.
@@ -144,21 +145,34 @@ impl<C: DurableCell> DurableHandle<C> {
     /// Fails if the stored state cannot be converted to `C::State`, or if a resource of another type has `name` open.
     /// Also fails if the last write to the cell awaits the decision of a
     /// [`ReplicatedSet`](crate::resource::ReplicatedSet) that has not been opened yet.
-    pub fn open(wal: &Wal, name: &str, initial: C::State, restore: impl FnOnce(&C::State) -> C) -> io::Result<Self> {
+    pub fn open(
+        wal: &Wal,
+        name: &str,
+        initial: C::State,
+        restore: impl FnOnce(&C::State) -> C,
+    ) -> io::Result<Self> {
         let types = wal.types(name, vec![C::State::schema()]);
         let make = |content: Option<&mut ResourceContent>, converter: Option<&Converter<'_>>| {
             let is_stored = content.is_some();
             let mut state = match (content, converter) {
                 (Some(content), Some(converter)) => converter.variable(content, &initial)?,
-                (Some(content), None) => content.take(initial).ok_or_else(|| types.undecodable())?,
+                (Some(content), None) => {
+                    content.take(initial).ok_or_else(|| types.undecodable())?
+                }
                 (None, _) => initial,
             };
             state.mark();
             let cell = restore(&state);
             let baseline = Mutex::new(DeltaBaseline { state, is_stored });
-            Ok(Arc::new(LoggedCell { cell, wal: wal.clone(), name: name.into(), baseline }))
+            Ok(Arc::new(LoggedCell {
+                cell,
+                wal: wal.clone(),
+                name: name.into(),
+                baseline,
+            }))
         };
-        wal.claim_streaming(name, &types, make).map(|(cell, _)| Self(cell))
+        wal.claim_streaming(name, &types, make)
+            .map(|(cell, _)| Self(cell))
     }
 
     /// Adds the cell to the critical section's footprint, and returns the section's buffer of uncommitted changes to
@@ -223,7 +237,10 @@ struct LoggedChanges<C: DurableCell> {
 
 impl<C: DurableCell> Default for LoggedChanges<C> {
     fn default() -> Self {
-        Self { changes: C::Staged::default(), update: None }
+        Self {
+            changes: C::Staged::default(),
+            update: None,
+        }
     }
 }
 
@@ -251,10 +268,21 @@ impl<C: DurableCell> Cell for LoggedCell<C> {
         // Read the version first: a commit replaces the baseline before it increments the version.
         let base_version = self.core().version();
         let baseline = self.baseline.lock().clone();
-        staged.update = self.cell.next_state(&staged.changes, &baseline.state).map(|state| {
-            let entry = Entry::change(&self.name, &state, baseline.is_stored.then_some(&baseline.state));
-            StateUpdate { base_version, state, entry: Some(entry) }
-        });
+        staged.update = self
+            .cell
+            .next_state(&staged.changes, &baseline.state)
+            .map(|state| {
+                let entry = Entry::change(
+                    &self.name,
+                    &state,
+                    baseline.is_stored.then_some(&baseline.state),
+                );
+                StateUpdate {
+                    base_version,
+                    state,
+                    entry: Some(entry),
+                }
+            });
     }
 
     fn log(&self, staged: &Self::Staged) -> Option<&Wal> {
@@ -263,7 +291,10 @@ impl<C: DurableCell> Cell for LoggedCell<C> {
 
     fn validate(&self, staged: &Self::Staged, seen: u64) -> bool {
         // The cell may tolerate concurrent commits, but a delta is valid only against the state that it came from.
-        staged.update.as_ref().is_none_or(|update| update.base_version == self.core().version())
+        staged
+            .update
+            .as_ref()
+            .is_none_or(|update| update.base_version == self.core().version())
             && self.cell.validate(&staged.changes, seen)
     }
 
@@ -278,7 +309,10 @@ impl<C: DurableCell> Cell for LoggedCell<C> {
         };
         // Start change tracking, so that the next delta is cheap to compute.
         state.mark();
-        *self.baseline.lock() = DeltaBaseline { state, is_stored: true };
+        *self.baseline.lock() = DeltaBaseline {
+            state,
+            is_stored: true,
+        };
         let version = self.core().version();
         let result = catch_unwind(AssertUnwindSafe(|| self.cell.commit(&mut staged.changes)));
         // Even if the cell panics or omits `changed`, the version must advance. A new version invalidates deltas
@@ -294,7 +328,11 @@ impl<C: DurableCell> Cell for LoggedCell<C> {
         self.cell.clear(&mut staged.changes);
     }
 
-    fn poll_pre_commit(&self, staged: &mut Self::Staged, cx: &mut Context<'_>) -> Poll<StepResult<()>> {
+    fn poll_pre_commit(
+        &self,
+        staged: &mut Self::Staged,
+        cx: &mut Context<'_>,
+    ) -> Poll<StepResult<()>> {
         self.cell.poll_pre_commit(&mut staged.changes, cx)
     }
 
@@ -326,13 +364,20 @@ impl<C: DurableCell> LoggedResource for LoggedCell<C> {
 
     fn capture(&self) -> Option<ChangeEmitter> {
         let DeltaBaseline { state, is_stored } = self.baseline.lock().clone();
-        is_stored.then(|| Box::new(move |emit: &mut dyn FnMut(&[u8])| encode_in_chunks(&state, emit)) as ChangeEmitter)
+        is_stored.then(|| {
+            Box::new(move |emit: &mut dyn FnMut(&[u8])| encode_in_chunks(&state, emit))
+                as ChangeEmitter
+        })
     }
 }
 
 impl<C: DurableCell> Drop for LoggedCell<C> {
     fn drop(&mut self) {
         let baseline = self.baseline.get_mut();
-        self.wal.release(&self.name, || baseline.is_stored.then(|| ResourceContent::of(&baseline.state)));
+        self.wal.release(&self.name, || {
+            baseline
+                .is_stored
+                .then(|| ResourceContent::of(&baseline.state))
+        });
     }
 }

@@ -42,7 +42,9 @@ pub enum Obstacle {
 impl fmt::Display for BlockedPath {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.obstacle {
-            Obstacle::Guard { expression, place } => write!(f, "`await {expression}` is false ({place})")?,
+            Obstacle::Guard { expression, place } => {
+                write!(f, "`await {expression}` is false ({place})")?
+            }
             Obstacle::Read(resource) => write!(f, "waits to read `{resource}`")?,
             Obstacle::Write(resource) => write!(f, "waits to write `{resource}`")?,
             Obstacle::EmptySet => f.write_str("`with` chooses from an empty set")?,

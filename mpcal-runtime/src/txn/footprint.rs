@@ -25,7 +25,8 @@ use std::task::{Context, Poll};
 use parking_lot::{ArcMutexGuard, Mutex, RawMutex};
 
 use self::commit::{
-    apply, for_each_catching, intend, is_reserved, take_commit_locks, validate_all, ApplyGuard, CommitLocks,
+    apply, for_each_catching, intend, is_reserved, take_commit_locks, validate_all, ApplyGuard,
+    CommitLocks,
 };
 use crate::base::error::{catch_panic, Abort, StepResult};
 use crate::txn::cell::{commit_count, Cell, CellHeader, Decision};
@@ -79,7 +80,8 @@ impl<C: Cell> ErasedCell for StagedCell<C> {
         self.cell.poll_pre_commit(&mut self.staged, cx)
     }
     fn validate(&self) -> bool {
-        self.seen.is_none_or(|seen| self.cell.validate(&self.staged, seen))
+        self.seen
+            .is_none_or(|seen| self.cell.validate(&self.staged, seen))
     }
     fn awaits(&self) -> Awaits {
         self.cell.awaits(&self.staged)
@@ -201,7 +203,9 @@ impl Hasher for IdHasher {
     }
 
     fn write_u64(&mut self, id: u64) {
-        self.0 = (self.0 ^ id).wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(26);
+        self.0 = (self.0 ^ id)
+            .wrapping_mul(0x9E37_79B9_7F4A_7C15)
+            .rotate_left(26);
     }
 }
 
@@ -227,7 +231,10 @@ impl Footprint {
         } else {
             self.has_reaccessed = true;
         }
-        self.entries[at].staged().downcast_mut().expect("cells of different types never share a header")
+        self.entries[at]
+            .staged()
+            .downcast_mut()
+            .expect("cells of different types never share a header")
     }
 
     /// Returns the ids of the cells that the critical section has accessed.
@@ -272,9 +279,15 @@ impl Footprint {
         }
         let many = self.order.len() > LINEAR_SCAN_LIMIT;
         let commits = if many { commit_count() } else { 0 };
-        let from = if many && commits == self.commit_count { new } else { 0 };
+        let from = if many && commits == self.commit_count {
+            new
+        } else {
+            0
+        };
         self.commit_count = commits;
-        self.order[from..].iter().all(|at| self.headers[*at].spin_until_applied() && self.is_unchanged(*at))
+        self.order[from..]
+            .iter()
+            .all(|at| self.headers[*at].spin_until_applied() && self.is_unchanged(*at))
     }
 
     /// Returns `true` if the critical section's reads of the cell at index `at` are still valid, checked without the
@@ -295,7 +308,9 @@ impl Footprint {
     /// The result includes `inherited`, the positions required by the archetype's earlier sections.
     pub(crate) fn barrier(&self, inherited: &FlushBarrier) -> FlushBarrier {
         let mut all = inherited.clone();
-        self.order.iter().for_each(|at| all.merge(&self.headers[*at].barrier.lock()));
+        self.order
+            .iter()
+            .for_each(|at| all.merge(&self.headers[*at].barrier.lock()));
         all.prune();
         all
     }
@@ -308,11 +323,17 @@ impl Footprint {
     /// * The replicas have agreed, if the section uses a replicated variable.
     ///
     /// `barrier` holds the log positions that the archetype's earlier sections depend on.
-    pub(crate) fn poll_pre_commit(&mut self, barrier: &FlushBarrier, cx: &mut Context<'_>) -> Poll<StepResult<()>> {
+    pub(crate) fn poll_pre_commit(
+        &mut self,
+        barrier: &FlushBarrier,
+        cx: &mut Context<'_>,
+    ) -> Poll<StepResult<()>> {
         if wal::in_use() {
             let barrier = self.barrier(barrier);
             if !barrier.is_empty() {
-                self.order.iter().for_each(|at| self.entries[*at].depends(&barrier));
+                self.order
+                    .iter()
+                    .for_each(|at| self.entries[*at].depends(&barrier));
             }
         }
         if !self.reserved.is_empty() {
@@ -345,7 +366,11 @@ impl Footprint {
     }
 
     fn decision(&self) -> Decision {
-        self.order.iter().map(|at| self.entries[*at].decision()).max().unwrap_or_default()
+        self.order
+            .iter()
+            .map(|at| self.entries[*at].decision())
+            .max()
+            .unwrap_or_default()
     }
 
     /// Prepares a critical section whose commit needs the agreement of other replicas. Validates the section's reads,
@@ -362,12 +387,18 @@ impl Footprint {
         if !take_commit_locks(&mut locks, &self.headers, &self.order, &self.held_locks) {
             return Err(Abort::Conflict);
         }
-        if is_reserved(&self.headers, &self.order, self.id) || !validate_all(&self.entries, &self.order) {
+        if is_reserved(&self.headers, &self.order, self.id)
+            || !validate_all(&self.entries, &self.order)
+        {
             return Err(Abort::Conflict);
         }
         self.intended = intend(&mut self.entries, &self.order)?;
-        let local = self.order.iter().filter(|at| self.entries[**at].decision() != Decision::Confirmed);
-        self.reserved.extend(local.map(|at| self.headers[*at].clone()));
+        let local = self
+            .order
+            .iter()
+            .filter(|at| self.entries[**at].decision() != Decision::Confirmed);
+        self.reserved
+            .extend(local.map(|at| self.headers[*at].clone()));
         self.reserved.iter().for_each(|core| core.reserve(self.id));
         Ok(())
     }
@@ -418,7 +449,9 @@ impl Footprint {
         self.is_decided = false;
         if !self.reserved.is_empty() {
             self.intended.clear();
-            self.reserved.drain(..).for_each(|core| core.release_reservation());
+            self.reserved
+                .drain(..)
+                .for_each(|core| core.release_reservation());
         }
     }
 
@@ -431,7 +464,9 @@ impl Footprint {
         if std::mem::replace(&mut self.is_encoded, true) {
             return Ok(());
         }
-        Ok(catch_panic(|| self.order.iter().for_each(|at| self.entries[*at].encode()))?)
+        Ok(catch_panic(|| {
+            self.order.iter().for_each(|at| self.entries[*at].encode())
+        })?)
     }
 
     /// Returns `true` if all the critical section's reads are still valid, checked under the commit locks.
@@ -456,7 +491,11 @@ impl Footprint {
         // For a small section, taking the locks is cheaper than checking whether it is read-only.
         if self.order.len() > LINEAR_SCAN_LIMIT {
             if let Some(still_holds) = self.validate_read_only() {
-                return if still_holds { self.commit_reads(marks) } else { Err(Abort::Conflict) };
+                return if still_holds {
+                    self.commit_reads(marks)
+                } else {
+                    Err(Abort::Conflict)
+                };
             }
         }
         self.sort();
@@ -467,15 +506,23 @@ impl Footprint {
         if !take_commit_locks(&mut gates, &self.headers, &self.order, &self.held_locks) {
             return Err(Abort::Conflict);
         }
-        let may_commit =
-            || !is_reserved(&self.headers, &self.order, self.id) && validate_all(&self.entries, &self.order);
+        let may_commit = || {
+            !is_reserved(&self.headers, &self.order, self.id)
+                && validate_all(&self.entries, &self.order)
+        };
         if !self.is_decided && !catch_panic(may_commit)? {
             return Err(Abort::Conflict);
         }
         let applied = {
             let _applying = ApplyGuard::start(&self.headers, &self.order);
             let untold = self.expects_idle.then_some(&mut self.deferred_notify);
-            apply(&mut self.entries, &self.order, &mut self.intended, marks, untold)
+            apply(
+                &mut self.entries,
+                &self.order,
+                &mut self.intended,
+                marks,
+                untold,
+            )
         };
         drop(gates);
         self.release();
@@ -511,7 +558,9 @@ impl Footprint {
     fn commit_reads(&mut self, barrier: &mut FlushBarrier) -> StepResult<()> {
         self.release();
         if wal::in_use() {
-            self.order.iter().for_each(|at| barrier.merge(&self.headers[*at].barrier.lock()));
+            self.order
+                .iter()
+                .for_each(|at| barrier.merge(&self.headers[*at].barrier.lock()));
             barrier.prune();
         }
         let notified = for_each_catching(&self.order, |at| self.entries[at].committed());
@@ -533,9 +582,11 @@ impl Footprint {
     pub(crate) fn lock_previous(&mut self) {
         self.release();
         let cores = &self.headers;
-        self.previous.sort_unstable_by_key(|at| cores.get(*at).map(|core| core.id));
+        self.previous
+            .sort_unstable_by_key(|at| cores.get(*at).map(|core| core.id));
         let cores = self.previous.iter().filter_map(|at| self.headers.get(*at));
-        self.held_locks.extend(cores.map(|core| (core.id, Mutex::lock_arc(&core.commit_lock))));
+        self.held_locks
+            .extend(cores.map(|core| (core.id, Mutex::lock_arc(&core.commit_lock))));
     }
 
     /// Releases any commit locks that were taken in advance, before the critical section ran, to protect it from

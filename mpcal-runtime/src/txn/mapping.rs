@@ -96,7 +96,12 @@ pub trait MappingMacro: Send + 'static {
     ///
     /// # Errors
     /// Returns `Abort::Retry` if the resource is not ready, and `Abort::Fatal` if the resource has failed.
-    fn write(&mut self, section: &mut Section, index: &Self::Index, value: Self::Write) -> StepResult<()>;
+    fn write(
+        &mut self,
+        section: &mut Section,
+        index: &Self::Index,
+        value: Self::Write,
+    ) -> StepResult<()>;
 
     /// Returns the resource's behaviour in a crash. The default is [`Durability::Volatile`].
     fn class(&self) -> Durability {

@@ -103,7 +103,9 @@ impl Section {
 
     /// Returns a hash of [`process`](Self::process), which identifies the sender of a message within a node.
     pub(crate) fn process_hash(&mut self) -> u64 {
-        *self.process_hash.get_or_insert_with(|| hash_process(&self.process.to_string()))
+        *self
+            .process_hash
+            .get_or_insert_with(|| hash_process(&self.process.to_string()))
     }
 
     /// Returns `true` if a read of an inbox should choose among the senders, because another attempt has blocked.
@@ -174,7 +176,12 @@ impl Section {
     /// Like [`wait_for`](Self::wait_for), with the source text and location that a status report shows.
     #[doc(hidden)]
     #[inline]
-    pub fn guard(&mut self, condition: bool, expression: &'static str, place: &'static str) -> StepResult<()> {
+    pub fn guard(
+        &mut self,
+        condition: bool,
+        expression: &'static str,
+        place: &'static str,
+    ) -> StepResult<()> {
         if !condition {
             self.blame(|| Obstacle::Guard { expression, place });
         }
@@ -214,7 +221,11 @@ impl Section {
             self.blame(|| Obstacle::EmptySet);
             return Err(Abort::Retry);
         }
-        let chosen = if set.len() == 1 { 0 } else { self.chooser.choose(set.len()) };
+        let chosen = if set.len() == 1 {
+            0
+        } else {
+            self.chooser.choose(set.len())
+        };
         set.iter().nth(chosen).cloned().ok_or(Abort::Retry)
     }
 
@@ -226,7 +237,11 @@ impl Section {
         if condition {
             return Ok(());
         }
-        Err(Error::Assertion { expression: expression.to_owned(), place: place.to_owned() }.into())
+        Err(Error::Assertion {
+            expression: expression.to_owned(),
+            place: place.to_owned(),
+        }
+        .into())
     }
 
     /// Implements `print value`. The value is printed once, and only if the critical section commits.
@@ -416,7 +431,10 @@ impl Drop for Section {
             return self.footprint.abort();
         }
         // The replicas may still commit the section, so a background task must apply its local changes if they do.
-        let (mut footprint, mut barrier) = (std::mem::take(&mut self.footprint), std::mem::take(&mut self.barrier));
+        let (mut footprint, mut barrier) = (
+            std::mem::take(&mut self.footprint),
+            std::mem::take(&mut self.barrier),
+        );
         host::spawn(async move {
             let decided = poll_fn(|cx| footprint.poll_pre_commit(&barrier, cx)).await;
             if decided.is_err() || footprint.commit(&mut barrier).is_err() {

@@ -132,7 +132,9 @@ impl WaitList {
                 return true;
             }
             if let Some(kind) = waiter.awaits.item_kind() {
-                if self.permit_counts[kind].load(Ordering::SeqCst) >= self.available[kind].load(Ordering::Acquire) {
+                if self.permit_counts[kind].load(Ordering::SeqCst)
+                    >= self.available[kind].load(Ordering::Acquire)
+                {
                     return true;
                 }
                 self.permit_counts[kind].fetch_add(1, Ordering::SeqCst);
@@ -153,14 +155,17 @@ impl CellHeader {
         let mut asleep = self.wait_list.waiters.lock();
         asleep.push(waiter);
         self.wait_list.count.store(asleep.len(), Ordering::SeqCst);
-        self.wait_list.wake_locked(&mut asleep, self.version_counter());
+        self.wait_list
+            .wake_locked(&mut asleep, self.version_counter());
     }
 
     /// Removes the waiting archetype that `notifier` wakes from this cell's wait list. Returns `true` if the archetype
     /// was no longer on the list, because the cell had already woken it.
     fn remove_waiter(&self, notifier: &Arc<Notifier>) -> bool {
         let mut waiters = self.wait_list.waiters.lock();
-        let index = waiters.iter().position(|waiter| Arc::ptr_eq(&waiter.notifier, notifier));
+        let index = waiters
+            .iter()
+            .position(|waiter| Arc::ptr_eq(&waiter.notifier, notifier));
         if let Some(index) = index {
             waiters.remove(index);
             self.wait_list.count.store(waiters.len(), Ordering::SeqCst);
@@ -199,7 +204,10 @@ pub(crate) struct WakePermits(SmallVec<[WakePermit; 2]>);
 impl WakePermits {
     /// Runs `attempt`, a woken archetype's retry of its critical section. As soon as the retry completes or has to
     /// wait, releases the archetype's claims on messages and queue space, so that other waiters can be woken for them.
-    pub(crate) async fn release_after<T>(&mut self, mut attempt: Pin<&mut impl Future<Output = T>>) -> T {
+    pub(crate) async fn release_after<T>(
+        &mut self,
+        mut attempt: Pin<&mut impl Future<Output = T>>,
+    ) -> T {
         poll_fn(|cx| {
             let polled = attempt.as_mut().poll(cx);
             self.0.clear();
@@ -231,7 +239,11 @@ const LINEAR_SCAN_LIMIT: usize = 16;
 impl WatchSet {
     pub(crate) fn add(&mut self, core: &Arc<CellHeader>, seen: u64, awaits: Awaits) {
         let Some(at) = self.index_of(core.id) else {
-            return self.cells.push(WatchedCell { core: core.clone(), seen, awaits });
+            return self.cells.push(WatchedCell {
+                core: core.clone(),
+                seen,
+                awaits,
+            });
         };
         let cell = &mut self.cells[at];
         // Keep the oldest version: any later change may enable the path that read it.
@@ -245,7 +257,10 @@ impl WatchSet {
         if self.cells.len() <= LINEAR_SCAN_LIMIT {
             return self.cells.iter().position(|cell| cell.core.id == id);
         }
-        let (known, ids) = (self.index_by_id.len(), self.cells.iter().map(|cell| cell.core.id));
+        let (known, ids) = (
+            self.index_by_id.len(),
+            self.cells.iter().map(|cell| cell.core.id),
+        );
         self.index_by_id.extend(ids.zip(0..).skip(known));
         self.index_by_id.get(&id).copied()
     }
@@ -268,10 +283,18 @@ impl WatchSet {
     /// # Cancel safety
     /// Dropping the future only loses the archetype's position in the wait lists.
     pub(crate) async fn sleep(&self, notifier: &Arc<Notifier>) -> (bool, WakePermits) {
-        let mut registration =
-            WaitRegistration { watch_set: self, notifier, permits: WakePermits::default(), is_registered: true };
+        let mut registration = WaitRegistration {
+            watch_set: self,
+            notifier,
+            permits: WakePermits::default(),
+            is_registered: true,
+        };
         for WatchedCell { core, seen, awaits } in &self.cells {
-            core.add_waiter(Waiter { notifier: notifier.clone(), seen: *seen, awaits: *awaits });
+            core.add_waiter(Waiter {
+                notifier: notifier.clone(),
+                seen: *seen,
+                awaits: *awaits,
+            });
         }
         let mut polls = 0;
         poll_fn(|cx| {
@@ -304,8 +327,14 @@ impl WaitRegistration<'_> {
         // If every cell has notified the archetype, it is in no wait list, and no lock is needed.
         let is_removed = self.notifier.notified_count.load(Ordering::Acquire) == cells.len();
         for WatchedCell { core, awaits, .. } in cells {
-            if let (true, Some(kind)) = (is_removed || core.remove_waiter(self.notifier), awaits.item_kind()) {
-                self.permits.0.push(WakePermit { header: core.clone(), item_kind: kind });
+            if let (true, Some(kind)) = (
+                is_removed || core.remove_waiter(self.notifier),
+                awaits.item_kind(),
+            ) {
+                self.permits.0.push(WakePermit {
+                    header: core.clone(),
+                    item_kind: kind,
+                });
             }
         }
         self.notifier.notified_count.store(0, Ordering::Release);

@@ -18,7 +18,13 @@ impl FlushBarrier {
     }
 
     pub(crate) fn positions(&self) -> Vec<LogPosition> {
-        self.0.iter().map(|(wal, record)| LogPosition { log: wal.0.nonce, record: *record }).collect()
+        self.0
+            .iter()
+            .map(|(wal, record)| LogPosition {
+                log: wal.0.nonce,
+                record: *record,
+            })
+            .collect()
     }
 
     pub(crate) fn add(&mut self, wal: &Wal, position: u64) {
@@ -29,7 +35,10 @@ impl FlushBarrier {
     }
 
     pub(crate) fn merge(&mut self, other: &Self) {
-        other.0.iter().for_each(|(wal, position)| self.add(wal, *position));
+        other
+            .0
+            .iter()
+            .for_each(|(wal, position)| self.add(wal, *position));
     }
 
     /// Stops tracking the log records that have reached the disk, since nothing needs to wait for them.
@@ -50,6 +59,8 @@ impl FlushBarrier {
 
 impl std::fmt::Debug for FlushBarrier {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_list().entries(self.0.iter().map(|(_, position)| position)).finish()
+        f.debug_list()
+            .entries(self.0.iter().map(|(_, position)| position))
+            .finish()
     }
 }

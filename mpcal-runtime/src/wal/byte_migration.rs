@@ -23,7 +23,9 @@ pub(super) fn migrate_content(
     new.descriptor = old.descriptor.as_deref().and_then(without_schemas);
     for change in old.changes() {
         let change = migrate_change(name, schema, change, hook)?;
-        new.add(&change).ok_or_else(|| format!("migrating `{name}` from schema {schema} produced an invalid delta"))?;
+        new.add(&change).ok_or_else(|| {
+            format!("migrating `{name}` from schema {schema} produced an invalid delta")
+        })?;
     }
     Ok(new)
 }
@@ -51,7 +53,12 @@ pub enum Part {
 
 /// Migrates one encoded change of the resource `name`, by passing each value, key and field name in the change through
 /// the hook `migrate`.
-pub(super) fn migrate_change(name: &str, schema: u32, change: &[u8], migrate: Migration) -> Result<Vec<u8>, String> {
+pub(super) fn migrate_change(
+    name: &str,
+    schema: u32,
+    change: &[u8],
+    migrate: Migration,
+) -> Result<Vec<u8>, String> {
     let part = |part: Part, bytes: &[u8]| {
         migrate(name, schema, part, bytes)
             .map_err(|error| format!("cannot migrate `{name}` from schema {schema}: {error}"))
@@ -83,12 +90,21 @@ pub(super) fn migrate_change(name: &str, schema: u32, change: &[u8], migrate: Mi
             }
             let changed = migrate_change(&format!("{name}.{field}"), schema, rest, migrate)?;
             frame(&mut out, &new_name);
-            return Ok(if changed == NOTHING { changed } else { [out, changed].concat() });
+            return Ok(if changed == NOTHING {
+                changed
+            } else {
+                [out, changed].concat()
+            });
         }
         SEVERAL => {
             let mut rest = bytes;
             while !rest.is_empty() {
-                let change = migrate_change(name, schema, take_framed(&mut rest).ok_or_else(unreadable)?, migrate)?;
+                let change = migrate_change(
+                    name,
+                    schema,
+                    take_framed(&mut rest).ok_or_else(unreadable)?,
+                    migrate,
+                )?;
                 if change != NOTHING {
                     frame(&mut out, &change);
                 }

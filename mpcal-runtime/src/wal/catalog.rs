@@ -64,9 +64,15 @@ impl CatalogState {
     /// opened yet. Returns the name of the `ReplicatedSet` whose replicas must decide on that write, or `None` if there
     /// is no such write.
     fn in_doubt(&self, name: &str) -> Option<&str> {
-        let mentions =
-            |content: &ResourceContent| content.intended().is_some_and(|(_, all)| all.iter().any(|(n, _)| *n == name));
-        self.unclaimed.iter().find(|(_, content)| mentions(content)).map(|(by, _)| by.trim_end_matches(INTENTION))
+        let mentions = |content: &ResourceContent| {
+            content
+                .intended()
+                .is_some_and(|(_, all)| all.iter().any(|(n, _)| *n == name))
+        };
+        self.unclaimed
+            .iter()
+            .find(|(_, content)| mentions(content))
+            .map(|(by, _)| by.trim_end_matches(INTENTION))
     }
 
     fn holder(&self, name: &str) -> OwnerState {
@@ -109,23 +115,44 @@ pub(crate) fn name_in_use(name: &str) -> io::Error {
 
 impl Catalog {
     pub(super) fn new(unclaimed: BTreeMap<String, ResourceContent>) -> Self {
-        let unclaimed = unclaimed.into_iter().map(|(name, content)| (name, Arc::new(content))).collect();
-        Self { names: Mutex::new(CatalogState { unclaimed, ..CatalogState::default() }), ..Self::default() }
+        let unclaimed = unclaimed
+            .into_iter()
+            .map(|(name, content)| (name, Arc::new(content)))
+            .collect();
+        Self {
+            names: Mutex::new(CatalogState {
+                unclaimed,
+                ..CatalogState::default()
+            }),
+            ..Self::default()
+        }
     }
 
     /// Returns the names of the stored values that no resource has open.
     pub(super) fn unclaimed(&self) -> Vec<String> {
         let names = self.names.lock();
-        names.unclaimed.iter().filter(|(_, content)| !content.is_empty()).map(|(name, _)| name.clone()).collect()
+        names
+            .unclaimed
+            .iter()
+            .filter(|(_, content)| !content.is_empty())
+            .map(|(name, _)| name.clone())
+            .collect()
     }
 
     /// Returns the encoded type description that the catalog keeps under `name`. If there is none yet, calls `make` to
     /// create the description and keeps the result.
     ///
     /// Descriptions and resources share one namespace, so `name` must differ from every resource name.
-    pub(super) fn descriptor_or_insert(&self, name: &str, make: impl FnOnce() -> Arc<[u8]>) -> Arc<[u8]> {
+    pub(super) fn descriptor_or_insert(
+        &self,
+        name: &str,
+        make: impl FnOnce() -> Arc<[u8]>,
+    ) -> Arc<[u8]> {
         let mut names = self.names.lock();
-        Arc::make_mut(names.unclaimed.entry(name.to_owned()).or_default()).descriptor.get_or_insert_with(make).clone()
+        Arc::make_mut(names.unclaimed.entry(name.to_owned()).or_default())
+            .descriptor
+            .get_or_insert_with(make)
+            .clone()
     }
 
     /// Returns `true` if an open resource owns `name`.
@@ -146,7 +173,10 @@ impl Catalog {
             match names.holder(name) {
                 OwnerState::Live(holder) => {
                     let holder: Arc<dyn Any + Send + Sync> = holder;
-                    return holder.downcast().map(|known| (known, false)).map_err(|_| name_in_use(name));
+                    return holder
+                        .downcast()
+                        .map(|known| (known, false))
+                        .map_err(|_| name_in_use(name));
                 }
                 OwnerState::Dropped => self.released.wait(&mut names),
                 OwnerState::None => break,
@@ -162,14 +192,24 @@ impl Catalog {
         let made = make(names.unclaimed.get_mut(name).map(Arc::make_mut))?;
         names.unclaimed.remove(name);
         let holder: Arc<dyn LoggedResource> = made.clone();
-        names.claims.insert(name.to_owned(), Claim { holder: Arc::downgrade(&holder), descriptor });
+        names.claims.insert(
+            name.to_owned(),
+            Claim {
+                holder: Arc::downgrade(&holder),
+                descriptor,
+            },
+        );
         Ok((made, true))
     }
 
     /// Looks under `name` for tentative writes that a critical section logged while it awaited the replicas' decision.
     /// Returns the id of the Paxos proposal that decides whether they apply, or `None` if there are no such writes.
     pub(super) fn pending_intention(&self, name: &str) -> Option<Vec<u8>> {
-        self.names.lock().unclaimed.get(name).and_then(|content| Some(content.intended()?.0.to_vec()))
+        self.names
+            .lock()
+            .unclaimed
+            .get(name)
+            .and_then(|content| Some(content.intended()?.0.to_vec()))
     }
 
     /// Settles the intention stored under `name`: the tentative writes of a critical section that awaited the replicas'
@@ -185,11 +225,17 @@ impl Catalog {
     ) -> io::Result<T> {
         let mut names = self.names.lock();
         let content = names.unclaimed.get(name).cloned().unwrap_or_default();
-        let writes = content.intended().filter(|_| is_committed).map_or(Vec::new(), |(_, writes)| writes);
+        let writes = content
+            .intended()
+            .filter(|_| is_committed)
+            .map_or(Vec::new(), |(_, writes)| writes);
 
         // A failed read must leave the intention pending, with none of its writes applied.
         for (target, _) in &writes {
-            names.unclaimed.get_mut(*target).map_or(Ok(()), |known| Arc::make_mut(known).load())?;
+            names
+                .unclaimed
+                .get_mut(*target)
+                .map_or(Ok(()), |known| Arc::make_mut(known).load())?;
         }
         names.unclaimed.remove(name);
 
@@ -224,13 +270,21 @@ impl Catalog {
     /// no resource has open.
     pub(super) fn all_names(&self) -> BTreeSet<String> {
         let names = self.names.lock();
-        names.unclaimed.keys().chain(names.claims.keys()).cloned().collect()
+        names
+            .unclaimed
+            .keys()
+            .chain(names.claims.keys())
+            .cloned()
+            .collect()
     }
 
     /// Reads the parts of the unclaimed value `name` that are only in the log's files, and so releases those files.
     pub(super) fn load(&self, name: &str) -> io::Result<()> {
         let mut names = self.names.lock();
-        let partial = names.unclaimed.get_mut(name).filter(|content| !content.is_loaded());
+        let partial = names
+            .unclaimed
+            .get_mut(name)
+            .filter(|content| !content.is_loaded());
         partial.map_or(Ok(()), |content| Arc::make_mut(content).load())
     }
 
@@ -241,7 +295,10 @@ impl Catalog {
         loop {
             match names.holder(name) {
                 OwnerState::Live(holder) => {
-                    let descriptor = names.claims.get(name).and_then(|claim| claim.descriptor.clone());
+                    let descriptor = names
+                        .claims
+                        .get(name)
+                        .and_then(|claim| claim.descriptor.clone());
                     drop(names);
                     return inspect(CatalogEntry::Live(holder, descriptor));
                 }
@@ -251,7 +308,9 @@ impl Catalog {
                         names
                             .unclaimed
                             .get(name)
-                            .map_or(CatalogEntry::Absent, |content| CatalogEntry::Unclaimed(content.clone())),
+                            .map_or(CatalogEntry::Absent, |content| {
+                                CatalogEntry::Unclaimed(content.clone())
+                            }),
                     )
                 }
             }

@@ -57,7 +57,9 @@ impl Wal {
         migration: impl Fn(Old) -> Result<New, String> + Send + Sync + 'static,
     ) -> io::Result<()> {
         if self.0.catalog.is_claimed(name) {
-            let reason = format!("`{name}` is already open: register migration {version} before you open it");
+            let reason = format!(
+                "`{name}` is already open: register migration {version} before you open it"
+            );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, reason));
         }
         self.0.migrations.add(name, version, migration)
@@ -77,7 +79,9 @@ impl Wal {
     pub(crate) fn assumed_descriptor(&self, name: &str, types: &ResourceTypes) -> Arc<[u8]> {
         self.0.catalog.descriptor_or_insert(name, || {
             let descriptor = types.assumed_descriptor();
-            self.0.deferred.push(vec![Entry::descriptor(name, &descriptor)], true);
+            self.0
+                .deferred
+                .push(vec![Entry::descriptor(name, &descriptor)], true);
             descriptor
         })
     }
@@ -96,7 +100,9 @@ impl Wal {
         make: impl FnOnce(Option<&mut ResourceContent>) -> io::Result<Arc<R>>,
     ) -> io::Result<(Arc<R>, bool)> {
         self.0.catalog.load(name)?;
-        self.0.catalog.claim(name, None, |content| make(content.filter(|content| !content.is_empty())))
+        self.0.catalog.claim(name, None, |content| {
+            make(content.filter(|content| !content.is_empty()))
+        })
     }
 
     /// Opens the resource `name` like [`claim`](Self::claim), and also handles changes to the resource's types. It
@@ -125,10 +131,16 @@ impl Wal {
         let history = self.opaque_sets_for(types);
         let mut renaming_check = Ok(());
         let make_and_record = |content: Option<&mut ResourceContent>| {
-            let stored = content.as_ref().and_then(|content| content.descriptor.clone());
+            let stored = content
+                .as_ref()
+                .and_then(|content| content.descriptor.clone());
             let mut content = content.filter(|content| !content.is_empty());
             let is_stored = content.is_some();
-            let converter = if is_stored { types.converter(stored.as_deref())? } else { None };
+            let converter = if is_stored {
+                types.converter(stored.as_deref())?
+            } else {
+                None
+            };
             if let Some(content) = content.as_mut().filter(|_| converter.is_some()) {
                 content.load()?;
             }
@@ -143,7 +155,9 @@ impl Wal {
             // Dropping the resource needs the catalog's lock, so the error must wait until that is released.
             renaming_check = opaque_sets::check(name, &renamings);
             let is_converted = converter.is_some() || !renamings.is_empty();
-            if renaming_check.is_ok() && (is_converted || stored.as_ref() != Some(types.descriptor())) {
+            if renaming_check.is_ok()
+                && (is_converted || stored.as_ref() != Some(types.descriptor()))
+            {
                 let mut entries = vec![Entry::descriptor(name, types.descriptor())];
                 if let Some(emit) = is_converted.then(|| resource.capture()).flatten() {
                     emit(&mut |change| entries.push(Entry::of(name, change)));
@@ -152,15 +166,21 @@ impl Wal {
             }
             Ok(resource)
         };
-        let claimed = self.0.catalog.claim(name, Some(types.descriptor().clone()), make_and_record);
-        renaming_check.and(claimed).inspect_err(|_| self.0.has_refused.store(true, Ordering::Release))
+        let claimed = self
+            .0
+            .catalog
+            .claim(name, Some(types.descriptor().clone()), make_and_record);
+        renaming_check
+            .and(claimed)
+            .inspect_err(|_| self.0.has_refused.store(true, Ordering::Release))
     }
 
     /// Releases `name`, and keeps the resource's content for the next resource with that name. Every resource must call
     /// this when it is dropped.
     pub(crate) fn release(&self, name: &str, content: impl FnOnce() -> Option<ResourceContent>) {
         // A user's `Serialize` may panic, and the name must still be released because other threads may wait for it.
-        let content = catch_unwind(AssertUnwindSafe(content)).unwrap_or_else(|_| Some(ResourceContent::lost()));
+        let content = catch_unwind(AssertUnwindSafe(content))
+            .unwrap_or_else(|_| Some(ResourceContent::lost()));
         self.0.catalog.release(name, content);
     }
 }

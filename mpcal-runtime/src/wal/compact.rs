@@ -53,7 +53,8 @@ impl Wal {
                 self.append(&[Entry::descriptor(REQUEST_NAME, &[])]);
             }
             if let Ok(outcome) = host::timeout(RETRY_INTERVAL, &mut outcome).await {
-                return outcome.unwrap_or_else(|_| Err(io::Error::other("the compaction could not start")));
+                return outcome
+                    .unwrap_or_else(|_| Err(io::Error::other("the compaction could not start")));
             }
         }
         Err(io::Error::other(self.error().to_string()))
@@ -72,7 +73,8 @@ pub(super) async fn compact(
     keep_going: &mut (dyn FnMut() -> bool + Send),
 ) -> io::Result<u64> {
     let result = write_snapshot(inner, files, header, keep_going).await;
-    let snapshot_length = result.inspect_err(|_| drop(files.disk.remove(&files.temporary_path())))?;
+    let snapshot_length =
+        result.inspect_err(|_| drop(files.disk.remove(&files.temporary_path())))?;
     files.disk.rename(&files.temporary_path(), files.first())?;
     check_cancelled(keep_going)?;
     host::pause().await;
@@ -85,7 +87,10 @@ fn check_cancelled(keep_going: &mut (dyn FnMut() -> bool + Send)) -> io::Result<
     if keep_going() {
         Ok(())
     } else {
-        Err(io::Error::new(io::ErrorKind::Interrupted, "compaction was interrupted because the log is closed"))
+        Err(io::Error::new(
+            io::ErrorKind::Interrupted,
+            "compaction was interrupted because the log is closed",
+        ))
     }
 }
 
@@ -113,25 +118,32 @@ async fn write_snapshot(
     let mut until = header.after;
     for name in inner.catalog.all_names() {
         inner.catalog.load(&name)?;
-        let (position, descriptor, emit) = inner.catalog.with_entry(&name, |entry| match entry {
-            CatalogEntry::Live(holder, descriptor) => {
-                let _gate = holder.commit_lock().lock();
-                Ok((inner.committed(), descriptor, holder.capture()))
-            }
-            CatalogEntry::Unclaimed(content) if content.is_intact() => {
-                Ok((inner.committed(), content.descriptor.clone(), Some(content.into_emitter())))
-            }
-            CatalogEntry::Unclaimed(_) => Err(io::Error::other(format!(
+        let (position, descriptor, emit) =
+            inner.catalog.with_entry(&name, |entry| match entry {
+                CatalogEntry::Live(holder, descriptor) => {
+                    let _gate = holder.commit_lock().lock();
+                    Ok((inner.committed(), descriptor, holder.capture()))
+                }
+                CatalogEntry::Unclaimed(content) if content.is_intact() => Ok((
+                    inner.committed(),
+                    content.descriptor.clone(),
+                    Some(content.into_emitter()),
+                )),
+                CatalogEntry::Unclaimed(_) => Err(io::Error::other(format!(
                 "the value of `{name}` is not in memory, because it could not be decoded or encoded"
             ))),
-            CatalogEntry::Absent => Ok((0, None, None)),
-        })?;
+                CatalogEntry::Absent => Ok((0, None, None)),
+            })?;
         if descriptor.is_some() || emit.is_some() {
             until = until.max(position);
         }
         // A resource without a value needs its descriptor too, because its first change does not repeat the descriptor.
         if let Some(descriptor) = descriptor {
-            snapshot.add(&name, position, &Entry::descriptor(&name, &descriptor).change);
+            snapshot.add(
+                &name,
+                position,
+                &Entry::descriptor(&name, &descriptor).change,
+            );
         }
         if let Some(emit) = emit {
             emit(&mut |change| snapshot.add(&name, position, change));
@@ -139,10 +151,23 @@ async fn write_snapshot(
         snapshot.failed.take().map_or(Ok(()), Err)?;
     }
     snapshot.write()?;
-    let SnapshotWriter { mut file, length, keep_going, .. } = snapshot;
+    let SnapshotWriter {
+        mut file,
+        length,
+        keep_going,
+        ..
+    } = snapshot;
     let snapshot_length = length - FILE_HEADER_LEN as u64;
     file.rewind()?;
-    file.write_all(&FileHeader { snapshot_length, until, is_format_4: false, ..header }.bytes())?;
+    file.write_all(
+        &FileHeader {
+            snapshot_length,
+            until,
+            is_format_4: false,
+            ..header
+        }
+        .bytes(),
+    )?;
     check_cancelled(keep_going)?;
     file.sync()?;
     check_cancelled(keep_going)?;
@@ -169,7 +194,12 @@ impl SnapshotWriter<'_> {
         if self.failed.is_some() {
             return;
         }
-        RecordBody::new(self.nonce, [(name, change)]).write(self.nonce, position, position, &mut self.bytes);
+        RecordBody::new(self.nonce, [(name, change)]).write(
+            self.nonce,
+            position,
+            position,
+            &mut self.bytes,
+        );
         if self.bytes.len() >= WRITE_BATCH_BYTES {
             self.failed = self.write().err();
         }

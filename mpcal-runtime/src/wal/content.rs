@@ -11,7 +11,8 @@ use serde::de::DeserializeOwned;
 
 use super::catalog::ChangeEmitter;
 use super::entry::{
-    apply_change, encode_in_chunks, frame, parse_intention, supersedes_earlier, take_framed, Entry, NamedChanges,
+    apply_change, encode_in_chunks, frame, parse_intention, supersedes_earlier, take_framed, Entry,
+    NamedChanges,
 };
 use super::entry::{ALL_ENTRIES, CHUNK_BYTES, DESCRIPTOR, ENTRIES, SEVERAL, WHOLE};
 use super::extent::{Extent, FileOffset};
@@ -57,7 +58,10 @@ impl ResourceContent {
     /// Creates a marker which says that a resource's stored value exists only in the log's files. It is used when a
     /// dropped resource's value cannot be encoded to be kept in memory.
     pub(super) fn lost() -> Self {
-        Self { is_lost: true, ..Self::default() }
+        Self {
+            is_lost: true,
+            ..Self::default()
+        }
     }
 
     /// Creates a resource's stored content from one log entry, which must hold a complete value and not a delta.
@@ -77,7 +81,9 @@ impl ResourceContent {
     fn push(&mut self, change: &[u8]) {
         match self.chunks.back() {
             Some(piece) if piece.len() + change.len() <= CHUNK_BYTES => {}
-            Some(_) => self.chunks.push_back(Vec::with_capacity(CHUNK_BYTES.max(change.len() + 10))),
+            Some(_) => self
+                .chunks
+                .push_back(Vec::with_capacity(CHUNK_BYTES.max(change.len() + 10))),
             None => self.chunks.push_back(Vec::new()),
         }
         if let Some(piece) = self.chunks.back_mut() {
@@ -132,7 +138,9 @@ impl ResourceContent {
     pub(super) fn load(&mut self) -> io::Result<()> {
         let mut change = Vec::new();
         for extent in std::mem::take(&mut self.extents) {
-            extent.read(&mut change).inspect_err(|_| self.is_lost = true)?;
+            extent
+                .read(&mut change)
+                .inspect_err(|_| self.is_lost = true)?;
             self.push(&change);
         }
         Ok(())
@@ -197,7 +205,12 @@ impl ResourceContent {
             }
             while !rest.is_empty() {
                 let key = decode(take_framed(&mut rest)?)?;
-                each(key, take_framed(&mut rest)?.split_first().map(|(_, value)| value))?;
+                each(
+                    key,
+                    take_framed(&mut rest)?
+                        .split_first()
+                        .map(|(_, value)| value),
+                )?;
             }
         }
         Some(())
@@ -232,7 +245,10 @@ impl ResourceContent {
 
         let mut change = Vec::new();
         for extent in std::mem::take(&mut self.extents) {
-            extent.read(&mut change).inspect_err(|error| tracing::error!(%error, "cannot read the log")).ok()?;
+            extent
+                .read(&mut change)
+                .inspect_err(|error| tracing::error!(%error, "cannot read the log"))
+                .ok()?;
             apply_change(&mut value, &change)?;
         }
         Some(value)

@@ -47,7 +47,11 @@ impl DeferredQueue {
     ///
     /// The queue stays locked while `append` runs. Otherwise another thread could log a change to a resource before the
     /// description of that resource's types.
-    pub(super) fn drain<T>(&self, is_due: impl Fn(&Entry) -> bool, append: impl FnOnce(&[Entry]) -> T) -> T {
+    pub(super) fn drain<T>(
+        &self,
+        is_due: impl Fn(&Entry) -> bool,
+        append: impl FnOnce(&[Entry]) -> T,
+    ) -> T {
         if !self.has_entries.load(Ordering::Acquire) {
             return append(&[]);
         }
@@ -60,6 +64,9 @@ impl DeferredQueue {
 
     fn mirror(&self, queue: &[(Entry, bool)]) {
         self.has_entries.store(!queue.is_empty(), Ordering::Release);
-        self.affects_stored.store(queue.iter().any(|(_, is_stored)| *is_stored), Ordering::Release);
+        self.affects_stored.store(
+            queue.iter().any(|(_, is_stored)| *is_stored),
+            Ordering::Release,
+        );
     }
 }

@@ -57,7 +57,10 @@ impl Entry {
     pub fn whole(name: &Arc<str>, value: &(impl Serialize + ?Sized)) -> Self {
         let mut change = vec![WHOLE];
         encode_into(&mut change, value);
-        Self { name: name.clone(), change }
+        Self {
+            name: name.clone(),
+            change,
+        }
     }
 
     /// Creates a log entry that stores `entries` as tentative writes (an *intention*). They take effect only if the
@@ -69,17 +72,26 @@ impl Entry {
             frame(&mut change, entry.name.as_bytes());
             frame(&mut change, &entry.change);
         }
-        Self { name: name.clone(), change }
+        Self {
+            name: name.clone(),
+            change,
+        }
     }
 
     /// Creates an entry that records the type descriptor of the resource called `name`.
     pub(super) fn descriptor(name: &str, descriptor: &[u8]) -> Self {
-        Self { name: name.into(), change: [&[DESCRIPTOR], descriptor].concat() }
+        Self {
+            name: name.into(),
+            change: [&[DESCRIPTOR], descriptor].concat(),
+        }
     }
 
     /// Creates an entry from a change that is already encoded.
     pub(super) fn of(name: &str, change: &[u8]) -> Self {
-        Self { name: name.into(), change: change.to_vec() }
+        Self {
+            name: name.into(),
+            change: change.to_vec(),
+        }
     }
 
     /// Creates a log entry for updating a map that the runtime keeps for its own bookkeeping. The entry starts with no
@@ -87,7 +99,10 @@ impl Entry {
     ///
     /// If `replaces_all` is `true`, applying the entry first clears the map.
     pub(crate) fn entries(name: &Arc<str>, replaces_all: bool) -> Self {
-        Self { name: name.clone(), change: vec![if replaces_all { ALL_ENTRIES } else { ENTRIES }] }
+        Self {
+            name: name.clone(),
+            change: vec![if replaces_all { ALL_ENTRIES } else { ENTRIES }],
+        }
     }
 
     /// Extends this log entry, which describes a change to a map, so that it sets `key` to the encoded `value`. A
@@ -136,7 +151,10 @@ impl Entry {
                 several
             }
         };
-        Self { name: name.clone(), change }
+        Self {
+            name: name.clone(),
+            change,
+        }
     }
 }
 
@@ -170,7 +188,13 @@ struct DeltaEncoder<F: FnMut(&[u8])> {
 
 impl<F: FnMut(&[u8])> DeltaEncoder<F> {
     fn new(limit: usize, emit: F) -> Self {
-        Self { path: Vec::new(), change: Vec::new(), kept: 0, limit, emit }
+        Self {
+            path: Vec::new(),
+            change: Vec::new(),
+            kept: 0,
+            limit,
+            emit,
+        }
     }
 
     fn begin(&mut self, kind: u8) {
@@ -305,7 +329,9 @@ impl changes::Parts for EncodedParts<'_> {
     }
 
     fn entry<K: DeserializeOwned, V: DeserializeOwned>(&mut self) -> Option<(K, Option<V>)> {
-        let Self::Framed(bytes) = self else { return None };
+        let Self::Framed(bytes) = self else {
+            return None;
+        };
         let key = decode(take_framed(bytes)?)?;
         match take_framed(bytes)?.split_first() {
             None => Some((key, None)),
@@ -340,10 +366,20 @@ fn parse_change(change: &[u8]) -> Option<Change<EncodedParts<'_>>> {
         ITEMS => {
             let (dropped, kept, added) = items_of(bytes)?;
             let (dropped, kept) = (usize::try_from(dropped).ok()?, usize::try_from(kept).ok()?);
-            Change::Items { dropped, kept, added: EncodedParts::Framed(added) }
+            Change::Items {
+                dropped,
+                kept,
+                added: EncodedParts::Framed(added),
+            }
         }
-        ENTRIES | ALL_ENTRIES => Change::Entries { anew: kind == ALL_ENTRIES, changed: EncodedParts::Framed(bytes) },
-        FIELD => Change::Field { name: take_name(&mut bytes)?.to_owned(), change: EncodedParts::One(bytes) },
+        ENTRIES | ALL_ENTRIES => Change::Entries {
+            anew: kind == ALL_ENTRIES,
+            changed: EncodedParts::Framed(bytes),
+        },
+        FIELD => Change::Field {
+            name: take_name(&mut bytes)?.to_owned(),
+            change: EncodedParts::One(bytes),
+        },
         _ => return None,
     })
 }
@@ -375,10 +411,15 @@ pub(super) type NamedChanges<'b> = Vec<(&'b str, &'b [u8])>;
 /// Parses a change that holds a critical section's tentative writes (an *intention*). Returns the id of the Paxos
 /// proposal that decides whether they apply, and the writes. Returns `None` for any other kind of change.
 pub(super) fn parse_intention(change: &[u8]) -> Option<(&[u8], NamedChanges<'_>)> {
-    let (&INTENDED, mut rest) = change.split_first()? else { return None };
+    let (&INTENDED, mut rest) = change.split_first()? else {
+        return None;
+    };
     let (proposal_id, mut entries) = (take_framed(&mut rest)?, Vec::new());
     while !rest.is_empty() {
-        entries.push((std::str::from_utf8(take_framed(&mut rest)?).ok()?, take_framed(&mut rest)?));
+        entries.push((
+            std::str::from_utf8(take_framed(&mut rest)?).ok()?,
+            take_framed(&mut rest)?,
+        ));
     }
     Some((proposal_id, entries))
 }

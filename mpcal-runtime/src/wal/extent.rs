@@ -26,7 +26,10 @@ pub(super) struct SourceFile {
 impl SourceFile {
     pub(super) fn open(disk: &dyn Disk, path: &Path) -> io::Result<Arc<Self>> {
         let file = disk.open(path, Access::Read).map_err(with_path(path))?;
-        Ok(Arc::new(Self { path: path.to_owned(), reader: Mutex::new((BufReader::new(file), Some(0))) }))
+        Ok(Arc::new(Self {
+            path: path.to_owned(),
+            reader: Mutex::new((BufReader::new(file), Some(0))),
+        }))
     }
 
     fn read_at(&self, start: u64, bytes: &mut [u8]) -> io::Result<()> {
@@ -54,7 +57,10 @@ pub(super) struct FileOffset<'f> {
 impl FileOffset<'_> {
     /// Returns the offset at which `bytes` start if they end at this one.
     pub(super) fn before(self, bytes: &[u8]) -> Self {
-        Self { offset: self.offset - bytes.len() as u64, ..self }
+        Self {
+            offset: self.offset - bytes.len() as u64,
+            ..self
+        }
     }
 }
 
@@ -70,7 +76,12 @@ pub(super) struct Extent {
 impl Extent {
     /// Returns the extent of `change`, which ends at `end`.
     pub(super) fn new(change: &[u8], end: FileOffset<'_>) -> Self {
-        Self { file: end.file.clone(), start: end.before(change).offset, length: change.len(), checksum: crc32(change) }
+        Self {
+            file: end.file.clone(),
+            start: end.before(change).offset,
+            length: change.len(),
+            checksum: crc32(change),
+        }
     }
 
     /// Replaces the contents of `change` with the change.
@@ -80,7 +91,10 @@ impl Extent {
         self.file.read_at(self.start, change).map_err(&with_path)?;
 
         if crc32(change) != self.checksum {
-            return Err(with_path(damaged(format!("the data at byte {} changed after it was verified", self.start))));
+            return Err(with_path(damaged(format!(
+                "the data at byte {} changed after it was verified",
+                self.start
+            ))));
         }
         Ok(())
     }

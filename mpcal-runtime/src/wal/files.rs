@@ -34,10 +34,19 @@ pub(super) struct ActiveSegment {
 
 impl ActiveSegment {
     /// Opens a file for appending at the byte offset `length`.
-    pub(super) fn at(disk: &dyn Disk, path: &Path, header: FileHeader, length: u64) -> io::Result<Self> {
+    pub(super) fn at(
+        disk: &dyn Disk,
+        path: &Path,
+        header: FileHeader,
+        length: u64,
+    ) -> io::Result<Self> {
         let mut file = disk.open(path, Access::Write)?;
         file.seek(SeekFrom::Start(length))?;
-        Ok(Self { file, header, length })
+        Ok(Self {
+            file,
+            header,
+            length,
+        })
     }
 }
 
@@ -65,12 +74,17 @@ pub(super) fn with_path(path: &Path) -> impl Fn(io::Error) -> io::Error + '_ {
 
 impl LogFiles {
     pub(super) fn new(path: &Path) -> Self {
-        Self { disk: crate::host::disk(), path: path.to_owned() }
+        Self {
+            disk: crate::host::disk(),
+            path: path.to_owned(),
+        }
     }
 
     /// Locks the log against other processes, until the returned guard is dropped.
     pub(super) fn lock(&self) -> io::Result<Box<dyn Send>> {
-        self.disk.lock(&self.with_suffix("lock")).map_err(with_path(&self.path))
+        self.disk
+            .lock(&self.with_suffix("lock"))
+            .map_err(with_path(&self.path))
     }
 
     pub(super) fn first(&self) -> &Path {
@@ -95,7 +109,10 @@ impl LogFiles {
     }
 
     fn directory(&self) -> &Path {
-        self.path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."))
+        self.path
+            .parent()
+            .filter(|p| !p.as_os_str().is_empty())
+            .unwrap_or(Path::new("."))
     }
 
     /// Fsyncs the log's directory, so that created, renamed and removed files survive a power loss.
@@ -105,13 +122,20 @@ impl LogFiles {
 
     /// Returns the numbers of the existing segments, in ascending order.
     fn segment_numbers(&self) -> io::Result<Vec<u64>> {
-        let Some(own) = self.path.file_name() else { return Err(io::ErrorKind::InvalidInput.into()) };
+        let Some(own) = self.path.file_name() else {
+            return Err(io::ErrorKind::InvalidInput.into());
+        };
         let mut numbers = Vec::new();
         for name in self.disk.names(self.directory())? {
-            let ending =
-                name.as_encoded_bytes().strip_prefix(own.as_encoded_bytes()).and_then(|e| e.strip_prefix(b".segment"));
-            let number = ending.and_then(|e| std::str::from_utf8(e).ok()).and_then(|e| e.parse().ok());
-            numbers.extend(number.filter(|n: &u64| self.segment_path(*n).file_name() == Some(&name)));
+            let ending = name
+                .as_encoded_bytes()
+                .strip_prefix(own.as_encoded_bytes())
+                .and_then(|e| e.strip_prefix(b".segment"));
+            let number = ending
+                .and_then(|e| std::str::from_utf8(e).ok())
+                .and_then(|e| e.parse().ok());
+            numbers
+                .extend(number.filter(|n: &u64| self.segment_path(*n).file_name() == Some(&name)));
         }
         numbers.sort_unstable();
         Ok(numbers)
@@ -123,7 +147,11 @@ impl LogFiles {
         file.write_all(&header.bytes())?;
         file.sync()?;
         self.sync()?;
-        Ok(ActiveSegment { file, header, length: FILE_HEADER_LEN as u64 })
+        Ok(ActiveSegment {
+            file,
+            header,
+            length: FILE_HEADER_LEN as u64,
+        })
     }
 
     /// Reads the log's files without modifying them. Call [`recover`](Self::recover) before appending to the log.
@@ -142,10 +170,18 @@ impl LogFiles {
             }
             // The directory may be new too. Syncing it first ensures that a crash cannot lose the directory of an
             // existing log.
-            self.disk.sync_ancestors(self.directory()).map_err(with_path(self.directory()))?;
+            self.disk
+                .sync_ancestors(self.directory())
+                .map_err(with_path(self.directory()))?;
             // The rename makes the creation atomic: a crash leaves a complete file or none.
-            let active = self
-                .create(&self.temporary_path(), FileHeader { schema: config.schema, nonce, ..FileHeader::default() })?;
+            let active = self.create(
+                &self.temporary_path(),
+                FileHeader {
+                    schema: config.schema,
+                    nonce,
+                    ..FileHeader::default()
+                },
+            )?;
             self.disk.rename(&self.temporary_path(), &self.path)?;
             let (active_path, obsolete) = (self.path.clone(), Vec::new());
             return Ok(OpenedLog {
@@ -162,21 +198,37 @@ impl LogFiles {
         let mut parts = self.parts(&numbers, config, &mut obsolete)?;
         let (mut contents, mut bytes_since_snapshot, mut end) = (LogContents::default(), 0, 0);
         let afters: Vec<u64> = parts.iter().skip(1).map(|part| part.header.after).collect();
-        for (n, SegmentReader { path, reader, header }) in parts.iter_mut().enumerate() {
+        for (
+            n,
+            SegmentReader {
+                path,
+                reader,
+                header,
+            },
+        ) in parts.iter_mut().enumerate()
+        {
             let file = SourceFile::open(&*self.disk, path)?;
-            end = contents.read(reader, &file, header, afters.get(n).copied()).map_err(with_path(path))?;
+            end = contents
+                .read(reader, &file, header, afters.get(n).copied())
+                .map_err(with_path(path))?;
             bytes_since_snapshot += end - FILE_HEADER_LEN as u64 - header.snapshot_length;
         }
         let (first, last) = (&parts[0], &parts[parts.len() - 1]);
         if contents.last < first.header.until {
             // The records that follow a snapshot are in the next segment.
-            let path = if parts.len() == 1 { self.segment_path(first.header.number + 1) } else { last.path.clone() };
+            let path = if parts.len() == 1 {
+                self.segment_path(first.header.number + 1)
+            } else {
+                last.path.clone()
+            };
             return Err(with_path(&path)(damaged(format!(
                 "records are missing: the log ends at position {}, but its snapshot needs position {}",
                 contents.last, first.header.until
             ))));
         }
-        contents.migrate(first.header.schema, config).map_err(with_path(&first.path))?;
+        contents
+            .migrate(first.header.schema, config)
+            .map_err(with_path(&first.path))?;
         let snapshot_length = first.header.snapshot_length;
         let active = ActiveSegment::at(&*self.disk, &last.path, last.header, end)?;
         let is_migrated = parts.iter().any(|part| part.header.schema != config.schema);
@@ -206,17 +258,24 @@ impl LogFiles {
         for (n, number) in numbers.iter().enumerate() {
             let path = self.segment_path(*number);
             let is_last = n + 1 == numbers.len();
-            if *number < next || (is_last && SegmentReader::reader(&*self.disk, &path)?.is_half_created()?) {
+            if *number < next
+                || (is_last && SegmentReader::reader(&*self.disk, &path)?.is_half_created()?)
+            {
                 obsolete.push(path);
                 continue;
             }
             if *number != next {
-                let problem = format!("this segment of the log is missing, or {} is an old copy", self.path.display());
+                let problem = format!(
+                    "this segment of the log is missing, or {} is an old copy",
+                    self.path.display()
+                );
                 return Err(with_path(&self.segment_path(next))(damaged(problem)));
             }
             let part = SegmentReader::open(&*self.disk, path, config)?;
             if (part.header.number, part.header.nonce) != (next, parts[0].header.nonce) {
-                return Err(with_path(&part.path)(damaged("this segment belongs to another log or has been renamed")));
+                return Err(with_path(&part.path)(damaged(
+                    "this segment belongs to another log or has been renamed",
+                )));
             }
             parts.push(part);
             next += 1;
@@ -232,8 +291,16 @@ impl LogFiles {
     }
 
     /// Removes the segments numbered up to and including `number`, which the snapshot has made obsolete.
-    pub(super) fn remove_until(&self, number: u64, keep_going: &mut (dyn FnMut() -> bool + Send)) -> io::Result<()> {
-        for old in self.segment_numbers()?.into_iter().take_while(|n| *n <= number) {
+    pub(super) fn remove_until(
+        &self,
+        number: u64,
+        keep_going: &mut (dyn FnMut() -> bool + Send),
+    ) -> io::Result<()> {
+        for old in self
+            .segment_numbers()?
+            .into_iter()
+            .take_while(|n| *n <= number)
+        {
             if !keep_going() {
                 break;
             }
@@ -261,6 +328,10 @@ impl SegmentReader {
         let mut reader = Self::reader(disk, &path)?;
         let header = reader.header().map_err(with_path(&path))?;
         check_schema_number(header.schema, config).map_err(with_path(&path))?;
-        Ok(Self { path, reader, header })
+        Ok(Self {
+            path,
+            reader,
+            header,
+        })
     }
 }

@@ -55,8 +55,15 @@ struct Log {
 /// A crash can leave a partly written record at the end of the old log. Returns the number of bytes discarded for that
 /// reason, or 0 if there were none.
 pub(super) fn upgrade(files: &LogFiles, nonce: u64, config: &WalConfig) -> io::Result<u64> {
-    let located = |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", files.first().display()));
-    let Some(old) = read_if_format_2(files).map_err(located)? else { return Ok(0) };
+    let located = |error: io::Error| {
+        io::Error::new(
+            error.kind(),
+            format!("{}: {error}", files.first().display()),
+        )
+    };
+    let Some(old) = read_if_format_2(files).map_err(located)? else {
+        return Ok(0);
+    };
     let log = parse(&old).map_err(damaged).map_err(located)?;
     check_schema_number(log.schema, config).map_err(located)?;
     let backup = files.with_suffix("format2");
@@ -92,15 +99,24 @@ fn parse(bytes: &[u8]) -> Result<Log, String> {
     let header = || {
         let checksum = u32::from_le_bytes(number(bytes, HEADER - 4)?);
         (checksum == crc32(&bytes[..HEADER - 4])).then_some(())?;
-        Some((u32::from_le_bytes(number(bytes, 12)?), u64::from_le_bytes(number(bytes, 16)?)))
+        Some((
+            u32::from_le_bytes(number(bytes, 12)?),
+            u64::from_le_bytes(number(bytes, 16)?),
+        ))
     };
     let (schema, snapshot_length) = header().ok_or("the file header is corrupt")?;
-    let mut log = Log { schema, values: BTreeMap::new(), last_position: 0, torn: 0 };
+    let mut log = Log {
+        schema,
+        values: BTreeMap::new(),
+        last_position: 0,
+        torn: 0,
+    };
     let mut rest = &bytes[HEADER..];
-    while let Some(record) =
-        Format2Record::read(rest).filter(|r| log.last_position == 0 || r.position - 1 == log.last_position)
+    while let Some(record) = Format2Record::read(rest)
+        .filter(|r| log.last_position == 0 || r.position - 1 == log.last_position)
     {
-        log.apply(&record).ok_or_else(|| format!("cannot decode the record at position {}", record.position))?;
+        log.apply(&record)
+            .ok_or_else(|| format!("cannot decode the record at position {}", record.position))?;
         rest = record.rest;
     }
     // A crash can tear only records that follow the snapshot and that no later record reports as flushed.
@@ -118,7 +134,8 @@ fn parse(bytes: &[u8]) -> Result<Log, String> {
 fn reports_flush(tail: &[u8], last: u64) -> bool {
     (1..tail.len()).any(|start| {
         let flushed = number(tail, start + LENGTH_AND_CHECKSUM + 8).map(u64::from_le_bytes);
-        flushed.is_some_and(|flushed| flushed > last) && Format2Record::read(&tail[start..]).is_some()
+        flushed.is_some_and(|flushed| flushed > last)
+            && Format2Record::read(&tail[start..]).is_some()
     })
 }
 
@@ -134,7 +151,11 @@ impl<'b> Format2Record<'b> {
         let (checked, rest) = bytes.get(LENGTH_AND_CHECKSUM..)?.split_at_checked(length)?;
         let (position, entries) = (u64::from_le_bytes(number(checked, 0)?), checked.get(16..)?);
         let is_intact = position > 0 && crc32(checked) == u32::from_le_bytes(number(bytes, 8)?);
-        is_intact.then_some(Self { position, entries, rest })
+        is_intact.then_some(Self {
+            position,
+            entries,
+            rest,
+        })
     }
 }
 
@@ -144,11 +165,18 @@ impl Log {
             match change {
                 Change::Whole(bytes) => _ = self.values.insert(name, FinalValue::Whole(bytes)),
                 Change::Items { kept, added } => {
-                    let FinalValue::Items(items) = self.values.entry(name).or_insert(FinalValue::Items(Vec::new()))
+                    let FinalValue::Items(items) = self
+                        .values
+                        .entry(name)
+                        .or_insert(FinalValue::Items(Vec::new()))
                     else {
                         return None;
                     };
-                    items.truncate(usize::try_from(kept).ok().filter(|kept| *kept <= items.len())?);
+                    items.truncate(
+                        usize::try_from(kept)
+                            .ok()
+                            .filter(|kept| *kept <= items.len())?,
+                    );
                     items.extend(added);
                 }
             }
@@ -173,11 +201,22 @@ fn segment(log: &Log, nonce: u64) -> Vec<u8> {
             }
         };
         let descriptor = Entry::descriptor(name, FORMAT_2).change;
-        RecordBody::new(nonce, [(&name[..], &descriptor[..]), (name, &change)]).write(nonce, last, last, &mut records);
+        RecordBody::new(nonce, [(&name[..], &descriptor[..]), (name, &change)]).write(
+            nonce,
+            last,
+            last,
+            &mut records,
+        );
     }
     let snapshot_length = records.len() as u64;
-    let header =
-        FileHeader { schema: log.schema, nonce, snapshot_length, after: last, until: last, ..FileHeader::default() };
+    let header = FileHeader {
+        schema: log.schema,
+        nonce,
+        snapshot_length,
+        after: last,
+        until: last,
+        ..FileHeader::default()
+    };
     [header.bytes(), records].concat()
 }
 
@@ -193,8 +232,12 @@ pub(super) fn as_in_format_2(schema: &Schema) -> Schema {
     match schema {
         Schema::OneOf(variants) => {
             let mut variants = all(variants);
-            let has_constant = variants.iter().any(|variant| matches!(variant, Schema::Constant(_)));
-            let are_records = variants.iter().all(|variant| matches!(variant, Schema::Record(..)));
+            let has_constant = variants
+                .iter()
+                .any(|variant| matches!(variant, Schema::Constant(_)));
+            let are_records = variants
+                .iter()
+                .all(|variant| matches!(variant, Schema::Record(..)));
             if variants.contains(&Schema::Value) || !(has_constant || are_records) {
                 return Schema::Value;
             }
@@ -205,14 +248,22 @@ pub(super) fn as_in_format_2(schema: &Schema) -> Schema {
         }
         Schema::Seq(item) => Schema::Seq(Box::new(as_in_format_2(item))),
         Schema::Set(item) => Schema::Set(Box::new(as_in_format_2(item))),
-        Schema::Function(both) => Schema::Function(Box::new((as_in_format_2(&both.0), as_in_format_2(&both.1)))),
+        Schema::Function(both) => {
+            Schema::Function(Box::new((as_in_format_2(&both.0), as_in_format_2(&both.1))))
+        }
         Schema::Tuple(items) => Schema::Tuple(all(items)),
-        Schema::Record(fields, _) => {
-            Schema::record(fields.iter().map(|(name, field)| (name.clone(), as_in_format_2(field))).collect())
-        }
-        Schema::Value | Schema::Bool | Schema::Int | Schema::Str | Schema::Model | Schema::Constant(_) => {
-            schema.clone()
-        }
+        Schema::Record(fields, _) => Schema::record(
+            fields
+                .iter()
+                .map(|(name, field)| (name.clone(), as_in_format_2(field)))
+                .collect(),
+        ),
+        Schema::Value
+        | Schema::Bool
+        | Schema::Int
+        | Schema::Str
+        | Schema::Model
+        | Schema::Constant(_) => schema.clone(),
     }
 }
 

@@ -55,7 +55,12 @@ impl LogFile {
         observer: Observer,
         lock: Box<dyn Send>,
     ) -> Self {
-        let OpenedLog { active, snapshot_length, bytes_since_snapshot, .. } = opened;
+        let OpenedLog {
+            active,
+            snapshot_length,
+            bytes_since_snapshot,
+            ..
+        } = opened;
         let (compact_at, allocated_length) = (config.compact_at, active.length);
         let compaction_threshold = compact_at.max(snapshot_length);
         Self {
@@ -81,25 +86,49 @@ impl LogFile {
     /// Rewrites the whole log as one snapshot with the schema number `schema`.
     pub(super) fn rewrite(&mut self, inner: &WalInner, schema: u32) -> io::Result<()> {
         let last = inner.flushed();
-        let header = FileHeader { is_format_4: false, schema, after: last, until: last, ..self.active.header };
+        let header = FileHeader {
+            is_format_4: false,
+            schema,
+            after: last,
+            until: last,
+            ..self.active.header
+        };
         // Every record is already flushed, so the compaction completes without waiting.
         let result = compact(inner, &self.files, header, &mut || true).now_or_never();
         let snapshot_length = result.ok_or(io::ErrorKind::WouldBlock)??;
-        let header = FileHeader { snapshot_length, ..header };
-        self.active =
-            ActiveSegment::at(&*self.files.disk, self.files.first(), header, FILE_HEADER_LEN as u64 + snapshot_length)?;
-        (self.allocated_length, self.bytes_since_snapshot, self.compaction_threshold) =
-            (self.active.length, 0, self.compact_at.max(snapshot_length));
+        let header = FileHeader {
+            snapshot_length,
+            ..header
+        };
+        self.active = ActiveSegment::at(
+            &*self.files.disk,
+            self.files.first(),
+            header,
+            FILE_HEADER_LEN as u64 + snapshot_length,
+        )?;
+        (
+            self.allocated_length,
+            self.bytes_since_snapshot,
+            self.compaction_threshold,
+        ) = (self.active.length, 0, self.compact_at.max(snapshot_length));
         Ok(())
     }
 
     /// Starts a new log file (segment) for the records after the sequence number `last`, so that the older files can be
     /// compacted. Returns the file header that the compaction's snapshot must use.
     fn start_segment(&mut self, last: u64) -> io::Result<FileHeader> {
-        let header =
-            FileHeader { is_format_4: false, snapshot_length: 0, after: last, until: last, ..self.active.header };
+        let header = FileHeader {
+            is_format_4: false,
+            snapshot_length: 0,
+            after: last,
+            until: last,
+            ..self.active.header
+        };
         let number = header.number + 1;
-        self.active = self.files.create(&self.files.segment_path(number), FileHeader { number, ..header })?;
+        self.active = self.files.create(
+            &self.files.segment_path(number),
+            FileHeader { number, ..header },
+        )?;
         self.allocated_length = self.active.length;
         Ok(header)
     }
@@ -116,11 +145,15 @@ impl LogFile {
                 observer();
                 !inner.has_stopped()
             };
-            let result = AssertUnwindSafe(compact(&inner, &files, header, &mut keep_going)).catch_unwind().await;
+            let result = AssertUnwindSafe(compact(&inner, &files, header, &mut keep_going))
+                .catch_unwind()
+                .await;
             let result = result.unwrap_or_else(|panic| Err(io::Error::other(panic_text(&*panic))));
 
             for request in requests {
-                let outcome = result.as_ref().map_err(|error| io::Error::new(error.kind(), error.to_string()));
+                let outcome = result
+                    .as_ref()
+                    .map_err(|error| io::Error::new(error.kind(), error.to_string()));
                 let _ = request.send(outcome.map(drop));
             }
             // The receiver may have been dropped if the log is closed.
@@ -174,20 +207,26 @@ impl Storage for LogFile {
 
 impl CompactingStorage for LogFile {
     fn record_flush(&mut self, position: u64) -> io::Result<()> {
-        self.watermark.as_mut().map_or(Ok(()), |file| file.advance(&self.active.header, position))
+        self.watermark
+            .as_mut()
+            .map_or(Ok(()), |file| file.advance(&self.active.header, position))
     }
 
     fn compact(&mut self, inner: &Arc<WalInner>) -> io::Result<()> {
         if let Some(compaction) = &mut self.compaction {
             let result = match compaction.try_recv() {
                 Err(TryRecvError::Empty) => return Ok(()),
-                Err(TryRecvError::Closed) => Err(io::Error::other("the compaction task ended without a result")),
+                Err(TryRecvError::Closed) => Err(io::Error::other(
+                    "the compaction task ended without a result",
+                )),
                 Ok(result) => result,
             };
             self.compaction = None;
             self.finish_compaction(result);
         }
-        if self.bytes_since_snapshot < self.compaction_threshold && inner.compaction_requests.lock().is_empty() {
+        if self.bytes_since_snapshot < self.compaction_threshold
+            && inner.compaction_requests.lock().is_empty()
+        {
             return Ok(());
         }
         self.start_compaction(inner)

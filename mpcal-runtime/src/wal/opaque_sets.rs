@@ -34,26 +34,36 @@ impl Wal {
 
         let mut siblings = BTreeMap::new();
         for name in self.0.catalog.all_names() {
-            let Some(set) = name.strip_prefix(PREFIX) else { continue };
+            let Some(set) = name.strip_prefix(PREFIX) else {
+                continue;
+            };
             let stored = self.0.catalog.with_entry(&name, |entry| match entry {
                 CatalogEntry::Unclaimed(content) => decode(content.descriptor.as_ref()?),
                 CatalogEntry::Live(..) | CatalogEntry::Absent => None,
             });
             siblings.extend(stored.map(|stored| (set.to_owned(), stored)));
         }
-        self.0.opaque_sets.get_or_init(|| Arc::new(SetHistory { current, siblings }));
+        self.0
+            .opaque_sets
+            .get_or_init(|| Arc::new(SetHistory { current, siblings }));
     }
 
     /// Returns the history of the opaque sets if a resource with these types depends on it, and logs the new sets.
     pub(super) fn opaque_sets_for(&self, types: &ResourceTypes) -> Option<&Arc<SetHistory>> {
-        let history = self.0.opaque_sets.get().filter(|_| types.has_dynamic_part())?;
+        let history = self
+            .0
+            .opaque_sets
+            .get()
+            .filter(|_| types.has_dynamic_part())?;
 
         let siblings: Vec<_> = history.current.iter().map(|set| set.name).collect();
         for set in &siblings {
             let name = format!("{PREFIX}{set}");
             self.0.catalog.descriptor_or_insert(&name, || {
                 let descriptor = encode(&siblings);
-                self.0.deferred.push(vec![Entry::descriptor(&name, &descriptor)], true);
+                self.0
+                    .deferred
+                    .push(vec![Entry::descriptor(&name, &descriptor)], true);
                 descriptor.into()
             });
         }
@@ -73,7 +83,11 @@ impl SetHistory {
         let renamer = move |old: &str, format: Format, contents: &[u8]| {
             let successors = history.successors(old, format, contents);
             let first = *successors.first()?;
-            found.borrow_mut().entry(old.to_owned()).or_default().extend(&successors);
+            found
+                .borrow_mut()
+                .entry(old.to_owned())
+                .or_default()
+                .extend(&successors);
             (successors.len() == 1).then_some(first)
         };
 
@@ -87,9 +101,20 @@ impl SetHistory {
             return Vec::new();
         }
 
-        let lists = |set: &str, other: &str| self.siblings.get(set).into_iter().flatten().any(|name| name == other);
-        let new = self.current.iter().filter(|set| !lists(set.name, old) && !lists(old, set.name));
-        new.filter(|set| (set.accepts)(format, contents)).map(|set| set.name).collect()
+        let lists = |set: &str, other: &str| {
+            self.siblings
+                .get(set)
+                .into_iter()
+                .flatten()
+                .any(|name| name == other)
+        };
+        let new = self
+            .current
+            .iter()
+            .filter(|set| !lists(set.name, old) && !lists(old, set.name));
+        new.filter(|set| (set.accepts)(format, contents))
+            .map(|set| set.name)
+            .collect()
     }
 }
 
@@ -97,7 +122,11 @@ impl SetHistory {
 pub(super) fn check(resource: &str, renamings: &Renamings) -> io::Result<()> {
     let mut taken = BTreeSet::new();
     for (old, successors) in renamings {
-        let new = successors.iter().copied().collect::<Vec<_>>().join("` or `");
+        let new = successors
+            .iter()
+            .copied()
+            .collect::<Vec<_>>()
+            .join("` or `");
         if successors.len() > 1 || !taken.insert(successors) {
             let reason = format!(
                 "cannot open `{resource}`: it holds elements of the opaque set `{old}`, and the log does not show \
@@ -106,7 +135,9 @@ pub(super) fn check(resource: &str, renamings: &Renamings) -> io::Result<()> {
             );
             return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
         }
-        tracing::warn!("`{resource}` holds elements of the opaque set `{old}`, which are now read as `{new}`");
+        tracing::warn!(
+            "`{resource}` holds elements of the opaque set `{old}`, which are now read as `{new}`"
+        );
     }
     Ok(())
 }
@@ -120,14 +151,26 @@ mod tests {
     #[tokio::test]
     async fn a_set_is_never_taken_for_a_former_sibling() -> io::Result<()> {
         let directory = tempfile::tempdir()?;
-        let versions: [(&[&'static str], &[&str]); 3] =
-            [(&["Keys", "Tokens"], &[]), (&["Tokens"], &[]), (&["Ids", "Tokens"], &["Ids"])];
+        let versions: [(&[&'static str], &[&str]); 3] = [
+            (&["Keys", "Tokens"], &[]),
+            (&["Tokens"], &[]),
+            (&["Ids", "Tokens"], &["Ids"]),
+        ];
 
         for (sets, successors) in versions {
             let wal = Wal::open(directory.path().join("node.wal"), &WalConfig::default())?;
-            wal.declare_opaque_sets(sets.iter().map(|&name| SetDescription { name, accepts: |_, _| true }).collect());
+            wal.declare_opaque_sets(
+                sets.iter()
+                    .map(|&name| SetDescription {
+                        name,
+                        accepts: |_, _| true,
+                    })
+                    .collect(),
+            );
 
-            let history = wal.opaque_sets_for(&ResourceTypes::new("seen", vec![Some(Schema::Value)])).unwrap();
+            let history = wal
+                .opaque_sets_for(&ResourceTypes::new("seen", vec![Some(Schema::Value)]))
+                .unwrap();
             assert_eq!(history.successors("Keys", Format::Raw, b""), successors);
             wal.close().await?;
         }

@@ -6,7 +6,10 @@
 //!
 //! The environment variable `ANSWERS` sets the minimum number of replies, and `SEED` selects the disk failures.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +19,9 @@ use tokio::time::timeout;
 
 use super::*;
 use crate::by_hand::archetype;
-use crate::resource::{input, link, output, Durable, DurableLog, Mailboxes, OutputReceiver, Shared};
+use crate::resource::{
+    input, link, output, Durable, DurableLog, Mailboxes, OutputReceiver, Shared,
+};
 use crate::{Archetype, MappingMacro, Node};
 
 #[path = "../../tests/by_hand/random.rs"]
@@ -41,7 +46,12 @@ struct FailingDisk {
 impl FailingDisk {
     fn new(mut random: Rng) -> Self {
         let bytes = record::FileHeader::default().bytes();
-        Self { flushed: bytes.len(), bytes, operations: 2 + random.usize(..80), random }
+        Self {
+            flushed: bytes.len(),
+            bytes,
+            operations: 2 + random.usize(..80),
+            random,
+        }
     }
 
     /// Counts one disk operation. Once the budget of operations is used up, simulates a power loss instead: loses some
@@ -54,10 +64,15 @@ impl FailingDisk {
         let unflushed = self.bytes.len() - self.flushed;
         match self.random.usize(..3) {
             0 => self.bytes.truncate(self.flushed),
-            1 => self.bytes.truncate(self.flushed + self.random.usize(..unflushed + 1)),
+            1 => self
+                .bytes
+                .truncate(self.flushed + self.random.usize(..unflushed + 1)),
             _ => {
                 let first = self.flushed.next_multiple_of(SECTOR);
-                for start in (first..self.bytes.len()).step_by(SECTOR).filter(|_| self.random.usize(..2) == 0) {
+                for start in (first..self.bytes.len())
+                    .step_by(SECTOR)
+                    .filter(|_| self.random.usize(..2) == 0)
+                {
                     let end = (start + SECTOR).min(self.bytes.len());
                     self.bytes[start..end].fill(0);
                 }
@@ -159,12 +174,23 @@ async fn run_until_crash(disk: &SharedDisk) -> Vec<i64> {
     let ((linked, mut link_end), seen) = (link(64), Shared::new(0i64));
     let mut local = Mailboxes::<i64, i64>::local([0], &crate::resource::MailboxConfig::default());
     let (mut mail, mut remote) = mailboxes().await;
-    let routes = OutputRoutes { answer: outs[0].clone(), linked, seen: seen.clone(), local: local.clone() };
+    let routes = OutputRoutes {
+        answer: outs[0].clone(),
+        linked,
+        seen: seen.clone(),
+        local: local.clone(),
+    };
     node.spawn(appender(&wal, received, routes));
     let mut out = outs[1].clone();
-    node.spawn(relay(move |section| link_end.read(section, &()), move |section, n| out.write(section, &(), n)));
+    node.spawn(relay(
+        move |section| link_end.read(section, &()),
+        move |section, n| out.write(section, &(), n),
+    ));
     let mut out = outs[2].clone();
-    node.spawn(relay(move |section| local.read(section, &0), move |section, n| out.write(section, &(), n)));
+    node.spawn(relay(
+        move |section| local.read(section, &0),
+        move |section, n| out.write(section, &(), n),
+    ));
     let (mut seen, mut last, mut out) = (seen, Shared::new(0i64), outs[3].clone());
     let newer = move |section: &mut crate::Section| {
         let (before, now) = (last.read(section, &())?, seen.read(section, &())?);
@@ -177,16 +203,27 @@ async fn run_until_crash(disk: &SharedDisk) -> Vec<i64> {
         mail.write(section, &1, n)
     }));
     let mut out = outs[4].clone();
-    others.spawn(relay(move |section| remote.read(section, &1), move |section, n| out.write(section, &(), n)));
+    others.spawn(relay(
+        move |section| remote.read(section, &1),
+        move |section, n| out.write(section, &(), n),
+    ));
     let client = tokio::spawn(async move {
         for amount in 1.. {
             requests.send(amount).await;
         }
     });
-    let collectors: Vec<_> =
-        answers.into_iter().map(|answers| tokio::spawn(collect_replies(answers, node.stop_handle()))).collect();
-    let failed = timeout(TIMEOUT, node.join()).await.expect("the node stops").expect_err("the disk has failed");
-    assert!(failed.to_string().contains("simulated power loss"), "{failed}");
+    let collectors: Vec<_> = answers
+        .into_iter()
+        .map(|answers| tokio::spawn(collect_replies(answers, node.stop_handle())))
+        .collect();
+    let failed = timeout(TIMEOUT, node.join())
+        .await
+        .expect("the node stops")
+        .expect_err("the disk has failed");
+    assert!(
+        failed.to_string().contains("simulated power loss"),
+        "{failed}"
+    );
     client.abort();
     let mut released = Vec::new();
     for answers in collectors {
@@ -199,11 +236,20 @@ async fn run_until_crash(disk: &SharedDisk) -> Vec<i64> {
 
 /// Returns the mailboxes of the node under test and of a remote node.
 async fn mailboxes() -> (Mailboxes<i64, i64>, Mailboxes<i64, i64>) {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
-    let book = BTreeMap::from([(1, listener.local_addr().expect("the listener has an address"))]);
+    let listener = TcpListener::bind("127.0.0.1:0")
+        .await
+        .expect("a port is free");
+    let book = BTreeMap::from([(
+        1,
+        listener.local_addr().expect("the listener has an address"),
+    )]);
     let config = crate::resource::MailboxConfig::default();
-    let far = Mailboxes::open(Some(listener), [1], &BTreeMap::new(), &config).expect("the mailboxes open");
-    (Mailboxes::open(None::<TcpListener>, [0], &book, &config).expect("the mailboxes open"), far)
+    let far = Mailboxes::open(Some(listener), [1], &BTreeMap::new(), &config)
+        .expect("the mailboxes open");
+    (
+        Mailboxes::open(None::<TcpListener>, [0], &book, &config).expect("the mailboxes open"),
+        far,
+    )
 }
 
 /// Receives a node's replies from `answers` until `stop` reports that the node has stopped. Returns all replies,
@@ -224,10 +270,20 @@ async fn collect_replies(answers: OutputReceiver<i64>, stop: crate::StopHandle) 
 fn recover_items(disk: &FailingDisk, path: &Path) -> Vec<i64> {
     std::fs::write(path, &disk.bytes).expect("the file is writable");
     let wal = Wal::open(path, &WalConfig::default()).expect("a crash does not corrupt the log");
-    let items: Vec<i64> =
-        DurableLog::<i64>::new(&wal, "log").expect("the sequence opens").load().iter().copied().collect();
-    let total = Durable::new(&wal, "total", 0i64).expect("the variable opens").load();
-    assert_eq!(items.iter().sum::<i64>(), total, "a section was recovered only in part");
+    let items: Vec<i64> = DurableLog::<i64>::new(&wal, "log")
+        .expect("the sequence opens")
+        .load()
+        .iter()
+        .copied()
+        .collect();
+    let total = Durable::new(&wal, "total", 0i64)
+        .expect("the variable opens")
+        .load();
+    assert_eq!(
+        items.iter().sum::<i64>(),
+        total,
+        "a section was recovered only in part"
+    );
     items
 }
 
@@ -239,11 +295,16 @@ async fn every_answer_that_left_is_in_the_log_after_a_crash() {
     let (mut answered, mut crashes) = (0, 0);
     while answered < target {
         crashes += 1;
-        let disk = SharedDisk(Arc::new(Mutex::new(FailingDisk::new(stream_rng(seed, crashes)))));
+        let disk = SharedDisk(Arc::new(Mutex::new(FailingDisk::new(stream_rng(
+            seed, crashes,
+        )))));
         let released = run_until_crash(&disk).await;
         answered += released.len();
         let items = recover_items(&disk.0.lock(), &directory.path().join(crashes.to_string()));
-        assert!(items.iter().copied().eq(1..=items.len() as i64), "{items:?}");
+        assert!(
+            items.iter().copied().eq(1..=items.len() as i64),
+            "{items:?}"
+        );
         let most = released.into_iter().max().unwrap_or(0);
         assert!(
             most <= items.len() as i64,

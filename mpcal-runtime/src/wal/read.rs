@@ -10,7 +10,9 @@ use std::sync::Arc;
 use super::byte_migration::migrate_content;
 use super::content::ResourceContent;
 use super::extent::{FileOffset, SourceFile};
-use super::record::{is_torn, is_zero, take_entry, FileHeader, RecordHeader, FILE_HEADER_LEN, RECORD_HEADER_LEN};
+use super::record::{
+    is_torn, is_zero, take_entry, FileHeader, RecordHeader, FILE_HEADER_LEN, RECORD_HEADER_LEN,
+};
 use super::WalConfig;
 
 /// The data that was read from a log's files.
@@ -58,7 +60,13 @@ pub(super) struct LogReader<R> {
 impl<R: Read> LogReader<R> {
     /// Creates a reader for a file of `length` bytes.
     pub(super) fn new(source: R, length: u64) -> Self {
-        Self { source, bytes: Vec::new(), start: 0, at: 0, length }
+        Self {
+            source,
+            bytes: Vec::new(),
+            start: 0,
+            at: 0,
+            length,
+        }
     }
 
     /// Returns the next bytes without consuming them: at least `min_length` bytes, unless the file ends earlier.
@@ -67,7 +75,10 @@ impl<R: Read> LogReader<R> {
             self.bytes.drain(..self.start);
             self.start = 0;
             let missing = min_length - self.bytes.len();
-            self.source.by_ref().take(missing.max(READ_BUFFER_BYTES) as u64).read_to_end(&mut self.bytes)?;
+            self.source
+                .by_ref()
+                .take(missing.max(READ_BUFFER_BYTES) as u64)
+                .read_to_end(&mut self.bytes)?;
         }
         Ok(&self.bytes[self.start..])
     }
@@ -118,9 +129,16 @@ impl<R: Read> LogReader<R> {
         let Some(head) = RecordHeader::read(nonce, bytes) else {
             return Ok(Err(RecordFault::within(at, &bytes[..RECORD_HEADER_LEN])));
         };
-        let total_length = head.total_length().filter(|n| *n <= left).and_then(|n| usize::try_from(n).ok());
-        let Some(total_length) = total_length else { return Ok(Err(RecordFault::Torn)) };
-        let Some(record) = self.peek(total_length)?.get(..total_length) else { return Ok(Err(RecordFault::Torn)) };
+        let total_length = head
+            .total_length()
+            .filter(|n| *n <= left)
+            .and_then(|n| usize::try_from(n).ok());
+        let Some(total_length) = total_length else {
+            return Ok(Err(RecordFault::Torn));
+        };
+        let Some(record) = self.peek(total_length)?.get(..total_length) else {
+            return Ok(Err(RecordFault::Torn));
+        };
         if head.body(nonce, record).is_none() {
             return Ok(Err(RecordFault::within(at, record)));
         }
@@ -197,7 +215,10 @@ impl LogContents {
                     let is_snapshot = at < snapshot_end;
                     self.record(
                         &record[RECORD_HEADER_LEN..RECORD_HEADER_LEN + head.length as usize],
-                        FileOffset { file, offset: at + RECORD_HEADER_LEN as u64 + head.length },
+                        FileOffset {
+                            file,
+                            offset: at + RECORD_HEADER_LEN as u64 + head.length,
+                        },
                         head.position,
                         is_snapshot,
                     )?;
@@ -214,7 +235,9 @@ impl LogContents {
                     self.torn += end - at;
                     break at;
                 }
-                Ok(_) | Err(_) => return Err(damaged(format!("the record at byte {at} is corrupt"))),
+                Ok(_) | Err(_) => {
+                    return Err(damaged(format!("the record at byte {at} is corrupt")))
+                }
             }
         };
         if next.is_some_and(|next| next != self.last) {
@@ -226,7 +249,9 @@ impl LogContents {
     /// Converts each resource's stored bytes by calling the user's hook `config.migrate`. `stored` is the schema number
     /// with which the bytes were written. Does nothing if that number equals `config.schema`, or if there is no hook.
     pub(super) fn migrate(&mut self, stored: u32, config: &WalConfig) -> io::Result<()> {
-        let Some(hook) = config.migrate.filter(|_| stored != config.schema) else { return Ok(()) };
+        let Some(hook) = config.migrate.filter(|_| stored != config.schema) else {
+            return Ok(());
+        };
         for (name, content) in &mut self.resources {
             content.load()?;
             *content = migrate_content(name, stored, content, hook).map_err(damaged)?;
@@ -239,12 +264,19 @@ impl LogContents {
     ///
     /// A change is skipped if the resource's snapshot was taken at or after `position`, because the snapshot then
     /// includes the change.
-    fn record(&mut self, mut rest: &[u8], end: FileOffset<'_>, position: u64, is_snapshot: bool) -> io::Result<()> {
+    fn record(
+        &mut self,
+        mut rest: &[u8],
+        end: FileOffset<'_>,
+        position: u64,
+        is_snapshot: bool,
+    ) -> io::Result<()> {
         while !rest.is_empty() {
             let unreadable = || damaged(format!("cannot decode the record at position {position}"));
             let (name, change) = take_entry(&mut rest).ok_or_else(unreadable)?;
             if !self.resources.contains_key(name) {
-                self.resources.insert(name.to_owned(), ResourceContent::default());
+                self.resources
+                    .insert(name.to_owned(), ResourceContent::default());
             }
             let content = self.resources.get_mut(name).ok_or_else(unreadable)?;
             if is_snapshot {
@@ -254,7 +286,11 @@ impl LogContents {
             }
             content
                 .add_from(change, Some(end.before(rest)))
-                .ok_or_else(|| damaged(format!("the log has a delta for `{name}` but no base value")))?;
+                .ok_or_else(|| {
+                    damaged(format!(
+                        "the log has a delta for `{name}` but no base value"
+                    ))
+                })?;
         }
         Ok(())
     }

@@ -64,8 +64,19 @@ pub(super) struct FileHeader {
 impl FileHeader {
     pub(super) fn bytes(&self) -> Vec<u8> {
         let version = if self.is_format_4 { 4 } else { VERSION };
-        let mut bytes = [&MAGIC[..], &version.to_le_bytes(), &self.schema.to_le_bytes()].concat();
-        let numbers = [self.number, self.nonce, self.snapshot_length, self.after, self.until];
+        let mut bytes = [
+            &MAGIC[..],
+            &version.to_le_bytes(),
+            &self.schema.to_le_bytes(),
+        ]
+        .concat();
+        let numbers = [
+            self.number,
+            self.nonce,
+            self.snapshot_length,
+            self.after,
+            self.until,
+        ];
         bytes.extend(numbers.iter().flat_map(|n| n.to_le_bytes()));
         bytes.extend(crc32(&bytes).to_le_bytes());
         bytes.resize(FILE_HEADER_LEN, 0);
@@ -81,7 +92,12 @@ impl FileHeader {
                 "the log has format {version}, but this program reads only formats 2, 4 and {VERSION}"
             ));
         }
-        let whole = || Some((number(bytes, 12)?, [16, 24, 32, 40, 48].map(|at| number(bytes, at))));
+        let whole = || {
+            Some((
+                number(bytes, 12)?,
+                [16, 24, 32, 40, 48].map(|at| number(bytes, at)),
+            ))
+        };
         let (schema, numbers) = whole().ok_or("the file is too short to be a write-ahead log")?;
         let [Some(number), Some(nonce), Some(snapshot_length), Some(after), Some(until)] =
             numbers.map(|n| n.map(u64::from_le_bytes))
@@ -129,13 +145,19 @@ pub(super) struct RecordBody {
 impl RecordBody {
     /// Encodes the body of a log record. Each item of `changes` is a resource's name and an encoded change to that
     /// resource. `nonce` seeds the body's checksum.
-    pub(super) fn new<'e>(nonce: u64, changes: impl IntoIterator<Item = (&'e str, &'e [u8])>) -> Self {
+    pub(super) fn new<'e>(
+        nonce: u64,
+        changes: impl IntoIterator<Item = (&'e str, &'e [u8])>,
+    ) -> Self {
         let mut bytes = Vec::new();
         for (name, change) in changes {
             frame(&mut bytes, name.as_bytes());
             frame(&mut bytes, change);
         }
-        Self { checksum: checksum(nonce, &bytes), bytes }
+        Self {
+            checksum: checksum(nonce, &bytes),
+            bytes,
+        }
     }
 
     /// Appends this body to `out` as a complete log record, with its header and padding. `position` is the record's
@@ -156,7 +178,10 @@ impl RecordBody {
 
 /// Removes the next entry from the front of a record body, and returns its name and change.
 pub(super) fn take_entry<'b>(body: &mut &'b [u8]) -> Option<(&'b str, &'b [u8])> {
-    Some((std::str::from_utf8(take_framed(body)?).ok()?, take_framed(body)?))
+    Some((
+        std::str::from_utf8(take_framed(body)?).ok()?,
+        take_framed(body)?,
+    ))
 }
 
 /// The header of one record.
@@ -171,11 +196,12 @@ impl RecordHeader {
     /// Parses a record header. Returns `None` if it is truncated or its checksum is wrong.
     pub(super) fn read(nonce: u64, bytes: &[u8]) -> Option<Self> {
         let bytes = bytes.get(..RECORD_HEADER_LEN)?;
-        (checksum(nonce, &bytes[..RECORD_HEADER_LEN - 4]) == bytes[RECORD_HEADER_LEN - 4..]).then_some(Self {
-            length: u64::from_le_bytes(number(bytes, 0)?),
-            position: u64::from_le_bytes(number(bytes, 8)?),
-            checksum: number(bytes, 24)?,
-        })
+        (checksum(nonce, &bytes[..RECORD_HEADER_LEN - 4]) == bytes[RECORD_HEADER_LEN - 4..])
+            .then_some(Self {
+                length: u64::from_le_bytes(number(bytes, 0)?),
+                position: u64::from_le_bytes(number(bytes, 8)?),
+                checksum: number(bytes, 24)?,
+            })
     }
 
     /// Returns `true` if `bytes` start with a valid record header that proves that the log was flushed beyond the
@@ -188,12 +214,16 @@ impl RecordHeader {
 
     /// Returns the record's total length, including its header and padding, or `None` on overflow.
     pub(super) fn total_length(&self) -> Option<u64> {
-        self.length.checked_next_multiple_of(8)?.checked_add(RECORD_HEADER_LEN as u64)
+        self.length
+            .checked_next_multiple_of(8)?
+            .checked_add(RECORD_HEADER_LEN as u64)
     }
 
     /// Returns the body of `record`, or `None` if its checksum or padding is wrong.
     pub(super) fn body<'b>(&self, nonce: u64, record: &'b [u8]) -> Option<&'b [u8]> {
-        let (body, padding) = record.get(RECORD_HEADER_LEN..)?.split_at_checked(usize::try_from(self.length).ok()?)?;
+        let (body, padding) = record
+            .get(RECORD_HEADER_LEN..)?
+            .split_at_checked(usize::try_from(self.length).ok()?)?;
         (checksum(nonce, body) == self.checksum && is_zero(padding)).then_some(body)
     }
 }

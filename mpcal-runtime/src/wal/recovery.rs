@@ -36,7 +36,10 @@ impl LogFiles {
     pub(super) fn recover(&self, opened: &mut OpenedLog, config: &WalConfig) -> io::Result<()> {
         // The rename that made old segments obsolete must be durable before their removal can be.
         self.sync()?;
-        opened.obsolete.iter().try_for_each(|path| self.remove(path))?;
+        opened
+            .obsolete
+            .iter()
+            .try_for_each(|path| self.remove(path))?;
         if opened.is_migrated {
             return Ok(());
         }
@@ -45,13 +48,21 @@ impl LogFiles {
     }
 
     fn rewrite_tail(&self, opened: &mut OpenedLog, config: &WalConfig) -> io::Result<()> {
-        let OpenedLog { active, active_path, contents, .. } = opened;
+        let OpenedLog {
+            active,
+            active_path,
+            contents,
+            ..
+        } = opened;
         let mut source = self.disk.open(active_path, Access::Read)?;
         let tail = Tail::read(&mut *source, active, contents.last)?;
         // The first file gets its name only after it was synced. A segment's header is in doubt until a record follows
         // it.
-        let is_expendable =
-            if tail.bytes.is_empty() { active_path == self.first() } else { tail.bytes.len() == RECORD_HEADER_LEN };
+        let is_expendable = if tail.bytes.is_empty() {
+            active_path == self.first()
+        } else {
+            tail.bytes.len() == RECORD_HEADER_LEN
+        };
         if is_expendable {
             // At most an empty record is in doubt, as after a clean shutdown, so a crash here loses no data.
             active.file.set_length(tail.start)?;
@@ -65,7 +76,11 @@ impl LogFiles {
         let mut copy = self.disk.open(&self.temporary_path(), Access::Create)?;
         let mut header = active.header;
         // Replacing short files bounds the number of segments that crashes can add between two compactions.
-        let start = if tail.start <= MAX_COPIED.min(config.compact_at / 16).max(FILE_HEADER_LEN as u64) {
+        let start = if tail.start
+            <= MAX_COPIED
+                .min(config.compact_at / 16)
+                .max(FILE_HEADER_LEN as u64)
+        {
             source.rewind()?;
             io::copy(&mut source.by_ref().take(tail.start), &mut copy)?
         } else {
@@ -84,7 +99,11 @@ impl LogFiles {
         drop(source);
         copy.write_all(&tail.bytes)?;
         copy.sync()?;
-        *active = ActiveSegment { file: copy, header, length: start + tail.bytes.len() as u64 };
+        *active = ActiveSegment {
+            file: copy,
+            header,
+            length: start + tail.bytes.len() as u64,
+        };
         self.disk.rename(&self.temporary_path(), active_path)?;
         self.sync()
     }
@@ -114,11 +133,17 @@ impl Tail {
             file.read_exact(&mut window)?;
             if let Some((offset, after)) = find_tail(&window, &live.header, last) {
                 let bytes = window.split_off(offset);
-                return Ok(Self { after, start: live.length - bytes.len() as u64, bytes });
+                return Ok(Self {
+                    after,
+                    start: live.length - bytes.len() as u64,
+                    bytes,
+                });
             }
             if window_length == records_length {
                 // The kernel has evicted a page that never reached the disk.
-                return Err(damaged("the last records changed while the log was being opened: open the log again"));
+                return Err(damaged(
+                    "the last records changed while the log was being opened: open the log again",
+                ));
             }
             window_length = window_length.saturating_mul(8);
         }
@@ -134,7 +159,8 @@ fn find_tail(window: &[u8], header: &FileHeader, last: u64) -> Option<(usize, u6
     let (mut start, mut position, mut last_record) = (window.len(), last, None);
     let is_flushed = |position: u64, last_record: Option<&[u8]>| {
         position == header.after
-            || last_record.is_some_and(|head| RecordHeader::reports_flush(header.nonce, head, position - 1))
+            || last_record
+                .is_some_and(|head| RecordHeader::reports_flush(header.nonce, head, position - 1))
     };
     while !is_flushed(position, last_record) {
         let end = start;
@@ -145,7 +171,10 @@ fn find_tail(window: &[u8], header: &FileHeader, last: u64) -> Option<(usize, u6
                     && head.body(header.nonce, record).is_some()
             })
         };
-        start = (0..=end.checked_sub(RECORD_HEADER_LEN)?).rev().step_by(8).find(is_record)?;
+        start = (0..=end.checked_sub(RECORD_HEADER_LEN)?)
+            .rev()
+            .step_by(8)
+            .find(is_record)?;
         last_record.get_or_insert(&window[start..]);
         position -= 1;
     }

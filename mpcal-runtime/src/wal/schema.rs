@@ -54,7 +54,8 @@ struct Descriptor {
 /// This is needed after `WalConfig::migrate` has re-encoded the stored values, because the old schemas do not describe
 /// the new bytes.
 pub(super) fn without_schemas(descriptor: &[u8]) -> Option<Arc<[u8]>> {
-    let mut descriptor = decode::<Descriptor>(descriptor).filter(|descriptor| descriptor.version > 0)?;
+    let mut descriptor =
+        decode::<Descriptor>(descriptor).filter(|descriptor| descriptor.version > 0)?;
     descriptor.schemas.fill(None);
     Some(encode(&descriptor).into())
 }
@@ -84,24 +85,36 @@ impl Migrations {
         let steps = all.entry(name.to_owned()).or_default();
         let last = steps.last().map_or(0, |step| step.version);
         if version.checked_sub(1) != Some(last) {
-            let reason = format!("migration {version} of `{name}` is out of order: the next version is {}", last + 1);
+            let reason = format!(
+                "migration {version} of `{name}` is out of order: the next version is {}",
+                last + 1
+            );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, reason));
         }
         let input = Old::schema();
         let schema = input.clone();
         let run = move |value: Value| {
-            let old = typed(schema.as_ref(), &value, None)
-                .map_err(|problem| format!("the value does not fit the type of its argument: {problem}"))?;
+            let old = typed(schema.as_ref(), &value, None).map_err(|problem| {
+                format!("the value does not fit the type of its argument: {problem}")
+            })?;
             migration(old).map(|new| new.to_value())
         };
-        steps.push(Arc::new(MigrationStep { version, input, run: Box::new(run) }));
+        steps.push(Arc::new(MigrationStep {
+            version,
+            input,
+            run: Box::new(run),
+        }));
         Ok(())
     }
 
     /// Returns the type information that is needed to open the resource `name`. It combines `schemas`, which describe
     /// the resource's current types, with the migrations that are registered for the resource.
     pub(super) fn types(&self, name: &str, schemas: Vec<Option<Schema>>) -> ResourceTypes {
-        ResourceTypes::with_steps(name, schemas, self.0.lock().get(name).cloned().unwrap_or_default())
+        ResourceTypes::with_steps(
+            name,
+            schemas,
+            self.0.lock().get(name).cloned().unwrap_or_default(),
+        )
     }
 }
 
@@ -122,9 +135,21 @@ impl ResourceTypes {
         Self::with_steps(name, schemas, Vec::new())
     }
 
-    fn with_steps(name: &str, schemas: Vec<Option<Schema>>, steps: Vec<Arc<MigrationStep>>) -> Self {
-        let current = Descriptor { version: steps.last().map_or(0, |step| step.version), schemas };
-        Self { name: name.to_owned(), encoded: encode(&current).into(), current, steps }
+    fn with_steps(
+        name: &str,
+        schemas: Vec<Option<Schema>>,
+        steps: Vec<Arc<MigrationStep>>,
+    ) -> Self {
+        let current = Descriptor {
+            version: steps.last().map_or(0, |step| step.version),
+            schemas,
+        };
+        Self {
+            name: name.to_owned(),
+            encoded: encode(&current).into(),
+            current,
+            steps,
+        }
     }
 
     /// Returns the encoded description of the resource's current types. The log stores it with the resource's values,
@@ -147,7 +172,9 @@ impl ResourceTypes {
         let stored = match stored {
             Some(stored) if *stored == *self.encoded => return Ok(None),
             Some(FORMAT_2) | None => self.assumed(is_format_2),
-            Some(stored) => decode(stored).ok_or_else(|| self.refusal("its schema cannot be read"))?,
+            Some(stored) => {
+                decode(stored).ok_or_else(|| self.refusal("its schema cannot be read"))?
+            }
         };
         if stored.version > self.current.version {
             return Err(self.refusal(&format!(
@@ -157,14 +184,27 @@ impl ResourceTypes {
             )));
         }
         if stored.schemas.len() != self.current.schemas.len() {
-            return Err(self.refusal("it was written by another kind of resource\n  help: use another name"));
+            return Err(self
+                .refusal("it was written by another kind of resource\n  help: use another name"));
         }
-        let is_unchanged = |(stored, current): (&Option<Schema>, _)| stored.is_none() || stored == current;
+        let is_unchanged =
+            |(stored, current): (&Option<Schema>, _)| stored.is_none() || stored == current;
         let is_current = stored.version == self.current.version
-            && stored.schemas.iter().zip(&self.current.schemas).all(is_unchanged);
+            && stored
+                .schemas
+                .iter()
+                .zip(&self.current.schemas)
+                .all(is_unchanged);
         // A value of format 2 may be dynamic although the assumed type is not. Only decoding can reveal that.
-        let may_be_dynamic = is_format_2 && stored.schemas[PAYLOAD].as_ref().is_some_and(has_dynamic_part);
-        Ok((!is_current || may_be_dynamic).then_some(Converter { types: self, stored, may_be_dynamic }))
+        let may_be_dynamic = is_format_2
+            && stored.schemas[PAYLOAD]
+                .as_ref()
+                .is_some_and(has_dynamic_part);
+        Ok((!is_current || may_be_dynamic).then_some(Converter {
+            types: self,
+            stored,
+            may_be_dynamic,
+        }))
     }
 
     /// Returns an encoded description of the types that a stored value is assumed to have when the log has no type
@@ -183,9 +223,15 @@ impl ResourceTypes {
             schemas[PAYLOAD].clone_from(&first.input);
         }
         if is_format_2 {
-            schemas.iter_mut().flatten().for_each(|schema| *schema = as_in_format_2(schema));
+            schemas
+                .iter_mut()
+                .flatten()
+                .for_each(|schema| *schema = as_in_format_2(schema));
         }
-        Descriptor { version: 0, schemas }
+        Descriptor {
+            version: 0,
+            schemas,
+        }
     }
 
     /// Returns the error to report when a stored value cannot be decoded although no change of its type was detected.
@@ -198,7 +244,10 @@ impl ResourceTypes {
     }
 
     fn refusal(&self, reason: &str) -> io::Error {
-        io::Error::new(io::ErrorKind::InvalidData, format!("cannot open `{}`: {reason}", self.name))
+        io::Error::new(
+            io::ErrorKind::InvalidData,
+            format!("cannot open `{}`: {reason}", self.name),
+        )
     }
 }
 
@@ -214,12 +263,17 @@ pub(crate) struct Converter<'t> {
 impl Converter<'_> {
     /// Reads a stored variable that was written with an older type, and converts it to `T`. `content` may hold a series
     /// of deltas, which are replayed first. A record field that the stored value lacks takes its value from `initial`.
-    pub(crate) fn variable<T: Data>(&self, content: &ResourceContent, initial: &T) -> io::Result<T> {
+    pub(crate) fn variable<T: Data>(
+        &self,
+        content: &ResourceContent,
+        initial: &T,
+    ) -> io::Result<T> {
         let initial = initial.to_value();
         let replay = |schema: &Schema| replay::replay(schema, content, &initial);
         let mut value = replay(self.stored_schema(PAYLOAD)?);
         if value.is_none() && self.may_be_dynamic {
-            value = replay(&Schema::Value).or_else(|| replay(&Schema::Seq(Box::new(Schema::Value))));
+            value =
+                replay(&Schema::Value).or_else(|| replay(&Schema::Seq(Box::new(Schema::Value))));
         }
         self.data(value, &initial)
     }
@@ -227,7 +281,10 @@ impl Converter<'_> {
     /// Decodes `bytes`, a complete value that was written with an older type, and converts the value to `T`. A record
     /// field that the stored value lacks takes its value from `initial`.
     pub(crate) fn whole<T: Data>(&self, bytes: &[u8], initial: &T) -> io::Result<T> {
-        self.data(decode_dynamic(self.stored_schema(PAYLOAD)?, bytes), &initial.to_value())
+        self.data(
+            decode_dynamic(self.stored_schema(PAYLOAD)?, bytes),
+            &initial.to_value(),
+        )
     }
 
     fn data<T: Data>(&self, stored: Option<Value>, initial: &Value) -> io::Result<T> {
@@ -241,37 +298,60 @@ impl Converter<'_> {
     ///
     /// `initial` is an encoded value of the new type. It supplies the record fields that the stored payload lacks.
     pub(crate) fn payload(&self, mut bytes: &[u8], initial: Option<&[u8]>) -> io::Result<Vec<u8>> {
-        let initial =
-            initial.and_then(|initial| decode_dynamic(self.types.current.schemas[PAYLOAD].as_ref()?, initial));
+        let initial = initial.and_then(|initial| {
+            decode_dynamic(self.types.current.schemas[PAYLOAD].as_ref()?, initial)
+        });
         let converted = self.take(PAYLOAD, &mut bytes, initial.as_ref())?;
-        bytes.is_empty().then_some(converted).ok_or_else(|| self.corrupt(PAYLOAD))
+        bytes
+            .is_empty()
+            .then_some(converted)
+            .ok_or_else(|| self.corrupt(PAYLOAD))
     }
 
     /// Re-encodes the value at the front of `bytes` from its stored type to its current type, and advances `bytes` past
     /// the value. `index` selects the type, and is `PAYLOAD` or `KEY`.
-    fn take(&self, index: usize, bytes: &mut &[u8], initial: Option<&Value>) -> io::Result<Vec<u8>> {
-        let mut value = take_dynamic(self.stored_schema(index)?, bytes).ok_or_else(|| self.corrupt(index))?;
+    fn take(
+        &self,
+        index: usize,
+        bytes: &mut &[u8],
+        initial: Option<&Value>,
+    ) -> io::Result<Vec<u8>> {
+        let mut value =
+            take_dynamic(self.stored_schema(index)?, bytes).ok_or_else(|| self.corrupt(index))?;
         if index == PAYLOAD {
             value = self.migrated(value)?;
         }
         let schema = self.types.current.schemas[index].as_ref();
         let schema = schema.ok_or_else(|| self.unsupported(index, "the new type has no schema"))?;
-        resolve::resolve(schema, &value, initial).map_err(|mismatch| self.refusal(index, &mismatch.to_string()))
+        resolve::resolve(schema, &value, initial)
+            .map_err(|mismatch| self.refusal(index, &mismatch.to_string()))
     }
 
     /// Runs the pending migrations on a stored `value`, in order. A migration is pending if its version is higher than
     /// the version stored with the value.
     fn migrated(&self, mut value: Value) -> io::Result<Value> {
-        for step in self.types.steps.iter().filter(|step| step.version > self.stored.version) {
-            let failed =
-                |error| self.describe(PAYLOAD, &format!("migration {} failed: {error}", step.version), "fix it");
+        for step in self
+            .types
+            .steps
+            .iter()
+            .filter(|step| step.version > self.stored.version)
+        {
+            let failed = |error| {
+                self.describe(
+                    PAYLOAD,
+                    &format!("migration {} failed: {error}", step.version),
+                    "fix it",
+                )
+            };
             value = (step.run)(value).map_err(failed)?;
         }
         Ok(value)
     }
 
     fn stored_schema(&self, index: usize) -> io::Result<&Schema> {
-        let schema = self.stored.schemas[index].as_ref().or_else(|| self.assumed_schema(index));
+        let schema = self.stored.schemas[index]
+            .as_ref()
+            .or_else(|| self.assumed_schema(index));
         schema.ok_or_else(|| self.unsupported(index, "the stored type has no schema"))
     }
 
@@ -281,7 +361,12 @@ impl Converter<'_> {
     /// A payload that still has to be migrated is assumed to have the input schema of its next migration. In all other
     /// cases, the result is the running program's schema.
     fn assumed_schema(&self, index: usize) -> Option<&Schema> {
-        match self.types.steps.iter().find(|step| index == PAYLOAD && step.version > self.stored.version) {
+        match self
+            .types
+            .steps
+            .iter()
+            .find(|step| index == PAYLOAD && step.version > self.stored.version)
+        {
             Some(step) => step.input.as_ref(),
             None => self.types.current.schemas[index].as_ref(),
         }
@@ -289,7 +374,11 @@ impl Converter<'_> {
 
     fn corrupt(&self, index: usize) -> io::Error {
         let help = "if the log is from before format 5, give the first migration the exact type that was stored";
-        self.describe(index, "the stored bytes are not a value of the stored type", help)
+        self.describe(
+            index,
+            "the stored bytes are not a value of the stored type",
+            help,
+        )
     }
 
     /// Builds the error for a stored type that cannot be converted to the current type automatically. The message tells
@@ -297,19 +386,31 @@ impl Converter<'_> {
     ///
     /// `index` identifies the type that changed, and is `PAYLOAD` or `KEY`.
     pub(crate) fn unsupported(&self, index: usize, problem: &str) -> io::Error {
-        self.describe(index, problem, "raise `WalConfig::schema` and convert the bytes in `WalConfig::migrate`")
+        self.describe(
+            index,
+            problem,
+            "raise `WalConfig::schema` and convert the bytes in `WalConfig::migrate`",
+        )
     }
 
     fn refusal(&self, index: usize, problem: &str) -> io::Error {
         if index != PAYLOAD {
             return self.describe(index, problem, "keep the stored keys in the model");
         }
-        let (name, next) = (&self.types.name, self.types.current.version.saturating_add(1));
-        self.describe(index, problem, &format!("call `wal.migrate({name:?}, {next}, |old| ...)` before opening it"))
+        let (name, next) = (
+            &self.types.name,
+            self.types.current.version.saturating_add(1),
+        );
+        self.describe(
+            index,
+            problem,
+            &format!("call `wal.migrate({name:?}, {next}, |old| ...)` before opening it"),
+        )
     }
 
     fn describe(&self, index: usize, problem: &str, help: &str) -> io::Error {
-        let [stored, current] = [&self.stored, &self.types.current].map(|types| shown(types.schemas[index].as_ref()));
+        let [stored, current] =
+            [&self.stored, &self.types.current].map(|types| shown(types.schemas[index].as_ref()));
         self.types.refusal(&format!(
             "{problem}\n  stored type: {stored}\n  new type:    {current}\n  help: {help}, or run the previous program; the \
              stored value is unchanged"
@@ -319,12 +420,22 @@ impl Converter<'_> {
 
 /// Converts a dynamically typed `value` from the log to the Rust type `T`, which `schema` describes. Record fields are
 /// matched by name. `initial` supplies the fields that `value` lacks.
-fn typed<T: Data>(schema: Option<&Schema>, value: &Value, initial: Option<&Value>) -> Result<T, String> {
+fn typed<T: Data>(
+    schema: Option<&Schema>,
+    value: &Value,
+    initial: Option<&Value>,
+) -> Result<T, String> {
     match schema {
         None | Some(Schema::Value) => T::from_value(value).map_err(|error| error.0),
         Some(schema) => {
-            let bytes = resolve::resolve(schema, value, initial).map_err(|mismatch| mismatch.to_string())?;
-            decode(&bytes).ok_or_else(|| format!("`{}` does not match its own schema", std::any::type_name::<T>()))
+            let bytes = resolve::resolve(schema, value, initial)
+                .map_err(|mismatch| mismatch.to_string())?;
+            decode(&bytes).ok_or_else(|| {
+                format!(
+                    "`{}` does not match its own schema",
+                    std::any::type_name::<T>()
+                )
+            })
         }
     }
 }

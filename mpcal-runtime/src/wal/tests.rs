@@ -28,7 +28,11 @@ fn check_deltas<T: Data>(initial: T, mut change: impl FnMut(&mut fastrand::Rng, 
         let mut older = logged.clone();
         for _ in 0..20 {
             let is_older = numbers.i64(0..9) == 0;
-            let mut value = if is_older { older.clone() } else { logged.clone() };
+            let mut value = if is_older {
+                older.clone()
+            } else {
+                logged.clone()
+            };
             (0..numbers.i64(0..4)).for_each(|_| change(&mut numbers, &mut value));
             let entry = Entry::change(&name, &value, Some(&logged));
             if !is_older {
@@ -47,16 +51,32 @@ fn check_deltas<T: Data>(initial: T, mut change: impl FnMut(&mut fastrand::Rng, 
 fn deltas_of_a_function_reproduce_it() {
     let change = |numbers: &mut fastrand::Rng, f: &mut Function<i64, i64>| match numbers.i64(0..8) {
         0 => f.insert(numbers.i64(0..900) - 300, 1),
-        1 => *f = f.clone().merge([(numbers.i64(0..300), -1)].into_iter().collect()),
-        2 => *f = f.iter().filter(|(_, n)| **n % 97 != 5).map(|(k, n)| (k, *n)).collect(),
+        1 => {
+            *f = f
+                .clone()
+                .merge([(numbers.i64(0..300), -1)].into_iter().collect())
+        }
+        2 => {
+            *f = f
+                .iter()
+                .filter(|(_, n)| **n % 97 != 5)
+                .map(|(k, n)| (k, *n))
+                .collect()
+        }
         _ => *f.get_mut(&numbers.i64(0..7)).unwrap_or(&mut 0) = numbers.i64(0..1000),
     };
     check_deltas((0..300).map(|n| (n, n)).collect(), change);
     // If no key is removed, the delta covers only the changed entries.
     let change = |numbers: &mut fastrand::Rng, f: &mut Function<Str, i64>| {
-        f.insert(Str::from(numbers.i64(0..900).to_string()), numbers.i64(0..1000));
+        f.insert(
+            Str::from(numbers.i64(0..900).to_string()),
+            numbers.i64(0..1000),
+        );
     };
-    let largest = check_deltas((0..300).map(|n| (Str::from(n.to_string()), n)).collect(), change);
+    let largest = check_deltas(
+        (0..300).map(|n| (Str::from(n.to_string()), n)).collect(),
+        change,
+    );
     assert!(largest < 120, "{largest} bytes");
 }
 
@@ -66,12 +86,19 @@ fn deltas_of_a_set_reproduce_it() {
         0 => set.insert(numbers.i64(0..900) - 300),
         1 => set.remove(&numbers.i64(0..300)),
         2 => *set = set.union(&[numbers.i64(0..999)].into_iter().collect()),
-        3 => *set = [numbers.i64(0..1000)].into_iter().collect::<Set<i64>>().union(set),
+        3 => {
+            *set = [numbers.i64(0..1000)]
+                .into_iter()
+                .collect::<Set<i64>>()
+                .union(set)
+        }
         _ => *set = set.difference(&[numbers.i64(0..300), 1000].into_iter().collect()),
     };
     let largest = check_deltas((0..300).collect(), change);
     assert!(largest < 120, "{largest} bytes");
-    check_deltas((0..60).collect(), |numbers, set: &mut Set<i64>| set.remove(&numbers.i64(0..60)));
+    check_deltas((0..60).collect(), |numbers, set: &mut Set<i64>| {
+        set.remove(&numbers.i64(0..60))
+    });
 }
 
 #[test]
@@ -93,14 +120,18 @@ fn deltas_of_a_sequence_reproduce_it() {
     assert!(largest < 60, "{largest} bytes");
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
+#[derive(
+    Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
+)]
 struct Store {
     keys: Function<Str, i64>,
     revision: i64,
 }
 crate::value::generated::record!(Store { keys = "keys", revision = "revision" });
 
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
+#[derive(
+    Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
+)]
 struct Snapshot {
     members: Set<Str>,
     recent: Seq<i64>,
@@ -110,8 +141,16 @@ struct Snapshot {
 crate::value::generated::record!(Snapshot { members = "members", recent = "recent", store = "store", term = "term" });
 
 fn snapshot(keys: i64) -> Snapshot {
-    let store = Store { keys: (0..keys).map(|n| (Str::from(n.to_string()), n)).collect(), revision: 0 };
-    Snapshot { members: Set::new(), recent: (0..9).collect(), store, term: 1 }
+    let store = Store {
+        keys: (0..keys).map(|n| (Str::from(n.to_string()), n)).collect(),
+        revision: 0,
+    };
+    Snapshot {
+        members: Set::new(),
+        recent: (0..9).collect(),
+        store,
+        term: 1,
+    }
 }
 
 fn change_snapshot(numbers: &mut fastrand::Rng, snapshot: &mut Snapshot) {
@@ -154,7 +193,9 @@ fn a_delta_skips_shared_structure() {
 /// from the variable's initial value.
 #[test]
 fn records_are_migrated_field_by_field() {
-    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
+    #[derive(
+        Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
+    )]
     struct Newer {
         latest: Seq<i64>,
         members: Set<Str>,
@@ -165,26 +206,44 @@ fn records_are_migrated_field_by_field() {
     let migrate: Migration = |name, schema, part, bytes| match (name, part, bytes) {
         ("value", Part::Field, b"term") => Ok(Vec::new()),
         ("value", Part::Field, b"recent") => Ok(b"latest".to_vec()),
-        ("value.store.revision", Part::Value, _) => Ok(crate::base::encoding::encode(&i64::from(schema))),
+        ("value.store.revision", Part::Value, _) => {
+            Ok(crate::base::encoding::encode(&i64::from(schema)))
+        }
         _ => Ok(bytes.to_vec()),
     };
     let (before, mut content) = (snapshot(3), ResourceContent::default());
     let mut after = before.clone();
     after.recent.push(9);
     after.term = 5;
-    for entry in [Entry::change(&"value".into(), &before, None), Entry::change(&"value".into(), &after, Some(&before))]
-    {
+    for entry in [
+        Entry::change(&"value".into(), &before, None),
+        Entry::change(&"value".into(), &after, Some(&before)),
+    ] {
         content
             .add(&byte_migration::migrate_change("value", 7, &entry.change, migrate).unwrap())
             .expect("the delta has a base");
     }
-    let store = Store { keys: before.store.keys, revision: 7 };
-    let initial = Newer { latest: Seq::new(), members: Set::new(), name: "new".into(), store: snapshot(1).store };
-    let expected = Newer { latest: (0..10).collect(), store, ..initial.clone() };
+    let store = Store {
+        keys: before.store.keys,
+        revision: 7,
+    };
+    let initial = Newer {
+        latest: Seq::new(),
+        members: Set::new(),
+        name: "new".into(),
+        store: snapshot(1).store,
+    };
+    let expected = Newer {
+        latest: (0..10).collect(),
+        store,
+        ..initial.clone()
+    };
     assert_eq!(content.take(initial), Some(expected));
 
     // After this migration, the record has no field left that is stored as deltas.
-    #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
+    #[derive(
+        Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
+    )]
     struct Term {
         term: i64,
     }
@@ -193,7 +252,10 @@ fn records_are_migrated_field_by_field() {
         (Part::Field, b"term") | (Part::Value, _) => Ok(bytes.to_vec()),
         _ => Ok(Vec::new()),
     };
-    let (mut content, entry) = (ResourceContent::default(), Entry::change(&"value".into(), &after, None));
+    let (mut content, entry) = (
+        ResourceContent::default(),
+        Entry::change(&"value".into(), &after, None),
+    );
     content
         .add(&byte_migration::migrate_change("value", 7, &entry.change, migrate).unwrap())
         .expect("the delta has a base");
@@ -204,13 +266,18 @@ fn records_are_migrated_field_by_field() {
 #[test]
 fn a_large_value_is_split_into_chunks() {
     let texts = |n: i64| Str::from(format!("{n:0>1000}"));
-    let (items, entries): (Seq<Str>, Function<Str, i64>) =
-        ((0..2000).map(texts).collect(), (0..2000).map(|n| (texts(n), n)).collect());
+    let (items, entries): (Seq<Str>, Function<Str, i64>) = (
+        (0..2000).map(texts).collect(),
+        (0..2000).map(|n| (texts(n), n)).collect(),
+    );
     let (mut all, mut pieces) = (ResourceContent::of(&items), 0);
     encode_in_chunks(&items, |_| pieces += 1);
     assert!(pieces > 5);
     assert_eq!(all.take(Seq::new()), Some(items));
-    assert_eq!(ResourceContent::of(&entries).take(Function::new()), Some(entries.clone()));
+    assert_eq!(
+        ResourceContent::of(&entries).take(Function::new()),
+        Some(entries.clone())
+    );
     // Decoding with the wrong type leaves the content intact.
     let mut content = ResourceContent::of(&entries);
     assert_eq!(content.take(Seq::<Str>::new()), None);
@@ -228,7 +295,11 @@ struct TestResources {
 impl TestResources {
     fn of(wal: &Wal) -> io::Result<Self> {
         let map = Durable::new(wal, "map", (0..100).map(|n| (n, 0)).collect())?;
-        Ok(Self { total: Durable::new(wal, "total", 0)?, map, log: DurableLog::new(wal, "log")? })
+        Ok(Self {
+            total: Durable::new(wal, "total", 0)?,
+            map,
+            log: DurableLog::new(wal, "log")?,
+        })
     }
 
     /// Commits one critical section that writes the number `n` to all three resources.
@@ -262,14 +333,20 @@ impl TestResources {
 #[tokio::test]
 async fn a_crash_at_any_step_of_a_compaction_loses_nothing() {
     let directory = tempfile::tempdir().unwrap();
-    let (path, copies) = (directory.path().join("log/wal"), directory.path().join("copies"));
+    let (path, copies) = (
+        directory.path().join("log/wal"),
+        directory.path().join("copies"),
+    );
     fs::create_dir_all(path.parent().unwrap()).unwrap();
     let (answered, steps) = (Arc::new(AtomicI64::new(0)), Arc::new(AtomicUsize::new(0)));
     let observer = {
         let (log, copies) = (path.parent().unwrap().to_owned(), copies.clone());
         let (answered, steps) = (answered.clone(), steps.clone());
         move || {
-            let (step, answered) = (steps.fetch_add(1, Ordering::SeqCst), answered.load(Ordering::SeqCst));
+            let (step, answered) = (
+                steps.fetch_add(1, Ordering::SeqCst),
+                answered.load(Ordering::SeqCst),
+            );
             let copy = copies.join(format!("{step}-{answered}"));
             fs::create_dir_all(&copy).unwrap();
             for file in fs::read_dir(&log).unwrap().map(|f| f.unwrap()) {
@@ -277,7 +354,10 @@ async fn a_crash_at_any_step_of_a_compaction_loses_nothing() {
             }
         }
     };
-    let config = WalConfig { compact_at: 4096, ..WalConfig::default() };
+    let config = WalConfig {
+        compact_at: 4096,
+        ..WalConfig::default()
+    };
     let wal = Wal::open_observed(&path, &config, false, Arc::new(observer)).unwrap();
     let (mut values, mut last) = (TestResources::of(&wal).unwrap(), 0);
     while last < 100 || steps.load(Ordering::SeqCst) < 30 {
@@ -290,11 +370,17 @@ async fn a_crash_at_any_step_of_a_compaction_loses_nothing() {
     }
     drop(values);
     wal.close().await.unwrap();
-    let copies: Vec<PathBuf> = fs::read_dir(&copies).unwrap().map(|f| f.unwrap().path()).collect();
+    let copies: Vec<PathBuf> = fs::read_dir(&copies)
+        .unwrap()
+        .map(|f| f.unwrap().path())
+        .collect();
     for copy in copies.iter().chain([&directory.path().join("log")]) {
-        let wal = Wal::open(copy.join("wal"), &config).unwrap_or_else(|e| panic!("{}: {e}", copy.display()));
+        let wal = Wal::open(copy.join("wal"), &config)
+            .unwrap_or_else(|e| panic!("{}: {e}", copy.display()));
         let name = copy.file_name().and_then(|n| n.to_str()).unwrap();
-        let answered: i64 = name.split_once('-').map_or(last, |(_, n)| n.parse().unwrap());
+        let answered: i64 = name
+            .split_once('-')
+            .map_or(last, |(_, n)| n.parse().unwrap());
         let found = TestResources::of(&wal).unwrap().sections();
         assert!(found >= answered, "{name}: {found} of {answered} sections");
         wal.close().await.unwrap();
@@ -333,15 +419,35 @@ async fn a_snapshot_waits_until_its_sections_are_flushed() {
         is_flushed.store(true, Ordering::SeqCst);
     });
     let mut keep_going = || {
-        assert!(!files.first().exists() || storage.0.load(Ordering::SeqCst), "the snapshot precedes the flush");
+        assert!(
+            !files.first().exists() || storage.0.load(Ordering::SeqCst),
+            "the snapshot precedes the flush"
+        );
         true
     };
-    block_on(compact::compact(&wal.0, &files, FileHeader::default(), &mut keep_going)).unwrap();
+    block_on(compact::compact(
+        &wal.0,
+        &files,
+        FileHeader::default(),
+        &mut keep_going,
+    ))
+    .unwrap();
     release.join().unwrap();
     // The section's record went to the other storage, so the snapshot alone is incomplete.
-    let missing = Wal::open(files.first(), &WalConfig::default()).unwrap_err().to_string();
+    let missing = Wal::open(files.first(), &WalConfig::default())
+        .unwrap_err()
+        .to_string();
     assert!(missing.contains("records are missing"), "{missing}");
-    block_on(compact::compact(&wal.0, &files, FileHeader { after: 1, ..FileHeader::default() }, &mut || true)).unwrap();
+    block_on(compact::compact(
+        &wal.0,
+        &files,
+        FileHeader {
+            after: 1,
+            ..FileHeader::default()
+        },
+        &mut || true,
+    ))
+    .unwrap();
     let wal = Wal::open(files.first(), &WalConfig::default()).unwrap();
     assert_eq!(Durable::new(&wal, "total", 0).unwrap().load(), 7);
 }
@@ -355,7 +461,10 @@ impl LoggedResource for LockProbe {
         &self.0.commit_lock
     }
     fn capture(&self) -> Option<ChangeEmitter> {
-        assert!(self.0.commit_lock.is_locked(), "the value was captured without the commit lock");
+        assert!(
+            self.0.commit_lock.is_locked(),
+            "the value was captured without the commit lock"
+        );
         None
     }
 }
@@ -367,8 +476,16 @@ async fn compaction_captures_a_value_under_its_commit_lock() {
     let directory = tempfile::tempdir().unwrap();
     let files = LogFiles::new(&directory.path().join("wal"));
     let wal = Wal::on(BlockedStorage::default());
-    let _guarded = wal.claim("guarded", |_| Ok(Arc::new(LockProbe(CellHeader::new())))).unwrap();
-    block_on(compact::compact(&wal.0, &files, FileHeader::default(), &mut || true)).unwrap();
+    let _guarded = wal
+        .claim("guarded", |_| Ok(Arc::new(LockProbe(CellHeader::new()))))
+        .unwrap();
+    block_on(compact::compact(
+        &wal.0,
+        &files,
+        FileHeader::default(),
+        &mut || true,
+    ))
+    .unwrap();
 }
 
 /// A concurrent observer never sees a partly written new log, so a crash cannot leave one either.
@@ -387,7 +504,11 @@ async fn a_log_is_created_atomically() {
     });
     for _ in 0..100 {
         fs::write(LogFiles::new(&path).temporary_path(), b"mpcalwal").unwrap();
-        Wal::open(&path, &WalConfig::default()).unwrap().close().await.unwrap();
+        Wal::open(&path, &WalConfig::default())
+            .unwrap()
+            .close()
+            .await
+            .unwrap();
         fs::remove_file(&path).unwrap();
     }
     is_done.store(true, Ordering::Relaxed);
@@ -400,7 +521,10 @@ async fn a_log_is_created_atomically() {
 async fn compaction_never_drops_an_unreadable_value() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
-    let config = WalConfig { compact_at: 4096, ..WalConfig::default() };
+    let config = WalConfig {
+        compact_at: 4096,
+        ..WalConfig::default()
+    };
     let value = (1, Str::from("kept"));
     let wal = Wal::open(&path, &config).unwrap();
     let mut kept = Durable::new(&wal, "kept", (0, Str::from(""))).unwrap();
@@ -409,25 +533,47 @@ async fn compaction_never_drops_an_unreadable_value() {
     wal.close().await.unwrap();
     let wal = Wal::open(&path, &config).unwrap();
     wal.release("kept", || panic!("the value cannot be encoded"));
-    assert!(Durable::new(&wal, "kept", (0, Str::from(""))).is_err(), "the value is lost from memory");
+    assert!(
+        Durable::new(&wal, "kept", (0, Str::from(""))).is_err(),
+        "the value is lost from memory"
+    );
     let mut noise = Durable::new(&wal, "noise", Str::from("")).unwrap();
     for n in 0..50 {
-        commit(|s| noise.write(s, &(), Str::from(format!("{n:0>1000}")))).await.unwrap();
+        commit(|s| noise.write(s, &(), Str::from(format!("{n:0>1000}"))))
+            .await
+            .unwrap();
         wal.wait_flushed(wal.0.committed()).await;
     }
     drop(noise);
     wal.close().await.unwrap();
-    assert!(LogFiles::new(&path).segment_path(1).exists(), "a compaction was attempted");
+    assert!(
+        LogFiles::new(&path).segment_path(1).exists(),
+        "a compaction was attempted"
+    );
     let wal = Wal::open(&path, &config).unwrap();
-    assert_eq!(Durable::new(&wal, "kept", (0, Str::from(""))).unwrap().load(), value);
+    assert_eq!(
+        Durable::new(&wal, "kept", (0, Str::from("")))
+            .unwrap()
+            .load(),
+        value
+    );
 }
 
 /// Creates a test log that spans several files, and closes it. Returns the paths of the files, and the number of
 /// critical sections that were committed to the log.
 async fn several_files(path: &Path) -> (Vec<PathBuf>, i64) {
-    let config = WalConfig { compact_at: 4096, ..WalConfig::default() };
+    let config = WalConfig {
+        compact_at: 4096,
+        ..WalConfig::default()
+    };
     // The observer's panic aborts each compaction at its first step, so segments accumulate.
-    let wal = Wal::open_observed(path, &config, false, Arc::new(|| panic!("injected compaction failure"))).unwrap();
+    let wal = Wal::open_observed(
+        path,
+        &config,
+        false,
+        Arc::new(|| panic!("injected compaction failure")),
+    )
+    .unwrap();
     let (mut values, mut last) = (TestResources::of(&wal).unwrap(), 0);
     while !LogFiles::new(path).segment_path(2).exists() {
         last += 1;
@@ -436,7 +582,10 @@ async fn several_files(path: &Path) -> (Vec<PathBuf>, i64) {
     }
     drop(values);
     wal.close().await.unwrap();
-    let mut files: Vec<PathBuf> = fs::read_dir(path.parent().unwrap()).unwrap().map(|f| f.unwrap().path()).collect();
+    let mut files: Vec<PathBuf> = fs::read_dir(path.parent().unwrap())
+        .unwrap()
+        .map(|f| f.unwrap().path())
+        .collect();
     files.retain(|file| file.extension().is_none_or(|e| e != "lock"));
     files.sort();
     (files, last)
@@ -472,9 +621,17 @@ async fn all_segments_of_a_log_are_read_and_checked() {
             // Skip the preallocated zeros.
             let end = bytes.iter().rposition(|b| *b != 0).unwrap();
             fs::write(file, &bytes[..end - 100]).unwrap();
-            assert_eq!(sections_in(&path).await.unwrap_err().kind(), io::ErrorKind::InvalidData, "{n}");
+            assert_eq!(
+                sections_in(&path).await.unwrap_err().kind(),
+                io::ErrorKind::InvalidData,
+                "{n}"
+            );
             fs::remove_file(file).unwrap();
-            assert_eq!(sections_in(&path).await.unwrap_err().kind(), io::ErrorKind::InvalidData, "{n}");
+            assert_eq!(
+                sections_in(&path).await.unwrap_err().kind(),
+                io::ErrorKind::InvalidData,
+                "{n}"
+            );
         }
         fs::write(file, &first).unwrap();
         assert_eq!(sections_in(&path).await.is_ok(), n == 0, "{n}");
@@ -490,7 +647,9 @@ async fn a_requested_compaction_frees_space() {
     let wal = Wal::open_with_watermark(&path, &WalConfig::default()).unwrap();
     let mut value = Durable::new(&wal, "value", Str::from("")).unwrap();
     for length in [100_000, 1] {
-        commit(|section| value.write(section, &(), "x".repeat(length).into())).await.unwrap();
+        commit(|section| value.write(section, &(), "x".repeat(length).into()))
+            .await
+            .unwrap();
     }
 
     tokio::try_join!(wal.compact(), wal.compact()).unwrap();
@@ -506,13 +665,17 @@ async fn a_requested_compaction_frees_space() {
 async fn a_large_value_stays_on_disk_until_it_is_opened_converted_or_compacted() {
     let directory = tempfile::tempdir().unwrap();
     let open = || Wal::open(directory.path().join("wal"), &WalConfig::default()).unwrap();
-    let items: Seq<Str> = (0..20).map(|n| n.to_string().repeat(100_000).into()).collect();
+    let items: Seq<Str> = (0..20)
+        .map(|n| n.to_string().repeat(100_000).into())
+        .collect();
 
     let wal = open();
     for name in ["opened", "converted", "unclaimed"] {
         let mut log = DurableLog::new(&wal, name).unwrap();
         for length in 1..=items.len() {
-            commit(|section| log.write(section, &(), items.part(0, length))).await.unwrap();
+            commit(|section| log.write(section, &(), items.part(0, length)))
+                .await
+                .unwrap();
         }
     }
     wal.close().await.unwrap();
@@ -522,9 +685,13 @@ async fn a_large_value_stays_on_disk_until_it_is_opened_converted_or_compacted()
         let is_on_disk = |entry| matches!(entry, catalog::CatalogEntry::Unclaimed(content) if !content.is_loaded());
         assert!(wal.0.catalog.with_entry("opened", is_on_disk));
 
-        wal.migrate("converted", 1, |items: Seq<Str>| Ok(items)).unwrap();
+        wal.migrate("converted", 1, |items: Seq<Str>| Ok(items))
+            .unwrap();
         for name in names {
-            assert!(DurableLog::<Str>::new(&wal, name).unwrap().load() == items, "{name}");
+            assert!(
+                DurableLog::<Str>::new(&wal, name).unwrap().load() == items,
+                "{name}"
+            );
         }
         wal.compact().await.unwrap();
         wal.close().await.unwrap();
@@ -542,9 +709,13 @@ fn flushes_do_not_wake_a_task_that_waits_for_failure() {
         }
     }
     let directory = tempfile::tempdir().expect("a temporary directory can be created");
-    let wal = Wal::open(directory.path().join("log"), &WalConfig::default()).expect("the log opens");
+    let wal =
+        Wal::open(directory.path().join("log"), &WalConfig::default()).expect("the log opens");
     let mut value = Durable::new(&wal, "value", 0i64).expect("the name is unused");
-    let (woken, mut failure) = (Arc::new(WakeCounter(AtomicUsize::new(0))), Box::pin(wal.failure()));
+    let (woken, mut failure) = (
+        Arc::new(WakeCounter(AtomicUsize::new(0))),
+        Box::pin(wal.failure()),
+    );
     let waker = Waker::from(woken.clone());
     let mut poll = || failure.as_mut().poll(&mut Context::from_waker(&waker));
     assert!(poll().is_pending());

@@ -39,7 +39,11 @@ impl Watermark {
 
     fn decode(bytes: &[u8]) -> Option<Self> {
         let field = |offset| number(bytes, offset).map(u64::from_le_bytes);
-        let watermark = Self { nonce: field(8)?, segment: field(16)?, position: field(24)? };
+        let watermark = Self {
+            nonce: field(8)?,
+            segment: field(16)?,
+            position: field(24)?,
+        };
         (watermark.encode() == bytes).then_some(watermark)
     }
 }
@@ -63,12 +67,20 @@ pub(super) fn read(files: &LogFiles) -> io::Result<StoredWatermark> {
     }
     if !files.disk.exists(files.first())? {
         let log = files.first().display();
-        return Err(damaged(format!("the log file {log} is missing, but its watermark {} exists", path.display())));
+        return Err(damaged(format!(
+            "the log file {log} is missing, but its watermark {} exists",
+            path.display()
+        )));
     }
 
     let mut bytes = Vec::new();
-    let file = files.disk.open(&path, Access::Read).map_err(with_path(&path))?;
-    file.take(LENGTH as u64).read_to_end(&mut bytes).map_err(with_path(&path))?;
+    let file = files
+        .disk
+        .open(&path, Access::Read)
+        .map_err(with_path(&path))?;
+    file.take(LENGTH as u64)
+        .read_to_end(&mut bytes)
+        .map_err(with_path(&path))?;
     Ok(Watermark::decode(&bytes).map_or(StoredWatermark::Corrupt, StoredWatermark::Valid))
 }
 
@@ -113,13 +125,23 @@ pub(super) struct WatermarkFile(Box<dyn DiskFile>);
 
 impl WatermarkFile {
     /// Opens or creates the file for a recovered log, whose last record has the position `last` and follows `header`.
-    pub(super) fn open(files: &LogFiles, stored: &StoredWatermark, header: &FileHeader, last: u64) -> io::Result<Self> {
+    pub(super) fn open(
+        files: &LogFiles,
+        stored: &StoredWatermark,
+        header: &FileHeader,
+        last: u64,
+    ) -> io::Result<Self> {
         let path = path(files);
         // The last record may be a flush marker, which a crash during the next recovery is allowed to lose.
         let position = last.saturating_sub(1);
 
         if let StoredWatermark::Valid(watermark) = stored {
-            let mut file = Self(files.disk.open(&path, Access::Write).map_err(with_path(&path))?);
+            let mut file = Self(
+                files
+                    .disk
+                    .open(&path, Access::Write)
+                    .map_err(with_path(&path))?,
+            );
             file.advance(header, position.max(watermark.position))?;
             return Ok(file);
         }
@@ -135,7 +157,11 @@ impl WatermarkFile {
 
     /// Records that the segment with the given header has been flushed up to `position`.
     pub(super) fn advance(&mut self, header: &FileHeader, position: u64) -> io::Result<()> {
-        let watermark = Watermark { nonce: header.nonce, segment: header.number, position };
+        let watermark = Watermark {
+            nonce: header.nonce,
+            segment: header.number,
+            position,
+        };
         self.0.rewind()?;
         self.0.write_all(&watermark.encode())
     }

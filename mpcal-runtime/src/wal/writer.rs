@@ -43,7 +43,12 @@ pub(super) struct WalWriter {
 
 impl WalWriter {
     pub(super) fn new(storage: impl CompactingStorage) -> Self {
-        Self { storage: Box::new(storage), bytes: Vec::new(), flushes: FlushHistogram::new(), is_quick: false }
+        Self {
+            storage: Box::new(storage),
+            bytes: Vec::new(),
+            flushes: FlushHistogram::new(),
+            is_quick: false,
+        }
     }
 
     /// Writes and flushes the batch, and then starts a compaction if one is due. `last` is the sequence number of the
@@ -74,7 +79,12 @@ impl WalWriter {
 
         self.storage.record_flush(last)?;
         log.flushed.store(last, Ordering::Release);
-        host::current().inspect(|host| host.flushed(LogPosition { log: log.nonce, record: last }));
+        host::current().inspect(|host| {
+            host.flushed(LogPosition {
+                log: log.nonce,
+                record: last,
+            })
+        });
         log.progress.notify_waiters();
         Ok(())
     }
@@ -97,8 +107,13 @@ impl WalInner {
     pub(super) async fn run(self: Arc<Self>) {
         while let Some((mut writer, last)) = self.next_batch().await {
             // The storage may be user code, which can panic.
-            let written = AssertUnwindSafe(writer.write(&self, last)).catch_unwind().await;
-            self.finish_write(writer, written.unwrap_or_else(|panic| Err(panicked(&*panic))));
+            let written = AssertUnwindSafe(writer.write(&self, last))
+                .catch_unwind()
+                .await;
+            self.finish_write(
+                writer,
+                written.unwrap_or_else(|panic| Err(panicked(&*panic))),
+            );
         }
         self.pending.lock().stopped = true;
         self.progress.notify_waiters();
@@ -118,7 +133,8 @@ impl WalInner {
         loop {
             {
                 let (mut pending, mut slot) = (self.pending.lock(), self.writer.lock());
-                let is_over = pending.bytes.is_empty() && pending.closed || self.failed.load(Ordering::Acquire);
+                let is_over = pending.bytes.is_empty() && pending.closed
+                    || self.failed.load(Ordering::Acquire);
                 if let Some(mut writer) = slot.take_if(|_| !is_over && !pending.bytes.is_empty()) {
                     let last = pending.take(&mut writer.bytes);
                     return Some((writer, last));
@@ -143,8 +159,12 @@ impl WalInner {
         }
         // If the log is closed or has failed, the writer thread is about to drop the storage.
         let is_over = pending.closed || self.failed.load(Ordering::Acquire);
-        let can_write = |writer: &&WalWriter| !is_over && writer.is_quick && !writer.storage.is_due();
-        let permit = slot.as_ref().filter(can_write).and_then(|_| host::start_blocking());
+        let can_write =
+            |writer: &&WalWriter| !is_over && writer.is_quick && !writer.storage.is_due();
+        let permit = slot
+            .as_ref()
+            .filter(can_write)
+            .and_then(|_| host::start_blocking());
         let Some(mut writer) = permit.as_ref().and_then(|_| slot.take()) else {
             drop(slot);
             return self.notify_writer(pending);
@@ -152,7 +172,10 @@ impl WalInner {
         let last = pending.take(&mut writer.bytes);
         drop((slot, pending));
         let written = catch_unwind(AssertUnwindSafe(|| writer.write_inline(self, last)));
-        self.finish_write(writer, written.unwrap_or_else(|panic| Err(panicked(&*panic))));
+        self.finish_write(
+            writer,
+            written.unwrap_or_else(|panic| Err(panicked(&*panic))),
+        );
         // Wake the writer thread again: it could not act on a notification while this thread held the writer.
         let pending = self.pending.lock();
         if !pending.bytes.is_empty() || pending.closed || self.failed.load(Ordering::Acquire) {
@@ -199,7 +222,12 @@ impl WalInner {
         let (mut pending, mut marker) = (self.pending.lock(), Vec::new());
         if pending.bytes.is_empty() {
             pending.last += 1;
-            RecordBody::new(self.nonce, []).write(self.nonce, pending.last, self.flushed(), &mut marker);
+            RecordBody::new(self.nonce, []).write(
+                self.nonce,
+                pending.last,
+                self.flushed(),
+                &mut marker,
+            );
         }
         marker
     }

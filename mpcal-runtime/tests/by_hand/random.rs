@@ -4,7 +4,10 @@
 
 /// Returns the number in the environment variable `name`, or `default` if it is unset or invalid.
 pub(crate) fn setting(name: &str, default: u64) -> u64 {
-    std::env::var(name).ok().and_then(|value| value.parse().ok()).unwrap_or(default)
+    std::env::var(name)
+        .ok()
+        .and_then(|value| value.parse().ok())
+        .unwrap_or(default)
 }
 
 /// Returns the random number generator numbered `stream`, so that tasks that share a seed draw different numbers.

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use mpcal_runtime::conformance::{commit, Behaviour, Source};
 use mpcal_runtime::host::Listener;
-use mpcal_runtime::resource::{Certificates, MailboxConfig, Mailboxes, Signed, SigningKey, Statement, VerifyingKey};
+use mpcal_runtime::resource::{
+    Certificates, MailboxConfig, Mailboxes, Signed, SigningKey, Statement, VerifyingKey,
+};
 use mpcal_runtime::value::{Data, Function, Seq};
 use mpcal_runtime::MappingMacro;
 
@@ -24,28 +26,52 @@ type ByzantineLinks<T> = Mailboxes<i64, Seq<Statement<i64, T, i64>>>;
 type Processes = BTreeMap<i64, (SocketAddr, VerifyingKey)>;
 
 /// Opens two honest processes, and the mailboxes of a third, Byzantine process.
-async fn processes<S, T: Data>(honest: impl Fn(i64, Listener, &Processes) -> S) -> (S, S, ByzantineLinks<T>) {
+async fn processes<S, T: Data>(
+    honest: impl Fn(i64, Listener, &Processes) -> S,
+) -> (S, S, ByzantineLinks<T>) {
     let (mut listeners, mut processes) = (Vec::new(), BTreeMap::new());
     for id in 1..=3 {
-        let listener = Listener::bind(SocketAddr::from(([127, 0, 0, 1], 0))).await.unwrap();
-        processes.insert(id, (listener.local_addr().unwrap(), key(id).verifying_key()));
+        let listener = Listener::bind(SocketAddr::from(([127, 0, 0, 1], 0)))
+            .await
+            .unwrap();
+        processes.insert(
+            id,
+            (listener.local_addr().unwrap(), key(id).verifying_key()),
+        );
         listeners.push(listener);
     }
     let mut listeners = listeners.into_iter();
     let mut open = |id| honest(id, listeners.next().unwrap(), &processes);
     let (one, two) = (open(1), open(2));
-    let addresses = processes.iter().map(|(id, (address, _))| (*id, *address)).collect();
-    (one, two, Mailboxes::open(listeners.next(), [3], &addresses, &MailboxConfig::default()).unwrap())
+    let addresses = processes
+        .iter()
+        .map(|(id, (address, _))| (*id, *address))
+        .collect();
+    (
+        one,
+        two,
+        Mailboxes::open(listeners.next(), [3], &addresses, &MailboxConfig::default()).unwrap(),
+    )
 }
 
 fn open(id: i64, listener: Listener, processes: &Processes) -> SignedValues {
-    Signed::open(id, key(id), listener, processes, [TOPIC], &MailboxConfig::default()).unwrap()
+    Signed::open(
+        id,
+        key(id),
+        listener,
+        processes,
+        [TOPIC],
+        &MailboxConfig::default(),
+    )
+    .unwrap()
 }
 
 /// Waits until statements from `count` processes have arrived, and returns them.
 async fn await_statements(signed: &mut SignedValues, count: usize) -> Function<i64, i64> {
     loop {
-        let heard = commit(|section| signed.read(section, &TOPIC)).await.unwrap();
+        let heard = commit(|section| signed.read(section, &TOPIC))
+            .await
+            .unwrap();
         if heard.len() == count {
             return heard;
         }
@@ -63,7 +89,9 @@ async fn signed_statements_conform() {
         },
         index: TOPIC,
         change: async |(there, here, _), n| {
-            commit(|section| there.write(section, &TOPIC, n as i64)).await.unwrap();
+            commit(|section| there.write(section, &TOPIC, n as i64))
+                .await
+                .unwrap();
             await_statements(here, 1).await
         },
         behaviour: Behaviour::Variable,
@@ -80,18 +108,36 @@ async fn forgeries_are_rejected_and_the_first_statement_wins() {
         Statement::new(1, TOPIC, 4, &key(3)),
         Statement::new(9, TOPIC, 4, &key(3)),
         own(8, 4),
-        Statement { value: 4, ..own(TOPIC, 5) },
-        Statement { signature: "?".into(), ..own(TOPIC, 4) },
+        Statement {
+            value: 4,
+            ..own(TOPIC, 5)
+        },
+        Statement {
+            signature: "?".into(),
+            ..own(TOPIC, 4)
+        },
         own(TOPIC, 5),
         own(TOPIC, 6),
     ];
     for statement in statements {
-        commit(|section| byzantine.write(section, &2, Seq::from([statement.clone()]))).await.unwrap();
+        commit(|section| byzantine.write(section, &2, Seq::from([statement.clone()])))
+            .await
+            .unwrap();
     }
-    assert_eq!(await_statements(&mut two, 1).await, Function::from_iter([(3, 5)]));
-    commit(|section| one.write(section, &TOPIC, 1)).await.unwrap();
-    assert_eq!(await_statements(&mut two, 2).await, Function::from_iter([(1, 1), (3, 5)]));
-    assert!(commit(|section| one.write(section, &TOPIC, 2)).await.is_err());
+    assert_eq!(
+        await_statements(&mut two, 1).await,
+        Function::from_iter([(3, 5)])
+    );
+    commit(|section| one.write(section, &TOPIC, 1))
+        .await
+        .unwrap();
+    assert_eq!(
+        await_statements(&mut two, 2).await,
+        Function::from_iter([(1, 1), (3, 5)])
+    );
+    assert!(commit(|section| one.write(section, &TOPIC, 2))
+        .await
+        .is_err());
 }
 
 /// The Byzantine process signs the same value as an honest process, and sends it to that process only.
@@ -101,17 +147,31 @@ async fn forgeries_are_rejected_and_the_first_statement_wins() {
 async fn a_quorum_certificate_reaches_every_honest_process() {
     type Proofs = Certificates<i64, i64, i64>;
     let topic = (1, TOPIC);
-    let certified = |id, listener, processes: &Processes| -> (Signed<i64, (i64, i64), i64>, Proofs) {
-        Signed::certified(id, key(id), listener, processes, [topic], 2, &MailboxConfig::default()).unwrap()
-    };
+    let certified =
+        |id, listener, processes: &Processes| -> (Signed<i64, (i64, i64), i64>, Proofs) {
+            Signed::certified(
+                id,
+                key(id),
+                listener,
+                processes,
+                [topic],
+                2,
+                &MailboxConfig::default(),
+            )
+            .unwrap()
+        };
     let ((mut one, _), (_two, mut there), mut byzantine) = processes(certified).await;
     let own = |value| Statement::new(3, topic, value, &key(3));
     let forged = Seq::from([own(6), Statement::new(1, topic, 6, &key(3))]);
     let twice = Seq::from([own(6), own(6)]);
     for (to, statements) in [(2, forged), (2, twice), (1, Seq::from([own(5)]))] {
-        commit(|section| byzantine.write(section, &to, statements.clone())).await.unwrap();
+        commit(|section| byzantine.write(section, &to, statements.clone()))
+            .await
+            .unwrap();
     }
-    commit(|section| one.write(section, &topic, 5)).await.unwrap();
+    commit(|section| one.write(section, &topic, 5))
+        .await
+        .unwrap();
     let proven = loop {
         let proven = commit(|section| there.read(section, &1)).await.unwrap();
         if !proven.is_empty() {

@@ -37,7 +37,11 @@ struct SocketEntry {
 impl Sockets {
     /// Returns the socket that is bound to `at`, unless it was closed or its node has crashed.
     fn find(&self, at: SocketAddr) -> Option<SocketEntry> {
-        self.0.lock().get(&at).filter(|bound| !bound.incarnation.has_ended() && !bound.inbox.is_closed()).cloned()
+        self.0
+            .lock()
+            .get(&at)
+            .filter(|bound| !bound.incarnation.has_ended() && !bound.inbox.is_closed())
+            .cloned()
     }
 
     /// Unbinds all sockets.
@@ -48,11 +52,25 @@ impl Sockets {
 
 impl World {
     /// Binds a datagram socket to the address `at`. Port 0 selects a free port.
-    pub(super) fn bind(&self, incarnation: Arc<SimulatedHost>, at: SocketAddr) -> io::Result<DatagramSocket> {
+    pub(super) fn bind(
+        &self,
+        incarnation: Arc<SimulatedHost>,
+        at: SocketAddr,
+    ) -> io::Result<DatagramSocket> {
         let address = free_address(at, |at| self.sockets().find(at).is_some())?;
         let (inbox, arrived) = channel(RECEIVE_CAPACITY);
-        self.sockets().0.lock().insert(address, SocketEntry { incarnation: incarnation.clone(), inbox });
-        Ok(DatagramSocket::new(SimulatedDatagramSocket { incarnation, address, arrived: Arc::new(arrived.into()) }))
+        self.sockets().0.lock().insert(
+            address,
+            SocketEntry {
+                incarnation: incarnation.clone(),
+                inbox,
+            },
+        );
+        Ok(DatagramSocket::new(SimulatedDatagramSocket {
+            incarnation,
+            address,
+            arrived: Arc::new(arrived.into()),
+        }))
     }
 }
 
@@ -71,8 +89,11 @@ impl Datagrams for SimulatedDatagramSocket {
             let datagram = (bytes.to_vec(), self.address);
             tokio::spawn(async move {
                 sleep_until(due).await;
-                let is_reachable = |bound: &SocketEntry| world.network().is_open(from, bound.incarnation.node);
-                if let Some(SocketEntry { incarnation, inbox }) = world.sockets().find(to).filter(is_reachable) {
+                let is_reachable =
+                    |bound: &SocketEntry| world.network().is_open(from, bound.incarnation.node);
+                if let Some(SocketEntry { incarnation, inbox }) =
+                    world.sockets().find(to).filter(is_reachable)
+                {
                     world.log_delivery(&datagram.0, from, incarnation.node);
                     // The datagram is dropped if the receive queue is full.
                     let _ = inbox.try_send(datagram);
@@ -84,6 +105,13 @@ impl Datagrams for SimulatedDatagramSocket {
 
     fn receive(&self) -> Boxed<io::Result<Datagram>> {
         let arrived = self.arrived.clone();
-        Box::pin(async move { arrived.lock().await.recv().await.ok_or_else(|| io::ErrorKind::NotConnected.into()) })
+        Box::pin(async move {
+            arrived
+                .lock()
+                .await
+                .recv()
+                .await
+                .ok_or_else(|| io::ErrorKind::NotConnected.into())
+        })
     }
 }

@@ -53,9 +53,9 @@ struct Registration {
 impl Drop for Registration {
     fn drop(&mut self) {
         // The next incarnation may have started before the tasks of this one are dropped.
-        self.cluster
-            .running
-            .send_modify(|all| all.retain(|name, node| *name != self.name || !Arc::ptr_eq(node, &self.node)));
+        self.cluster.running.send_modify(|all| {
+            all.retain(|name, node| *name != self.name || !Arc::ptr_eq(node, &self.node))
+        });
     }
 }
 
@@ -93,12 +93,25 @@ impl Simulation {
         spared: &[&str],
     ) -> SimulatedCluster {
         let all: Vec<_> = cluster.names().collect();
-        assert!(spared.iter().all(|name| all.contains(name)), "cannot spare {spared:?}: the nodes are {all:?}");
-        let names = all.into_iter().filter(|name| !spared.contains(name)).map(str::to_owned).collect();
+        assert!(
+            spared.iter().all(|name| all.contains(name)),
+            "cannot spare {spared:?}: the nodes are {all:?}"
+        );
+        let names = all
+            .into_iter()
+            .filter(|name| !spared.contains(name))
+            .map(str::to_owned)
+            .collect();
         let running = Arc::new(watch::Sender::new(BTreeMap::new()));
         let layout = Arc::new((cluster.nodes.clone(), cluster.settings.clone()));
         let constants = cluster.constants.clone();
-        let simulated = SimulatedCluster { names, layout, constants, running, is_fail_stop: Arc::default() };
+        let simulated = SimulatedCluster {
+            names,
+            layout,
+            constants,
+            running,
+            is_fail_stop: Arc::default(),
+        };
         for name in simulated.names() {
             self.node(name, simulated.program(deployment, cluster, name));
         }
@@ -119,7 +132,11 @@ impl Simulation {
     ) -> &mut Self {
         let mut cluster = default_layout(deployment);
         (cluster.nodes, cluster.settings) = (*simulated.layout).clone();
-        cluster.constants = simulated.constants.clone().downcast().unwrap_or(cluster.constants);
+        cluster.constants = simulated
+            .constants
+            .clone()
+            .downcast()
+            .unwrap_or(cluster.constants);
         self.upgrade_cluster(simulated, deployment, &cluster)
     }
 
@@ -150,7 +167,9 @@ impl Simulation {
 }
 
 fn default_layout<M: Deployable>(deployment: &Deployment<M>) -> Cluster<M::Constants> {
-    deployment.loopback(BASE_PORT).unwrap_or_else(|error| panic!("cannot deploy {}: {error}", M::NAME))
+    deployment
+        .loopback(BASE_PORT)
+        .unwrap_or_else(|error| panic!("cannot deploy {}: {error}", M::NAME))
 }
 
 impl SimulatedCluster {
@@ -222,8 +241,14 @@ impl SimulatedCluster {
         let simulated = self.clone();
         let deployment = deployment.clone().serve(move |node| {
             let (name, node): (_, AnyNode) = (node.name().to_owned(), Arc::new(node));
-            simulated.running.send_modify(|all| drop(all.insert(name.clone(), node.clone())));
-            let registration = Registration { cluster: simulated.clone(), name, node };
+            simulated
+                .running
+                .send_modify(|all| drop(all.insert(name.clone(), node.clone())));
+            let registration = Registration {
+                cluster: simulated.clone(),
+                name,
+                node,
+            };
             async move {
                 let _registration = registration;
                 pending::<Result<(), BoxError>>().await
@@ -231,7 +256,9 @@ impl SimulatedCluster {
         });
         let (cluster, name) = (cluster.clone(), name.to_owned());
         let (is_fail_stop, mut has_started) = (self.is_fail_stop.clone(), false);
-        move || match std::mem::replace(&mut has_started, true) && is_fail_stop.load(Ordering::Relaxed) {
+        move || match std::mem::replace(&mut has_started, true)
+            && is_fail_stop.load(Ordering::Relaxed)
+        {
             true => Box::pin(pending()) as Boxed<_>,
             false => Box::pin(deployment.run_node(&cluster, &name)),
         }
@@ -241,13 +268,18 @@ impl SimulatedCluster {
 /// Finds the process `id` among the `running` nodes, and returns it with its node.
 fn find<H: ProcessHandle>(running: &BTreeMap<String, AnyNode>, id: &H::Id) -> Option<(H, AnyNode)> {
     running.values().find_map(|node| {
-        let process = node.downcast_ref::<NodeHandle<H::Constants>>()?.process::<H>(id.clone()).ok()?;
+        let process = node
+            .downcast_ref::<NodeHandle<H::Constants>>()?
+            .process::<H>(id.clone())
+            .ok()?;
         Some((process, node.clone()))
     })
 }
 
 impl fmt::Debug for SimulatedCluster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("SimulatedCluster").field("names", &self.names).finish_non_exhaustive()
+        f.debug_struct("SimulatedCluster")
+            .field("names", &self.names)
+            .finish_non_exhaustive()
     }
 }

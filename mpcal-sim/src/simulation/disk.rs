@@ -81,9 +81,14 @@ impl DiskFaults {
     ///
     /// Fails once the countdown has run out, so that the crashed process cannot change the disk any more.
     fn count_change(&self) -> io::Result<()> {
-        let Some(crash) = &mut *self.crash.lock() else { return Ok(()) };
+        let Some(crash) = &mut *self.crash.lock() else {
+            return Ok(());
+        };
         crash.fails_flush &= crash.after > 0;
-        crash.after = crash.after.checked_sub(1).ok_or_else(|| io::Error::other(FAILED_MESSAGE))?;
+        crash.after = crash
+            .after
+            .checked_sub(1)
+            .ok_or_else(|| io::Error::other(FAILED_MESSAGE))?;
         Ok(())
     }
 
@@ -92,7 +97,8 @@ impl DiskFaults {
     /// it.
     fn fails_flush(&self) -> bool {
         let crash = *self.crash.lock();
-        self.next_flush_fails.swap(false, Ordering::Relaxed) || crash.is_some_and(|c| c.after == 0 && c.fails_flush)
+        self.next_flush_fails.swap(false, Ordering::Relaxed)
+            || crash.is_some_and(|c| c.after == 0 && c.fails_flush)
     }
 
     /// Fails if the disk is full, in which case no file may be created or grow.
@@ -177,7 +183,13 @@ impl Write for OpenFile {
         content.write(self.position, bytes);
         self.position = end;
         let written = &self.counts.write_hash;
-        written.store(written.load(Ordering::Relaxed).rotate_left(1).wrapping_add(checksum(bytes)), Ordering::Relaxed);
+        written.store(
+            written
+                .load(Ordering::Relaxed)
+                .rotate_left(1)
+                .wrapping_add(checksum(bytes)),
+            Ordering::Relaxed,
+        );
         Ok(bytes.len())
     }
 
@@ -203,7 +215,9 @@ impl DiskFile for OpenFile {
         let (fails, started) = (self.faults.fails_flush(), self.faults.count_change());
         if fails {
             // Seeding with the hash of all writes keeps the outcome deterministic.
-            self.content.lock().fail_flush(&mut Rng::with_seed(self.counts.write_hash.load(Ordering::Relaxed)));
+            self.content.lock().fail_flush(&mut Rng::with_seed(
+                self.counts.write_hash.load(Ordering::Relaxed),
+            ));
             return Err(io::Error::other(FAILED_MESSAGE));
         }
         started?;
@@ -242,7 +256,12 @@ impl Disk for SimulatedDisk {
                 content
             }
         };
-        Ok(Box::new(OpenFile { content, position: 0, counts: self.counts.clone(), faults: self.faults.clone() }))
+        Ok(Box::new(OpenFile {
+            content,
+            position: 0,
+            counts: self.counts.clone(),
+            faults: self.faults.clone(),
+        }))
     }
 
     fn exists(&self, path: &Path) -> io::Result<bool> {
@@ -277,10 +296,15 @@ impl Disk for SimulatedDisk {
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send>> {
         // A real lock is a file, so taking the lock creates its directory.
-        self.namespace.lock().create_directory(path.parent().unwrap_or(path));
+        self.namespace
+            .lock()
+            .create_directory(path.parent().unwrap_or(path));
         let locks = &mut *self.locks.lock();
         if locks.get(path).is_some_and(|lock| lock.strong_count() > 0) {
-            return Err(io::Error::new(io::ErrorKind::WouldBlock, "the lock is already held on this node"));
+            return Err(io::Error::new(
+                io::ErrorKind::WouldBlock,
+                "the lock is already held on this node",
+            ));
         }
         let lock = Arc::new(());
         locks.insert(path.to_owned(), Arc::downgrade(&lock));

@@ -73,9 +73,16 @@ impl World {
         permanent: &[(Duration, PermanentFault)],
         end: Duration,
     ) {
-        let faults = plan.0.iter().map(|(at, fault)| (*at, Event::Fault(fault), fault.duration()));
-        let upgrades = upgrades.iter().map(|upgrade| (upgrade.at, Event::Upgrade(upgrade), Some(upgrade.downtime)));
-        let permanent = permanent.iter().map(|(at, fault)| (*at, Event::Permanent(fault), None));
+        let faults = plan
+            .0
+            .iter()
+            .map(|(at, fault)| (*at, Event::Fault(fault), fault.duration()));
+        let upgrades = upgrades
+            .iter()
+            .map(|upgrade| (upgrade.at, Event::Upgrade(upgrade), Some(upgrade.downtime)));
+        let permanent = permanent
+            .iter()
+            .map(|(at, fault)| (*at, Event::Permanent(fault), None));
         let mut events = Vec::new();
         for (at, event, duration) in faults.chain(upgrades).chain(permanent) {
             events.push((at, event, FaultEdge::Begins));
@@ -115,12 +122,19 @@ impl World {
         let kind = match fault {
             Fault::PowerLoss(..) | Fault::Kill(..) | Fault::Pause(..) | Fault::Ambush(..) => return,
             Fault::Partition(..) | Fault::Split(..) | Fault::Deaf(..) => FaultKind::Partition,
-            Fault::Slow(..) | Fault::Flaky(..) | Fault::Cut(_) | Fault::ClockJump(..) => FaultKind::Other,
+            Fault::Slow(..) | Fault::Flaky(..) | Fault::Cut(_) | Fault::ClockJump(..) => {
+                FaultKind::Other
+            }
             Fault::FullDisk(..) | Fault::FailedFlush(_) | Fault::SlowDisk(..) => FaultKind::Other,
         };
         self.record(|recorder, at| match edge {
             FaultEdge::Begins => {
-                recorder.begin_fault(kind, fault.nodes(), format!("{fault:?}"), fault.duration().is_none());
+                recorder.begin_fault(
+                    kind,
+                    fault.nodes(),
+                    format!("{fault:?}"),
+                    fault.duration().is_none(),
+                );
             }
             FaultEdge::Ends => recorder.end_fault(at, &format!("{fault:?}")),
         });
@@ -134,15 +148,23 @@ impl World {
         if !matches!(fault, Fault::Split(..)) {
             others.push(self.workload_id());
         }
-        let block = |from: &[NodeId], to: &[NodeId]| self.network().block(from, to, |count| edge.apply(count, 1));
-        let change =
-            |change: &dyn Fn(&mut ActiveFaults)| named.iter().for_each(|node| self.update_faults(*node, change));
+        let block = |from: &[NodeId], to: &[NodeId]| {
+            self.network().block(from, to, |count| edge.apply(count, 1))
+        };
+        let change = |change: &dyn Fn(&mut ActiveFaults)| {
+            named
+                .iter()
+                .for_each(|node| self.update_faults(*node, change))
+        };
         match fault {
             Fault::PowerLoss(..) => {
                 block(&named, &others);
                 block(&others, &named);
                 change(&|active| edge.apply(&mut active.crashes, 1));
-                named.iter().filter(|_| edge == FaultEdge::Begins).for_each(|node| self.lose_power(*node));
+                named
+                    .iter()
+                    .filter(|_| edge == FaultEdge::Begins)
+                    .for_each(|node| self.lose_power(*node));
             }
             Fault::Partition(..) | Fault::Split(..) => {
                 block(&named, &others);
@@ -156,8 +178,12 @@ impl World {
             Fault::Slow(_, by, _) => change(&|active| edge.apply(&mut active.network_delay, *by)),
             Fault::SlowDisk(_, by, _) => change(&|active| edge.apply(&mut active.disk_delay, *by)),
             Fault::ClockJump(_, by) => change(&|active| active.clock_offset += *by),
-            Fault::Cut(_) => named.iter().for_each(|node| self.network().reset_connections(*node)),
-            Fault::FailedFlush(_) => named.iter().for_each(|node| self.disk(*node).fail_next_flush(true)),
+            Fault::Cut(_) => named
+                .iter()
+                .for_each(|node| self.network().reset_connections(*node)),
+            Fault::FailedFlush(_) => named
+                .iter()
+                .for_each(|node| self.disk(*node).fail_next_flush(true)),
             Fault::Ambush(moment, one_in, time) if edge == FaultEdge::Begins => {
                 self.targeted_faults().arm(*moment, *one_in, *time)
             }

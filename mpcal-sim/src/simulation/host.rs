@@ -45,11 +45,20 @@ enum IncarnationState {
 impl SimulatedHost {
     pub(super) fn new(world: World, node: NodeId, disk: Arc<SimulatedDisk>) -> Arc<Self> {
         let (state, ended) = (Mutex::new(IncarnationState::Running), Notify::new());
-        Arc::new_cyclic(|me| Self { me: me.clone(), world, node, disk, state, ended })
+        Arc::new_cyclic(|me| Self {
+            me: me.clone(),
+            world,
+            node,
+            disk,
+            state,
+            ended,
+        })
     }
 
     fn me(&self) -> Arc<Self> {
-        self.me.upgrade().expect("an incarnation is only used through its `Arc`")
+        self.me
+            .upgrade()
+            .expect("an incarnation is only used through its `Arc`")
     }
 
     /// Ends this run of the node's process, as a crash does. The process's tasks are never polled again.
@@ -135,14 +144,20 @@ impl Host for SimulatedHost {
     }
 
     fn started(&self, inspect: &dyn Fn() -> Inspection) {
-        self.world.record(|recorder, at| recorder.step(at, self.world.name(self.node), true, inspect));
-        self.world.observe(inspect, |observer, archetype| observer.start(self.world.name(self.node), archetype));
+        self.world
+            .record(|recorder, at| recorder.step(at, self.world.name(self.node), true, inspect));
+        self.world.observe(inspect, |observer, archetype| {
+            observer.start(self.world.name(self.node), archetype)
+        });
     }
 
     fn stepped(&self, inspect: &dyn Fn() -> Inspection) {
-        self.world.record(|recorder, at| recorder.step(at, self.world.name(self.node), false, inspect));
+        self.world
+            .record(|recorder, at| recorder.step(at, self.world.name(self.node), false, inspect));
         self.world.count_step(self.node, inspect);
-        self.world.observe(inspect, |observer, archetype| observer.step(self.world.name(self.node), archetype));
+        self.world.observe(inspect, |observer, archetype| {
+            observer.step(self.world.name(self.node), archetype)
+        });
         self.world.check_invariants();
     }
 
@@ -152,17 +167,20 @@ impl Host for SimulatedHost {
 
     fn committed(&self, effects: &StepEffects) {
         self.world.record(|recorder, _| recorder.effects(effects));
-        self.world.notify_observers(|observer| observer.effects(self.world.name(self.node), effects));
+        self.world
+            .notify_observers(|observer| observer.effects(self.world.name(self.node), effects));
     }
 
     fn flushed(&self, last: LogPosition) {
         if !self.has_ended() {
-            self.world.notify_observers(|observer| observer.flush(self.world.name(self.node), last));
+            self.world
+                .notify_observers(|observer| observer.flush(self.world.name(self.node), last));
         }
     }
 
     fn recovered(&self, last: LogPosition) {
-        self.world.notify_observers(|observer| observer.recover(self.world.name(self.node), last));
+        self.world
+            .notify_observers(|observer| observer.recover(self.world.name(self.node), last));
     }
 
     fn run_apart(&self, _: &str, work: Boxed<()>) -> io::Result<()> {
@@ -180,9 +198,15 @@ impl Host for SimulatedHost {
     }
 
     fn listen(&self, at: SocketAddr) -> Boxed<io::Result<Listener>> {
-        let result = self.world.listen(self.me(), at).map(|(address, connections)| {
-            Listener::new(SimulatedListener { address, connections: Arc::new(tokio::sync::Mutex::new(connections)) })
-        });
+        let result = self
+            .world
+            .listen(self.me(), at)
+            .map(|(address, connections)| {
+                Listener::new(SimulatedListener {
+                    address,
+                    connections: Arc::new(tokio::sync::Mutex::new(connections)),
+                })
+            });
         Box::pin(std::future::ready(result))
     }
 
@@ -205,7 +229,9 @@ impl Host for SimulatedHost {
 /// This is also where a targeted fault can crash or partition the node around an `fsync`. `Trigger::BeforeFlush` fires
 /// before each poll. `Trigger::AfterFlush` fires after a poll that completed an `fsync`.
 async fn with_disk_latency(life: Arc<SimulatedHost>, mut work: Boxed<()>) {
-    let SimulatedHost { world, node, disk, .. } = &*life;
+    let SimulatedHost {
+        world, node, disk, ..
+    } = &*life;
     let mut delay = None;
     poll_fn(|cx| {
         let waited = delay.get_or_insert_with(|| Box::pin(sleep(world.disk_latency(*node))));
@@ -217,7 +243,11 @@ async fn with_disk_latency(life: Arc<SimulatedHost>, mut work: Boxed<()>) {
         let flush_count = disk.flush_count();
         let polled = work.as_mut().poll(cx);
         if disk.flush_count() > flush_count {
-            world.log_detail(format_args!("{} syncs a file, hash {:08x}", world.name(*node), disk.hash() as u32));
+            world.log_detail(format_args!(
+                "{} syncs a file, hash {:08x}",
+                world.name(*node),
+                disk.hash() as u32
+            ));
             world.on_flush(*node);
         }
         polled
@@ -234,7 +264,14 @@ struct SimulatedListener {
 impl Accept for SimulatedListener {
     fn accept(&self) -> Boxed<io::Result<Incoming>> {
         let connections = self.connections.clone();
-        Box::pin(async move { connections.lock().await.recv().await.ok_or_else(|| io::ErrorKind::NotConnected.into()) })
+        Box::pin(async move {
+            connections
+                .lock()
+                .await
+                .recv()
+                .await
+                .ok_or_else(|| io::ErrorKind::NotConnected.into())
+        })
     }
 
     fn address(&self) -> SocketAddr {

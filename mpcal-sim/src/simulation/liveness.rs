@@ -53,44 +53,69 @@ impl Liveness {
     /// Returns settings for a core of the smallest majority of the nodes.
     #[must_use]
     pub fn majority() -> Self {
-        Self { core_size: None, candidates: None, crashes: true, pauses: true, partitions: true, disk_losses: false }
+        Self {
+            core_size: None,
+            candidates: None,
+            crashes: true,
+            pauses: true,
+            partitions: true,
+            disk_losses: false,
+        }
     }
 
     /// Returns settings for a core of `size` nodes, for a system whose quorums are not majorities.
     #[must_use]
     pub fn core_of(size: usize) -> Self {
-        Self { core_size: Some(size), ..Self::majority() }
+        Self {
+            core_size: Some(size),
+            ..Self::majority()
+        }
     }
 
     /// Chooses the majority, or the given number of nodes, among `nodes` only. All other nodes, such as clients, are
     /// always in the core.
     #[must_use]
     pub fn among(self, nodes: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        Self { candidates: Some(nodes.into_iter().map(Into::into).collect()), ..self }
+        Self {
+            candidates: Some(nodes.into_iter().map(Into::into).collect()),
+            ..self
+        }
     }
 
     /// Disables [`PermanentFault::Kill`] and [`PermanentFault::PowerLoss`].
     #[must_use]
     pub fn without_crashes(self) -> Self {
-        Self { crashes: false, ..self }
+        Self {
+            crashes: false,
+            ..self
+        }
     }
 
     /// Disables [`PermanentFault::Pause`].
     #[must_use]
     pub fn without_pauses(self) -> Self {
-        Self { pauses: false, ..self }
+        Self {
+            pauses: false,
+            ..self
+        }
     }
 
     /// Disables all permanent partitions.
     #[must_use]
     pub fn without_partitions(self) -> Self {
-        Self { partitions: false, ..self }
+        Self {
+            partitions: false,
+            ..self
+        }
     }
 
     /// Enables [`PermanentFault::DiskLoss`].
     #[must_use]
     pub fn with_disk_losses(self) -> Self {
-        Self { disk_losses: true, ..self }
+        Self {
+            disk_losses: true,
+            ..self
+        }
     }
 
     /// Chooses the core among `nodes`, and the faults of the other nodes. `end` is the end of the temporary faults.
@@ -98,7 +123,11 @@ impl Liveness {
     /// The faults begin in the second half of the fault phase, so they overlap the temporary faults of the core.
     pub(super) fn plan(&self, seed: u64, nodes: &[String], end: Duration) -> LivenessPlan {
         let mut rng = Rng::with_seed(seed.rotate_left(32) ^ 0x6c69_7665_6e65_7373);
-        let (outsiders, fates, end) = (self.outsiders(&mut rng, nodes), self.fates(), end.max(MIN_FAULT_PHASE));
+        let (outsiders, fates, end) = (
+            self.outsiders(&mut rng, nodes),
+            self.fates(),
+            end.max(MIN_FAULT_PHASE),
+        );
         let mut faults = Vec::new();
         for node in &outsiders {
             let at = end.mul_f64(0.5 + rng.f64() / 2.0);
@@ -106,14 +135,24 @@ impl Liveness {
             match rng.choice(&fates) {
                 None => {}
                 Some(Fate::Node(fault)) => faults.push((at, fault(node.clone()))),
-                Some(Fate::AllLinks(fault)) => faults.extend(peers.map(|peer| (at, fault(node.clone(), peer)))),
-                Some(Fate::SomeLinks) => {
-                    faults.extend(peers.filter_map(|peer| Some((at, random_link_fault(&mut rng, node.clone(), peer)?))))
+                Some(Fate::AllLinks(fault)) => {
+                    faults.extend(peers.map(|peer| (at, fault(node.clone(), peer))))
                 }
+                Some(Fate::SomeLinks) => faults.extend(peers.filter_map(|peer| {
+                    Some((at, random_link_fault(&mut rng, node.clone(), peer)?))
+                })),
             }
         }
         faults.sort_by_key(|(at, _)| *at);
-        LivenessPlan { core: nodes.iter().filter(|node| !outsiders.contains(node)).cloned().collect(), faults, end }
+        LivenessPlan {
+            core: nodes
+                .iter()
+                .filter(|node| !outsiders.contains(node))
+                .cloned()
+                .collect(),
+            faults,
+            end,
+        }
     }
 
     /// Draws the nodes that are left out of the core.
@@ -122,9 +161,16 @@ impl Liveness {
         if let Some(name) = named.iter().find(|name| !nodes.contains(name)) {
             panic!("the core is chosen among {named:?}, but there is no node `{name}`: the nodes are {nodes:?}");
         }
-        let mut candidates: Vec<_> = nodes.iter().filter(|node| named.contains(node)).cloned().collect();
+        let mut candidates: Vec<_> = nodes
+            .iter()
+            .filter(|node| named.contains(node))
+            .cloned()
+            .collect();
         let size = self.core_size.unwrap_or(candidates.len() / 2 + 1);
-        assert!(size <= candidates.len(), "cannot choose a core of {size} nodes among {candidates:?}");
+        assert!(
+            size <= candidates.len(),
+            "cannot choose a core of {size} nodes among {candidates:?}"
+        );
         rng.shuffle(&mut candidates);
         candidates.split_off(size)
     }
@@ -136,14 +182,28 @@ impl Liveness {
             (self.crashes, Fate::Node(PermanentFault::PowerLoss), 1),
             (self.pauses, Fate::Node(PermanentFault::Pause), 1),
             (self.disk_losses, Fate::Node(PermanentFault::DiskLoss), 4),
-            (self.partitions, Fate::AllLinks(PermanentFault::Partition), 1),
-            (self.partitions, Fate::AllLinks(PermanentFault::InboundPartition), 1),
-            (self.partitions, Fate::AllLinks(PermanentFault::OutboundPartition), 1),
+            (
+                self.partitions,
+                Fate::AllLinks(PermanentFault::Partition),
+                1,
+            ),
+            (
+                self.partitions,
+                Fate::AllLinks(PermanentFault::InboundPartition),
+                1,
+            ),
+            (
+                self.partitions,
+                Fate::AllLinks(PermanentFault::OutboundPartition),
+                1,
+            ),
             // Partial partitions have the most variants, and are the faults that protocols most often overlook.
             (self.partitions, Fate::SomeLinks, 6),
         ];
         let enabled = weights.into_iter().filter(|(is_enabled, ..)| *is_enabled);
-        enabled.flat_map(|(_, fate, weight)| std::iter::repeat_n(fate, weight)).collect()
+        enabled
+            .flat_map(|(_, fate, weight)| std::iter::repeat_n(fate, weight))
+            .collect()
     }
 }
 

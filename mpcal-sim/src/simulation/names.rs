@@ -12,8 +12,15 @@ pub(super) type Names = BTreeMap<String, Vec<IpAddr>>;
 
 impl Simulation {
     /// Makes the host name `name` resolve to `addresses` from the start of the run. See [`World::bind_name`].
-    pub fn bind_name(&mut self, name: &str, addresses: impl IntoIterator<Item = impl Into<IpAddr>>) -> &mut Self {
-        self.names.insert(name.to_owned(), addresses.into_iter().map(Into::into).collect());
+    pub fn bind_name(
+        &mut self,
+        name: &str,
+        addresses: impl IntoIterator<Item = impl Into<IpAddr>>,
+    ) -> &mut Self {
+        self.names.insert(
+            name.to_owned(),
+            addresses.into_iter().map(Into::into).collect(),
+        );
         self
     }
 }
@@ -25,7 +32,10 @@ impl World {
     pub fn bind_name(&self, name: &str, addresses: impl IntoIterator<Item = impl Into<IpAddr>>) {
         let addresses: Vec<IpAddr> = addresses.into_iter().map(Into::into).collect();
         self.log_detail(format_args!("{name} resolves to {addresses:?}"));
-        self.network().names.lock().insert(name.to_owned(), addresses);
+        self.network()
+            .names
+            .lock()
+            .insert(name.to_owned(), addresses);
     }
 
     /// Removes the host name `name`, so that it no longer resolves.
@@ -35,9 +45,15 @@ impl World {
 
     pub(super) fn resolve(&self, name: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
         match self.network().names.lock().get(name) {
-            Some(addresses) => Ok(addresses.iter().map(|ip| SocketAddr::new(*ip, port)).collect()),
+            Some(addresses) => Ok(addresses
+                .iter()
+                .map(|ip| SocketAddr::new(*ip, port))
+                .collect()),
             None if name == "localhost" => Ok(vec![(Ipv4Addr::LOCALHOST, port).into()]),
-            None => Err(io::Error::new(io::ErrorKind::NotFound, "the simulation has no such name")),
+            None => Err(io::Error::new(
+                io::ErrorKind::NotFound,
+                "the simulation has no such name",
+            )),
         }
     }
 }

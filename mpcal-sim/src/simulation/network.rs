@@ -13,7 +13,9 @@ use std::time::Duration;
 use mpcal_runtime::host::Stream;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf};
-use tokio::sync::mpsc::{channel, unbounded_channel, Receiver, Sender, UnboundedReceiver, UnboundedSender};
+use tokio::sync::mpsc::{
+    channel, unbounded_channel, Receiver, Sender, UnboundedReceiver, UnboundedSender,
+};
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 use tokio::time::{sleep_until, timeout, Instant};
@@ -75,13 +77,18 @@ impl Network {
     /// Faults can overlap, so each link counts the faults that block it. `change` increments or decrements that count.
     pub(super) fn block(&self, from: &[NodeId], to: &[NodeId], change: impl Fn(&mut usize)) {
         let blocked = &mut *self.blocked.lock();
-        let pairs = from.iter().flat_map(|from| to.iter().map(move |to| (*from, *to)));
+        let pairs = from
+            .iter()
+            .flat_map(|from| to.iter().map(move |to| (*from, *to)));
         pairs.for_each(|pair| change(blocked.entry(pair).or_default()));
         self.opened.notify_waiters();
     }
 
     pub(super) fn is_open(&self, from: NodeId, to: NodeId) -> bool {
-        self.blocked.lock().get(&(from, to)).is_none_or(|count| *count == 0)
+        self.blocked
+            .lock()
+            .get(&(from, to))
+            .is_none_or(|count| *count == 0)
     }
 
     /// Resets all connections of `node`.
@@ -119,17 +126,27 @@ impl Network {
     /// Returns `None` if there is no listener, if it was closed, or if its node has crashed.
     fn find(&self, at: SocketAddr) -> Option<(Arc<SimulatedHost>, UnboundedSender<Incoming>)> {
         let listeners = self.listeners.lock();
-        let listener =
-            listeners.get(&at).filter(|listener| !listener.incarnation.has_ended() && !listener.sender.is_closed())?;
+        let listener = listeners
+            .get(&at)
+            .filter(|listener| !listener.incarnation.has_ended() && !listener.sender.is_closed())?;
         Some((listener.incarnation.clone(), listener.sender.clone()))
     }
 }
 
 /// Chooses the address for a socket that asks to bind to `at`. The result is `at` itself, except that port 0 is
 /// replaced by the first free ephemeral port. Fails with `AddrInUse` if the address is taken.
-pub(super) fn free_address(at: SocketAddr, is_taken: impl Fn(SocketAddr) -> bool) -> io::Result<SocketAddr> {
-    let ports = if at.port() == 0 { 49_152..=u16::MAX } else { at.port()..=at.port() };
-    let free = ports.map(|port| SocketAddr::new(at.ip(), port)).find(|at| !is_taken(*at));
+pub(super) fn free_address(
+    at: SocketAddr,
+    is_taken: impl Fn(SocketAddr) -> bool,
+) -> io::Result<SocketAddr> {
+    let ports = if at.port() == 0 {
+        49_152..=u16::MAX
+    } else {
+        at.port()..=at.port()
+    };
+    let free = ports
+        .map(|port| SocketAddr::new(at.ip(), port))
+        .find(|at| !is_taken(*at));
     free.ok_or_else(|| io::ErrorKind::AddrInUse.into())
 }
 
@@ -143,29 +160,55 @@ impl World {
         let network = self.network();
         let at = free_address(at, |at| network.find(at).is_some())?;
         let (sender, receiver) = unbounded_channel();
-        network.listeners.lock().insert(at, ListenerEntry { incarnation, sender });
+        network.listeners.lock().insert(
+            at,
+            ListenerEntry {
+                incarnation,
+                sender,
+            },
+        );
         Ok((at, receiver))
     }
 
     /// Opens a connection from a node to the listener at the address `to`.
-    pub(super) async fn connect(self, from: Arc<SimulatedHost>, to: SocketAddr) -> io::Result<Stream> {
+    pub(super) async fn connect(
+        self,
+        from: Arc<SimulatedHost>,
+        to: SocketAddr,
+    ) -> io::Result<Stream> {
         sleep_until(self.arrival_time(from.node)).await;
         let network = self.network();
         // If no node ever listened on the address, a real attempt would time out. The simulator refuses it at once.
-        let node = network.listeners.lock().get(&to).map(|listener| listener.incarnation.node);
+        let node = network
+            .listeners
+            .lock()
+            .get(&to)
+            .map(|listener| listener.incarnation.node);
         let node = node.ok_or(io::ErrorKind::ConnectionRefused)?;
         let round_trip = async {
             network.wait_until_open(from.node, node).await;
             network.wait_until_open(node, from.node).await;
         };
-        timeout(CONNECT_TIMEOUT, round_trip).await.map_err(|_| io::ErrorKind::TimedOut)?;
+        timeout(CONNECT_TIMEOUT, round_trip)
+            .await
+            .map_err(|_| io::ErrorKind::TimedOut)?;
         let (life, listener) = network.find(to).ok_or(io::ErrorKind::ConnectionRefused)?;
-        let ((here, near), (far, there)) = (tokio::io::duplex(BUFFER_SIZE), tokio::io::duplex(BUFFER_SIZE));
+        let ((here, near), (far, there)) = (
+            tokio::io::duplex(BUFFER_SIZE),
+            tokio::io::duplex(BUFFER_SIZE),
+        );
         let address = SocketAddr::from(([10, 255, 0, from.node.0 as u8], self.port()));
-        self.log_detail(format_args!("{} connects to {}", self.name(from.node), self.name(node)));
-        listener.send((Stream::new(there), address)).map_err(|_| io::ErrorKind::ConnectionRefused)?;
+        self.log_detail(format_args!(
+            "{} connects to {}",
+            self.name(from.node),
+            self.name(node)
+        ));
+        listener
+            .send((Stream::new(there), address))
+            .map_err(|_| io::ErrorKind::ConnectionRefused)?;
         let (world, nodes) = (self.clone(), [from.node, node]);
-        let task = tokio::spawn(async move { world.run_connection([from, life], near, far).await }).abort_handle();
+        let task = tokio::spawn(async move { world.run_connection([from, life], near, far).await })
+            .abort_handle();
         let mut connections = network.connections.lock();
         connections.retain(|connection| !connection.task.is_finished());
         connections.push(ConnectionEntry { nodes, task });
@@ -176,7 +219,12 @@ impl World {
     ///
     /// A peer cannot notice a crash across a partition. After a crash, the connection therefore stays open until no
     /// fault blocks the link from the crashed node to its peer.
-    async fn run_connection(&self, [one, other]: [Arc<SimulatedHost>; 2], near: DuplexStream, far: DuplexStream) {
+    async fn run_connection(
+        &self,
+        [one, other]: [Arc<SimulatedHost>; 2],
+        near: DuplexStream,
+        far: DuplexStream,
+    ) {
         let [a, b] = [one.node, other.node];
         let ((from_a, to_a), (from_b, to_b)) = (tokio::io::split(near), tokio::io::split(far));
         let gone = async {
@@ -191,7 +239,11 @@ impl World {
             () = gone => {}
             _ = async { tokio::try_join!(biased; self.forward(a, b, from_a, to_b), self.forward(b, a, from_b, to_a)) } => {}
         }
-        self.log_detail(format_args!("a connection between {} and {} closes", self.name(a), self.name(b)));
+        self.log_detail(format_args!(
+            "a connection between {} and {} closes",
+            self.name(a),
+            self.name(b)
+        ));
     }
 
     /// Carries one direction of a simulated TCP connection, from the node `from` to the node `to`.
@@ -223,7 +275,12 @@ impl World {
         loop {
             let count = reader.read(&mut buffer).await?;
             due = due.max(self.arrival_time(from));
-            if count == 0 || in_flight.send((due, buffer[..count].to_vec())).await.is_err() {
+            if count == 0
+                || in_flight
+                    .send((due, buffer[..count].to_vec()))
+                    .await
+                    .is_err()
+            {
                 return Ok(());
             }
         }
@@ -257,6 +314,9 @@ impl World {
     /// Adds the delivery of `bytes` to the trace, with their length and hash.
     pub(super) fn log_delivery(&self, bytes: &[u8], from: NodeId, to: NodeId) {
         let (count, from, to) = (bytes.len(), self.name(from), self.name(to));
-        self.log_detail(format_args!("{count} bytes from {from} to {to}, hash {:08x}", checksum(bytes) as u32));
+        self.log_detail(format_args!(
+            "{count} bytes from {from} to {to}, hash {:08x}",
+            checksum(bytes) as u32
+        ));
     }
 }

@@ -30,22 +30,45 @@ pub(super) fn write<T>(
     failed: &Run<T>,
     options: PageOptions,
 ) -> io::Result<PathBuf> {
-    let PageOptions { directory, max_steps, failure, faults, command } = options;
-    let test = thread::current().name().filter(|name| *name != "main").unwrap_or("simulation").to_owned();
+    let PageOptions {
+        directory,
+        max_steps,
+        failure,
+        faults,
+        command,
+    } = options;
+    let test = thread::current()
+        .name()
+        .filter(|name| *name != "main")
+        .unwrap_or("simulation")
+        .to_owned();
     let step_count = failed.trace.step_count();
-    let recorder = Arc::new(Mutex::new(Recorder::new(&test, step_count.saturating_sub(max_steps))));
-    let mut simulation = Simulation { only: Some(failed.fault_indices.clone()), ..Simulation::new(failed.seed) };
+    let recorder = Arc::new(Mutex::new(Recorder::new(
+        &test,
+        step_count.saturating_sub(max_steps),
+    )));
+    let mut simulation = Simulation {
+        only: Some(failed.fault_indices.clone()),
+        ..Simulation::new(failed.seed)
+    };
     simulation.checks.recorder = Some(recorder.clone());
     if run(simulation).outcome.is_ok() {
-        return Err(io::Error::other("the run did not fail again, so it is not deterministic"));
+        return Err(io::Error::other(
+            "the run did not fail again, so it is not deterministic",
+        ));
     }
     let mut page = recorder.lock().take_run();
     page.fact("seed", failed.seed.to_string());
-    page.fact("simulated time", format!("{:.3}s", failed.simulated.as_secs_f64()));
+    page.fact(
+        "simulated time",
+        format!("{:.3}s", failed.simulated.as_secs_f64()),
+    );
     if step_count > max_steps {
         page.fact(
             "steps",
-            format!("only the last {max_steps} of {step_count}; MPCAL_SIMULATION_STEPS sets this limit"),
+            format!(
+                "only the last {max_steps} of {step_count}; MPCAL_SIMULATION_STEPS sets this limit"
+            ),
         );
     }
     page.fact("to reproduce", command);
@@ -56,8 +79,14 @@ pub(super) fn write<T>(
     let directory = directory.unwrap_or_else(default_directory);
     fs::create_dir_all(&directory)?;
     let package = env::var("CARGO_PKG_NAME").map_or_else(|_| String::new(), |name| name + "-");
-    let name = format!("{package}{test}").replace("::", "-").replace(|c: char| !c.is_alphanumeric() && c != '_', "-");
-    let path = directory.join(format!("{}-{}.html", mpcal_view::abbreviate(&name, 160), failed.seed));
+    let name = format!("{package}{test}")
+        .replace("::", "-")
+        .replace(|c: char| !c.is_alphanumeric() && c != '_', "-");
+    let path = directory.join(format!(
+        "{}-{}.html",
+        mpcal_view::abbreviate(&name, 160),
+        failed.seed
+    ));
     // The directory may be shared with other users, so a link that has taken the file's place must not be followed.
     let _ = fs::remove_file(&path);
     fs::File::create_new(&path)?.write_all(html.as_bytes())?;
@@ -67,6 +96,10 @@ pub(super) fn write<T>(
 /// Returns `simulations` in cargo's target directory, or the temporary directory if the program is not in one.
 fn default_directory() -> PathBuf {
     let program = env::current_exe().unwrap_or_default();
-    let profile = program.ancestors().find(|directory| directory.join("deps").is_dir());
-    profile.and_then(|profile| profile.parent()).map_or_else(env::temp_dir, |target| target.join("simulations"))
+    let profile = program
+        .ancestors()
+        .find(|directory| directory.join("deps").is_dir());
+    profile
+        .and_then(|profile| profile.parent())
+        .map_or_else(env::temp_dir, |target| target.join("simulations"))
 }

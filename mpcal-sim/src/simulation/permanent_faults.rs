@@ -54,10 +54,16 @@ impl fmt::Display for PermanentFault {
             Self::Kill(node) => write!(f, "{node} is killed and never restarts"),
             Self::PowerLoss(node) => write!(f, "{node} loses power forever"),
             Self::Pause(node) => write!(f, "{node} is paused forever"),
-            Self::DiskLoss(node) => write!(f, "{node} loses its disk and restarts with an empty one"),
+            Self::DiskLoss(node) => {
+                write!(f, "{node} loses its disk and restarts with an empty one")
+            }
             Self::Partition(node, peer) => write!(f, "{node} is partitioned from {peer} forever"),
-            Self::InboundPartition(node, peer) => write!(f, "traffic from {peer} to {node} is blocked forever"),
-            Self::OutboundPartition(node, peer) => write!(f, "traffic from {node} to {peer} is blocked forever"),
+            Self::InboundPartition(node, peer) => {
+                write!(f, "traffic from {peer} to {node} is blocked forever")
+            }
+            Self::OutboundPartition(node, peer) => {
+                write!(f, "traffic from {node} to {peer} is blocked forever")
+            }
         }
     }
 }
@@ -97,8 +103,12 @@ impl World {
             self.record(|recorder, _| recorder.begin_fault(kind, nodes, String::new(), false));
         }
         match &fault {
-            PermanentFault::Kill(name) => self.stop_forever(node, &Fault::Kill(name.clone(), Duration::MAX)),
-            PermanentFault::PowerLoss(name) => self.stop_forever(node, &Fault::PowerLoss(name.clone(), Duration::MAX)),
+            PermanentFault::Kill(name) => {
+                self.stop_forever(node, &Fault::Kill(name.clone(), Duration::MAX))
+            }
+            PermanentFault::PowerLoss(name) => {
+                self.stop_forever(node, &Fault::PowerLoss(name.clone(), Duration::MAX))
+            }
             PermanentFault::Pause(_) => self.update_faults(node, |active| active.pauses += 1),
             PermanentFault::DiskLoss(_) => self.replace_disk(node),
             PermanentFault::Partition(_, peer) => {
@@ -114,10 +124,12 @@ impl World {
     }
 
     fn node_named(&self, name: &str) -> NodeId {
-        self.nodes().find(|node| self.name(*node) == name).unwrap_or_else(|| {
-            let names: Vec<_> = self.nodes().map(|node| self.name(node)).collect();
-            panic!("a fault names `{name}`, but the nodes are {names:?}")
-        })
+        self.nodes()
+            .find(|node| self.name(*node) == name)
+            .unwrap_or_else(|| {
+                let names: Vec<_> = self.nodes().map(|node| self.name(node)).collect();
+                panic!("a fault names `{name}`, but the nodes are {names:?}")
+            })
     }
 
     /// Begins `crash`, a fault that keeps `node` down, and records that the fault will not end.

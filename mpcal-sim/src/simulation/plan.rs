@@ -103,22 +103,44 @@ impl fmt::Display for Fault {
             Self::Kill(node, time) => write!(f, "{node} is killed and restarts after {time:.1?}"),
             Self::Pause(node, time) => write!(f, "{node} is paused for {time:.1?}"),
             Self::Partition(nodes, time) => {
-                write!(f, "{} partitioned from the others for {time:.1?}", nodes.join(", "))
+                write!(
+                    f,
+                    "{} partitioned from the others for {time:.1?}",
+                    nodes.join(", ")
+                )
             }
             Self::Split(nodes, time) => {
-                write!(f, "{} partitioned from all but the workload for {time:.1?}", nodes.join(", "))
+                write!(
+                    f,
+                    "{} partitioned from all but the workload for {time:.1?}",
+                    nodes.join(", ")
+                )
             }
-            Self::Deaf(node, time) => write!(f, "inbound traffic of {node} is blocked for {time:.1?}"),
-            Self::Slow(node, by, time) => write!(f, "outbound traffic of {node} is delayed by {by:.1?} for {time:.1?}"),
-            Self::Flaky(node, time) => write!(f, "datagrams from {node} are lost and duplicated for {time:.1?}"),
+            Self::Deaf(node, time) => {
+                write!(f, "inbound traffic of {node} is blocked for {time:.1?}")
+            }
+            Self::Slow(node, by, time) => write!(
+                f,
+                "outbound traffic of {node} is delayed by {by:.1?} for {time:.1?}"
+            ),
+            Self::Flaky(node, time) => write!(
+                f,
+                "datagrams from {node} are lost and duplicated for {time:.1?}"
+            ),
             Self::Cut(node) => write!(f, "the connections of {node} are reset"),
             Self::FullDisk(node, time) => write!(f, "the disk of {node} is full for {time:.1?}"),
             Self::FailedFlush(node) => write!(f, "the next fsync of {node} fails"),
             Self::ClockJump(node, by) => write!(f, "the clock of {node} jumps forward by {by:.1?}"),
-            Self::SlowDisk(node, by, time) => write!(f, "disk writes of {node} are delayed by {by:.1?} for {time:.1?}"),
+            Self::SlowDisk(node, by, time) => write!(
+                f,
+                "disk writes of {node} are delayed by {by:.1?} for {time:.1?}"
+            ),
             Self::Ambush(trigger, 0, time) => write!(f, "no fault hits {trigger} for {time:.1?}"),
             Self::Ambush(trigger, one_in, time) => {
-                write!(f, "faults hit {trigger} with probability 1/{one_in} for {time:.1?}")
+                write!(
+                    f,
+                    "faults hit {trigger} with probability 1/{one_in} for {time:.1?}"
+                )
             }
         }
     }
@@ -209,7 +231,13 @@ impl Faults {
     /// state.
     #[must_use]
     pub fn without_crashes() -> Self {
-        Self { power_losses: 0.0, kills: 0.0, full_disks: 0.0, failed_flushes: 0.0, ..Self::default() }
+        Self {
+            power_losses: 0.0,
+            kills: 0.0,
+            full_disks: 0.0,
+            failed_flushes: 0.0,
+            ..Self::default()
+        }
     }
 
     /// Returns a different mix of rates for each seed, in which each rate is randomly zeroed, kept or doubled.
@@ -297,9 +325,15 @@ impl Plan {
                 plan.push((Duration::from_secs_f64(at), fault(rng)));
             }
         };
-        add(rng, faults.power_losses, &|rng| Fault::PowerLoss(random_node(rng), random_duration(rng, 5.0)));
-        add(rng, faults.kills, &|rng| Fault::Kill(random_node(rng), random_duration(rng, 3.0)));
-        add(rng, faults.pauses, &|rng| Fault::Pause(random_node(rng), random_duration(rng, 4.0)));
+        add(rng, faults.power_losses, &|rng| {
+            Fault::PowerLoss(random_node(rng), random_duration(rng, 5.0))
+        });
+        add(rng, faults.kills, &|rng| {
+            Fault::Kill(random_node(rng), random_duration(rng, 3.0))
+        });
+        add(rng, faults.pauses, &|rng| {
+            Fault::Pause(random_node(rng), random_duration(rng, 4.0))
+        });
         let random_group = |rng: &mut Rng| {
             let mut group: Vec<_> = nodes.iter().filter(|_| rng.bool()).cloned().collect();
             if group.is_empty() || group.len() == nodes.len() {
@@ -307,23 +341,43 @@ impl Plan {
             }
             group
         };
-        add(rng, faults.partitions, &|rng| Fault::Partition(random_group(rng), random_duration(rng, 8.0)));
-        add(rng, faults.deafness, &|rng| Fault::Deaf(random_node(rng), random_duration(rng, 6.0)));
+        add(rng, faults.partitions, &|rng| {
+            Fault::Partition(random_group(rng), random_duration(rng, 8.0))
+        });
+        add(rng, faults.deafness, &|rng| {
+            Fault::Deaf(random_node(rng), random_duration(rng, 6.0))
+        });
         add(rng, faults.slowness, &|rng| {
             let by = Duration::from_millis(1 + rng.u64(..400));
             Fault::Slow(random_node(rng), by, random_duration(rng, 8.0))
         });
         add(rng, faults.cuts, &|rng| Fault::Cut(random_node(rng)));
-        add(rng, faults.full_disks, &|rng| Fault::FullDisk(random_node(rng), random_duration(rng, 4.0)));
-        add(rng, faults.failed_flushes, &|rng| Fault::FailedFlush(random_node(rng)));
-        add(rng, faults.clock_jumps, &|rng| Fault::ClockJump(random_node(rng), random_duration(rng, 10.0)));
-        let long = |rng: &mut Rng| Duration::from_millis(rng.u64(1_000..8_000));
-        add(rng, faults.slow_disks, &|rng| Fault::SlowDisk(random_node(rng), random_duration(rng, 1.0), long(rng)));
-        add(rng, faults.ambushes, &|rng| {
-            Fault::Ambush(Trigger::ALL[rng.usize(..Trigger::ALL.len())], rng.u32(2..=8), long(rng))
+        add(rng, faults.full_disks, &|rng| {
+            Fault::FullDisk(random_node(rng), random_duration(rng, 4.0))
         });
-        add(rng, faults.splits, &|rng| Fault::Split(random_group(rng), long(rng)));
-        add(rng, faults.flakiness, &|rng| Fault::Flaky(random_node(rng), long(rng)));
+        add(rng, faults.failed_flushes, &|rng| {
+            Fault::FailedFlush(random_node(rng))
+        });
+        add(rng, faults.clock_jumps, &|rng| {
+            Fault::ClockJump(random_node(rng), random_duration(rng, 10.0))
+        });
+        let long = |rng: &mut Rng| Duration::from_millis(rng.u64(1_000..8_000));
+        add(rng, faults.slow_disks, &|rng| {
+            Fault::SlowDisk(random_node(rng), random_duration(rng, 1.0), long(rng))
+        });
+        add(rng, faults.ambushes, &|rng| {
+            Fault::Ambush(
+                Trigger::ALL[rng.usize(..Trigger::ALL.len())],
+                rng.u32(2..=8),
+                long(rng),
+            )
+        });
+        add(rng, faults.splits, &|rng| {
+            Fault::Split(random_group(rng), long(rng))
+        });
+        add(rng, faults.flakiness, &|rng| {
+            Fault::Flaky(random_node(rng), long(rng))
+        });
         plan.sort_by_key(|(at, _)| *at);
         Self(plan)
     }
@@ -337,7 +391,11 @@ impl Plan {
             Fault::FailedFlush(_) => Duration::from_secs(1),
             _ => fault.duration().unwrap_or_default(),
         };
-        self.0.iter().map(|(at, fault)| *at + time(fault)).max().unwrap_or_default()
+        self.0
+            .iter()
+            .map(|(at, fault)| *at + time(fault))
+            .max()
+            .unwrap_or_default()
     }
 }
 
@@ -346,6 +404,8 @@ impl fmt::Display for Plan {
         if self.0.is_empty() {
             return writeln!(f, "  no faults");
         }
-        self.0.iter().try_for_each(|(at, fault)| writeln!(f, "  {:>7.3}s  {fault}", at.as_secs_f64()))
+        self.0
+            .iter()
+            .try_for_each(|(at, fault)| writeln!(f, "  {:>7.3}s  {fault}", at.as_secs_f64()))
     }
 }

@@ -42,8 +42,16 @@ pub struct CheckSummary {
 
 impl fmt::Display for CheckSummary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { seeds, faults, simulated, elapsed } = self;
-        let (hours, ratio) = (simulated.as_secs_f64() / 3600.0, simulated.as_secs_f64() / elapsed.as_secs_f64());
+        let Self {
+            seeds,
+            faults,
+            simulated,
+            elapsed,
+        } = self;
+        let (hours, ratio) = (
+            simulated.as_secs_f64() / 3600.0,
+            simulated.as_secs_f64() / elapsed.as_secs_f64(),
+        );
         write!(
             f,
             "{seeds} seeds, {faults} faults, {hours:.1} h in {elapsed:.1?}, {ratio:.0} times as fast as real time"
@@ -76,24 +84,35 @@ impl fmt::Display for CheckSummary {
 /// runs with the same seed differ, or if a variable has an invalid value.
 pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> CheckSummary {
     // Earlier releases read these variables without the prefix.
-    let variable = |name: &str| env::var(format!("MPCAL_{name}")).or_else(|_| env::var(name)).ok();
+    let variable = |name: &str| {
+        env::var(format!("MPCAL_{name}"))
+            .or_else(|_| env::var(name))
+            .ok()
+    };
     let number = |name: &str| {
-        variable(name)
-            .map(|text| text.parse::<u64>().unwrap_or_else(|e| panic!("invalid number `{text}` in MPCAL_{name}: {e}")))
+        variable(name).map(|text| {
+            text.parse::<u64>()
+                .unwrap_or_else(|e| panic!("invalid number `{text}` in MPCAL_{name}: {e}"))
+        })
     };
     let only = variable("SIMULATION_FAULTS").map(|text| {
         let indices = text.split(',').filter(|index| !index.is_empty());
         indices
             .map(|index| {
-                index
-                    .parse()
-                    .unwrap_or_else(|e| panic!("invalid fault index `{index}` in MPCAL_SIMULATION_FAULTS: {e}"))
+                index.parse().unwrap_or_else(|e| {
+                    panic!("invalid fault index `{index}` in MPCAL_SIMULATION_FAULTS: {e}")
+                })
             })
             .collect::<Vec<usize>>()
     });
     let one = number("SIMULATION_SEED");
-    let (first, min_seeds) =
-        one.map_or((number("SEED").unwrap_or(1), number("SIMULATIONS").unwrap_or(seeds)), |seed| (seed, 1));
+    let (first, min_seeds) = one.map_or(
+        (
+            number("SEED").unwrap_or(1),
+            number("SIMULATIONS").unwrap_or(seeds),
+        ),
+        |seed| (seed, 1),
+    );
     let faults = number("FAULTS").filter(|_| one.is_none()).unwrap_or(0);
     let mut checked = CheckSummary::default();
     let mut progress = SeedProgress::new();
@@ -103,24 +122,38 @@ pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> CheckSummary 
         if checked.seeds >= min_seeds && (checked.faults >= faults || checked.faults == 0) {
             break;
         }
-        let new_simulation = || Simulation { only: only.clone(), ..Simulation::new(seed) };
+        let new_simulation = || Simulation {
+            only: only.clone(),
+            ..Simulation::new(seed)
+        };
         let result = run(new_simulation());
         checked.seeds += 1;
         checked.faults += (result.plan.0.len() + result.permanent_faults.len()) as u64;
         checked.simulated += result.simulated;
         checked.elapsed = start.elapsed();
         if result.outcome.is_err() {
-            let smallest = shrink(&run, result, number("SHRINKING").map_or(DEFAULT_SHRINK_TIME, Duration::from_secs));
+            let smallest = shrink(
+                &run,
+                result,
+                number("SHRINKING").map_or(DEFAULT_SHRINK_TIME, Duration::from_secs),
+            );
             let directory = variable("SIMULATION_PAGES").map(PathBuf::from);
             let max_steps = number("SIMULATION_STEPS").unwrap_or(page::DEFAULT_STEPS);
             panic!("{}", report(&run, &smallest, directory, max_steps));
         }
-        if (seed - first).is_multiple_of(DETERMINISM_CHECK_INTERVAL) && run(new_simulation()).trace != result.trace {
-            let [one, other] =
-                [(); 2].map(|()| run(Simulation { trace: Trace::unbounded(), ..new_simulation() }).trace);
-            let difference = one
-                .first_difference(&other)
-                .unwrap_or("an unknown event (the difference did not recur in two further runs)".to_owned());
+        if (seed - first).is_multiple_of(DETERMINISM_CHECK_INTERVAL)
+            && run(new_simulation()).trace != result.trace
+        {
+            let [one, other] = [(); 2].map(|()| {
+                run(Simulation {
+                    trace: Trace::unbounded(),
+                    ..new_simulation()
+                })
+                .trace
+            });
+            let difference = one.first_difference(&other).unwrap_or(
+                "an unknown event (the difference did not recur in two further runs)".to_owned(),
+            );
             panic!("seed {seed} is not deterministic: two runs differ at {difference}");
         }
         progress.update(&checked, min_seeds, faults);
@@ -134,7 +167,8 @@ pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> CheckSummary 
 /// The method is delta debugging: each pass tries to remove groups of consecutive faults, and the next pass halves the
 /// group size.
 fn shrink<T>(run: &impl Fn(Simulation) -> Run<T>, mut smallest: Run<T>, limit: Duration) -> Run<T> {
-    let (start, mut attempts, mut size) = (Instant::now(), 0, smallest.fault_indices.len().div_ceil(2));
+    let (start, mut attempts, mut size) =
+        (Instant::now(), 0, smallest.fault_indices.len().div_ceil(2));
     while size > 0 {
         let (mut at, before) = (0, smallest.fault_indices.len());
         while at < smallest.fault_indices.len() {
@@ -144,14 +178,21 @@ fn shrink<T>(run: &impl Fn(Simulation) -> Run<T>, mut smallest: Run<T>, limit: D
             }
             let mut fewer = smallest.fault_indices.clone();
             fewer.drain(at..(at + size).min(fewer.len()));
-            let attempt = run(Simulation { only: Some(fewer), ..Simulation::new(smallest.seed) });
+            let attempt = run(Simulation {
+                only: Some(fewer),
+                ..Simulation::new(smallest.seed)
+            });
             match (&smallest.outcome, &attempt.outcome) {
                 (Err(one), Err(other)) if is_same_failure(one, other) => smallest = attempt,
                 _ => at += size,
             }
         }
         // Repeat the pass over single faults while it succeeds, because removing one fault can make another redundant.
-        size = if size == 1 && smallest.fault_indices.len() < before { 1 } else { size / 2 };
+        size = if size == 1 && smallest.fault_indices.len() < before {
+            1
+        } else {
+            size / 2
+        };
     }
     smallest
 }
@@ -165,7 +206,9 @@ fn is_same_failure(one: &Failure, other: &Failure) -> bool {
     let signature = |failure: &Failure| match failure {
         Failure::Invariant(name, _) => vec![name.clone()],
         Failure::Node(_, text) | Failure::Unchecked(text) | Failure::Scene(text) => {
-            let words = text.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty());
+            let words = text
+                .split(|c: char| !c.is_alphabetic())
+                .filter(|word| !word.is_empty());
             words.take(3).map(str::to_owned).collect()
         }
         Failure::NoProgress(_) => Vec::new(),
@@ -180,7 +223,14 @@ fn report<T>(
     directory: Option<PathBuf>,
     max_steps: u64,
 ) -> String {
-    let Run { seed, fault_indices, outcome, trace, simulated, .. } = failed;
+    let Run {
+        seed,
+        fault_indices,
+        outcome,
+        trace,
+        simulated,
+        ..
+    } = failed;
     let failure = match outcome {
         Err(Failure::NoProgress(limit)) if !failed.permanent_faults.is_empty() => {
             format!("workload did not finish within {limit:?} after the core had healed")
@@ -188,21 +238,45 @@ fn report<T>(
         Err(failure) => failure.to_string(),
         Ok(_) => String::new(),
     };
-    let faults = format!("{}fault plan after shrinking:\n{}", permanent_faults(failed), schedule(failed));
+    let faults = format!(
+        "{}fault plan after shrinking:\n{}",
+        permanent_faults(failed),
+        schedule(failed)
+    );
     let fault_indices: Vec<_> = fault_indices.iter().map(ToString::to_string).collect();
-    let command =
-        format!("MPCAL_SIMULATION_SEED={seed} MPCAL_SIMULATION_FAULTS={} {}", fault_indices.join(","), test_command());
-    let summary =
-        format!("seed {seed} fails after {:.3}s: {failure}\n{faults}to reproduce: {command}", simulated.as_secs_f64());
-    let options = PageOptions { directory, max_steps, failure, faults, command };
+    let command = format!(
+        "MPCAL_SIMULATION_SEED={seed} MPCAL_SIMULATION_FAULTS={} {}",
+        fault_indices.join(","),
+        test_command()
+    );
+    let summary = format!(
+        "seed {seed} fails after {:.3}s: {failure}\n{faults}to reproduce: {command}",
+        simulated.as_secs_f64()
+    );
+    let options = PageOptions {
+        directory,
+        max_steps,
+        failure,
+        faults,
+        command,
+    };
     let (event_count, page) = match (max_steps > 0).then(|| page::write(run, failed, options)) {
-        Some(Ok(path)) => (REPORTED_EVENTS, format!("to see the run, open {}\n", path.display())),
-        Some(Err(error)) => (usize::MAX, format!("cannot write the page of the run: {error}\n")),
+        Some(Ok(path)) => (
+            REPORTED_EVENTS,
+            format!("to see the run, open {}\n", path.display()),
+        ),
+        Some(Err(error)) => (
+            usize::MAX,
+            format!("cannot write the page of the run: {error}\n"),
+        ),
         None => (usize::MAX, String::new()),
     };
     let events = trace.to_string();
     let events: Vec<_> = events.split_inclusive('\n').collect();
-    format!("last events of the run:\n{}{page}{summary}", events[events.len().saturating_sub(event_count)..].concat())
+    format!(
+        "last events of the run:\n{}{page}{summary}",
+        events[events.len().saturating_sub(event_count)..].concat()
+    )
 }
 
 /// Formats the core and the permanent faults of a run. The text is empty if the run has no such fault.
@@ -210,9 +284,16 @@ fn permanent_faults<T>(run: &Run<T>) -> String {
     if run.permanent_faults.is_empty() {
         return String::new();
     }
-    let lines: Vec<_> =
-        run.permanent_faults.iter().map(|(at, fault)| format!("  {:>7.3}s  {fault}\n", at.as_secs_f64())).collect();
-    format!("core: {}\npermanent faults:\n{}", run.core.join(", "), lines.concat())
+    let lines: Vec<_> = run
+        .permanent_faults
+        .iter()
+        .map(|(at, fault)| format!("  {:>7.3}s  {fault}\n", at.as_secs_f64()))
+        .collect();
+    format!(
+        "core: {}\npermanent faults:\n{}",
+        run.core.join(", "),
+        lines.concat()
+    )
 }
 
 /// Formats the faults and upgrades of a run in chronological order, one per line.
@@ -220,18 +301,31 @@ fn schedule<T>(run: &Run<T>) -> String {
     if run.upgrades.is_empty() {
         return run.plan.to_string();
     }
-    let faults = run.plan.0.iter().map(|(at, fault)| (*at, fault.to_string()));
-    let mut events: Vec<_> =
-        faults.chain(run.upgrades.iter().map(|upgrade| (upgrade.at, upgrade.to_string()))).collect();
+    let faults = run
+        .plan
+        .0
+        .iter()
+        .map(|(at, fault)| (*at, fault.to_string()));
+    let mut events: Vec<_> = faults
+        .chain(
+            run.upgrades
+                .iter()
+                .map(|upgrade| (upgrade.at, upgrade.to_string())),
+        )
+        .collect();
     events.sort_by_key(|(at, _)| *at);
-    let lines: Vec<_> = events.iter().map(|(at, event)| format!("  {:>7.3}s  {event}\n", at.as_secs_f64())).collect();
+    let lines: Vec<_> = events
+        .iter()
+        .map(|(at, event)| format!("  {:>7.3}s  {event}\n", at.as_secs_f64()))
+        .collect();
     lines.concat()
 }
 
 /// Returns the `cargo test` command that runs the current test. Cargo provides the package name, and the test harness
 /// names the thread after the test.
 fn test_command() -> String {
-    let package = env::var("CARGO_PKG_NAME").map_or_else(|_| String::new(), |name| format!(" -p {name}"));
+    let package =
+        env::var("CARGO_PKG_NAME").map_or_else(|_| String::new(), |name| format!(" -p {name}"));
     match thread::current().name().filter(|name| *name != "main") {
         Some(name) => format!("cargo test{package} -- --exact {name}"),
         None => format!("cargo test{package}"),
@@ -257,15 +351,26 @@ impl Drop for SeedProgress {
 
 impl SeedProgress {
     fn new() -> Self {
-        Self { is_terminal: io::stderr().is_terminal(), last: Instant::now(), needs_newline: false }
+        Self {
+            is_terminal: io::stderr().is_terminal(),
+            last: Instant::now(),
+            needs_newline: false,
+        }
     }
 
     fn update(&mut self, checked: &CheckSummary, seeds: u64, faults: u64) {
-        let (seconds, start, end) = if self.is_terminal { (1, "\r", " ") } else { (60, "", "\n") };
+        let (seconds, start, end) = if self.is_terminal {
+            (1, "\r", " ")
+        } else {
+            (60, "", "\n")
+        };
         if self.last.elapsed().as_secs() >= seconds {
             (self.last, self.needs_newline) = (Instant::now(), self.is_terminal);
-            let goal =
-                if faults == 0 { format!("{seeds} seeds") } else { format!("{seeds} seeds and {faults} faults") };
+            let goal = if faults == 0 {
+                format!("{seeds} seeds")
+            } else {
+                format!("{seeds} seeds and {faults} faults")
+            };
             // Progress output is best-effort, so ignore a closed terminal.
             let _ = write!(io::stderr(), "{start}{checked} (goal: {goal}){end}");
         }

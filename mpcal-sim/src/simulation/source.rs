@@ -21,8 +21,20 @@ impl SectionSource {
     /// Describes the section `label` of `archetype`. `text` is the whole text of `file`, and `range` has the line and
     /// column at which the section starts and ends, counted from 1.
     #[must_use]
-    pub fn new(archetype: &str, label: &str, file: &str, text: Arc<str>, range: Range<(usize, usize)>) -> Self {
-        Self { archetype: archetype.to_owned(), label: label.to_owned(), file: file.to_owned(), text, range }
+    pub fn new(
+        archetype: &str,
+        label: &str,
+        file: &str,
+        text: Arc<str>,
+        range: Range<(usize, usize)>,
+    ) -> Self {
+        Self {
+            archetype: archetype.to_owned(),
+            label: label.to_owned(),
+            file: file.to_owned(),
+            text,
+            range,
+        }
     }
 }
 
@@ -49,8 +61,16 @@ pub struct BranchSource {
 impl BranchSource {
     /// Describes a branch as `text`. `arm` and `condition` are ranges as in [`SectionSource::new`].
     #[must_use]
-    pub fn new(text: String, arm: Range<(usize, usize)>, condition: Option<Range<(usize, usize)>>) -> Self {
-        Self { text, arm, condition }
+    pub fn new(
+        text: String,
+        arm: Range<(usize, usize)>,
+        condition: Option<Range<(usize, usize)>>,
+    ) -> Self {
+        Self {
+            text,
+            arm,
+            condition,
+        }
     }
 }
 

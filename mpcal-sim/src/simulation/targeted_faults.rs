@@ -66,12 +66,20 @@ struct ArmedTrigger {
 
 impl TargetedFaults {
     pub(super) fn new(rng: Rng) -> Self {
-        Self { rng, armed: Vec::new(), silent_since_flush: BTreeSet::new() }
+        Self {
+            rng,
+            armed: Vec::new(),
+            silent_since_flush: BTreeSet::new(),
+        }
     }
 
     pub(super) fn arm(&mut self, trigger: Trigger, one_in: u32, time: Duration) {
         if one_in > 0 {
-            self.armed.push(ArmedTrigger { trigger, one_in, until: Instant::now() + time });
+            self.armed.push(ArmedTrigger {
+                trigger,
+                one_in,
+                until: Instant::now() + time,
+            });
         }
     }
 
@@ -83,7 +91,9 @@ impl TargetedFaults {
     fn draw_fault(&mut self, name: &str, trigger: Trigger) -> Option<Fault> {
         let (Self { rng, armed, .. }, now) = (self, Instant::now());
         armed.retain(|entry| now < entry.until);
-        let entry = armed.iter().find(|entry| entry.trigger == trigger && rng.u32(..entry.one_in) == 0)?;
+        let entry = armed
+            .iter()
+            .find(|entry| entry.trigger == trigger && rng.u32(..entry.one_in) == 0)?;
         // Mix short outages, which peers may not notice, with long ones, in which the peers continue without the node.
         let time = if rng.bool() {
             random_duration(rng, MAX_OUTAGE_SECONDS)
@@ -118,7 +128,9 @@ impl World {
     /// Gives the active targeted faults a chance to hit `node`, which has just reached the critical point `trigger`. If
     /// one hits, crashes or partitions the node and schedules its recovery.
     pub(super) fn on_trigger(&self, node: NodeId, trigger: Trigger) {
-        let Some(fault) = self.targeted_faults().draw_fault(self.name(node), trigger) else { return };
+        let Some(fault) = self.targeted_faults().draw_fault(self.name(node), trigger) else {
+            return;
+        };
         self.log(format_args!("{trigger}: {fault}"));
         self.apply(&fault, FaultEdge::Begins);
         let world = self.clone();

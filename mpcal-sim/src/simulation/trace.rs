@@ -26,7 +26,10 @@ impl Trace {
     /// Creates a trace that keeps the text of every simulation event. A default trace keeps only the most recent
     /// events.
     pub(super) fn unbounded() -> Self {
-        Self { keeps_all: true, ..Self::default() }
+        Self {
+            keeps_all: true,
+            ..Self::default()
+        }
     }
 
     /// Describes the first event at which two traces differ, or returns `None` if they are equal. Both traces must be
@@ -38,7 +41,11 @@ impl Trace {
             Some((at, event)) => format!("at {at:?}: {event}"),
             None => "no event".to_owned(),
         };
-        Some(format!("event {at}; first run: {}; second run: {}", line(self), line(other)))
+        Some(format!(
+            "event {at}; first run: {}; second run: {}",
+            line(self),
+            line(other)
+        ))
     }
 
     pub(super) fn add(&mut self, at: Duration, event: String) {
@@ -82,14 +89,19 @@ impl Eq for Trace {}
 
 impl fmt::Debug for Trace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Trace").field("count", &self.count).field("hash", &self.hash()).finish_non_exhaustive()
+        f.debug_struct("Trace")
+            .field("count", &self.count)
+            .field("hash", &self.hash())
+            .finish_non_exhaustive()
     }
 }
 
 /// Formats the most recent events, one per line.
 impl fmt::Display for Trace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.events.iter().try_for_each(|(at, event)| writeln!(f, "  {:>11.6}s  {event}", at.as_secs_f64()))
+        self.events
+            .iter()
+            .try_for_each(|(at, event)| writeln!(f, "  {:>11.6}s  {event}", at.as_secs_f64()))
     }
 }
 

@@ -36,7 +36,11 @@ pub struct Upgrade {
 
 impl fmt::Display for Upgrade {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} is upgraded to version {} and restarts after {:.1?}", self.node, self.version, self.downtime)
+        write!(
+            f,
+            "{} is upgraded to version {} and restarts after {:.1?}",
+            self.node, self.version, self.downtime
+        )
     }
 }
 
@@ -61,9 +65,22 @@ impl Rollout {
         let mut rng = Rng::with_seed(seed.rotate_left(32) ^ 0x7570_6772_6164_6573);
         let (mut seeded, mut fixed) = (Vec::new(), Vec::new());
         for (index, NextProgram { node, at, .. }) in programs.iter().enumerate() {
-            let version = 2 + programs[..index].iter().filter(|earlier| earlier.node == *node).count();
-            let upgrade = Upgrade { at: at.unwrap_or_default(), node: node.clone(), version, downtime: FIXED_DOWNTIME };
-            if at.is_some() { &mut fixed } else { &mut seeded }.push(upgrade);
+            let version = 2 + programs[..index]
+                .iter()
+                .filter(|earlier| earlier.node == *node)
+                .count();
+            let upgrade = Upgrade {
+                at: at.unwrap_or_default(),
+                node: node.clone(),
+                version,
+                downtime: FIXED_DOWNTIME,
+            };
+            if at.is_some() {
+                &mut fixed
+            } else {
+                &mut seeded
+            }
+            .push(upgrade);
         }
         // All nodes reach one version, in random order, before any node gets the next.
         rng.shuffle(&mut seeded);
@@ -79,6 +96,11 @@ impl Rollout {
 
     /// Returns the time at which the last upgrade ends, measured from the start of the run.
     pub(super) fn end(&self) -> Duration {
-        self.seeded.iter().chain(&self.fixed).map(|upgrade| upgrade.at + upgrade.downtime).max().unwrap_or_default()
+        self.seeded
+            .iter()
+            .chain(&self.fixed)
+            .map(|upgrade| upgrade.at + upgrade.downtime)
+            .max()
+            .unwrap_or_default()
     }
 }

@@ -142,16 +142,33 @@ struct NodeState {
 
 impl SimulatedNode {
     pub(super) fn new(name: String, programs: Vec<NodeFactory>, drift: i64) -> Self {
-        Self { name, programs: Mutex::new(programs), disk: Arc::default(), drift, state: Mutex::default() }
+        Self {
+            name,
+            programs: Mutex::new(programs),
+            disk: Arc::default(),
+            drift,
+            state: Mutex::default(),
+        }
     }
 }
 
 impl World {
-    pub(super) fn new(mut seeds: Rng, nodes: Vec<SimulatedNode>, checks: Checks, trace: Trace) -> Self {
-        let chance =
-            RandomStreams { tasks: seeds.fork(), network: seeds.fork(), disks: seeds.fork(), nodes: seeds.fork() };
+    pub(super) fn new(
+        mut seeds: Rng,
+        nodes: Vec<SimulatedNode>,
+        checks: Checks,
+        trace: Trace,
+    ) -> Self {
+        let chance = RandomStreams {
+            tasks: seeds.fork(),
+            network: seeds.fork(),
+            disks: seeds.fork(),
+            nodes: seeds.fork(),
+        };
         if let Some(recorder) = &checks.recorder {
-            recorder.lock().set_nodes(nodes.iter().map(|node| node.name.clone()).collect());
+            recorder
+                .lock()
+                .set_nodes(nodes.iter().map(|node| node.name.clone()).collect());
         }
         Self(Arc::new(WorldState {
             recorder: checks.recorder.clone(),
@@ -191,13 +208,21 @@ impl World {
     /// Before that, cancels any pending `fsync` failure, and waits until the nodes that stopped on a disk error have
     /// restarted.
     pub(super) async fn end_fault_phase(&self) {
-        self.nodes().for_each(|node| self.disk(node).fail_next_flush(false));
-        while self.nodes().map(|node| self.active_faults(node)).any(|active| active.crashes > active.permanent_crashes)
+        self.nodes()
+            .for_each(|node| self.disk(node).fail_next_flush(false));
+        while self
+            .nodes()
+            .map(|node| self.active_faults(node))
+            .any(|active| active.crashes > active.permanent_crashes)
         {
             sleep(RESTART_DELAY).await;
         }
         let is_whole = self.permanent_faults().injected.is_empty();
-        self.log(if is_whole { "all faults have ended" } else { "the core has healed" });
+        self.log(if is_whole {
+            "all faults have ended"
+        } else {
+            "the core has healed"
+        });
         self.0.is_healed.store(true, Ordering::Relaxed);
         self.0.healed.notify_waiters();
     }
@@ -280,7 +305,10 @@ impl World {
     }
 
     pub(super) fn name(&self, node: NodeId) -> &str {
-        self.0.nodes.get(node.0).map_or("the workload", |node| &node.name)
+        self.0
+            .nodes
+            .get(node.0)
+            .map_or("the workload", |node| &node.name)
     }
 
     pub(super) fn workload_id(&self) -> NodeId {
@@ -294,7 +322,10 @@ impl World {
     /// Returns the faults that currently affect `node`. For the id of the test's own code (the workload), there are
     /// never any.
     pub(super) fn active_faults(&self, node: NodeId) -> ActiveFaults {
-        self.0.nodes.get(node.0).map_or_else(ActiveFaults::default, |node| node.state.lock().faults)
+        self.0
+            .nodes
+            .get(node.0)
+            .map_or_else(ActiveFaults::default, |node| node.state.lock().faults)
     }
 
     /// Decides randomly if a ready task runs now (`true`, with probability 3/4) or yields to other tasks.
@@ -306,7 +337,11 @@ impl World {
     pub(super) fn latency(&self) -> Duration {
         let network = &mut self.0.rngs.lock().network;
         // Most packets take about a millisecond, and one in a hundred takes up to 50 ms.
-        let max_micros = if network.u8(..100) == 0 { 50_000 } else { 2_000 };
+        let max_micros = if network.u8(..100) == 0 {
+            50_000
+        } else {
+            2_000
+        };
         Duration::from_micros(100 + network.u64(..max_micros))
     }
 
@@ -340,7 +375,10 @@ impl World {
     /// Returns how the clock of `node` deviates from the true simulated time. The first value is the clock's drift in
     /// parts per million. The second is the total time by which injected faults have set the clock forward.
     pub(super) fn clock_of(&self, node: NodeId) -> (i64, Duration) {
-        (self.0.nodes.get(node.0).map_or(0, |node| node.drift), self.active_faults(node).clock_offset)
+        (
+            self.0.nodes.get(node.0).map_or(0, |node| node.drift),
+            self.active_faults(node).clock_offset,
+        )
     }
 
     /// Checks each invariant that the test registered, and fails the simulation run if any of them is violated.
@@ -360,9 +398,21 @@ impl World {
     pub(super) fn count_step(&self, node: NodeId, inspect: &dyn Fn() -> Inspection) {
         self.0.trace.lock().count_step();
         let (now, mut steps) = (Instant::now(), self.0.steps.lock());
-        *steps = (now, if steps.0 == now { steps.1.saturating_add(1) } else { 1 });
+        *steps = (
+            now,
+            if steps.0 == now {
+                steps.1.saturating_add(1)
+            } else {
+                1
+            },
+        );
         if steps.1 == MAX_STEPS_PER_INSTANT {
-            let Inspection { name, process, label, .. } = inspect();
+            let Inspection {
+                name,
+                process,
+                label,
+                ..
+            } = inspect();
             let message = format!("{name}({process}) keeps taking steps at {label}, so time cannot pass: wait with `await`, not in a loop");
             self.fail(Failure::Node(self.name(node).to_owned(), message));
         }
@@ -382,9 +432,14 @@ impl World {
             return;
         }
         let archetype = inspect();
-        let result = catch_panic(|| observers.iter_mut().try_for_each(|observer| notify(&mut **observer, &archetype)));
-        if let Err(failure) =
-            result.map_err(|panic| Failure::Unchecked(format!("an observer failed: {panic}"))).flatten()
+        let result = catch_panic(|| {
+            observers
+                .iter_mut()
+                .try_for_each(|observer| notify(&mut **observer, &archetype))
+        });
+        if let Err(failure) = result
+            .map_err(|panic| Failure::Unchecked(format!("an observer failed: {panic}")))
+            .flatten()
         {
             self.fail(failure);
         }
@@ -392,13 +447,24 @@ impl World {
 
     /// Returns `true` if an observer needs the reads and writes of each step.
     pub(super) fn observes_effects(&self) -> bool {
-        self.0.recorder.is_some() || self.0.checks.lock().observers.iter().any(|observer| observer.needs_effects())
+        self.0.recorder.is_some()
+            || self
+                .0
+                .checks
+                .lock()
+                .observers
+                .iter()
+                .any(|observer| observer.needs_effects())
     }
 
     /// Passes an event to each observer. Fails the run if an observer panics.
     pub(super) fn notify_observers(&self, notify: impl Fn(&mut dyn Observe)) {
         let observers = &mut self.0.checks.lock().observers;
-        if let Err(panic) = catch_panic(|| observers.iter_mut().for_each(|observer| notify(&mut **observer))) {
+        if let Err(panic) = catch_panic(|| {
+            observers
+                .iter_mut()
+                .for_each(|observer| notify(&mut **observer))
+        }) {
             self.fail(Failure::Unchecked(format!("an observer failed: {panic}")));
         }
     }
@@ -417,7 +483,13 @@ impl World {
         self.check_invariants();
         self.0.failure.lock().clone().map_or(Ok(()), Err)?;
         let result = workload.map_err(Failure::Scene)?;
-        self.0.checks.lock().observers.iter().try_for_each(|observer| observer.end()).map(|()| result)
+        self.0
+            .checks
+            .lock()
+            .observers
+            .iter()
+            .try_for_each(|observer| observer.end())
+            .map(|()| result)
     }
 
     /// Fails the run. Only the first failure is kept.
@@ -485,16 +557,23 @@ impl World {
         self.log(format_args!("{} starts", entry.name));
         let incarnation = SimulatedHost::new(self.clone(), node, entry.disk.clone());
         let program = entry.state.lock().program;
-        let task = tokio::spawn(within(incarnation.clone(), (entry.programs.lock()[program])()));
+        let task = tokio::spawn(within(
+            incarnation.clone(),
+            (entry.programs.lock()[program])(),
+        ));
         entry.state.lock().incarnation = Some((incarnation.clone(), task.abort_handle()));
         let world = self.clone();
         tokio::spawn(async move {
             let name = world.name(node).to_owned();
             match task.await {
-                Err(error) if error.is_panic() => world.fail(Failure::Node(name, panic_message(&*error.into_panic()))),
+                Err(error) if error.is_panic() => {
+                    world.fail(Failure::Node(name, panic_message(&*error.into_panic())))
+                }
                 Err(_) => {}
                 Ok(Ok(())) => world.log(format_args!("{name} exits")),
-                Ok(Err(error)) if !disk::is_disk_error(&error) => world.fail(Failure::Node(name, error)),
+                Ok(Err(error)) if !disk::is_disk_error(&error) => {
+                    world.fail(Failure::Node(name, error))
+                }
                 Ok(Err(_)) if incarnation.has_ended() => {}
                 Ok(Err(error)) => {
                     world.log(format_args!("{name} fails: {error}"));

@@ -62,7 +62,10 @@ impl Visitor<'_> for IdentifierVisitor {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<usize, E> {
-        self.0.iter().position(|name| *name == text).ok_or_else(|| E::unknown_variant(text, self.0))
+        self.0
+            .iter()
+            .position(|name| *name == text)
+            .ok_or_else(|| E::unknown_variant(text, self.0))
     }
 
     fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<usize, E> {

@@ -49,7 +49,10 @@ pub fn bag_plus<T: Data>(a: &Bag<T>, b: &Bag<T>) -> Eval<Bag<T>> {
 #[must_use]
 pub fn bag_minus<T: Data>(a: &Bag<T>, b: &Bag<T>) -> Bag<T> {
     let left = |x: &T, n: i64| n.saturating_sub(copies_in(x, b));
-    a.iter().map(|(x, n)| (x.clone(), left(&x, *n))).filter(|(_, n)| *n > 0).collect()
+    a.iter()
+        .map(|(x, n)| (x.clone(), left(&x, *n)))
+        .filter(|(_, n)| *n > 0)
+        .collect()
 }
 
 /// Evaluates `BagUnion(s)`: the sum of a set of bags. Fails if a count overflows.
@@ -69,7 +72,9 @@ pub fn sub_bag<T: Data>(b: &Bag<T>) -> Eval<Set<Bag<T>>> {
     for (x, n) in b.iter() {
         let counts = u64::try_from(n.saturating_add(1)).unwrap_or(0);
         if (all.len() as u64).saturating_mul(counts) > MAX_ELEMENTS {
-            return fail(format!("SubBag is too large to enumerate: it has more than {MAX_ELEMENTS} elements"));
+            return fail(format!(
+                "SubBag is too large to enumerate: it has more than {MAX_ELEMENTS} elements"
+            ));
         }
         let with = |sub: &Bag<T>, count: i64| {
             let mut sub = sub.clone();
@@ -78,13 +83,19 @@ pub fn sub_bag<T: Data>(b: &Bag<T>) -> Eval<Set<Bag<T>>> {
             }
             sub
         };
-        all = all.iter().flat_map(|sub| (0..=*n).map(move |count| with(sub, count))).collect();
+        all = all
+            .iter()
+            .flat_map(|sub| (0..=*n).map(move |count| with(sub, count)))
+            .collect();
     }
     Ok(all.into_iter().collect())
 }
 
 /// Evaluates `BagOfAll(value, b)`: the bag that results from applying `value` to each copy in `b`.
-pub fn bag_of_all<T: Data, U: Data>(b: &Bag<T>, mut value: impl FnMut(&T) -> Eval<U>) -> Eval<Bag<U>> {
+pub fn bag_of_all<T: Data, U: Data>(
+    b: &Bag<T>,
+    mut value: impl FnMut(&T) -> Eval<U>,
+) -> Eval<Bag<U>> {
     let mut all = Bag::new();
     for (x, n) in b.iter() {
         let y = value(&x)?;
@@ -113,11 +124,17 @@ mod tests {
         assert_eq!(bag_plus(&a, &b), Ok(bag(&[(1, 3), (2, 1), (3, 4)])));
         assert_eq!(bag_minus(&a, &b), bag(&[(1, 1), (2, 1)]));
         assert_eq!(bag_minus(&a, &a), Bag::new());
-        assert_eq!((copies_in(&1, &a), copies_in(&9, &a), bag_cardinality(&a)), (2, 0, Ok(3)));
+        assert_eq!(
+            (copies_in(&1, &a), copies_in(&9, &a), bag_cardinality(&a)),
+            (2, 0, Ok(3))
+        );
         assert!(bag_subset_eq(&bag(&[(1, 1)]), &a) && !bag_subset_eq(&b, &a));
         assert_eq!(sub_bag(&a).map(|s| s.len()), Ok(6));
         assert_eq!(bag_of_all(&a, |_| Ok(7)), Ok(bag(&[(7, 3)])));
-        assert_eq!(bag_union(&[a.clone(), b].into_iter().collect()), Ok(bag(&[(1, 3), (2, 1), (3, 4)])));
+        assert_eq!(
+            bag_union(&[a.clone(), b].into_iter().collect()),
+            Ok(bag(&[(1, 3), (2, 1), (3, 4)]))
+        );
         assert!(bag_in(&1, &a) && !bag_in(&1, &bag(&[(1, 0)])));
         assert!(is_a_bag(&a) && !is_a_bag(&bag(&[(1, 0)])));
     }

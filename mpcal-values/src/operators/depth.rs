@@ -43,10 +43,15 @@ pub fn descend(operator: &str) -> Eval<Descent> {
     let here = std::ptr::from_ref(&byte).addr();
     let outermost = OUTERMOST.get();
     if outermost.is_some_and(|start| start.abs_diff(here) > MAX_BYTES) {
-        return Err(EvalError(format!("recursion in `{operator}` is too deep: the stack limit is {MAX_BYTES} bytes")));
+        return Err(EvalError(format!(
+            "recursion in `{operator}` is too deep: the stack limit is {MAX_BYTES} bytes"
+        )));
     }
     OUTERMOST.set(outermost.or(Some(here)));
-    Ok(Descent { is_outermost: outermost.is_none(), thread: PhantomData })
+    Ok(Descent {
+        is_outermost: outermost.is_none(),
+        thread: PhantomData,
+    })
 }
 
 #[cfg(test)]
@@ -64,7 +69,10 @@ mod tests {
     #[test]
     fn runaway_recursion_fails_and_resets_the_limit() {
         let error = down(u64::MAX).expect_err("the recursion exceeds the stack limit");
-        assert_eq!(error.0, "recursion in `Down` is too deep: the stack limit is 1048576 bytes");
+        assert_eq!(
+            error.0,
+            "recursion in `Down` is too deep: the stack limit is 1048576 bytes"
+        );
         assert_eq!(down(1_000), Ok(1_000));
         assert!(OUTERMOST.get().is_none());
     }

@@ -32,7 +32,11 @@ pub fn divide(a: i64, b: i64) -> Eval<i64> {
         return fail(format!("{a} \\div 0: division by zero"));
     }
     let quotient = checked(a.checked_div(b), a, "\\div", b)?;
-    Ok(if a % b != 0 && (a < 0) != (b < 0) { quotient - 1 } else { quotient })
+    Ok(if a % b != 0 && (a < 0) != (b < 0) {
+        quotient - 1
+    } else {
+        quotient
+    })
 }
 
 /// Evaluates `a % b`, which is never negative. Fails unless `b` is positive, as in TLC.
@@ -62,7 +66,9 @@ pub(super) const MAX_ELEMENTS: u64 = 1 << 24;
 /// Evaluates `a..b`: the set of integers from `a` to `b`, inclusive. Fails if it has more than 2^24 elements.
 pub fn range(a: i64, b: i64) -> Eval<Set<i64>> {
     if a <= b && b.abs_diff(a) >= MAX_ELEMENTS {
-        return fail(format!("{a}..{b} is too large to enumerate: it has more than {MAX_ELEMENTS} elements"));
+        return fail(format!(
+            "{a}..{b} is too large to enumerate: it has more than {MAX_ELEMENTS} elements"
+        ));
     }
     Ok((a..=b).collect())
 }

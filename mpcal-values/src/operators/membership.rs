@@ -17,7 +17,9 @@ fn check_kind<T>(v: &Value, what: &str, found: Option<T>) -> Eval<Option<T>> {
     match (found, v) {
         (Some(found), _) => Ok(Some(found)),
         (None, Value::Model(_)) => Ok(None),
-        (None, v) => fail(format!("cannot test set membership: expected {what}, found {v}")),
+        (None, v) => fail(format!(
+            "cannot test set membership: expected {what}, found {v}"
+        )),
     }
 }
 
@@ -52,7 +54,15 @@ pub fn in_domain(v: &Value, f: &Value) -> Eval<bool> {
 
 /// Evaluates `v \in Nat`.
 pub fn is_nat(v: &Value) -> Eval<bool> {
-    let n = check_kind(v, "a number", if let Value::Int(n) = v { Some(*n) } else { None })?;
+    let n = check_kind(
+        v,
+        "a number",
+        if let Value::Int(n) = v {
+            Some(*n)
+        } else {
+            None
+        },
+    )?;
     Ok(n.is_some_and(|n| n >= 0))
 }
 
@@ -73,7 +83,10 @@ pub fn is_bool(v: &Value) -> Eval<bool> {
 
 /// Evaluates `v \in S \cup T`, given the membership tests for `S` and `T`. An error from one test is ignored if the
 /// other returns `true`.
-pub fn in_either(first: impl FnOnce() -> Eval<bool>, second: impl FnOnce() -> Eval<bool>) -> Eval<bool> {
+pub fn in_either(
+    first: impl FnOnce() -> Eval<bool>,
+    second: impl FnOnce() -> Eval<bool>,
+) -> Eval<bool> {
     match first() {
         Ok(true) => Ok(true),
         Ok(false) => second(),
@@ -101,7 +114,10 @@ pub fn in_power_set(v: &Value, test: Test<'_>) -> Eval<bool> {
 pub fn in_function_set(v: &Value, domain: &Set<Value>, test: Test<'_>) -> Eval<bool> {
     match v {
         Value::Seq(s) => {
-            let same = domain.len() == s.len() && (1..).zip(s.iter()).all(|(n, _)| domain.contains(&Value::Int(n)));
+            let same = domain.len() == s.len()
+                && (1..)
+                    .zip(s.iter())
+                    .all(|(n, _)| domain.contains(&Value::Int(n)));
             Ok(same && all(s.iter(), test)?)
         }
         Value::Function(f) => {
@@ -170,13 +186,22 @@ mod tests {
         let nat: &dyn Fn(&Value) -> Eval<bool> = &is_nat;
         assert_eq!(in_seq(&seq, nat), Ok(true));
         assert!(in_seq(&Value::Int(1), nat).is_err() && is_nat(&Value::Bool(true)).is_err());
-        assert_eq!((in_seq(&Value::DEFAULT_INIT, nat), is_nat(&Value::DEFAULT_INIT)), (Ok(false), Ok(false)));
+        assert_eq!(
+            (
+                in_seq(&Value::DEFAULT_INIT, nat),
+                is_nat(&Value::DEFAULT_INIT)
+            ),
+            (Ok(false), Ok(false))
+        );
         let domain = [Value::Int(1), Value::Int(2)].into_iter().collect();
         assert_eq!(in_function_set(&seq, &domain, nat), Ok(true));
         assert_eq!(in_product(&seq, &[nat, nat]), Ok(true));
         assert_eq!(in_product(&seq, &[nat]), Ok(false));
         let record = Value::record([("a", Value::Int(1)), ("b", Value::Bool(true))]);
-        assert_eq!(in_record_set(&record, &[("a", nat), ("b", &is_bool)]), Ok(true));
+        assert_eq!(
+            in_record_set(&record, &[("a", nat), ("b", &is_bool)]),
+            Ok(true)
+        );
         assert_eq!(in_record_set(&record, &[("a", nat)]), Ok(false));
         assert_eq!(in_record_set(&record, &[("a", nat), ("c", nat)]), Ok(false));
     }

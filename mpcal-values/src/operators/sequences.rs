@@ -11,13 +11,18 @@ pub fn len<T: Data>(s: &Seq<T>) -> i64 {
 
 /// Evaluates `Head(s)`. Fails if the sequence is empty.
 pub fn head<T: Data>(s: &Seq<T>) -> Eval<T> {
-    s.iter().next().cloned().ok_or_else(|| EvalError("Head of an empty sequence".to_owned()))
+    s.iter()
+        .next()
+        .cloned()
+        .ok_or_else(|| EvalError("Head of an empty sequence".to_owned()))
 }
 
 /// Evaluates `Tail(s)`. Fails if the sequence is empty.
 pub fn tail<T: Data>(s: impl Given<Seq<T>>) -> Eval<Seq<T>> {
     let mut rest = s.given();
-    rest.pop_front().map(|_| rest).ok_or_else(|| EvalError("Tail of an empty sequence".to_owned()))
+    rest.pop_front()
+        .map(|_| rest)
+        .ok_or_else(|| EvalError("Tail of an empty sequence".to_owned()))
 }
 
 /// Evaluates `Append(s, item)`.
@@ -43,7 +48,10 @@ pub fn sub_seq<T: Data>(s: &Seq<T>, from: i64, to: i64) -> Eval<Seq<T>> {
     }
     match (usize::try_from(from), usize::try_from(to)) {
         (Ok(from), Ok(to)) if from >= 1 && to <= s.len() => Ok(s.part(from - 1, to)),
-        _ => fail(format!("SubSeq from {from} to {to} is out of bounds for a sequence of length {}", s.len())),
+        _ => fail(format!(
+            "SubSeq from {from} to {to} is out of bounds for a sequence of length {}",
+            s.len()
+        )),
     }
 }
 
@@ -95,9 +103,13 @@ pub fn print_true<A: Data>(out: &A) -> bool {
 /// Checks that a set of records is small enough to enumerate, given the number of values of each field. Fails if their
 /// product exceeds 2^24.
 pub fn enumerable(counts: &[usize]) -> Eval<()> {
-    let all = counts.iter().fold(1u64, |all, n| all.saturating_mul(*n as u64));
+    let all = counts
+        .iter()
+        .fold(1u64, |all, n| all.saturating_mul(*n as u64));
     if all > super::integers::MAX_ELEMENTS {
-        return fail(format!("set of records is too large to enumerate: its fields have {counts:?} values"));
+        return fail(format!(
+            "set of records is too large to enumerate: its fields have {counts:?} values"
+        ));
     }
     Ok(())
 }
@@ -154,7 +166,10 @@ pub fn value_field_mut<'v>(f: &'v mut Value, name: &'static str) -> Eval<&'v mut
 }
 
 /// Evaluates the function constructor `[x \in set |-> value(x)]`.
-pub fn function<K: Data, V: Data>(set: &Set<K>, mut value: impl FnMut(&K) -> Eval<V>) -> Eval<Function<K, V>> {
+pub fn function<K: Data, V: Data>(
+    set: &Set<K>,
+    mut value: impl FnMut(&K) -> Eval<V>,
+) -> Eval<Function<K, V>> {
     let mut values = Vec::with_capacity(set.len());
     for k in set.iter() {
         values.push(value(k)?);
@@ -163,11 +178,16 @@ pub fn function<K: Data, V: Data>(set: &Set<K>, mut value: impl FnMut(&K) -> Eva
 }
 
 /// Evaluates `[x \in set |-> value(x)]` as a sequence. Fails if `set` is not of the form `1..n`.
-pub fn seq_function<V: Data>(set: &Set<i64>, mut value: impl FnMut(&i64) -> Eval<V>) -> Eval<Seq<V>> {
+pub fn seq_function<V: Data>(
+    set: &Set<i64>,
+    mut value: impl FnMut(&i64) -> Eval<V>,
+) -> Eval<Seq<V>> {
     let mut items = Seq::new();
     for (n, k) in (1..).zip(set.iter()) {
         if *k != n {
-            return fail(format!("the domain of a sequence must be 1..n: expected {n}, found {k}"));
+            return fail(format!(
+                "the domain of a sequence must be 1..n: expected {n}, found {k}"
+            ));
         }
         items.push(value(k)?);
     }
@@ -199,7 +219,10 @@ pub fn without<K: Data, V: Data>(mut f: Function<K, V>, keys: &Set<K>) -> Functi
 
 /// Evaluates `f @@ g`: the union of both functions, with the value from `f` for keys that both define.
 #[must_use]
-pub fn merge<K: Data, V: Data>(f: impl Given<Function<K, V>>, g: impl Given<Function<K, V>>) -> Function<K, V> {
+pub fn merge<K: Data, V: Data>(
+    f: impl Given<Function<K, V>>,
+    g: impl Given<Function<K, V>>,
+) -> Function<K, V> {
     f.given().merge(g.given())
 }
 

@@ -48,10 +48,18 @@ pub fn is_finite_set<T: Data>(_: &Set<T>) -> bool {
 /// Evaluates `SUBSET s`: the power set. Fails if `s` has more than 20 elements.
 pub fn power_set<T: Data>(s: &Set<T>) -> Eval<Set<Set<T>>> {
     if s.len() > 20 {
-        return fail(format!("SUBSET is too large to enumerate: the set has {} elements, the limit is 20", s.len()));
+        return fail(format!(
+            "SUBSET is too large to enumerate: the set has {} elements, the limit is 20",
+            s.len()
+        ));
     }
     let items: Vec<&T> = s.iter().collect();
-    let subset = |bits: u32| (0..items.len()).filter(|i| bits & (1 << i) != 0).map(|i| items[i].clone()).collect();
+    let subset = |bits: u32| {
+        (0..items.len())
+            .filter(|i| bits & (1 << i) != 0)
+            .map(|i| items[i].clone())
+            .collect()
+    };
     Ok((0..1u32 << items.len()).map(subset).collect())
 }
 
@@ -63,8 +71,15 @@ pub fn big_union<T: Data>(s: &Set<Set<T>>) -> Set<T> {
 
 /// Evaluates `[s -> t]`: the set of all functions from `s` to `t`. Fails if there are more than 2^24.
 pub fn function_set<K: Data, V: Data>(s: &Set<K>, t: &Set<V>) -> Eval<Set<Function<K, V>>> {
-    if s.iter().fold(1_u64, |count, _| count.saturating_mul(t.len() as u64)) > MAX_ELEMENTS {
-        return fail(format!("set of functions is too large to enumerate: it has {}^{} elements", t.len(), s.len()));
+    if s.iter()
+        .fold(1_u64, |count, _| count.saturating_mul(t.len() as u64))
+        > MAX_ELEMENTS
+    {
+        return fail(format!(
+            "set of functions is too large to enumerate: it has {}^{} elements",
+            t.len(),
+            s.len()
+        ));
     }
     let mut all = vec![Function::new()];
     for key in s.iter() {
@@ -130,8 +145,14 @@ mod tests {
         assert_eq!(intersection(&set(1..=2), &set(2..=3)), set([2]));
         assert_eq!(difference(&set(1..=5), &set(2..=3)), set([1, 4, 5]));
         assert_eq!(power_set(&set(1..=3)).map(|s| s.len()), Ok(8));
-        assert_eq!(big_union(&[set([1]), set([2, 3])].into_iter().collect()), set(1..=3));
-        assert_eq!(function_set(&set(1..=2), &set(1..=3)).map(|s| s.len()), Ok(9));
+        assert_eq!(
+            big_union(&[set([1]), set([2, 3])].into_iter().collect()),
+            set(1..=3)
+        );
+        assert_eq!(
+            function_set(&set(1..=2), &set(1..=3)).map(|s| s.len()),
+            Ok(9)
+        );
         assert_eq!(permutations(&set(1..=3)).map(|s| s.len()), Ok(6));
     }
 

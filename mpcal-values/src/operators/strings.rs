@@ -28,10 +28,16 @@ pub fn string_sub_seq(s: &Str, from: i64, to: i64) -> Eval<Str> {
         return Ok(Str::literal(""));
     }
     match (usize::try_from(from), usize::try_from(to)) {
-        (Ok(from), Ok(to)) if from >= 1 && to as i64 <= string_len(s) => {
-            Ok(Str::from(s.chars().skip(from - 1).take(to + 1 - from).collect::<String>()))
-        }
-        _ => fail(format!("SubSeq from {from} to {to} is out of bounds for a string of length {}", string_len(s))),
+        (Ok(from), Ok(to)) if from >= 1 && to as i64 <= string_len(s) => Ok(Str::from(
+            s.chars()
+                .skip(from - 1)
+                .take(to + 1 - from)
+                .collect::<String>(),
+        )),
+        _ => fail(format!(
+            "SubSeq from {from} to {to} is out of bounds for a string of length {}",
+            string_len(s)
+        )),
     }
 }
 
@@ -85,7 +91,10 @@ mod tests {
     #[test]
     fn strings_are_sequences_of_characters() {
         let s = Str::literal("häuser");
-        assert_eq!((string_len(&s), string_tail(&s)), (6, Ok(Str::literal("äuser"))));
+        assert_eq!(
+            (string_len(&s), string_tail(&s)),
+            (6, Ok(Str::literal("äuser")))
+        );
         assert_eq!(string_sub_seq(&s, 2, 3), Ok(Str::literal("äu")));
         assert_eq!(string_sub_seq(&s, 3, 2), Ok(Str::literal("")));
         assert!(string_sub_seq(&s, 0, 2).is_err() && string_sub_seq(&s, 6, 7).is_err());

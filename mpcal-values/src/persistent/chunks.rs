@@ -73,7 +73,10 @@ impl Chunk {
 
     #[inline]
     pub(crate) fn items<T: Item>(&self) -> &[T] {
-        self.0.downcast_ref::<Items<T>>().expect("a chunk has the item type of its collection").as_slice()
+        self.0
+            .downcast_ref::<Items<T>>()
+            .expect("a chunk has the item type of its collection")
+            .as_slice()
     }
 
     /// Returns the chunk's items as a mutable slice, after copying the chunk if another collection shares it.
@@ -98,7 +101,9 @@ impl Chunk {
                 items.push(item);
             }
         }
-        let Items::Several(items) = contents else { unreachable!("a single item was converted to a vector above") };
+        let Items::Several(items) = contents else {
+            unreachable!("a single item was converted to a vector above")
+        };
         items
     }
 
@@ -122,7 +127,9 @@ impl Chunk {
             };
         }
         let unshared = Arc::get_mut(&mut self.0).expect("a shared chunk was copied above");
-        unshared.downcast_mut().expect("a chunk has the item type of its collection")
+        unshared
+            .downcast_mut()
+            .expect("a chunk has the item type of its collection")
     }
 
     /// Returns `true` if another collection also refers to this chunk, so that it must be copied before it is modified.
@@ -173,7 +180,9 @@ impl Chunks {
     pub(crate) fn len(&self) -> usize {
         match self {
             Self::One(_) => 1,
-            Self::Several(several) => several.as_ref().map_or(0, |several| several.others.len() + 1),
+            Self::Several(several) => several
+                .as_ref()
+                .map_or(0, |several| several.others.len() + 1),
         }
     }
 
@@ -240,15 +249,24 @@ impl Chunks {
     pub(crate) fn address(&self) -> usize {
         match self {
             Self::One(chunk) => Arc::as_ptr(&chunk.0).cast::<()>() as usize,
-            Self::Several(several) => several.as_ref().map_or(0, |several| Arc::as_ptr(several) as usize),
+            Self::Several(several) => several
+                .as_ref()
+                .map_or(0, |several| Arc::as_ptr(several) as usize),
         }
     }
 
     pub(crate) fn insert(&mut self, at: usize, chunk: Chunk) {
         match self {
             Self::One(one) => {
-                let (first, last) = if at == 0 { (chunk, one.clone()) } else { (one.clone(), chunk) };
-                *self = Self::from_several(Several { others: Vector::unit(first), last });
+                let (first, last) = if at == 0 {
+                    (chunk, one.clone())
+                } else {
+                    (one.clone(), chunk)
+                };
+                *self = Self::from_several(Several {
+                    others: Vector::unit(first),
+                    last,
+                });
             }
             Self::Several(None) => *self = Self::One(chunk),
             Self::Several(Some(several)) => {
@@ -267,13 +285,20 @@ impl Chunks {
         if (from, to) == (0, self.len()) {
             return;
         }
-        let last = to.checked_sub(1).filter(|last| *last >= from).and_then(|last| self.get(last)).cloned();
+        let last = to
+            .checked_sub(1)
+            .filter(|last| *last >= from)
+            .and_then(|last| self.get(last))
+            .cloned();
         match (last, &mut *self) {
             (None, _) => *self = Self::new(),
             (Some(last), Self::Several(Some(several))) => {
                 let others = match to - from {
                     // Slicing copies a path of the tree at each end, which costs more than collecting a few chunks.
-                    ..=MAX_COLLECTED => (from..to - 1).filter_map(|at| several.others.get(at)).cloned().collect(),
+                    ..=MAX_COLLECTED => (from..to - 1)
+                        .filter_map(|at| several.others.get(at))
+                        .cloned()
+                        .collect(),
                     // `Vector::slice` needs mutable access, so it is called on a clone.
                     _ => several.others.clone().slice(from..to - 1),
                 };
@@ -304,7 +329,9 @@ impl Chunks {
     pub(crate) fn ptr_eq(&self, other: &Self) -> bool {
         self.address() == other.address()
             || self.len() == other.len()
-                && (0..self.len()).all(|at| matches!((self.get(at), other.get(at)), (Some(a), Some(b)) if a.ptr_eq(b)))
+                && (0..self.len()).all(
+                    |at| matches!((self.get(at), other.get(at)), (Some(a), Some(b)) if a.ptr_eq(b)),
+                )
     }
 }
 
@@ -322,7 +349,12 @@ impl<'c, T: Item> Iter<'c, T> {
     /// The first chunk may start with items that were removed from the collection. The caller therefore passes the
     /// remaining items of that chunk as `first`.
     pub(crate) fn new(first: &'c [T], chunks: &'c Chunks, count: usize) -> Self {
-        Self { chunk: first.iter(), chunks, next: 1, remaining: count }
+        Self {
+            chunk: first.iter(),
+            chunks,
+            next: 1,
+            remaining: count,
+        }
     }
 
     /// Consumes and returns the remaining items of the current chunk, or the whole next chunk if the current one is

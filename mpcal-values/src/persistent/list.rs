@@ -37,7 +37,11 @@ impl<T: Item> List<T> {
     }
 
     fn of(chunks: Chunks, first_len: usize, len: usize) -> Self {
-        let mut list = Self { chunks, lengths: 0, items: PhantomData };
+        let mut list = Self {
+            chunks,
+            lengths: 0,
+            items: PhantomData,
+        };
         list.set_lengths(first_len, len);
         list
     }
@@ -90,7 +94,9 @@ impl<T: Item> List<T> {
             Some(offset) => {
                 let (chunk, at) = (1 + offset / Self::CHUNK, offset % Self::CHUNK);
                 let items = self.chunks.get(chunk)?.items();
-                items.get(at).or_else(|| self.chunks.get(chunk + 1)?.items().get(at - items.len()))
+                items
+                    .get(at)
+                    .or_else(|| self.chunks.get(chunk + 1)?.items().get(at - items.len()))
             }
         }
     }
@@ -102,7 +108,11 @@ impl<T: Item> List<T> {
     fn locate(&self, offset: usize) -> Option<(usize, usize)> {
         let (chunk, at) = (1 + offset / Self::CHUNK, offset % Self::CHUNK);
         let length = self.chunks.get(chunk)?.items::<T>().len();
-        Some(if at < length { (chunk, at) } else { (chunk + 1, at - length) })
+        Some(if at < length {
+            (chunk, at)
+        } else {
+            (chunk + 1, at - length)
+        })
     }
 
     /// Returns `true` if the list ends in an *overflow chunk*. A push starts such a chunk to avoid copying a partly
@@ -112,7 +122,11 @@ impl<T: Item> List<T> {
     /// chunk.
     fn has_overflow(&self) -> bool {
         let count = self.chunks.len();
-        count > 2 && self.chunks.get(count - 2).is_some_and(|chunk| chunk.items::<T>().len() < Self::CHUNK)
+        count > 2
+            && self
+                .chunks
+                .get(count - 2)
+                .is_some_and(|chunk| chunk.items::<T>().len() < Self::CHUNK)
     }
 
     #[inline]
@@ -127,7 +141,10 @@ impl<T: Item> List<T> {
             return None;
         }
         let (chunk, at) = self.locate(offset)?;
-        self.chunks.get_mut(chunk)?.slice_mut(Self::CHUNK).get_mut(at)
+        self.chunks
+            .get_mut(chunk)?
+            .slice_mut(Self::CHUNK)
+            .get_mut(at)
     }
 
     pub(crate) fn push_back(&mut self, item: T) {
@@ -137,8 +154,14 @@ impl<T: Item> List<T> {
         }
         self.set_lengths(self.first_len(), self.len() + 1);
         let (count, has_overflow) = (self.chunks.len(), self.has_overflow());
-        let used = if count == 1 { self.first_len() } else { Self::CHUNK };
-        let Some(last) = self.chunks.get_mut(count - 1) else { return };
+        let used = if count == 1 {
+            self.first_len()
+        } else {
+            Self::CHUNK
+        };
+        let Some(last) = self.chunks.get_mut(count - 1) else {
+            return;
+        };
         let length = last.items::<T>().len().min(used);
         let starts_chunk = if count == 1 {
             // A full chunk that consists mostly of removed items is compacted below instead.
@@ -147,7 +170,8 @@ impl<T: Item> List<T> {
             // If the new item fills the last chunk, push it there: a chunk and its overflow must stay below the
             // capacity.
             !has_overflow
-                && (length == Self::CHUNK || length >= OVERFLOW_LIMIT && length + 1 < Self::CHUNK && last.is_shared())
+                && (length == Self::CHUNK
+                    || length >= OVERFLOW_LIMIT && length + 1 < Self::CHUNK && last.is_shared())
         };
         if starts_chunk {
             self.chunks.insert(count, Chunk::one(item));
@@ -169,7 +193,11 @@ impl<T: Item> List<T> {
     /// chunk has reached `OVERFLOW_LIMIT` items, or if the two chunks together have enough items for a full chunk.
     fn merge_overflow(&mut self) {
         let count = self.chunks.len();
-        let (Some(before), Some(overflow)) = (self.chunks.get(count - 2), self.chunks.get(count - 1)) else { return };
+        let (Some(before), Some(overflow)) =
+            (self.chunks.get(count - 2), self.chunks.get(count - 1))
+        else {
+            return;
+        };
         let length = overflow.items::<T>().len();
         if length < OVERFLOW_LIMIT && before.items::<T>().len() + length < Self::CHUNK {
             return;
@@ -195,9 +223,16 @@ impl<T: Item> List<T> {
         let Some(offset) = count.checked_sub(self.first_len()) else {
             return self.set_lengths(self.first_len() - count, len);
         };
-        let Some((chunk, at)) = self.locate(offset) else { return };
+        let Some((chunk, at)) = self.locate(offset) else {
+            return;
+        };
         self.chunks.retain_range(chunk, self.chunks.len());
-        self.set_lengths(self.chunks.get(0).map_or(0, |chunk| chunk.items::<T>().len() - at), len);
+        self.set_lengths(
+            self.chunks
+                .get(0)
+                .map_or(0, |chunk| chunk.items::<T>().len() - at),
+            len,
+        );
     }
 
     /// Keeps only the first `len` items. `len` must not exceed the length.
@@ -208,10 +243,14 @@ impl<T: Item> List<T> {
         }
         let first_len = self.first_len();
         // Locate the last remaining item. `None` means that it is in the first chunk.
-        let location = len.checked_sub(first_len + 1).and_then(|offset| self.locate(offset));
+        let location = len
+            .checked_sub(first_len + 1)
+            .and_then(|offset| self.locate(offset));
         let count = location.map_or(1, |(chunk, _)| chunk + 1);
         self.chunks.retain_range(0, count);
-        let Some(last) = self.chunks.get_mut(count - 1) else { return };
+        let Some(last) = self.chunks.get_mut(count - 1) else {
+            return;
+        };
         let items = last.items::<T>();
         let kept = match location {
             None => &items[items.len() - first_len..][..len],
@@ -259,7 +298,11 @@ impl<T: Item + PartialEq> List<T> {
         let mut count = 0;
         self.zip_slices(other, |ours, theirs| {
             let shared = std::ptr::eq(ours, theirs);
-            let equal = if shared { ours.len() } else { ours.iter().zip(theirs).take_while(|(a, b)| a == b).count() };
+            let equal = if shared {
+                ours.len()
+            } else {
+                ours.iter().zip(theirs).take_while(|(a, b)| a == b).count()
+            };
             count += equal;
             equal == ours.len()
         });
@@ -301,7 +344,8 @@ impl<T: Item + PartialEq> List<T> {
 
 impl<T: Item + PartialEq> PartialEq for List<T> {
     fn eq(&self, other: &Self) -> bool {
-        self.len() == other.len() && (self.address() == other.address() || self.common_prefix(other) == self.len())
+        self.len() == other.len()
+            && (self.address() == other.address() || self.common_prefix(other) == self.len())
     }
 }
 
@@ -345,7 +389,10 @@ mod tests {
 
     #[test]
     fn collecting_stops_at_the_first_end_of_an_iterator() {
-        let list: List<_> = [1, 2, -1, 3].into_iter().map_while(|n| (n > 0).then_some(n)).collect();
+        let list: List<_> = [1, 2, -1, 3]
+            .into_iter()
+            .map_while(|n| (n > 0).then_some(n))
+            .collect();
         assert!(list.iter().eq(&[1, 2]));
     }
 
@@ -393,12 +440,17 @@ mod tests {
                     vector.truncate(to);
                 }
                 10 => saved.push((list.clone(), vector.clone())),
-                11 if !saved.is_empty() => (list, vector) = saved.swap_remove(rng.usize(..saved.len())),
+                11 if !saved.is_empty() => {
+                    (list, vector) = saved.swap_remove(rng.usize(..saved.len()))
+                }
                 _ => assert!(list.get(length).is_none() && list.get_mut(length).is_none()),
             }
             assert_eq!(list.len(), vector.len());
             assert!(list.iter().eq(&vector), "{vector:?}");
-            assert!((0..vector.len()).all(|at| list.get(at) == vector.get(at)), "{vector:?}");
+            assert!(
+                (0..vector.len()).all(|at| list.get(at) == vector.get(at)),
+                "{vector:?}"
+            );
             assert!(list == vector.iter().copied().collect());
         }
     }

@@ -18,11 +18,19 @@ pub(crate) struct Sorted<K, P> {
 
 impl<K: Item + Ord, P: Item> Sorted<K, P> {
     pub(crate) fn new() -> Self {
-        Self { chunks: Chunks::new(), len: 0, entries: PhantomData }
+        Self {
+            chunks: Chunks::new(),
+            len: 0,
+            entries: PhantomData,
+        }
     }
 
     pub(crate) fn unit(key: K, payload: P) -> Self {
-        Self { chunks: Chunks::One(Chunk::one((key, payload))), len: 1, entries: PhantomData }
+        Self {
+            chunks: Chunks::One(Chunk::one((key, payload))),
+            len: 1,
+            entries: PhantomData,
+        }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -43,9 +51,21 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
     pub(crate) fn keys(&self) -> Sorted<K, ()> {
         let mut chunks = Chunks::new();
         for at in 0..self.chunks.len() {
-            chunks.insert(at, Chunk::new(self.entries(at).iter().map(|(key, _)| (key.clone(), ())).collect()));
+            chunks.insert(
+                at,
+                Chunk::new(
+                    self.entries(at)
+                        .iter()
+                        .map(|(key, _)| (key.clone(), ()))
+                        .collect(),
+                ),
+            );
         }
-        Sorted { chunks, len: self.len, entries: PhantomData }
+        Sorted {
+            chunks,
+            len: self.len,
+            entries: PhantomData,
+        }
     }
 
     /// Returns `true` if both maps consist of the same allocations, which implies that they are equal.
@@ -58,7 +78,9 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
     fn find(&self, key: &K) -> (usize, Result<usize, usize>) {
         let chunk = match &self.chunks {
             Chunks::One(_) => 0,
-            chunks => chunks.partition_point(|chunk| chunk.items::<(K, P)>()[0].0 <= *key).saturating_sub(1),
+            chunks => chunks
+                .partition_point(|chunk| chunk.items::<(K, P)>()[0].0 <= *key)
+                .saturating_sub(1),
         };
         (chunk, binary_search(self.entries(chunk), key))
     }
@@ -73,7 +95,11 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
     }
 
     /// Iterates over the entries whose keys are in the half-open range `from..to`.
-    pub(crate) fn range<'s>(&'s self, from: &K, to: &'s K) -> impl Iterator<Item = &'s (K, P)> + 's {
+    pub(crate) fn range<'s>(
+        &'s self,
+        from: &K,
+        to: &'s K,
+    ) -> impl Iterator<Item = &'s (K, P)> + 's {
         self.iter_from(from).take_while(move |(key, _)| key < to)
     }
 
@@ -86,7 +112,9 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
     /// Iterates over the entries whose keys are not less than `from`.
     pub(crate) fn iter_from<'s>(&'s self, from: &K) -> impl Iterator<Item = &'s (K, P)> + 's {
         let (first, at) = self.lower_bound(from);
-        (first..self.chunks.len()).flat_map(|chunk| self.entries(chunk)).skip(at)
+        (first..self.chunks.len())
+            .flat_map(|chunk| self.entries(chunk))
+            .skip(at)
     }
 
     /// Returns the number of keys from `from` up to, but excluding, `to`, or up to the end if `to` is `None`.
@@ -96,14 +124,22 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
         if first > last {
             return 0;
         }
-        ((first..last).map(|chunk| self.entries(chunk).len()).sum::<usize>() + taken).saturating_sub(skipped)
+        ((first..last)
+            .map(|chunk| self.entries(chunk).len())
+            .sum::<usize>()
+            + taken)
+            .saturating_sub(skipped)
     }
 
     /// Walks both maps together in key order, like a full outer join. For each key, calls `each` with the key, its
     /// value in `self` and its value in `other`. A value is `None` if that map lacks the key.
     ///
     /// If the maps share a chunk in memory, its keys are still visited, but need no comparisons.
-    pub(crate) fn merge_join<'s>(&'s self, other: &'s Self, mut each: impl FnMut(&'s K, Option<&P>, Option<&P>)) {
+    pub(crate) fn merge_join<'s>(
+        &'s self,
+        other: &'s Self,
+        mut each: impl FnMut(&'s K, Option<&P>, Option<&P>),
+    ) {
         let (mut ours, mut theirs) = (self.iter(), other.iter());
         let (mut a, mut b) = (&[][..], &[][..]);
         loop {
@@ -118,15 +154,23 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
                 (Some(_), None) => Ordering::Less,
                 (None, Some(_)) => Ordering::Greater,
                 _ if std::ptr::eq(a, b) => {
-                    a.iter().for_each(|(key, payload)| each(key, Some(payload), Some(payload)));
+                    a.iter()
+                        .for_each(|(key, payload)| each(key, Some(payload), Some(payload)));
                     (a, b) = (&[], &[]);
                     continue;
                 }
                 (Some((ours, _)), Some((theirs, _))) => ours.cmp(theirs),
             };
-            let (own, other) = (a.first().filter(|_| order.is_le()), b.first().filter(|_| order.is_ge()));
+            let (own, other) = (
+                a.first().filter(|_| order.is_le()),
+                b.first().filter(|_| order.is_ge()),
+            );
             if let Some((key, _)) = own.or(other) {
-                each(key, own.map(|(_, payload)| payload), other.map(|(_, payload)| payload));
+                each(
+                    key,
+                    own.map(|(_, payload)| payload),
+                    other.map(|(_, payload)| payload),
+                );
             }
             a = &a[usize::from(own.is_some())..];
             b = &b[usize::from(other.is_some())..];
@@ -144,7 +188,9 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
     pub(crate) fn push(&mut self, key: K, payload: P) {
         let at_chunk = self.chunks.len().saturating_sub(1);
         match self.entries(at_chunk) {
-            entries @ [.., (last, _)] if *last < key => self.insert_at(at_chunk, entries.len(), key, payload),
+            entries @ [.., (last, _)] if *last < key => {
+                self.insert_at(at_chunk, entries.len(), key, payload)
+            }
             _ => self.insert(key, payload),
         }
     }
@@ -171,9 +217,13 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
     }
 
     pub(crate) fn remove(&mut self, key: &K) {
-        let (at_chunk, Ok(at)) = self.find(key) else { return };
+        let (at_chunk, Ok(at)) = self.find(key) else {
+            return;
+        };
         self.len -= 1;
-        let Some(chunk) = self.chunks.get_mut(at_chunk) else { return };
+        let Some(chunk) = self.chunks.get_mut(at_chunk) else {
+            return;
+        };
         let entries = chunk.vec_mut::<(K, P)>(CHUNK);
         entries.remove(at);
         if entries.is_empty() {
@@ -224,7 +274,8 @@ mod tests {
     #[test]
     fn random_operations_match_btree_map() {
         let mut rng = fastrand::Rng::with_seed(1);
-        let (mut sorted, mut map): (Sorted<usize, usize>, BTreeMap<usize, usize>) = (Sorted::new(), BTreeMap::new());
+        let (mut sorted, mut map): (Sorted<usize, usize>, BTreeMap<usize, usize>) =
+            (Sorted::new(), BTreeMap::new());
         let mut saved = Vec::new();
         for round in 0..1_500 {
             let key = rng.usize(..1_500);
@@ -250,20 +301,40 @@ mod tests {
                     map.remove(&key);
                 }
                 _ if round % 2 == 0 => saved.push((sorted.clone(), map.clone())),
-                _ if !saved.is_empty() => (sorted, map) = saved.swap_remove(rng.usize(..saved.len())),
+                _ if !saved.is_empty() => {
+                    (sorted, map) = saved.swap_remove(rng.usize(..saved.len()))
+                }
                 _ => {}
             }
             assert_eq!(sorted.len(), map.len());
             assert!(sorted.iter().map(|(k, v)| (k, v)).eq(&map), "{map:?}");
-            assert!((0..1_600).step_by(9).all(|key| sorted.get(&key) == map.get(&key)), "{map:?}");
+            assert!(
+                (0..1_600)
+                    .step_by(9)
+                    .all(|key| sorted.get(&key) == map.get(&key)),
+                "{map:?}"
+            );
             let (from, to) = (rng.usize(..1_600), rng.usize(..1_600));
             let between = map.range(from..to.max(from)).map(|(key, _)| key);
-            assert!(sorted.range(&from, &to).map(|(key, _)| key).eq(between), "{from}..{to} of {map:?}");
-            assert_eq!(sorted.count(&from, Some(&to)), map.range(from..to.max(from)).count());
+            assert!(
+                sorted.range(&from, &to).map(|(key, _)| key).eq(between),
+                "{from}..{to} of {map:?}"
+            );
+            assert_eq!(
+                sorted.count(&from, Some(&to)),
+                map.range(from..to.max(from)).count()
+            );
             assert_eq!(sorted.count(&from, None), map.range(from..).count());
             let count = sorted.chunks.len();
-            assert!((0..count).all(|at| (1..=CHUNK).contains(&sorted.entries(at).len())), "{map:?}");
-            assert!(count <= 1 + sorted.len() / (CHUNK / 8), "{count} chunks of {} keys", sorted.len());
+            assert!(
+                (0..count).all(|at| (1..=CHUNK).contains(&sorted.entries(at).len())),
+                "{map:?}"
+            );
+            assert!(
+                count <= 1 + sorted.len() / (CHUNK / 8),
+                "{count} chunks of {} keys",
+                sorted.len()
+            );
         }
     }
 }

@@ -21,7 +21,9 @@ pub const END: usize = 64 << 10;
 /// The first bytes of the region: the magic number and the length of a skippable frame, and padding that aligns the words.
 pub const PREFIX: [u8; 10] = {
     let length = ((END - HEAD.len() - 8) as u32).to_le_bytes();
-    [0x50, 0x2a, 0x4d, 0x18, length[0], length[1], length[2], length[3], 0, 0]
+    [
+        0x50, 0x2a, 0x4d, 0x18, length[0], length[1], length[2], length[3], 0, 0,
+    ]
 };
 
 /// The position, length and checksum of the frames in a tail.
@@ -36,7 +38,11 @@ impl Tail {
     /// Returns an empty tail that follows `start` bytes of the decompressed stream.
     #[must_use]
     pub fn new(start: u64) -> Self {
-        Self { start, length: 0, checksum: start }
+        Self {
+            start,
+            length: 0,
+            checksum: start,
+        }
     }
 
     /// Accounts for one more frame, given with its length prefix.
@@ -78,11 +84,14 @@ pub fn frames_after(region: &[u8], position: u64) -> Option<&[u8]> {
     let frames = region.get(FRAMES_AT..)?.get(..state as u32 as usize)?;
     let mut rest = frames;
     while let Some(length) = rest.first_chunk() {
-        let (frame, after) = rest.split_at_checked((u32::from_le_bytes(*length) as usize).checked_add(4)?)?;
+        let (frame, after) =
+            rest.split_at_checked((u32::from_le_bytes(*length) as usize).checked_add(4)?)?;
         tail.add(frame);
         rest = after;
     }
-    frames.get(usize::try_from(position.checked_sub(tail.start)?).ok()?..).filter(|_| tail.state() == state)
+    frames
+        .get(usize::try_from(position.checked_sub(tail.start)?).ok()?..)
+        .filter(|_| tail.state() == state)
 }
 
 #[cfg(test)]
@@ -97,12 +106,19 @@ mod tests {
         let region = [HEAD, &PREFIX, &words, frames.as_flattened(), &[9; 20]].concat();
         assert_eq!(frames_after(&region, 100), Some(frames.as_flattened()));
         assert_eq!(frames_after(&region, 105), Some(&frames[1][..]));
-        assert_eq!((frames_after(&region, 99), frames_after(&region, 111)), (None, None));
+        assert_eq!(
+            (frames_after(&region, 99), frames_after(&region, 111)),
+            (None, None)
+        );
         for at in START_AT..FRAMES_AT + 10 {
             let mut torn = region.clone();
             torn[at] ^= 4;
             assert_eq!(frames_after(&torn, 100), None, "byte {at} is changed");
-            assert_eq!(frames_after(&region[..at], 100), None, "the file ends at {at}");
+            assert_eq!(
+                frames_after(&region[..at], 100),
+                None,
+                "the file ends at {at}"
+            );
         }
     }
 }

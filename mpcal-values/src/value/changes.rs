@@ -143,7 +143,10 @@ impl<K: Item> DirtyKeys<K> {
         if self.0.as_ref().is_some_and(|since| since.keys.len() == 0) {
             return;
         }
-        self.0 = Some(Arc::new(KeyLog { mark: new_mark(), keys: List::new() }));
+        self.0 = Some(Arc::new(KeyLog {
+            mark: new_mark(),
+            keys: List::new(),
+        }));
     }
 
     /// Adds `key` to the modified keys, so that the next diff visits its entry. Does nothing if changes are not
@@ -174,7 +177,9 @@ impl<K: Item + Ord> DirtyKeys<K> {
     ///
     /// Returns `None` unless both collections started tracking changes at the same version.
     pub(crate) fn possibly_different<'t>(&'t self, other: &'t Self) -> Option<Vec<&'t K>> {
-        let (Some(a), Some(b)) = (&self.0, &other.0) else { return None };
+        let (Some(a), Some(b)) = (&self.0, &other.0) else {
+            return None;
+        };
         if a.mark != b.mark {
             return None;
         }

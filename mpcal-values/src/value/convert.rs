@@ -40,7 +40,9 @@ use crate::{fail, Atom, Eval, Function, Schema, Seq, Set, Slot, Str, Value};
 /// assert_eq!(Term::from_value(&Term(3).to_value()), Ok(Term(3)));
 /// assert!(Term::from_value(&Value::Bool(true)).is_err());
 /// ```
-pub trait Data: Clone + Debug + Eq + Ord + Hash + Serialize + DeserializeOwned + Send + Sync + 'static {
+pub trait Data:
+    Clone + Debug + Eq + Ord + Hash + Serialize + DeserializeOwned + Send + Sync + 'static
+{
     /// Converts `self` to a dynamically typed [`Value`].
     fn to_value(&self) -> Value;
 
@@ -118,7 +120,9 @@ pub trait Data: Clone + Debug + Eq + Ord + Hash + Serialize + DeserializeOwned +
 /// Overwrites `value` with the new value in `change`. Returns `None` if `change` is a partial update instead of a whole
 /// value, or if it cannot be decoded.
 fn replace<T: DeserializeOwned>(value: &mut T, change: Change<impl Parts>) -> Option<()> {
-    let Change::Whole(mut whole) = change else { return None };
+    let Change::Whole(mut whole) = change else {
+        return None;
+    };
     *value = whole.value()?;
     Some(())
 }
@@ -134,7 +138,9 @@ fn clone_if_same_type<T: 'static, U: Clone + 'static>(value: &T) -> Option<U> {
 /// Returns the type error for finding `value` where `what` was expected.
 fn expected<T>(what: &str, value: &Value) -> Eval<T> {
     if *value == Value::DEFAULT_INIT {
-        return fail(format!("expected {what}, found a variable that has no value yet"));
+        return fail(format!(
+            "expected {what}, found a variable that has no value yet"
+        ));
     }
     fail(format!("expected {what}, found {}: {value}", value.kind()))
 }
@@ -263,7 +269,9 @@ impl<T: Data> Data for Seq<T> {
         Some(Schema::Seq(Box::new(T::schema()?)))
     }
     fn from_value(value: &Value) -> Eval<Self> {
-        let Value::Seq(items) = value else { return expected("a sequence", value) };
+        let Value::Seq(items) = value else {
+            return expected("a sequence", value);
+        };
         if let Some(typed) = clone_if_same_type(items) {
             return Ok(typed);
         }
@@ -306,7 +314,9 @@ impl<T: Data> Data for Set<T> {
         Some(Schema::Set(Box::new(T::schema()?)))
     }
     fn from_value(value: &Value) -> Eval<Self> {
-        let Value::Set(items) = value else { return expected("a set", value) };
+        let Value::Set(items) = value else {
+            return expected("a set", value);
+        };
         if let Some(typed) = clone_if_same_type(items) {
             return Ok(typed);
         }
@@ -391,7 +401,10 @@ impl<T: Data> Data for Slot<T> {
         }
     }
     fn schema() -> Option<Schema> {
-        Some(Schema::OneOf(vec![Schema::Constant(Value::DEFAULT_INIT), T::schema()?]))
+        Some(Schema::OneOf(vec![
+            Schema::Constant(Value::DEFAULT_INIT),
+            T::schema()?,
+        ]))
     }
     fn from_value(value: &Value) -> Eval<Self> {
         if *value == Value::DEFAULT_INIT {

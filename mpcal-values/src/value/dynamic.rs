@@ -94,7 +94,9 @@ impl Value {
     /// [`Value::record`] is generic over the number of fields. It delegates to this function so that this code is
     /// compiled only once.
     fn record_from_slice(names: &[&'static str], fields: &mut [(&'static str, Value)]) -> Value {
-        let values = fields.iter_mut().map(|(_, value)| std::mem::replace(value, Value::Bool(false)));
+        let values = fields
+            .iter_mut()
+            .map(|(_, value)| std::mem::replace(value, Value::Bool(false)));
         Self::record_of(names, values.collect())
     }
 
@@ -104,7 +106,11 @@ impl Value {
     /// Panics if `names` and `values` differ in length.
     #[must_use]
     pub fn record_of(names: &[&'static str], values: Vec<Value>) -> Value {
-        assert_eq!(names.len(), values.len(), "each field of a record has one value");
+        assert_eq!(
+            names.len(),
+            values.len(),
+            "each field of a record has one value"
+        );
         if names.is_empty() {
             return Value::Seq(Seq::new());
         }
@@ -115,7 +121,10 @@ impl Value {
     /// otherwise.
     #[must_use]
     pub fn function(function: Function<Value, Value>) -> Value {
-        let is_seq = function.keys().enumerate().all(|(i, k)| k == Value::Int(i as i64 + 1));
+        let is_seq = function
+            .keys()
+            .enumerate()
+            .all(|(i, k)| k == Value::Int(i as i64 + 1));
         if is_seq {
             Value::Seq(function.values().cloned().collect())
         } else {
@@ -179,13 +188,23 @@ impl Value {
     fn compare_unequal(&self, other: &Value) -> Eval<bool> {
         match (self, other) {
             (Value::Model(_), _) | (_, Value::Model(_)) => Ok(false),
-            (Value::Set(a), Value::Set(b)) if a.len() == b.len() => compare_first_unequal(a.iter().zip(b.iter())),
-            (Value::Seq(a), Value::Seq(b)) if a.len() == b.len() => compare_first_unequal(a.iter().zip(b.iter())),
+            (Value::Set(a), Value::Set(b)) if a.len() == b.len() => {
+                compare_first_unequal(a.iter().zip(b.iter()))
+            }
+            (Value::Seq(a), Value::Seq(b)) if a.len() == b.len() => {
+                compare_first_unequal(a.iter().zip(b.iter()))
+            }
             (Value::Function(a), Value::Function(b)) if a.len() == b.len() => {
                 let keys: Vec<_> = a.keys().zip(b.keys()).collect();
-                compare_first_unequal(keys.iter().map(|(a, b)| (a, b)).chain(a.values().zip(b.values())))
+                compare_first_unequal(
+                    keys.iter()
+                        .map(|(a, b)| (a, b))
+                        .chain(a.values().zip(b.values())),
+                )
             }
-            (Value::Seq(s), Value::Function(f)) | (Value::Function(f), Value::Seq(s)) if s.len() == f.len() => {
+            (Value::Seq(s), Value::Function(f)) | (Value::Function(f), Value::Seq(s))
+                if s.len() == f.len() =>
+            {
                 let keys: Vec<_> = (1..).map(Value::Int).zip(f.keys()).collect();
                 compare_first_unequal(keys.iter().map(|(a, b)| (a, b)))
             }
@@ -224,8 +243,12 @@ impl Ord for Value {
             (Value::Set(a), Value::Set(b)) => a.cmp(b),
             (Value::Seq(a), Value::Seq(b)) => a.cmp(b),
             (Value::Function(a), Value::Function(b)) => a.cmp(b),
-            (Value::Seq(a), Value::Function(b)) => a.len().cmp(&b.len()).then_with(|| pairs(a).cmp(b.iter())),
-            (Value::Function(a), Value::Seq(b)) => a.len().cmp(&b.len()).then_with(|| a.iter().cmp(pairs(b))),
+            (Value::Seq(a), Value::Function(b)) => {
+                a.len().cmp(&b.len()).then_with(|| pairs(a).cmp(b.iter()))
+            }
+            (Value::Function(a), Value::Seq(b)) => {
+                a.len().cmp(&b.len()).then_with(|| a.iter().cmp(pairs(b)))
+            }
             (a, b) => a.rank().cmp(&b.rank()),
         }
     }
@@ -235,8 +258,12 @@ impl Ord for Value {
 ///
 /// As in TLC, only the first pair that differs matters. Returns an error if TLC cannot compare the two values of that
 /// pair, and `Ok(false)` otherwise.
-fn compare_first_unequal<'v>(mut pairs: impl Iterator<Item = (&'v Value, &'v Value)>) -> Eval<bool> {
-    pairs.find(|(a, b)| a != b).map_or(Ok(false), |(a, b)| a.compare_unequal(b))
+fn compare_first_unequal<'v>(
+    mut pairs: impl Iterator<Item = (&'v Value, &'v Value)>,
+) -> Eval<bool> {
+    pairs
+        .find(|(a, b)| a != b)
+        .map_or(Ok(false), |(a, b)| a.compare_unequal(b))
 }
 
 /// Iterates over a sequence as the entries of a function with domain `1..n`.
@@ -259,10 +286,14 @@ thread_local! {
 
 /// Deserializes a `T` that is nested in another value, and limits the recursion so that untrusted input cannot overflow
 /// the stack. Fails if the nesting is deeper than [`MAX_DEPTH`].
-pub(crate) fn nested<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<T, D::Error> {
+pub(crate) fn nested<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    deserializer: D,
+) -> Result<T, D::Error> {
     let depth = DEPTH.get();
     if depth >= MAX_DEPTH {
-        return Err(D::Error::custom(format_args!("value is nested more than {MAX_DEPTH} levels deep")));
+        return Err(D::Error::custom(format_args!(
+            "value is nested more than {MAX_DEPTH} levels deep"
+        )));
     }
     DEPTH.set(depth + 1);
     let content = T::deserialize(deserializer);

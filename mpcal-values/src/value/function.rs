@@ -76,7 +76,11 @@ impl<K: Data, V: Data> Function<K, V> {
     /// Creates the function with an empty domain.
     #[must_use]
     pub fn new() -> Self {
-        Self { index: KeyIndex::Dense(0), values: List::new(), dirty: DirtyKeys::UNTRACKED }
+        Self {
+            index: KeyIndex::Dense(0),
+            values: List::new(),
+            dirty: DirtyKeys::UNTRACKED,
+        }
     }
 
     /// Creates the function that maps only `key`, to `value`.
@@ -85,7 +89,11 @@ impl<K: Data, V: Data> Function<K, V> {
             Some(first) => KeyIndex::Dense(first),
             None => KeyIndex::Sorted(Sorted::unit(key, 0)),
         };
-        Self { index, values: List::unit(value), dirty: DirtyKeys::UNTRACKED }
+        Self {
+            index,
+            values: List::unit(value),
+            dirty: DirtyKeys::UNTRACKED,
+        }
     }
 
     /// Creates a function from its domain and one value for each key, in key order.
@@ -95,8 +103,13 @@ impl<K: Data, V: Data> Function<K, V> {
         }
         let ordinal = |key: &K| key.ordinal().filter(|n| K::from_ordinal(*n).is_some());
         let first = domain.iter().next().and_then(ordinal);
-        let is_at = |first: i64, at, key| ordinal(key).and_then(|n| n.checked_sub(first)) == Some(at);
-        let index = match first.filter(|first| (0..).zip(domain.iter()).all(|(at, key)| is_at(*first, at, key))) {
+        let is_at =
+            |first: i64, at, key| ordinal(key).and_then(|n| n.checked_sub(first)) == Some(at);
+        let index = match first.filter(|first| {
+            (0..)
+                .zip(domain.iter())
+                .all(|(at, key)| is_at(*first, at, key))
+        }) {
             Some(first) => KeyIndex::Dense(first),
             None => {
                 let mut sorted = Sorted::new();
@@ -106,13 +119,21 @@ impl<K: Data, V: Data> Function<K, V> {
                 KeyIndex::Sorted(sorted)
             }
         };
-        Self { index, values: values.into(), dirty: DirtyKeys::UNTRACKED }
+        Self {
+            index,
+            values: values.into(),
+            dirty: DirtyKeys::UNTRACKED,
+        }
     }
 
     /// Creates a function from an existing key index, which lets records with the same fields share one index. `places`
     /// maps each key to the position of its value in `values`.
     pub(crate) fn with_index(places: Sorted<K, usize>, values: List<V>) -> Self {
-        Self { index: KeyIndex::Sorted(places), values, dirty: DirtyKeys::UNTRACKED }
+        Self {
+            index: KeyIndex::Sorted(places),
+            values,
+            dirty: DirtyKeys::UNTRACKED,
+        }
     }
 
     /// Returns the number of keys in the domain.
@@ -173,7 +194,12 @@ impl<K: Data, V: Data> Function<K, V> {
     pub fn between(&self, from: &K, to: &K) -> Self {
         match &self.index {
             KeyIndex::Dense(first) => {
-                let entry = |at: usize| Some((K::from_ordinal(first.wrapping_add(at as i64))?, self.values.get(at)?));
+                let entry = |at: usize| {
+                    Some((
+                        K::from_ordinal(first.wrapping_add(at as i64))?,
+                        self.values.get(at)?,
+                    ))
+                };
                 let (mut start, mut end) = (0, self.len());
                 while start < end {
                     let middle = usize::midpoint(start, end);
@@ -182,12 +208,16 @@ impl<K: Data, V: Data> Function<K, V> {
                         false => end = middle,
                     }
                 }
-                let entries = (start..self.len()).map_while(entry).take_while(|(key, _)| key < to);
+                let entries = (start..self.len())
+                    .map_while(entry)
+                    .take_while(|(key, _)| key < to);
                 entries.map(|(key, value)| (key, value.clone())).collect()
             }
             KeyIndex::Sorted(sorted) => {
                 let entries = sorted.range(from, to);
-                entries.filter_map(|(key, at)| Some((key.clone(), self.values.get(*at)?.clone()))).collect()
+                entries
+                    .filter_map(|(key, at)| Some((key.clone(), self.values.get(*at)?.clone())))
+                    .collect()
             }
         }
     }
@@ -217,7 +247,8 @@ impl<K: Data, V: Data> Function<K, V> {
         // The index stays dense if the key is the only one, or directly follows or precedes the existing keys.
         match (&mut self.index, ordinal) {
             (KeyIndex::Dense(first), Some(n)) if at == 0 => *first = n,
-            (KeyIndex::Dense(first), Some(n)) if n.checked_sub(*first) == i64::try_from(at).ok() => {}
+            (KeyIndex::Dense(first), Some(n))
+                if n.checked_sub(*first) == i64::try_from(at).ok() => {}
             (KeyIndex::Dense(first), Some(n)) if n.checked_add(1) == Some(*first) => {
                 *first = n;
                 let mut values = List::new();
@@ -234,7 +265,13 @@ impl<K: Data, V: Data> Function<K, V> {
 
     /// Removes `key` from the domain, if it is present.
     pub fn remove(&mut self, key: &K) {
-        let Some(at) = self.index.position(key).filter(|at| *at < self.values.len()) else { return };
+        let Some(at) = self
+            .index
+            .position(key)
+            .filter(|at| *at < self.values.len())
+        else {
+            return;
+        };
         self.dirty.record(key, self.values.len());
         match &mut self.index {
             KeyIndex::Dense(first) if at == 0 => {
@@ -265,7 +302,9 @@ impl<K: Data, V: Data> Function<K, V> {
             }
             self.index = KeyIndex::Sorted(sorted);
         }
-        let KeyIndex::Sorted(sorted) = &mut self.index else { unreachable!("a dense index was converted above") };
+        let KeyIndex::Sorted(sorted) = &mut self.index else {
+            unreachable!("a dense index was converted above")
+        };
         sorted
     }
 
@@ -326,23 +365,33 @@ impl<K: Data, V: Data> Function<K, V> {
         if let (KeyIndex::Sorted(ours), KeyIndex::Sorted(theirs)) = (&self.index, &earlier.index) {
             let equal = self.values.equal_positions(&earlier.values);
             return ours.merge_join(theirs, |k, new_position, old_position| {
-                let is_unchanged =
-                    new_position == old_position && new_position.is_some_and(|at| equal.get(*at) == Some(&true));
+                let is_unchanged = new_position == old_position
+                    && new_position.is_some_and(|at| equal.get(*at) == Some(&true));
                 let value = new_position.and_then(|at| self.values.get(*at));
-                if !is_unchanged && (value.is_none() || value != old_position.and_then(|at| earlier.values.get(*at))) {
+                if !is_unchanged
+                    && (value.is_none()
+                        || value != old_position.and_then(|at| earlier.values.get(*at)))
+                {
                     sink.entry(k, value);
                 }
             });
         }
         let is_new = |k: &K, v: &V| earlier.get(k) != Some(v);
-        self.iter().filter(|(k, v)| is_new(k, v)).for_each(|(k, v)| sink.entry(&k, Some(v)));
-        earlier.keys().filter(|k| self.get(k).is_none()).for_each(|k| sink.entry(&k, None::<&V>));
+        self.iter()
+            .filter(|(k, v)| is_new(k, v))
+            .for_each(|(k, v)| sink.entry(&k, Some(v)));
+        earlier
+            .keys()
+            .filter(|k| self.get(k).is_none())
+            .for_each(|k| sink.entry(&k, None::<&V>));
     }
 
     /// Updates this function by inserting, replacing and removing the entries that the delta `change` lists. Returns
     /// `None` if `change` is not a `Change::Entries` or cannot be decoded.
     pub(crate) fn apply_entries(&mut self, change: Change<impl Parts>) -> Option<()> {
-        let Change::Entries { anew, mut changed } = change else { return None };
+        let Change::Entries { anew, mut changed } = change else {
+            return None;
+        };
         if anew {
             *self = Self::new();
         }
@@ -394,7 +443,10 @@ impl<'f, K: Data, V: Data> Iterator for Iter<'f, K, V> {
 
 #[cold]
 fn not_in_domain<K: Data>(key: &K) -> EvalError {
-    EvalError(format!("{} is not in the domain of the function", key.to_value()))
+    EvalError(format!(
+        "{} is not in the domain of the function",
+        key.to_value()
+    ))
 }
 
 impl<K: Data, V: Data> Default for Function<K, V> {
@@ -525,11 +577,20 @@ mod tests {
 
     #[test]
     fn dense_and_sorted_representations_are_equal() {
-        let (dense, sorted) = (of([(2, 20), (3, 30), (1, 10)]), of([(1, 10), (3, 30), (2, 20)]));
-        assert!(matches!((&dense.index, &sorted.index), (KeyIndex::Dense(1), KeyIndex::Sorted(_))));
+        let (dense, sorted) = (
+            of([(2, 20), (3, 30), (1, 10)]),
+            of([(1, 10), (3, 30), (2, 20)]),
+        );
+        assert!(matches!(
+            (&dense.index, &sorted.index),
+            (KeyIndex::Dense(1), KeyIndex::Sorted(_))
+        ));
         assert_eq!(dense, sorted);
         assert_eq!(dense.cmp(&sorted), Ordering::Equal);
-        assert_eq!(dense.iter().collect::<Vec<_>>(), [(1, &10), (2, &20), (3, &30)]);
+        assert_eq!(
+            dense.iter().collect::<Vec<_>>(),
+            [(1, &10), (2, &20), (3, &30)]
+        );
         assert_eq!(Function::<i64, i64>::new(), of([]));
     }
 
@@ -537,11 +598,17 @@ mod tests {
     fn extreme_integers_work_as_keys() {
         let mut f = of([(i64::MAX, 40)]);
         f.insert(i64::MIN, 10);
-        assert_eq!(f.iter().collect::<Vec<_>>(), [(i64::MIN, &10), (i64::MAX, &40)]);
+        assert_eq!(
+            f.iter().collect::<Vec<_>>(),
+            [(i64::MIN, &10), (i64::MAX, &40)]
+        );
         assert_eq!(f.get(&0), None);
         let mut f = of([(i64::MIN, 10)]);
         f.insert(i64::MIN, 20);
-        assert_eq!((f.len(), f.get(&i64::MIN), f.get(&i64::MAX)), (1, Some(&20), None));
+        assert_eq!(
+            (f.len(), f.get(&i64::MIN), f.get(&i64::MAX)),
+            (1, Some(&20), None)
+        );
     }
 
     #[test]
@@ -556,9 +623,15 @@ mod tests {
     fn remove_matches_btree_map() {
         // The index starts dense, becomes sorted when gaps appear, and may become dense again.
         let mut f: Function<i64, i64> = (0..200).map(|n| (n, 10 * n)).collect();
-        let mut entries: std::collections::BTreeMap<i64, i64> = f.iter().map(|(k, v)| (k, *v)).collect();
+        let mut entries: std::collections::BTreeMap<i64, i64> =
+            f.iter().map(|(k, v)| (k, *v)).collect();
         let saved = (f.clone(), entries.clone());
-        for key in [0, 199, 5].into_iter().chain((0..200).step_by(3)).chain(150..260).chain((0..40).rev()) {
+        for key in [0, 199, 5]
+            .into_iter()
+            .chain((0..200).step_by(3))
+            .chain(150..260)
+            .chain((0..40).rev())
+        {
             f.remove(&key);
             entries.remove(&key);
             if key % 7 == 0 {
@@ -570,16 +643,25 @@ mod tests {
             assert_eq!((f.len(), f.get(&key)), (entries.len(), None));
             assert!(f.values.len() <= 2 * f.len());
         }
-        assert!(saved.0.iter().eq(saved.1.iter().map(|(k, v)| (*k, v))), "the clone must be unchanged");
+        assert!(
+            saved.0.iter().eq(saved.1.iter().map(|(k, v)| (*k, v))),
+            "the clone must be unchanged"
+        );
     }
 
     #[test]
     fn between_returns_a_half_open_key_range() {
-        for f in [of([(2, 20), (3, 30), (4, 40)]), of([(4, 40), (2, 20), (9, 90), (3, 30)])] {
+        for f in [
+            of([(2, 20), (3, 30), (4, 40)]),
+            of([(4, 40), (2, 20), (9, 90), (3, 30)]),
+        ] {
             assert_eq!(f.between(&3, &5), of([(3, 30), (4, 40)]));
             for (from, to) in (-1..8).flat_map(|from| [(from, 4), (from, 99)]) {
                 let inside = f.iter().filter(|(key, _)| (from..to).contains(key));
-                assert_eq!(f.between(&from, &to), inside.map(|(key, value)| (key, *value)).collect());
+                assert_eq!(
+                    f.between(&from, &to),
+                    inside.map(|(key, value)| (key, *value)).collect()
+                );
             }
             assert_eq!(f.between(&5, &1), of([]));
         }

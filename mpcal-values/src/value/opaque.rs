@@ -107,7 +107,11 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
     /// samples of the same name.
     #[must_use]
     pub fn sample(name: &str) -> Self {
-        Self { head: 0, content: Arc::new(Content::Sample(name.into(), OnceLock::new())), set: PhantomData }
+        Self {
+            head: 0,
+            content: Arc::new(Content::Sample(name.into(), OnceLock::new())),
+            set: PhantomData,
+        }
     }
 
     /// Returns the Rust value.
@@ -138,26 +142,43 @@ impl<T, S: OpaqueSet<T>> Opaque<T, S> {
         }
         let value = S::Codec::decode(&encoded).map_err(|why| Self::invalid(&why))?;
         let mut head = [0; 8];
-        head.iter_mut().zip(&encoded).for_each(|(to, byte)| *to = *byte);
+        head.iter_mut()
+            .zip(&encoded)
+            .for_each(|(to, byte)| *to = *byte);
         let cache = (encoded.len() >= MIN_CACHED_LENGTH).then(Box::default);
         let content = Arc::new(Content::Value(encoded, value, cache));
-        Ok(Self { head: u64::from_be_bytes(head), content, set: PhantomData })
+        Ok(Self {
+            head: u64::from_be_bytes(head),
+            content,
+            set: PhantomData,
+        })
     }
 
     fn checked_sample(name: &str) -> Eval<Self> {
         // Samples sort before all other elements.
         match name < name::PREFIX {
             true => Ok(Self::sample(name)),
-            false => fail(format!("expected an element of {}, found {name:.80}", S::NAME)),
+            false => fail(format!(
+                "expected an element of {}, found {name:.80}",
+                S::NAME
+            )),
         }
     }
 
     fn invalid(why: &str) -> EvalError {
-        EvalError(format!("invalid element of {}, whose type is `{}`: {why}", S::NAME, std::any::type_name::<T>()))
+        EvalError(format!(
+            "invalid element of {}, whose type is `{}`: {why}",
+            S::NAME,
+            std::any::type_name::<T>()
+        ))
     }
 
     fn parts(payload: &[u8]) -> Parts<'_, &[u8]> {
-        Parts { set: S::NAME, format: S::Codec::FORMAT, payload }
+        Parts {
+            set: S::NAME,
+            format: S::Codec::FORMAT,
+            payload,
+        }
     }
 }
 
@@ -204,13 +225,18 @@ impl<T, S: OpaqueSet<T>> Deref for Opaque<T, S> {
 
 impl<T, S> Clone for Opaque<T, S> {
     fn clone(&self) -> Self {
-        Self { head: self.head, content: self.content.clone(), set: PhantomData }
+        Self {
+            head: self.head,
+            content: self.content.clone(),
+            set: PhantomData,
+        }
     }
 }
 
 impl<T, S> PartialEq for Opaque<T, S> {
     fn eq(&self, other: &Self) -> bool {
-        self.head == other.head && (Arc::ptr_eq(&self.content, &other.content) || self.key() == other.key())
+        self.head == other.head
+            && (Arc::ptr_eq(&self.content, &other.content) || self.key() == other.key())
     }
 }
 
@@ -225,10 +251,12 @@ impl<T, S> PartialOrd for Opaque<T, S> {
 impl<T, S> Ord for Opaque<T, S> {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        self.head.cmp(&other.head).then_with(|| match Arc::ptr_eq(&self.content, &other.content) {
-            true => Ordering::Equal,
-            false => self.key().cmp(&other.key()),
-        })
+        self.head
+            .cmp(&other.head)
+            .then_with(|| match Arc::ptr_eq(&self.content, &other.content) {
+                true => Ordering::Equal,
+                false => self.key().cmp(&other.key()),
+            })
     }
 }
 
@@ -254,7 +282,9 @@ impl<T, S: OpaqueSet<T>> Serialize for Opaque<T, S> {
                 S::Codec::serialize(&**self, serializer)
             }
             Content::Sample(name, _) => name.serialize(serializer),
-            Content::Value(encoded, _, Some(cache)) => Self::parts(encoded).serialize_caching(cache, serializer),
+            Content::Value(encoded, _, Some(cache)) => {
+                Self::parts(encoded).serialize_caching(cache, serializer)
+            }
             Content::Value(encoded, _, None) => Self::parts(encoded).serialize(serializer),
         }
     }
@@ -266,20 +296,25 @@ impl<'de, T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Deserialize<'de> fo
         if deserializer.is_human_readable() {
             return Self::try_new(S::Codec::deserialize(deserializer)?).map_err(de::Error::custom);
         }
-        let element = deserializer.deserialize_bytes(NameVisitor(|encoded: Encoded<'_>| match encoded {
-            Encoded::Plain(name) => Self::checked_sample(name),
-            // The set's name is ignored, so that stored values survive a renaming of the constant.
-            Encoded::Opaque(parts) => Self::decode(parts.format, Bytes::copy_from_slice(parts.payload)),
-        }));
+        let element =
+            deserializer.deserialize_bytes(NameVisitor(|encoded: Encoded<'_>| match encoded {
+                Encoded::Plain(name) => Self::checked_sample(name),
+                // The set's name is ignored, so that stored values survive a renaming of the constant.
+                Encoded::Opaque(parts) => {
+                    Self::decode(parts.format, Bytes::copy_from_slice(parts.payload))
+                }
+            }));
         element?.map(interning::intern).map_err(de::Error::custom)
     }
 }
 
 impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
     fn to_value(&self) -> Value {
-        readable::encode::<T, S::Codec>(|| self.try_value()).unwrap_or_else(|| match &*self.content {
-            Content::Sample(name, _) => Value::Model(name.clone()),
-            Content::Value(encoded, ..) => Value::Model(Self::parts(encoded).name()),
+        readable::encode::<T, S::Codec>(|| self.try_value()).unwrap_or_else(|| {
+            match &*self.content {
+                Content::Sample(name, _) => Value::Model(name.clone()),
+                Content::Value(encoded, ..) => Value::Model(Self::parts(encoded).name()),
+            }
         })
     }
 
@@ -288,7 +323,11 @@ impl<T: Debug + Send + Sync + 'static, S: OpaqueSet<T>> Data for Opaque<T, S> {
             return Self::try_new(contents.map_err(|why| Self::invalid(&why))?);
         }
         let Value::Model(name) = value else {
-            return fail(format!("expected an element of {}, found {}: {value}", S::NAME, value.kind()));
+            return fail(format!(
+                "expected an element of {}, found {}: {value}",
+                S::NAME,
+                value.kind()
+            ));
         };
         match Parts::of_name(name).filter(|parts| parts.set == S::NAME) {
             Some(parts) => Self::decode(parts.format, parts.payload.into()),

@@ -15,7 +15,9 @@ impl Display for Value {
             Value::Set(set) => list(f, "{", set.iter(), "}"),
             Value::Seq(seq) => list(f, "<<", seq.iter(), ">>"),
             Value::Function(function) => {
-                let record = function.iter().all(|(k, _)| matches!(&k, Value::Str(s) if is_name(s)));
+                let record = function
+                    .iter()
+                    .all(|(k, _)| matches!(&k, Value::Str(s) if is_name(s)));
                 f.write_str(if record { "[" } else { "(" })?;
                 for (n, (key, value)) in function.iter().enumerate() {
                     if n > 0 {
@@ -32,7 +34,12 @@ impl Display for Value {
     }
 }
 
-fn list<'v>(f: &mut Formatter<'_>, open: &str, items: impl Iterator<Item = &'v Value>, close: &str) -> fmt::Result {
+fn list<'v>(
+    f: &mut Formatter<'_>,
+    open: &str,
+    items: impl Iterator<Item = &'v Value>,
+    close: &str,
+) -> fmt::Result {
     f.write_str(open)?;
     for (n, item) in items.enumerate() {
         if n > 0 {
@@ -45,7 +52,8 @@ fn list<'v>(f: &mut Formatter<'_>, open: &str, items: impl Iterator<Item = &'v V
 
 /// Returns `true` if `text` has the form of an identifier, so that it can be printed as a record's field name.
 fn is_name(text: &str) -> bool {
-    text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') && text.contains(|c: char| c.is_ascii_alphabetic())
+    text.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+        && text.contains(|c: char| c.is_ascii_alphabetic())
 }
 
 /// Writes `text` as a TLA+ string literal.

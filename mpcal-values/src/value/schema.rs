@@ -38,7 +38,10 @@ pub enum Schema {
     /// A tuple, with the schema of each item.
     Tuple(#[serde(deserialize_with = "nested")] Vec<Schema>),
     /// A record, with the name and schema of each field in encoding order.
-    Record(#[serde(deserialize_with = "nested")] Vec<(String, Schema)>, #[serde(skip)] Shape),
+    Record(
+        #[serde(deserialize_with = "nested")] Vec<(String, Schema)>,
+        #[serde(skip)] Shape,
+    ),
     /// A tagged union, encoded as the index of an alternative followed by that alternative's value.
     OneOf(#[serde(deserialize_with = "nested")] Vec<Schema>),
     /// A type with only one possible value, such as the tag field of one kind of message. The schema holds the value,
@@ -60,7 +63,9 @@ impl Shape {
     fn field_index(&self, fields: &[(String, Schema)]) -> Sorted<Value, usize> {
         let find = || {
             let mut shape = Sorted::new();
-            (0..).zip(fields).for_each(|(at, (name, _))| shape.insert(Value::Str(name.as_str().into()), at));
+            (0..)
+                .zip(fields)
+                .for_each(|(at, (name, _))| shape.insert(Value::Str(name.as_str().into()), at));
             shape
         };
         self.positions.get_or_init(find).clone()
@@ -96,11 +101,21 @@ impl Schema {
     pub fn with_defaults(self, defaults: &[(&'static str, Value)]) -> Self {
         match self {
             Self::Record(fields, shape) => {
-                let defaults = defaults.iter().map(|(name, value)| ((*name).to_owned(), value.clone())).collect();
+                let defaults = defaults
+                    .iter()
+                    .map(|(name, value)| ((*name).to_owned(), value.clone()))
+                    .collect();
                 Self::Record(fields, Shape { defaults, ..shape })
             }
-            Self::OneOf(variants) => Self::OneOf(variants.into_iter().map(|v| v.with_defaults(defaults)).collect()),
-            Self::Value | Self::Bool | Self::Int | Self::Str | Self::Model | Self::Constant(_) => self,
+            Self::OneOf(variants) => Self::OneOf(
+                variants
+                    .into_iter()
+                    .map(|v| v.with_defaults(defaults))
+                    .collect(),
+            ),
+            Self::Value | Self::Bool | Self::Int | Self::Str | Self::Model | Self::Constant(_) => {
+                self
+            }
             Self::Seq(_) | Self::Set(_) | Self::Function(_) | Self::Tuple(_) => self,
         }
     }
@@ -116,8 +131,14 @@ impl Schema {
     /// `None` if the field has no default, or if this schema does not describe a record.
     #[must_use]
     pub fn default_of(&self, field: &str) -> Option<&Value> {
-        let Self::Record(_, shape) = self else { return None };
-        shape.defaults.iter().find(|(name, _)| *name == field).map(|(_, value)| value)
+        let Self::Record(_, shape) = self else {
+            return None;
+        };
+        shape
+            .defaults
+            .iter()
+            .find(|(name, _)| *name == field)
+            .map(|(_, value)| value)
     }
 
     /// Returns `true` if this schema is safe for decoding untrusted input, in that a short input cannot decode to a
@@ -136,7 +157,9 @@ impl Schema {
         };
         match self {
             Self::Seq(item) | Self::Set(item) => !item.is_zero_sized() && item.is_safe_to_decode(),
-            Self::Function(both) => !both.0.is_zero_sized() && both.0.is_safe_to_decode() && both.1.is_safe_to_decode(),
+            Self::Function(both) => {
+                !both.0.is_zero_sized() && both.0.is_safe_to_decode() && both.1.is_safe_to_decode()
+            }
             Self::OneOf(variants) => variants.iter().all(Self::is_safe_to_decode),
             Self::Record(fields, _) if has_duplicate_names(fields) => false,
             _ => {
@@ -165,8 +188,13 @@ impl fmt::Display for Schema {
             Self::Function(_) | Self::OneOf(_) => format!("({schema})"),
             simple => simple.to_string(),
         };
-        let joined =
-            |items: &[Schema], separator| items.iter().map(Self::to_string).collect::<Vec<_>>().join(separator);
+        let joined = |items: &[Schema], separator| {
+            items
+                .iter()
+                .map(Self::to_string)
+                .collect::<Vec<_>>()
+                .join(separator)
+        };
         match self {
             Self::Value => f.write_str("Value"),
             Self::Bool => f.write_str("Bool"),
@@ -178,7 +206,10 @@ impl fmt::Display for Schema {
             Self::Function(both) => write!(f, "{} -> {}", operand(&both.0), operand(&both.1)),
             Self::Tuple(items) => write!(f, "<<{}>>", joined(items, ", ")),
             Self::Record(fields, _) => {
-                let fields: Vec<_> = fields.iter().map(|(name, field)| format!("{name}: {field}")).collect();
+                let fields: Vec<_> = fields
+                    .iter()
+                    .map(|(name, field)| format!("{name}: {field}"))
+                    .collect();
                 write!(f, "{{ {} }}", fields.join(", "))
             }
             Self::OneOf(variants) => f.write_str(&joined(variants, " | ")),
@@ -234,7 +265,11 @@ impl<'de> Visitor<'de> for &Schema {
             }
             Schema::Tuple(items) => {
                 let mut next = |item| access.next_element_seed(item)?.ok_or_else(missing);
-                items.iter().map(&mut next).collect::<Result<_, _>>().map(Value::Seq)
+                items
+                    .iter()
+                    .map(&mut next)
+                    .collect::<Result<_, _>>()
+                    .map(Value::Seq)
             }
             Schema::Record(fields, shape) => {
                 let mut values = Vec::with_capacity(fields.len());
@@ -245,7 +280,10 @@ impl<'de> Visitor<'de> for &Schema {
                 Ok(if fields.is_empty() {
                     Value::Seq(Seq::new())
                 } else {
-                    Value::Function(Function::with_index(shape.field_index(fields), values.into()))
+                    Value::Function(Function::with_index(
+                        shape.field_index(fields),
+                        values.into(),
+                    ))
                 })
             }
             _ => Err(missing()),
@@ -254,7 +292,9 @@ impl<'de> Visitor<'de> for &Schema {
 
     fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Value, A::Error> {
         let Schema::Function(both) = self else {
-            return Err(A::Error::custom(format_args!("expected {self}, found a map")));
+            return Err(A::Error::custom(format_args!(
+                "expected {self}, found a map"
+            )));
         };
         let ((key, value), mut function) = (&**both, Function::new());
         while let Some((key, value)) = access.next_entry_seed(key, value)? {
@@ -266,7 +306,9 @@ impl<'de> Visitor<'de> for &Schema {
     fn visit_enum<A: EnumAccess<'de>>(self, access: A) -> Result<Value, A::Error> {
         let (index, content) = access.variant::<u32>()?;
         let Schema::OneOf(variants) = self else {
-            return Err(A::Error::custom(format_args!("expected {self}, found an enum")));
+            return Err(A::Error::custom(format_args!(
+                "expected {self}, found an enum"
+            )));
         };
         let variant = variants
             .get(index as usize)

@@ -55,7 +55,11 @@ impl Origin {
     fn part(self, from: usize, to: usize) -> Self {
         let kept = self.kept.min(to);
         let dropped = kept.min(from);
-        Self { dropped: self.dropped + dropped, kept: kept - dropped, ..self }
+        Self {
+            dropped: self.dropped + dropped,
+            kept: kept - dropped,
+            ..self
+        }
     }
 }
 
@@ -107,7 +111,9 @@ impl<T: Data> Ord for Slot<T> {
         match (self, other) {
             (Slot::Value(a), Slot::Value(b)) => a.cmp(b),
             (Slot::Uninit, Slot::Uninit) => Ordering::Equal,
-            (Slot::Uninit, Slot::Value(_)) | (Slot::Value(_), Slot::Uninit) => self.to_value().cmp(&other.to_value()),
+            (Slot::Uninit, Slot::Value(_)) | (Slot::Value(_), Slot::Uninit) => {
+                self.to_value().cmp(&other.to_value())
+            }
         }
     }
 }
@@ -167,7 +173,10 @@ impl<T: Data> Seq<T> {
     /// # Errors
     /// Fails if `index` is not in `1..Len(s)`.
     pub fn at(&self, index: i64) -> Eval<&T> {
-        let found = usize::try_from(index).ok().and_then(|i| i.checked_sub(1)).and_then(|i| self.items.get(i));
+        let found = usize::try_from(index)
+            .ok()
+            .and_then(|i| i.checked_sub(1))
+            .and_then(|i| self.items.get(i));
         found.ok_or_else(|| EvalError(format!("index {index} is outside 1..{}", self.items.len())))
     }
 
@@ -208,7 +217,10 @@ impl<T: Data> Seq<T> {
     #[must_use]
     pub fn part(&self, from: usize, to: usize) -> Self {
         let len = self.len();
-        assert!(from <= to && to <= len, "the range {from}..{to} is invalid for a sequence of length {len}");
+        assert!(
+            from <= to && to <= len,
+            "the range {from}..{to} is invalid for a sequence of length {len}"
+        );
         if to - from == len {
             return self.clone();
         }
@@ -221,7 +233,13 @@ impl<T: Data> Seq<T> {
             items.truncate(to);
             items.skip(from);
         }
-        Self { items, origin: self.origin.as_ref().map(|origin| Arc::new(origin.part(from, to))) }
+        Self {
+            items,
+            origin: self
+                .origin
+                .as_ref()
+                .map(|origin| Arc::new(origin.part(from, to))),
+        }
     }
 
     /// Notes that only the items in the range `from..to` stay intact, and that they now start the sequence.
@@ -236,8 +254,16 @@ impl<T: Data> Seq<T> {
     /// As the sequence is modified, it records which range of the current items is still intact. The diff then does not
     /// have to compare those items.
     pub fn mark(&mut self) {
-        if self.origin.as_ref().is_none_or(|origin| origin.dropped > 0 || origin.kept != self.items.len()) {
-            self.origin = Some(Arc::new(Origin { mark: new_mark(), dropped: 0, kept: self.items.len() }));
+        if self
+            .origin
+            .as_ref()
+            .is_none_or(|origin| origin.dropped > 0 || origin.kept != self.items.len())
+        {
+            self.origin = Some(Arc::new(Origin {
+                mark: new_mark(),
+                dropped: 0,
+                kept: self.items.len(),
+            }));
         }
     }
 }
@@ -247,7 +273,9 @@ impl<T: Data> Seq<T> {
     /// and which items were appended. Reports nothing if the sequence is unchanged.
     pub(crate) fn diff_items(&self, earlier: Option<&Self>, sink: &mut impl Changes) {
         let (dropped, kept) = earlier.map_or((0, 0), |earlier| earlier.retained_in(self));
-        if earlier.is_some_and(|earlier| dropped == 0 && kept == earlier.len() && kept == self.len()) {
+        if earlier
+            .is_some_and(|earlier| dropped == 0 && kept == earlier.len() && kept == self.len())
+        {
             return;
         }
         sink.items(dropped, kept);
@@ -261,7 +289,14 @@ impl<T: Data> Seq<T> {
     /// Returns `None` if `change` is not a diff of a sequence, if its range is out of bounds, or if an item cannot be
     /// decoded.
     pub(crate) fn apply_items(&mut self, change: Change<impl Parts>) -> Option<()> {
-        let Change::Items { dropped, kept, mut added } = change else { return None };
+        let Change::Items {
+            dropped,
+            kept,
+            mut added,
+        } = change
+        else {
+            return None;
+        };
         if kept == 0 {
             *self = Self::new();
         } else if kept < self.len() {
@@ -288,9 +323,10 @@ impl<T: Data> Seq<T> {
     #[must_use]
     pub fn retained_in(&self, other: &Self) -> (usize, usize) {
         match (&self.origin, &other.origin) {
-            (Some(ours), Some(theirs)) if ours.mark == theirs.mark && ours.dropped == 0 => {
-                (theirs.dropped.min(self.len()), ours.kept.saturating_sub(theirs.dropped).min(theirs.kept))
-            }
+            (Some(ours), Some(theirs)) if ours.mark == theirs.mark && ours.dropped == 0 => (
+                theirs.dropped.min(self.len()),
+                ours.kept.saturating_sub(theirs.dropped).min(theirs.kept),
+            ),
             _ => (0, self.common_prefix(other)),
         }
     }
@@ -305,7 +341,10 @@ impl<T: Data> Seq<T> {
 
 impl<T: Data> From<List<T>> for Seq<T> {
     fn from(items: List<T>) -> Self {
-        Self { items, origin: None }
+        Self {
+            items,
+            origin: None,
+        }
     }
 }
 
@@ -393,7 +432,10 @@ impl<T: Data, const N: usize> From<[T; N]> for Seq<T> {
     fn from(items: [T; N]) -> Self {
         let mut items = items.into_iter();
         match N {
-            1 => items.next().map(|item| List::unit(item).into()).unwrap_or_default(),
+            1 => items
+                .next()
+                .map(|item| List::unit(item).into())
+                .unwrap_or_default(),
             _ => items.collect(),
         }
     }
@@ -423,7 +465,9 @@ mod tests {
                 match rng.i64(0..6) {
                     0 => changed.push(rng.i64(0..3)),
                     1 => changed.append(&(0..rng.i64(0..80)).collect()),
-                    2 if !changed.is_empty() => *changed.at_mut(rng.i64(1..=changed.len() as i64)).unwrap() = 1000,
+                    2 if !changed.is_empty() => {
+                        *changed.at_mut(rng.i64(1..=changed.len() as i64)).unwrap() = 1000
+                    }
                     3 => changed = changed.part(0, rng.usize(..=changed.len())),
                     4 => changed = changed.part(rng.usize(..=changed.len()).min(3), changed.len()),
                     5 => drop(changed.pop_front()),
@@ -439,14 +483,29 @@ mod tests {
             assert!(dropped + retained <= saved.len() && retained <= changed.len());
             (kept, front) = (kept + retained, front + dropped);
         }
-        assert!(kept > 50_000 && front > 1000, "too few tracked items: {kept} kept, {front} dropped");
+        assert!(
+            kept > 50_000 && front > 1000,
+            "too few tracked items: {kept} kept, {front} dropped"
+        );
     }
 
     #[test]
     fn part_panics_if_the_range_is_invalid() {
-        for (len, from, to) in [(0, 0, 1), (3, 0, 4), (3, 4, 4), (3, 2, 1), (65, 0, 200), (64, 0, 66), (100, 0, 101)] {
-            let part = std::panic::catch_unwind(|| (0..len).collect::<Seq<i64>>().part(from, to).len());
-            assert!(part.is_err(), "{from}..{to} of {len} items has the length {part:?}");
+        for (len, from, to) in [
+            (0, 0, 1),
+            (3, 0, 4),
+            (3, 4, 4),
+            (3, 2, 1),
+            (65, 0, 200),
+            (64, 0, 66),
+            (100, 0, 101),
+        ] {
+            let part =
+                std::panic::catch_unwind(|| (0..len).collect::<Seq<i64>>().part(from, to).len());
+            assert!(
+                part.is_err(),
+                "{from}..{to} of {len} items has the length {part:?}"
+            );
         }
     }
 }

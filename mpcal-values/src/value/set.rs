@@ -139,7 +139,11 @@ impl<T: Data> Set<T> {
         match (&self.0, &other.0) {
             (Repr::Word(a), Repr::Word(b)) => Self(Repr::Word(a | b)),
             _ => {
-                let (small, large) = if self.len() < other.len() { (self, other) } else { (other, self) };
+                let (small, large) = if self.len() < other.len() {
+                    (self, other)
+                } else {
+                    (other, self)
+                };
                 let mut both = large.clone();
                 for x in small.iter() {
                     both.insert(x.clone());
@@ -168,7 +172,11 @@ impl<T: Data> Set<T> {
                 other.iter().for_each(|x| rest.remove(x));
                 rest
             }
-            _ => self.iter().filter(|x| !other.contains(x)).cloned().collect(),
+            _ => self
+                .iter()
+                .filter(|x| !other.contains(x))
+                .cloned()
+                .collect(),
         }
     }
 }
@@ -198,7 +206,9 @@ impl<T: Data> Set<T> {
             _ => None,
         };
         if let Some(items) = tracked {
-            return items.into_iter().for_each(|x| sink.entry(x, self.contains(x).then_some(&())));
+            return items
+                .into_iter()
+                .for_each(|x| sink.entry(x, self.contains(x).then_some(&())));
         }
         if let (Repr::Sorted(ours, _), Repr::Sorted(theirs, _)) = (&self.0, &earlier.0) {
             return ours.merge_join(theirs, |x, in_self, in_earlier| {
@@ -207,14 +217,21 @@ impl<T: Data> Set<T> {
                 }
             });
         }
-        self.iter().filter(|x| !earlier.contains(x)).for_each(|x| sink.entry(x, Some(&())));
-        earlier.iter().filter(|x| !self.contains(x)).for_each(|x| sink.entry(x, None::<&()>));
+        self.iter()
+            .filter(|x| !earlier.contains(x))
+            .for_each(|x| sink.entry(x, Some(&())));
+        earlier
+            .iter()
+            .filter(|x| !self.contains(x))
+            .for_each(|x| sink.entry(x, None::<&()>));
     }
 
     /// Updates this set by adding and removing the elements that the delta `change` lists. Returns `None` if `change`
     /// is not a `Change::Entries` or cannot be decoded.
     pub(crate) fn apply_elements(&mut self, change: Change<impl Parts>) -> Option<()> {
-        let Change::Entries { anew, mut changed } = change else { return None };
+        let Change::Entries { anew, mut changed } = change else {
+            return None;
+        };
         if anew {
             *self = Self::new();
         }
@@ -378,7 +395,10 @@ mod tests {
         let mut sorted = set([-1, 3, 70]);
         sorted.remove(&-1);
         sorted.remove(&70);
-        assert!(matches!((&sorted.0, &set([3]).0), (Repr::Sorted(..), Repr::Word(8))));
+        assert!(matches!(
+            (&sorted.0, &set([3]).0),
+            (Repr::Sorted(..), Repr::Word(8))
+        ));
         assert_eq!(sorted, set([3]));
         assert_eq!(sorted.cmp(&set([3])), Ordering::Equal);
         let hash = |s: &Set<i64>| {

@@ -13,13 +13,21 @@ impl Ledger {
     pub(crate) fn follow_accesses(&mut self, index: usize, step: &Step) {
         let Some(lane) = step.lane else { return };
         // Timers and failure detectors read and write booleans.
-        for access in step.accesses.iter().filter(|own| own.is_mapped && !matches!(own.value, Value::Bool(_))) {
+        for access in step
+            .accesses
+            .iter()
+            .filter(|own| own.is_mapped && !matches!(own.value, Value::Bool(_)))
+        {
             let value = &access.value;
             if !access.is_write {
                 // A read may also yield a batch of messages.
-                if !self.receive(value, &access.indices, (lane, index), &step.senders) && matches!(value, Value::Seq(_))
+                if !self.receive(value, &access.indices, (lane, index), &step.senders)
+                    && matches!(value, Value::Seq(_))
                 {
-                    for (_, item) in entries(value).into_iter().filter(|(_, item)| is_record(item)) {
+                    for (_, item) in entries(value)
+                        .into_iter()
+                        .filter(|(_, item)| is_record(item))
+                    {
                         self.receive(item, &access.indices, (lane, index), &step.senders);
                     }
                 }
@@ -29,11 +37,24 @@ impl Ledger {
                 continue;
             }
             let channel = self.channel(&access.parameter, false);
-            let whole = self.send(channel, access.indices.clone(), value.clone(), (lane, index));
+            let whole = self.send(
+                channel,
+                access.indices.clone(),
+                value.clone(),
+                (lane, index),
+            );
             self.candidates[whole].is_posted = !access.indices.is_empty() && is_record(value);
             // The value may be a function from receivers to messages.
-            let parts = if access.indices.is_empty() { entries(value) } else { Vec::new() };
-            if !is_record(value) || parts.iter().all(|(key, _)| self.processes.contains_key(key)) {
+            let parts = if access.indices.is_empty() {
+                entries(value)
+            } else {
+                Vec::new()
+            };
+            if !is_record(value)
+                || parts
+                    .iter()
+                    .all(|(key, _)| self.processes.contains_key(key))
+            {
                 for (key, part) in parts {
                     let channel = self.channel(&access.parameter, true);
                     self.send(channel, vec![key], part.clone(), (lane, index));
@@ -43,24 +64,42 @@ impl Ledger {
     }
 
     /// Matches a read of `value` at `indices` with a write. Returns `false` if there is none.
-    fn receive(&mut self, value: &Value, indices: &[Value], by: (LaneId, usize), senders: &[usize]) -> bool {
-        let Some(queues) = self.in_transit.get(value) else { return false };
+    fn receive(
+        &mut self,
+        value: &Value,
+        indices: &[Value],
+        by: (LaneId, usize),
+        senders: &[usize],
+    ) -> bool {
+        let Some(queues) = self.in_transit.get(value) else {
+            return false;
+        };
         let own = self.ids[by.0 .0].as_slice();
         let address = if indices.is_empty() { own } else { indices };
         // A number without an address equals too many others by chance, unless the read has no index either.
         let fits = |path: &[Value]| path.is_empty() && (indices.is_empty() || is_record(value));
         let keys = || queues.keys();
-        let key = keys().find(|(_, path)| path == address).or_else(|| keys().find(|(_, path)| fits(path)));
+        let key = keys()
+            .find(|(_, path)| path == address)
+            .or_else(|| keys().find(|(_, path)| fits(path)));
         // The position of a message in a batch is not an address.
         let in_batch = || {
             let is_batch = |channel: usize| self.channels[channel].is_entry && is_record(value);
-            keys().find(|(channel, path)| is_batch(*channel) && !self.processes.contains_key(&path[0]))
+            keys().find(|(channel, path)| {
+                is_batch(*channel) && !self.processes.contains_key(&path[0])
+            })
         };
-        let Some(key) = key.or_else(in_batch).cloned() else { return false };
+        let Some(key) = key.or_else(in_batch).cloned() else {
+            return false;
+        };
         let mut taken = self.take_sent_by(value, &key, senders);
         let is_known = taken.is_some();
         // Among equal messages, skip those that a later message of their sender has overtaken: they were lost.
-        while let Some(oldest) = if is_known { None } else { self.take(value, &key) } {
+        while let Some(oldest) = if is_known {
+            None
+        } else {
+            self.take(value, &key)
+        } {
             taken = Some(oldest);
             if !self.is_overtaken(oldest) {
                 break;
@@ -76,11 +115,18 @@ impl Ledger {
     }
 
     /// Removes the candidate in transit that one of the steps `senders` has sent, and returns its index.
-    fn take_sent_by(&mut self, value: &Value, key: &(usize, Vec<Value>), senders: &[usize]) -> Option<usize> {
+    fn take_sent_by(
+        &mut self,
+        value: &Value,
+        key: &(usize, Vec<Value>),
+        senders: &[usize],
+    ) -> Option<usize> {
         let queues = self.in_transit.get_mut(value)?;
         let queue = queues.get_mut(key)?;
         let sent = |index: &usize| self.candidates[*index].sent.map(|(_, step)| step);
-        let position = senders.iter().find_map(|step| queue.binary_search_by_key(&Some(*step), sent).ok())?;
+        let position = senders
+            .iter()
+            .find_map(|step| queue.binary_search_by_key(&Some(*step), sent).ok())?;
         let taken = queue.remove(position);
         if queue.is_empty() {
             queues.remove(key);
@@ -90,8 +136,11 @@ impl Ledger {
 
     fn is_overtaken(&self, index: usize) -> bool {
         let candidate = &self.candidates[index];
-        let link = candidate.sent.map(|(sender, _)| (sender, candidate.channel, candidate.path.clone()));
-        link.and_then(|link| self.latest.get(&link)).is_some_and(|latest| *latest > index)
+        let link = candidate
+            .sent
+            .map(|(sender, _)| (sender, candidate.channel, candidate.path.clone()));
+        link.and_then(|link| self.latest.get(&link))
+            .is_some_and(|latest| *latest > index)
     }
 
     /// Marks each candidate as lost that never arrived, although a later one on the same link did.

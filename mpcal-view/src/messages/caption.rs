@@ -10,7 +10,9 @@ const MAX_LENGTH: usize = 44;
 const TAG_FIELDS: [&str; 6] = ["type", "typ", "kind", "tag", "op", "name"];
 
 /// The fields whose values an arrow already shows by its ends.
-const END_FIELDS: [&str; 10] = ["from", "to", "src", "dst", "source", "dest", "msource", "mdest", "sender", "receiver"];
+const END_FIELDS: [&str; 10] = [
+    "from", "to", "src", "dst", "source", "dest", "msource", "mdest", "sender", "receiver",
+];
 
 /// The fields that number the phases of a protocol, in order of preference.
 const EPOCH_FIELDS: [&str; 7] = ["term", "mterm", "view", "epoch", "bal", "ballot", "round"];
@@ -20,18 +22,40 @@ pub(super) fn of(message: &Value) -> String {
         return abbreviate(&bare(message), MAX_LENGTH);
     }
     // The tagged record may be inside an envelope.
-    let inner = entries(message).into_iter().map(|(_, field)| field).filter(|field| is_record(field));
-    let tagged = std::iter::once(message).chain(inner).find_map(|record| Some((record, tag(record)?)));
+    let inner = entries(message)
+        .into_iter()
+        .map(|(_, field)| field)
+        .filter(|field| is_record(field));
+    let tagged = std::iter::once(message)
+        .chain(inner)
+        .find_map(|record| Some((record, tag(record)?)));
     let (record, tag) = tagged.map_or((message, None), |(record, tag)| (record, Some(tag)));
     let mut rest = fields(record);
-    rest.retain(|(name, _)| !END_FIELDS.contains(&name.as_str()) && tag.as_ref().is_none_or(|(own, _)| own != name));
+    rest.retain(|(name, _)| {
+        !END_FIELDS.contains(&name.as_str()) && tag.as_ref().is_none_or(|(own, _)| own != name)
+    });
     // A term, round or ballot tells messages of one kind apart best.
-    let epoch = rest.iter().filter_map(|(name, _)| EPOCH_FIELDS.iter().position(|known| known == name)).min();
-    rest.sort_by_key(|(name, value)| (epoch.is_none_or(|epoch| EPOCH_FIELDS[epoch] != name), !is_scalar(value)));
-    let mut words: Vec<_> = tag.iter().map(|(name, value)| tag_text(name, value)).collect();
+    let epoch = rest
+        .iter()
+        .filter_map(|(name, _)| EPOCH_FIELDS.iter().position(|known| known == name))
+        .min();
+    rest.sort_by_key(|(name, value)| {
+        (
+            epoch.is_none_or(|epoch| EPOCH_FIELDS[epoch] != name),
+            !is_scalar(value),
+        )
+    });
+    let mut words: Vec<_> = tag
+        .iter()
+        .map(|(name, value)| tag_text(name, value))
+        .collect();
     for (name, value) in rest {
         let word = format!("{name}={}", bare(value));
-        let length: usize = words.iter().chain([&word]).map(|word| word.chars().count() + 1).sum();
+        let length: usize = words
+            .iter()
+            .chain([&word])
+            .map(|word| word.chars().count() + 1)
+            .sum();
         if words.is_empty() || length <= MAX_LENGTH {
             words.push(word);
         }
@@ -43,13 +67,18 @@ pub(super) fn of(message: &Value) -> String {
 }
 
 fn fields(record: &Value) -> Vec<(String, &Value)> {
-    entries(record).into_iter().map(|(name, value)| (bare(&name), value)).collect()
+    entries(record)
+        .into_iter()
+        .map(|(name, value)| (bare(&name), value))
+        .collect()
 }
 
 fn tag(record: &Value) -> Option<(String, &Value)> {
     let all = fields(record);
     let named = |ending| {
-        let tags = all.iter().filter(|(name, value)| name.to_lowercase().ends_with(ending) && is_scalar(value));
+        let tags = all
+            .iter()
+            .filter(|(name, value)| name.to_lowercase().ends_with(ending) && is_scalar(value));
         tags.min_by_key(|(name, _)| name.len())
     };
     TAG_FIELDS.into_iter().find_map(named).cloned()

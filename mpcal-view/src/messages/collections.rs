@@ -40,7 +40,11 @@ pub(super) struct Difference {
 
 /// Compares two versions of a variable. `access` is the access through a mapping macro that made the change.
 pub(super) fn compare(old: &Value, new: &Value, access: Option<&Access>) -> Difference {
-    let mut comparison = Comparison { access, path: Vec::new(), difference: Difference::default() };
+    let mut comparison = Comparison {
+        access,
+        path: Vec::new(),
+        difference: Difference::default(),
+    };
     comparison.values(old, new);
     comparison.difference
 }
@@ -58,14 +62,22 @@ impl Comparison<'_> {
     }
 
     fn is_broadcast(&self, value: &Value) -> bool {
-        let broadcast = self.access.filter(|access| access.is_write && access.indices.is_empty());
-        broadcast.zip(self.path.first()).is_some_and(|(write, to)| entry(&write.value, to) == Some(value))
+        let broadcast = self
+            .access
+            .filter(|access| access.is_write && access.indices.is_empty());
+        broadcast
+            .zip(self.path.first())
+            .is_some_and(|(write, to)| entry(&write.value, to) == Some(value))
     }
 
     fn push(&mut self, is_added: bool, value: &Value, container: Container) {
         let Difference { added, removed } = &mut self.difference;
         let list = if is_added { added } else { removed };
-        list.push(Element { path: self.path.clone(), value: value.clone(), container });
+        list.push(Element {
+            path: self.path.clone(),
+            value: value.clone(),
+            container,
+        });
     }
 
     fn values(&mut self, old: &Value, new: &Value) {
@@ -74,19 +86,31 @@ impl Comparison<'_> {
         }
         // A write that replaces a value is an assignment.
         let depth = self.path.len();
-        if self.access.is_some_and(|own| own.is_write && own.indices.len() == depth && own.value == *new) {
+        if self
+            .access
+            .is_some_and(|own| own.is_write && own.indices.len() == depth && own.value == *new)
+        {
             return;
         }
         match (old, new) {
             (Value::Set(old), Value::Set(new)) => {
-                old.difference(new).iter().for_each(|element| self.push(false, element, Container::Set));
-                new.difference(old).iter().for_each(|element| self.push(true, element, Container::Set));
+                old.difference(new)
+                    .iter()
+                    .for_each(|element| self.push(false, element, Container::Set));
+                new.difference(old)
+                    .iter()
+                    .for_each(|element| self.push(true, element, Container::Set));
             }
-            (Value::Seq(_) | Value::Function(_), Value::Seq(_) | Value::Function(_)) if self.bags(old, new) => {}
-            (Value::Seq(old), Value::Seq(new)) if old.len() != new.len() || is_rotation(old, new) => {
+            (Value::Seq(_) | Value::Function(_), Value::Seq(_) | Value::Function(_))
+                if self.bags(old, new) => {}
+            (Value::Seq(old), Value::Seq(new))
+                if old.len() != new.len() || is_rotation(old, new) =>
+            {
                 self.queues(old, new);
             }
-            (Value::Seq(_) | Value::Function(_), Value::Seq(_) | Value::Function(_)) => self.functions(old, new),
+            (Value::Seq(_) | Value::Function(_), Value::Seq(_) | Value::Function(_)) => {
+                self.functions(old, new)
+            }
             _ if is_scalar(old) && is_record(new) => self.push(true, new, Container::Slot),
             _ if is_record(old) && is_scalar(new) => self.push(false, old, Container::Slot),
             _ => {}
@@ -104,10 +128,17 @@ impl Comparison<'_> {
             Some(Value::Int(count)) if *count >= 0 => Some(*count),
             Some(_) => None,
         };
-        let only_old = entries(old).into_iter().filter(|(key, _)| entry(new, key).is_none());
+        let only_old = entries(old)
+            .into_iter()
+            .filter(|(key, _)| entry(new, key).is_none());
         let mut changes = Vec::new();
         for (key, _) in entries(new).into_iter().chain(only_old) {
-            let Some(change) = count(new, &key).zip(count(old, &key)).map(|(new, old)| new - old) else { return false };
+            let Some(change) = count(new, &key)
+                .zip(count(old, &key))
+                .map(|(new, old)| new - old)
+            else {
+                return false;
+            };
             if change != 0 {
                 let is_message = !is_scalar(&key) || (change.abs() == 1 && self.is_accessed(&key));
                 if !is_message || change.abs() > MAX_COPIES {
@@ -127,10 +158,16 @@ impl Comparison<'_> {
         let (old, new) = (old.part(prefix, old.len()), new.part(prefix, new.len()));
         let suffix = common_suffix(&old, &new);
         // The items that remain are in the same order in both versions.
-        let mut rest: Vec<_> = (prefix + 1..).zip(new.iter().take(new.len() - suffix)).collect();
+        let mut rest: Vec<_> = (prefix + 1..)
+            .zip(new.iter().take(new.len() - suffix))
+            .collect();
         let (mut next, mut added) = (0, Vec::new());
         for (position, item) in (prefix + 1..).zip(old.iter().take(old.len() - suffix)) {
-            match rest[next..].iter().take(MAX_INSERTED).position(|(_, kept)| *kept == item) {
+            match rest[next..]
+                .iter()
+                .take(MAX_INSERTED)
+                .position(|(_, kept)| *kept == item)
+            {
                 Some(skipped) => {
                     added.extend_from_slice(&rest[next..next + skipped]);
                     next += skipped + 1;
@@ -139,7 +176,9 @@ impl Comparison<'_> {
             }
         }
         added.extend(rest.drain(next..));
-        added.into_iter().for_each(|(position, item)| self.item(true, position, item));
+        added
+            .into_iter()
+            .for_each(|(position, item)| self.item(true, position, item));
     }
 
     /// Records an item that enters or leaves a sequence.
@@ -168,7 +207,10 @@ impl Comparison<'_> {
                 None => self.entry(false, key, before),
             }
         }
-        for (key, after) in entries(new).into_iter().filter(|(key, _)| entry(old, key).is_none()) {
+        for (key, after) in entries(new)
+            .into_iter()
+            .filter(|(key, _)| entry(old, key).is_none())
+        {
             self.entry(true, key, after);
         }
     }
@@ -177,9 +219,17 @@ impl Comparison<'_> {
     fn entry(&mut self, is_added: bool, key: Value, value: &Value) {
         self.path.push(key);
         match value {
-            Value::Seq(queue) => queue.iter().for_each(|item| self.push(is_added, item, Container::Queue)),
-            Value::Set(set) => set.iter().for_each(|element| self.push(is_added, element, Container::Set)),
-            Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) | Value::Function(_) => {}
+            Value::Seq(queue) => queue
+                .iter()
+                .for_each(|item| self.push(is_added, item, Container::Queue)),
+            Value::Set(set) => set
+                .iter()
+                .for_each(|element| self.push(is_added, element, Container::Set)),
+            Value::Bool(_)
+            | Value::Int(_)
+            | Value::Str(_)
+            | Value::Model(_)
+            | Value::Function(_) => {}
         }
         self.path.pop();
     }
@@ -187,7 +237,8 @@ impl Comparison<'_> {
 
 /// Returns `true` if `new` is the queue of records `old` without its first item, and with another at its end.
 fn is_rotation(old: &Seq<Value>, new: &Seq<Value>) -> bool {
-    let is_flat = |item: &Value| is_record(item) && entries(item).iter().all(|(_, field)| is_scalar(field));
+    let is_flat =
+        |item: &Value| is_record(item) && entries(item).iter().all(|(_, field)| is_scalar(field));
     differs_in(old, new, 2)
         && old.iter().take(1).all(is_flat)
         && old.part(1, old.len()).common_prefix(new) + 1 == old.len()

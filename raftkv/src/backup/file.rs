@@ -55,7 +55,13 @@ impl Header {
     #[must_use]
     pub fn new(source: &str, cluster_id: u64, revision: i64) -> Self {
         let writer = concat!("raftkv ", env!("CARGO_PKG_VERSION")).to_owned();
-        Self { format: FORMAT, writer, source: source.to_owned(), cluster_id: format!("{cluster_id:x}"), revision }
+        Self {
+            format: FORMAT,
+            writer,
+            source: source.to_owned(),
+            cluster_id: format!("{cluster_id:x}"),
+            revision,
+        }
     }
 }
 
@@ -72,7 +78,11 @@ impl Encoder {
     #[must_use]
     pub fn new(header: &Header) -> Self {
         let header = serde_json::to_vec(header).expect("a header has only strings and numbers");
-        Self { buffer: [SIGNATURE, &header, b"\n"].concat()[..].into(), hash: Sha256::new(), taken: 0 }
+        Self {
+            buffer: [SIGNATURE, &header, b"\n"].concat()[..].into(),
+            hash: Sha256::new(),
+            taken: 0,
+        }
     }
 
     /// Returns the number of bytes that `record` takes in a file.
@@ -92,7 +102,12 @@ impl Encoder {
     /// # Panics
     /// Panics if the record has 4 GiB or more, which no gRPC message can.
     pub fn push(&mut self, record: &Record) {
-        self.buffer.put_u32(record.encoded_len().try_into().expect("a record is smaller than 4 GiB"));
+        self.buffer.put_u32(
+            record
+                .encoded_len()
+                .try_into()
+                .expect("a record is smaller than 4 GiB"),
+        );
         record.encode(&mut self.buffer);
     }
 
@@ -107,9 +122,13 @@ impl Encoder {
     /// Ends the file. Returns the bytes that have not been taken, and the checksum that follows them.
     #[must_use]
     pub fn finish(mut self) -> [Bytes; 2] {
-        self.buffer.resize((self.final_size(0) - self.taken) as usize, 0);
+        self.buffer
+            .resize((self.final_size(0) - self.taken) as usize, 0);
         self.hash.update(&self.buffer);
-        [self.buffer.freeze(), Bytes::copy_from_slice(&self.hash.finalize())]
+        [
+            self.buffer.freeze(),
+            Bytes::copy_from_slice(&self.hash.finalize()),
+        ]
     }
 }
 
@@ -136,22 +155,43 @@ impl Reader {
                  snapshot import`"
             );
         }
-        ensure!(start.starts_with(SIGNATURE), "this is not a backup of raftkv: make one with `etcdctl snapshot save`");
-        ensure!(size % BLOCK == CHECKSUM, damaged(&format!("no complete backup has {size} bytes")));
+        ensure!(
+            start.starts_with(SIGNATURE),
+            "this is not a backup of raftkv: make one with `etcdctl snapshot save`"
+        );
+        ensure!(
+            size % BLOCK == CHECKSUM,
+            damaged(&format!("no complete backup has {size} bytes"))
+        );
         let (mut hash, mut body) = (Sha256::new(), file.take(size - CHECKSUM));
         while let piece @ [_, ..] = body.fill_buf()? {
             hash.update(piece);
             let length = piece.len();
             body.consume(length);
         }
-        let (mut file, checksum, mut stored) = (body.into_inner(), <[u8; 32]>::from(hash.finalize()), [0; 32]);
+        let (mut file, checksum, mut stored) = (
+            body.into_inner(),
+            <[u8; 32]>::from(hash.finalize()),
+            [0; 32],
+        );
         file.read_exact(&mut stored)?;
-        ensure!(!verifies || stored == checksum, damaged("its SHA-256 checksum does not match"));
+        ensure!(
+            !verifies || stored == checksum,
+            damaged("its SHA-256 checksum does not match")
+        );
         file.rewind()?;
         let (mut body, mut line) = (file.take(size - CHECKSUM), Vec::new());
-        body.read_exact(&mut [0; SIGNATURE.len()]).map_err(|_| damaged("it has no header"))?;
-        body.by_ref().take(MAX_HEADER).read_until(b'\n', &mut line)?;
-        Ok(Self { body, header: parse_header(&line)?, checksum, size })
+        body.read_exact(&mut [0; SIGNATURE.len()])
+            .map_err(|_| damaged("it has no header"))?;
+        body.by_ref()
+            .take(MAX_HEADER)
+            .read_until(b'\n', &mut line)?;
+        Ok(Self {
+            body,
+            header: parse_header(&line)?,
+            checksum,
+            size,
+        })
     }
 
     /// Returns the file's header.
@@ -183,20 +223,27 @@ impl Reader {
     pub fn next_record(&mut self) -> Result<Option<Record>> {
         loop {
             let mut prefix = [0; PREFIX as usize];
-            ensure!(self.body.limit() >= PREFIX, damaged("its records do not end"));
+            ensure!(
+                self.body.limit() >= PREFIX,
+                damaged("its records do not end")
+            );
             self.body.read_exact(&mut prefix)?;
             let length = u32::from_be_bytes(prefix);
             if length == 0 {
-                let is_padding =
-                    self.body.limit() < BLOCK && self.body.by_ref().bytes().all(|byte| matches!(byte, Ok(0)));
+                let is_padding = self.body.limit() < BLOCK
+                    && self.body.by_ref().bytes().all(|byte| matches!(byte, Ok(0)));
                 ensure!(is_padding, damaged("data follows its last record"));
                 return Ok(None);
             }
-            ensure!(u64::from(length) <= self.body.limit(), damaged("a record is longer than the file"));
+            ensure!(
+                u64::from(length) <= self.body.limit(),
+                damaged("a record is longer than the file")
+            );
             let mut bytes = vec![0; length as usize];
             self.body.read_exact(&mut bytes)?;
             // Decoding from a slice copies each field, so that a key does not keep an old value alive.
-            let envelope = Envelope::decode(&bytes[..]).map_err(|error| damaged(&error.to_string()))?;
+            let envelope =
+                Envelope::decode(&bytes[..]).map_err(|error| damaged(&error.to_string()))?;
             if let Some(record) = envelope.record {
                 return Ok(Some(record));
             }
@@ -205,15 +252,22 @@ impl Reader {
 }
 
 fn parse_header(line: &[u8]) -> Result<Header> {
-    let json: serde_json::Value = serde_json::from_slice(line).map_err(|_| damaged("its header is not JSON"))?;
-    let format = json["format"].as_u64().with_context(|| damaged("its header names no format"))?;
+    let json: serde_json::Value =
+        serde_json::from_slice(line).map_err(|_| damaged("its header is not JSON"))?;
+    let format = json["format"]
+        .as_u64()
+        .with_context(|| damaged("its header names no format"))?;
     ensure!(
         format <= FORMAT,
         "the backup has format {format}, and this release reads formats up to {FORMAT}: use the release {}",
         json["writer"]
     );
-    let header: Header = serde_json::from_value(json).map_err(|error| damaged(&error.to_string()))?;
-    ensure!(header.revision >= 1, damaged("its revision is not positive"));
+    let header: Header =
+        serde_json::from_value(json).map_err(|error| damaged(&error.to_string()))?;
+    ensure!(
+        header.revision >= 1,
+        damaged("its revision is not positive")
+    );
     Ok(header)
 }
 

@@ -19,21 +19,38 @@ pub(super) fn svg(title: &str, latencies: &Histogram<u64>) -> String {
     // With n samples, percentiles beyond 1 - 1/n carry no information.
     let decades = (latencies.len().max(10) as f64).log10().ceil();
     let bottom = (latencies.min().max(1_000) as f64).log10().floor();
-    let top = (latencies.max().max(10_000) as f64).log10().ceil().max(bottom + 1.0);
+    let top = (latencies.max().max(10_000) as f64)
+        .log10()
+        .ceil()
+        .max(bottom + 1.0);
     let x = |decade: f64| MARGIN + decade / decades * (WIDTH - 2.0 * MARGIN);
-    let y = |nanos: f64| HEIGHT - MARGIN - (nanos.max(1.0).log10() - bottom) / (top - bottom) * (HEIGHT - 2.0 * MARGIN);
+    let y = |nanos: f64| {
+        HEIGHT
+            - MARGIN
+            - (nanos.max(1.0).log10() - bottom) / (top - bottom) * (HEIGHT - 2.0 * MARGIN)
+    };
 
     let mut lines = String::new();
     for decade in 0..=decades as u32 {
         let at = x(decade.into());
         let percent = 100.0 - 100.0 / 10f64.powi(decade as i32);
         line(&mut lines, (at, MARGIN), (at, HEIGHT - MARGIN));
-        text(&mut lines, (at, HEIGHT - MARGIN + 20.0), "middle", &format!("{} %", (percent * 1e6).round() / 1e6));
+        text(
+            &mut lines,
+            (at, HEIGHT - MARGIN + 20.0),
+            "middle",
+            &format!("{} %", (percent * 1e6).round() / 1e6),
+        );
     }
     for power in bottom as i32..=top as i32 {
         let nanos = 10f64.powi(power);
         line(&mut lines, (MARGIN, y(nanos)), (WIDTH - MARGIN, y(nanos)));
-        text(&mut lines, (MARGIN - 8.0, y(nanos) + 4.0), "end", &format!("{} ms", nanos / 1e6));
+        text(
+            &mut lines,
+            (MARGIN - 8.0, y(nanos) + 4.0),
+            "end",
+            &format!("{} ms", nanos / 1e6),
+        );
     }
     text(&mut lines, (WIDTH / 2.0, MARGIN / 2.0), "middle", title);
 
@@ -55,7 +72,10 @@ fn line(out: &mut String, (x, y): (f64, f64), (to_x, to_y): (f64, f64)) {
 }
 
 fn text(out: &mut String, (x, y): (f64, f64), anchor: &str, text: &str) {
-    let _ = writeln!(out, "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\">{text}</text>");
+    let _ = writeln!(
+        out,
+        "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\">{text}</text>"
+    );
 }
 
 #[cfg(test)]
@@ -65,14 +85,37 @@ mod tests {
     #[test]
     fn curve_rises_and_stays_inside_the_plot_area() {
         let mut latencies = Histogram::new(3).expect("the precision is valid");
-        (1..=10_000).for_each(|n| latencies.record(n * 1_000).expect("the histogram resizes itself"));
+        (1..=10_000).for_each(|n| {
+            latencies
+                .record(n * 1_000)
+                .expect("the histogram resizes itself")
+        });
         let svg = svg("puts", &latencies);
-        assert!(svg.contains(">99.99 %<") && svg.contains(">10 ms<") && svg.contains(">puts<"), "{svg}");
-        let points = svg.split("points=\"").nth(1).and_then(|rest| rest.split('"').next()).expect("there is a curve");
-        let heights: Vec<f64> =
-            points.split(' ').map(|p| p.split(',').nth(1).and_then(|y| y.parse().ok()).expect("a point")).collect();
+        assert!(
+            svg.contains(">99.99 %<") && svg.contains(">10 ms<") && svg.contains(">puts<"),
+            "{svg}"
+        );
+        let points = svg
+            .split("points=\"")
+            .nth(1)
+            .and_then(|rest| rest.split('"').next())
+            .expect("there is a curve");
+        let heights: Vec<f64> = points
+            .split(' ')
+            .map(|p| {
+                p.split(',')
+                    .nth(1)
+                    .and_then(|y| y.parse().ok())
+                    .expect("a point")
+            })
+            .collect();
         assert!(heights.is_sorted_by(|a, b| a >= b), "{heights:?}");
-        assert!(heights.iter().all(|y| (MARGIN..=HEIGHT - MARGIN).contains(y)), "{heights:?}");
+        assert!(
+            heights
+                .iter()
+                .all(|y| (MARGIN..=HEIGHT - MARGIN).contains(y)),
+            "{heights:?}"
+        );
     }
 
     #[test]

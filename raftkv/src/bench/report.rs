@@ -28,7 +28,12 @@ pub(super) struct Report {
 }
 
 impl Report {
-    pub(super) fn new(clients: u32, counters: &BenchCounters, elapsed: Duration, latencies: &Histogram<u64>) -> Self {
+    pub(super) fn new(
+        clients: u32,
+        counters: &BenchCounters,
+        elapsed: Duration,
+        latencies: &Histogram<u64>,
+    ) -> Self {
         let (commands, failures, pause) = counters.totals();
         let (seconds, micros) = (elapsed.as_secs_f64(), |nanos: u64| nanos as f64 / 1e3);
         Self {
@@ -48,14 +53,38 @@ impl Report {
     }
 
     pub(super) fn print(&self) {
-        let Self { clients, commands, failures, seconds, commands_per_second, longest_pause, .. } = self;
-        let Self { mean, p50, p99, p99_9, max, .. } = self;
+        let Self {
+            clients,
+            commands,
+            failures,
+            seconds,
+            commands_per_second,
+            longest_pause,
+            ..
+        } = self;
+        let Self {
+            mean,
+            p50,
+            p99,
+            p99_9,
+            max,
+            ..
+        } = self;
         println!("{clients} clients, {commands} commands in {seconds:.2} s, {failures} without an answer");
         println!("{commands_per_second:.0} commands a second, longest pause {longest_pause:.1} ms");
         if self.events > 0 {
             println!("the watchers received {} events", self.events);
         }
-        println!("latency in ms: mean {:.2}, p50 {:.2}", mean / 1e3, p50 / 1e3);
-        println!("               p99 {:.2}, p99.9 {:.2}, max {:.2}", p99 / 1e3, p99_9 / 1e3, max / 1e3);
+        println!(
+            "latency in ms: mean {:.2}, p50 {:.2}",
+            mean / 1e3,
+            p50 / 1e3
+        );
+        println!(
+            "               p99 {:.2}, p99.9 {:.2}, max {:.2}",
+            p99 / 1e3,
+            p99_9 / 1e3,
+            max / 1e3
+        );
     }
 }

@@ -9,7 +9,9 @@ use raftkv::client::Client;
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::watch_request::RequestUnion;
-use raftkv::etcd::api::{PutRequest, RangeRequest, WatchCreateRequest, WatchRequest, WatchResponse};
+use raftkv::etcd::api::{
+    PutRequest, RangeRequest, WatchCreateRequest, WatchRequest, WatchResponse,
+};
 use raftkv::model::{Action, Command};
 use raftkv::text;
 use tokio::time::timeout;
@@ -46,13 +48,29 @@ impl Servers {
             Protocol::Etcd => {
                 let connect = |endpoint: &String| {
                     let endpoint = Endpoint::from_shared(format!("http://{endpoint}"))
-                        .with_context(|| format!("invalid endpoint `{endpoint}`: expected HOST:PORT"))?;
-                    Ok(endpoint.tcp_nodelay(true).connect_timeout(connection.timeout).connect_lazy())
+                        .with_context(|| {
+                            format!("invalid endpoint `{endpoint}`: expected HOST:PORT")
+                        })?;
+                    Ok(endpoint
+                        .tcp_nodelay(true)
+                        .connect_timeout(connection.timeout)
+                        .connect_lazy())
                 };
-                let channels: Vec<_> = connection.endpoints.iter().map(connect).collect::<Result<_>>()?;
-                let member = |channel: &Channel| KvClient::new(channel.clone()).max_decoding_message_size(usize::MAX);
+                let channels: Vec<_> = connection
+                    .endpoints
+                    .iter()
+                    .map(connect)
+                    .collect::<Result<_>>()?;
+                let member = |channel: &Channel| {
+                    KvClient::new(channel.clone()).max_decoding_message_size(usize::MAX)
+                };
                 let members = channels.iter().map(member).collect();
-                Ok(Self::Etcd(Etcd { channels, members, current: 0, timeout: connection.timeout }))
+                Ok(Self::Etcd(Etcd {
+                    channels,
+                    members,
+                    current: 0,
+                    timeout: connection.timeout,
+                }))
             }
         }
     }
@@ -63,7 +81,10 @@ impl Servers {
     pub(super) fn for_client(&self, number: usize) -> Self {
         match self {
             Self::Raftkv(client) => Self::Raftkv(client.clone()),
-            Self::Etcd(etcd) => Self::Etcd(Etcd { current: number % etcd.members.len(), ..etcd.clone() }),
+            Self::Etcd(etcd) => Self::Etcd(Etcd {
+                current: number % etcd.members.len(),
+                ..etcd.clone()
+            }),
         }
     }
 
@@ -72,7 +93,10 @@ impl Servers {
         match self {
             Self::Raftkv(client) => client.get(key).await.map(drop).map_err(Into::into),
             Self::Etcd(etcd) => {
-                let request = RangeRequest { key: key.to_owned().into(), ..RangeRequest::default() };
+                let request = RangeRequest {
+                    key: key.to_owned().into(),
+                    ..RangeRequest::default()
+                };
                 let answer = timeout(etcd.timeout, etcd.members[etcd.current].range(request)).await;
                 etcd.check_response(answer)
             }
@@ -83,13 +107,25 @@ impl Servers {
     pub(super) async fn range(&mut self, from: &str, to: &str) -> Result<()> {
         match self {
             Self::Raftkv(client) => {
-                let then = Seq::from([Action::Get { from: text::encode(from), to: text::encode(to) }]);
-                let command = Command { reads: true, conditions: Seq::new(), then, otherwise: Seq::new() };
+                let then = Seq::from([Action::Get {
+                    from: text::encode(from),
+                    to: text::encode(to),
+                }]);
+                let command = Command {
+                    reads: true,
+                    conditions: Seq::new(),
+                    then,
+                    otherwise: Seq::new(),
+                };
                 client.run(command).await.map(drop).map_err(Into::into)
             }
             Self::Etcd(etcd) => {
                 let (key, range_end) = (from.to_owned().into(), to.to_owned().into());
-                let request = RangeRequest { key, range_end, ..RangeRequest::default() };
+                let request = RangeRequest {
+                    key,
+                    range_end,
+                    ..RangeRequest::default()
+                };
                 let answer = timeout(etcd.timeout, etcd.members[etcd.current].range(request)).await;
                 etcd.check_response(answer)
             }
@@ -98,16 +134,30 @@ impl Servers {
 
     /// Opens a stream with a watch on `key`, and waits until the server has created the watch.
     pub(super) async fn watch(&self, key: String) -> Result<Streaming<WatchResponse>> {
-        let Self::Etcd(etcd) = self else { bail!("`--watchers` needs `--protocol etcd`") };
-        let create = RequestUnion::CreateRequest(WatchCreateRequest { key: key.into(), ..Default::default() });
-        let requests = stream::iter([WatchRequest { request_union: Some(create) }]).chain(stream::pending());
+        let Self::Etcd(etcd) = self else {
+            bail!("`--watchers` needs `--protocol etcd`")
+        };
+        let create = RequestUnion::CreateRequest(WatchCreateRequest {
+            key: key.into(),
+            ..Default::default()
+        });
+        let requests = stream::iter([WatchRequest {
+            request_union: Some(create),
+        }])
+        .chain(stream::pending());
         let open = async {
             let mut client = WatchClient::new(etcd.channels[etcd.current].clone());
             let mut responses = client.watch(requests).await?.into_inner();
-            responses.message().await?.filter(|first| !first.canceled).context("the server refused the watch")?;
+            responses
+                .message()
+                .await?
+                .filter(|first| !first.canceled)
+                .context("the server refused the watch")?;
             Ok(responses)
         };
-        timeout(etcd.timeout, open).await.context("cannot create a watch")?
+        timeout(etcd.timeout, open)
+            .await
+            .context("cannot create a watch")?
     }
 
     pub(super) async fn put(&mut self, key: &str, value: &str) -> Result<()> {
@@ -115,7 +165,11 @@ impl Servers {
             Self::Raftkv(client) => client.put(key, value).await.map(drop).map_err(Into::into),
             Self::Etcd(etcd) => {
                 let (key, value) = (key.to_owned().into(), value.to_owned().into());
-                let request = PutRequest { key, value, ..PutRequest::default() };
+                let request = PutRequest {
+                    key,
+                    value,
+                    ..PutRequest::default()
+                };
                 let answer = timeout(etcd.timeout, etcd.members[etcd.current].put(request)).await;
                 etcd.check_response(answer)
             }

@@ -53,8 +53,16 @@ pub(super) struct Workload {
 impl Workload {
     pub(super) fn new(mix: Mix, keys: u32) -> Self {
         let uniform = matches!(mix, Mix::Put | Mix::Get | Mix::Range);
-        let popularity = if uniform { Arc::default() } else { zipfian(keys) };
-        Self { mix, keys: Arc::new(keys.into()), popularity }
+        let popularity = if uniform {
+            Arc::default()
+        } else {
+            zipfian(keys)
+        };
+        Self {
+            mix,
+            keys: Arc::new(keys.into()),
+            popularity,
+        }
     }
 
     pub(super) fn next(&self, random: &mut fastrand::Rng) -> BenchOperation {
@@ -110,12 +118,18 @@ mod tests {
     /// `counts`.
     fn count(mix: Mix, keys: u32, counts: impl Fn(BenchOperation) -> bool) -> f64 {
         let (workload, mut random) = (Workload::new(mix, keys), fastrand::Rng::with_seed(7));
-        (0..100_000).filter(|_| counts(workload.next(&mut random))).count() as f64 / 1e5
+        (0..100_000)
+            .filter(|_| counts(workload.next(&mut random)))
+            .count() as f64
+            / 1e5
     }
 
     #[track_caller]
     fn assert_close(found: f64, expected: f64) {
-        assert!((found - expected).abs() < 0.01, "expected about {expected}, got {found}");
+        assert!(
+            (found - expected).abs() < 0.01,
+            "expected about {expected}, got {found}"
+        );
     }
 
     #[test]
@@ -132,14 +146,25 @@ mod tests {
         ] {
             assert_close(count(mix, 100, reads), share);
         }
-        assert_close(count(Mix::F, 100, |action| matches!(action, BenchOperation::ReadAndWrite(_))), 0.5);
+        assert_close(
+            count(Mix::F, 100, |action| {
+                matches!(action, BenchOperation::ReadAndWrite(_))
+            }),
+            0.5,
+        );
     }
 
     #[test]
     fn keys_follow_the_zipfian_or_uniform_distribution() {
         // With three keys, the most popular one has probability 1 / (1 + 2^-0.99 + 3^-0.99).
-        assert_close(count(Mix::C, 3, |action| action == BenchOperation::Read(0)), 0.5439);
-        assert_close(count(Mix::Get, 4, |action| action == BenchOperation::Read(0)), 0.25);
+        assert_close(
+            count(Mix::C, 3, |action| action == BenchOperation::Read(0)),
+            0.5439,
+        );
+        assert_close(
+            count(Mix::Get, 4, |action| action == BenchOperation::Read(0)),
+            0.25,
+        );
     }
 
     #[test]
@@ -152,8 +177,12 @@ mod tests {
                     assert_eq!(key, keys);
                     keys += 1;
                 }
-                BenchOperation::Read(key) => assert!((keys - 10..keys).contains(&key), "{key} of {keys}"),
-                other @ (BenchOperation::ReadAndWrite(_) | BenchOperation::ReadAll) => panic!("{other:?}"),
+                BenchOperation::Read(key) => {
+                    assert!((keys - 10..keys).contains(&key), "{key} of {keys}")
+                }
+                other @ (BenchOperation::ReadAndWrite(_) | BenchOperation::ReadAll) => {
+                    panic!("{other:?}")
+                }
             }
         }
         assert!(keys > 300);

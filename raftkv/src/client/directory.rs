@@ -32,8 +32,17 @@ pub(super) struct Directory {
 }
 
 impl Directory {
-    pub(super) fn new(servers: BTreeMap<i64, Address>, endpoints: Vec<Address>, secret: Option<Secret>) -> Self {
-        Self { servers: Mutex::new(servers), endpoints, secret, stale: Notify::new() }
+    pub(super) fn new(
+        servers: BTreeMap<i64, Address>,
+        endpoints: Vec<Address>,
+        secret: Option<Secret>,
+    ) -> Self {
+        Self {
+            servers: Mutex::new(servers),
+            endpoints,
+            secret,
+            stale: Notify::new(),
+        }
     }
 
     pub(super) fn discovers(&self) -> bool {
@@ -57,7 +66,10 @@ impl Directory {
         };
         let connected = connected.and_then(|(welcome, reader, writer)| {
             if self.discovers() && welcome.server != server {
-                return Err(io::Error::other(format!("{address} now belongs to server {}", welcome.server)));
+                return Err(io::Error::other(format!(
+                    "{address} now belongs to server {}",
+                    welcome.server
+                )));
             }
             Ok((reader, writer))
         });
@@ -68,14 +80,28 @@ impl Directory {
     pub(super) async fn keep_fresh(&self) {
         loop {
             self.stale.notified().await;
-            let mut sources: Vec<Address> = self.servers.lock().values().chain(&self.endpoints).cloned().collect();
+            let mut sources: Vec<Address> = self
+                .servers
+                .lock()
+                .values()
+                .chain(&self.endpoints)
+                .cloned()
+                .collect();
             sources.sort();
             sources.dedup();
-            let attempts: Vec<_> =
-                sources.iter().map(|to| Box::pin(wire::connect_to(to, self.secret.as_ref()))).collect();
-            if let Ok(Ok(((welcome, ..), _))) = host::timeout(HANDSHAKE_TIMEOUT, select_ok(attempts)).await {
+            let attempts: Vec<_> = sources
+                .iter()
+                .map(|to| Box::pin(wire::connect_to(to, self.secret.as_ref())))
+                .collect();
+            if let Ok(Ok(((welcome, ..), _))) =
+                host::timeout(HANDSHAKE_TIMEOUT, select_ok(attempts)).await
+            {
                 for (id, address) in self.servers.lock().iter_mut() {
-                    if let Some(socket) = welcome.servers.get(id).filter(|socket| **socket != UNRESOLVED) {
+                    if let Some(socket) = welcome
+                        .servers
+                        .get(id)
+                        .filter(|socket| **socket != UNRESOLVED)
+                    {
                         *address = (*socket).into();
                     }
                 }

@@ -23,18 +23,31 @@ impl Client {
     #[must_use]
     pub fn watch(&self, key: &str, revision: i64) -> Watcher<'_> {
         let key = text::encode(key);
-        self.watcher(Watch { from: key.clone(), to: key, next: revision })
+        self.watcher(Watch {
+            from: key.clone(),
+            to: key,
+            next: revision,
+        })
     }
 
     /// Watches all keys that start with `prefix`, starting at `revision`. A `revision` of 0 means the next revision.
     #[must_use]
     pub fn watch_prefix(&self, prefix: &str, revision: i64) -> Watcher<'_> {
         let from = text::encode(prefix);
-        self.watcher(Watch { to: text::after_prefix(&from), from, next: revision })
+        self.watcher(Watch {
+            to: text::after_prefix(&from),
+            from,
+            next: revision,
+        })
     }
 
     fn watcher(&self, request: Watch) -> Watcher<'_> {
-        Watcher { client: self, request, connection: None, server: 0 }
+        Watcher {
+            client: self,
+            request,
+            connection: None,
+            server: 0,
+        }
     }
 }
 
@@ -86,15 +99,18 @@ impl Watcher<'_> {
                 }
             }
         };
-        match host::timeout(limit, polled).await.map_err(|_| Error::TimedOut)? {
+        match host::timeout(limit, polled)
+            .await
+            .map_err(|_| Error::TimedOut)?
+        {
             ServerResponse::News(changes, next) => {
                 self.request.next = next;
                 Ok(changes.into_iter().map(event).collect())
             }
             ServerResponse::Compacted(revision) => Err(Error::Compacted(revision)),
-            ServerResponse::Reply(_) | ServerResponse::Status(_) => {
-                Err(Error::Internal("the server sent an unexpected response to a watch request".to_owned()))
-            }
+            ServerResponse::Reply(_) | ServerResponse::Status(_) => Err(Error::Internal(
+                "the server sent an unexpected response to a watch request".to_owned(),
+            )),
         }
     }
 
@@ -105,11 +121,19 @@ impl Watcher<'_> {
             Some(connection) => connection,
             None => {
                 let servers = &self.client.addresses;
-                let server = servers.keys().cycle().nth(self.server % servers.len().max(1));
-                self.client.directory.connect(*server.ok_or(io::ErrorKind::NotFound)?).await?
+                let server = servers
+                    .keys()
+                    .cycle()
+                    .nth(self.server % servers.len().max(1));
+                self.client
+                    .directory
+                    .connect(*server.ok_or(io::ErrorKind::NotFound)?)
+                    .await?
             }
         };
-        writer.add(&ClientRequest::Watch(self.request.clone())).await?;
+        writer
+            .add(&ClientRequest::Watch(self.request.clone()))
+            .await?;
         writer.flush().await?;
         let response = reader.next().await?;
         self.connection = Some((reader, writer));
@@ -119,5 +143,10 @@ impl Watcher<'_> {
 
 fn event((revision, key, change): (i64, Str, Change)) -> Event {
     let entry_of = |content: &Content| (content.version > 0).then(|| entry(content));
-    Event { revision, key: text::decode_lossy(&key), before: entry_of(&change.before), after: entry_of(&change.after) }
+    Event {
+        revision,
+        key: text::decode_lossy(&key),
+        before: entry_of(&change.before),
+        after: entry_of(&change.after),
+    }
 }

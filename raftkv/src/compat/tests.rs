@@ -14,16 +14,26 @@ fn key(random: &mut fastrand::Rng) -> Str {
 
 fn action(random: &mut fastrand::Rng, revision: i64) -> model::Action {
     let (from, lease) = (key(random), random.i64(0..3));
-    let to = [from.clone(), key(random), text::END, "a\u{10ffff}".into()][random.usize(..4)].clone();
+    let to =
+        [from.clone(), key(random), text::END, "a\u{10ffff}".into()][random.usize(..4)].clone();
     match random.u8(..16) {
-        0..=6 => model::Action::Put { key: from, value: key(random), lease: lease * random.i64(0..2) },
+        0..=6 => model::Action::Put {
+            key: from,
+            value: key(random),
+            lease: lease * random.i64(0..2),
+        },
         7 | 8 => model::Action::Delete { from, to },
         9 => model::Action::Get { from, to },
         10 | 11 => model::Action::Grant { lease, ttl: 5 },
         12 => model::Action::Renew { lease },
         13 => model::Action::Revoke { lease },
-        14 => model::Action::Expire { lease, renewals: random.i64(0..2) },
-        _ => model::Action::Compact { revision: revision + 1 - random.i64(0..40) },
+        14 => model::Action::Expire {
+            lease,
+            renewals: random.i64(0..2),
+        },
+        _ => model::Action::Compact {
+            revision: revision + 1 - random.i64(0..40),
+        },
     }
 }
 
@@ -33,33 +43,75 @@ fn command(random: &mut fastrand::Rng, revision: i64) -> model::Command {
         key: key(random),
         value: key(random),
         number: random.i64(0..3),
-        part: [Part::Value, Part::Version, Part::Lease, Part::Created, Part::Modified][random.usize(..5)],
-        relation: [Relation::Equal, Relation::Unequal, Relation::Less, Relation::Greater][random.usize(..4)],
+        part: [
+            Part::Value,
+            Part::Version,
+            Part::Lease,
+            Part::Created,
+            Part::Modified,
+        ][random.usize(..5)],
+        relation: [
+            Relation::Equal,
+            Relation::Unequal,
+            Relation::Less,
+            Relation::Greater,
+        ][random.usize(..4)],
     };
     let conditions = random.bool().then_some(condition).into_iter().collect();
-    let mut actions = || (0..random.usize(1..4)).map(|_| action(random, revision)).collect::<Seq<_>>();
-    model::Command { reads: false, conditions, then: actions(), otherwise: actions() }
+    let mut actions = || {
+        (0..random.usize(1..4))
+            .map(|_| action(random, revision))
+            .collect::<Seq<_>>()
+    };
+    model::Command {
+        reads: false,
+        conditions,
+        then: actions(),
+        otherwise: actions(),
+    }
 }
 
 /// Servers migrate snapshots of different positions, so replaying an entry must commute with the conversion. A command
 /// that a released client sends today must have the same effect, as far as that client can tell.
 #[test]
 fn released_commands_have_the_effect_that_they_had() {
-    let between = |keys: &mpcal_runtime::value::Function<_, _>, from: &_, to: &_| Ok(keys.between(from, to));
-    let released = model::Constants { history: HISTORY, sessions: 3, ..model::Constants::checked(between) };
-    let current = Constants { history: HISTORY, sessions: 3, ..defaults::client_constants(1) };
+    let between =
+        |keys: &mpcal_runtime::value::Function<_, _>, from: &_, to: &_| Ok(keys.between(from, to));
+    let released = model::Constants {
+        history: HISTORY,
+        sessions: 3,
+        ..model::Constants::checked(between)
+    };
+    let current = Constants {
+        history: HISTORY,
+        sessions: 3,
+        ..defaults::client_constants(1)
+    };
     let mut random = fastrand::Rng::with_seed(1);
     let mut old = released.new_machine().expect("the expression is constant");
     let mut replayed = current.new_machine().expect("the expression is constant");
     let mut live = replayed.clone();
     for index in 1..1500 {
-        let command = command(&mut random, old.store.compacted + old.store.history.len() as i64);
-        let request = model::Request { client: random.i64(1..8), number: index, seen: index - 1, command };
-        old = released.carry_out(old, index, &request).expect("the entry applies");
-        replayed =
-            current.carry_out(replayed, index, &to_current::logged_request(&request)).expect("the entry applies");
+        let command = command(
+            &mut random,
+            old.store.compacted + old.store.history.len() as i64,
+        );
+        let request = model::Request {
+            client: random.i64(1..8),
+            number: index,
+            seen: index - 1,
+            command,
+        };
+        old = released
+            .carry_out(old, index, &request)
+            .expect("the entry applies");
+        replayed = current
+            .carry_out(replayed, index, &to_current::logged_request(&request))
+            .expect("the entry applies");
         assert_eq!(replayed, to_current::machine(&old, HISTORY), "{request:?}");
-        live = current.carry_out(live, index, &to_current::request(&request)).expect("the entry applies");
+        live = current
+            .carry_out(live, index, &to_current::request(&request))
+            .expect("the entry applies");
         assert_eq!(to_released::machine(&live), old, "{request:?}");
     }
     assert!(old.store.compacted > 300, "{}", old.store.compacted);

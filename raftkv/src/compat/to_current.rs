@@ -7,8 +7,8 @@ use mpcal_runtime::value::{Function, Seq, Str};
 
 use super::model;
 use crate::raft::{
-    Action, ActionResult, Blob, Change, Command, Condition, ConditionPart, ConditionRelation, Content, Delta, Failure,
-    Lease, Machine, Outcome, ReplyRecord, Request, Session, Store,
+    Action, ActionResult, Blob, Change, Command, Condition, ConditionPart, ConditionRelation,
+    Content, Delta, Failure, Lease, Machine, Outcome, ReplyRecord, Request, Session, Store,
 };
 use crate::store::{self, KeyRange, UNCHECKED};
 use crate::text;
@@ -26,8 +26,12 @@ fn blob(text: &str) -> Blob {
 
 /// Returns the first byte string that is not less than `bound`, or `None` if all are less.
 fn bound(bound: &str) -> Option<Blob> {
-    let Some((prefix, _)) = bound.split_once(|character| !is_byte(character)) else { return Some(blob(bound)) };
-    Some(text::after_prefix(&prefix.into())).filter(|end| *end != text::END).map(|end| blob(&end))
+    let Some((prefix, _)) = bound.split_once(|character| !is_byte(character)) else {
+        return Some(blob(bound));
+    };
+    Some(text::after_prefix(&prefix.into()))
+        .filter(|end| *end != text::END)
+        .map(|end| blob(&end))
 }
 
 /// Converts a half-open range, or the single key `from` if `from == to`.
@@ -54,19 +58,42 @@ fn condition(old: &model::Condition) -> Condition {
         model::ConditionRelation::Unequal => ConditionRelation::Unequal,
     };
     let KeyRange { from, to } = KeyRange::single(blob(&old.key));
-    Condition { from, to, part, relation, value: blob(&old.value), number: old.number }
+    Condition {
+        from,
+        to,
+        part,
+        relation,
+        value: blob(&old.value),
+        number: old.number,
+    }
 }
 
 fn action(old: &model::Action) -> Action {
     match *old {
-        model::Action::Put { ref key, ref value, lease } => {
+        model::Action::Put {
+            ref key,
+            ref value,
+            lease,
+        } => {
             let (key, value) = (blob(key), blob(value));
             let size = store::content_size(&key, &value);
-            Action::Put { key, value, lease, size, keeps_value: false, keeps_lease: false, reports: true }
+            Action::Put {
+                key,
+                value,
+                lease,
+                size,
+                keeps_value: false,
+                keeps_lease: false,
+                reports: true,
+            }
         }
         model::Action::Delete { ref from, ref to } => {
             let KeyRange { from, to } = range(from, to);
-            Action::Delete { from, to, reports: true }
+            Action::Delete {
+                from,
+                to,
+                reports: true,
+            }
         }
         model::Action::Get { ref from, ref to } => {
             let KeyRange { from, to } = range(from, to);
@@ -75,7 +102,11 @@ fn action(old: &model::Action) -> Action {
         model::Action::Grant { lease, ttl } => Action::Grant { lease, ttl },
         model::Action::Renew { lease } => Action::Renew { lease },
         model::Action::Revoke { lease } => Action::Revoke { lease },
-        model::Action::Expire { lease, renewals } => Action::Expire { lease, renewals, grant: UNCHECKED },
+        model::Action::Expire { lease, renewals } => Action::Expire {
+            lease,
+            renewals,
+            grant: UNCHECKED,
+        },
         model::Action::Compact { revision } => Action::Compact { revision },
     }
 }
@@ -84,12 +115,20 @@ fn action(old: &model::Action) -> Action {
 pub(crate) fn command(old: &model::Command) -> Command {
     let actions = |old: &Seq<model::Action>| old.iter().map(action).collect();
     let conditions = old.conditions.iter().map(condition).collect();
-    Command { reads: old.reads, ..store::command(conditions, actions(&old.then), actions(&old.otherwise)) }
+    Command {
+        reads: old.reads,
+        ..store::command(conditions, actions(&old.then), actions(&old.otherwise))
+    }
 }
 
 /// Converts a request that a client submits.
 pub(crate) fn request(old: &model::Request) -> Request {
-    Request { client: old.client, number: old.number, seen: old.seen, command: command(&old.command) }
+    Request {
+        client: old.client,
+        number: old.number,
+        seen: old.seen,
+        command: command(&old.command),
+    }
 }
 
 /// Converts the request of a stored log entry. Applying it to a converted machine gives the conversion of the machine
@@ -104,40 +143,110 @@ fn content(key: &Blob, old: &model::Content) -> Content {
     if old.version == 0 {
         return store::absent();
     }
-    let (value, model::Content { version, created, modified, lease, .. }) = (blob(&old.value), old.clone());
-    Content { size: store::content_size(key, &value), value, version, created, modified, lease }
+    let (
+        value,
+        model::Content {
+            version,
+            created,
+            modified,
+            lease,
+            ..
+        },
+    ) = (blob(&old.value), old.clone());
+    Content {
+        size: store::content_size(key, &value),
+        value,
+        version,
+        created,
+        modified,
+        lease,
+    }
 }
 
 fn contents(old: &Function<Str, model::Content>) -> Function<Blob, Content> {
-    old.iter().map(|(key, old)| (blob(&key), old)).map(|(key, old)| (key.clone(), content(&key, old))).collect()
+    old.iter()
+        .map(|(key, old)| (blob(&key), old))
+        .map(|(key, old)| (key.clone(), content(&key, old)))
+        .collect()
 }
 
 fn outcome(old: &model::Outcome) -> Outcome {
-    let result = |found| ActionResult { found: contents(found), count: Function::len(found) as i64 };
+    let result = |found| ActionResult {
+        found: contents(found),
+        count: Function::len(found) as i64,
+    };
     let results: Seq<_> = old.results.iter().map(result).collect();
-    let size = results.iter().flat_map(|result| result.found.values()).map(|content| content.size).sum();
-    let failure = if old.possible { Failure::None } else { Failure::Refused };
-    Outcome { met: old.met, nested: Seq::new(), failure, revision: old.revision, results, size }
+    let size = results
+        .iter()
+        .flat_map(|result| result.found.values())
+        .map(|content| content.size)
+        .sum();
+    let failure = if old.possible {
+        Failure::None
+    } else {
+        Failure::Refused
+    };
+    Outcome {
+        met: old.met,
+        nested: Seq::new(),
+        failure,
+        revision: old.revision,
+        results,
+        size,
+    }
 }
 
 /// Converts a server's reply.
 pub(crate) fn reply(old: &model::ReplyRecord) -> ReplyRecord {
     match *old {
-        model::ReplyRecord::Redirect { client, leader, number } => ReplyRecord::Redirect { client, leader, number },
-        model::ReplyRecord::Forgotten { client, number, seen } => ReplyRecord::Forgotten { client, number, seen },
-        model::ReplyRecord::Answer { client, number, outcome: ref old, seen } => {
-            ReplyRecord::Answer { client, number, outcome: outcome(old), seen }
-        }
+        model::ReplyRecord::Redirect {
+            client,
+            leader,
+            number,
+        } => ReplyRecord::Redirect {
+            client,
+            leader,
+            number,
+        },
+        model::ReplyRecord::Forgotten {
+            client,
+            number,
+            seen,
+        } => ReplyRecord::Forgotten {
+            client,
+            number,
+            seen,
+        },
+        model::ReplyRecord::Answer {
+            client,
+            number,
+            outcome: ref old,
+            seen,
+        } => ReplyRecord::Answer {
+            client,
+            number,
+            outcome: outcome(old),
+            seen,
+        },
     }
 }
 
 fn delta(old: &Function<Str, model::Change>) -> Delta {
     let change = |(key, old): (Str, &model::Change)| {
         let key = blob(&key);
-        (key.clone(), Change { before: content(&key, &old.before), after: content(&key, &old.after) })
+        (
+            key.clone(),
+            Change {
+                before: content(&key, &old.before),
+                after: content(&key, &old.after),
+            },
+        )
     };
     let step: Function<_, _> = old.iter().map(change).collect();
-    Delta { size: step.values().map(|change| change.before.size).sum(), steps: Seq::from([step]) }
+    Delta {
+        size: step.values().map(|change| change.before.size).sum(),
+        steps: Seq::from([step]),
+    }
 }
 
 /// Converts a store. `history_limit` is the value of the constant `History` with which the release ran.
@@ -148,17 +257,27 @@ pub(crate) fn store(old: &model::Store, history_limit: i64) -> Store {
         grant: 0,
         keys: old.keys.iter().map(|key| blob(key)).collect(),
     };
-    let (keys, history) = (contents(&old.keys), old.history.iter().map(delta).collect::<Seq<_>>());
+    let (keys, history) = (
+        contents(&old.keys),
+        old.history.iter().map(delta).collect::<Seq<_>>(),
+    );
     Store {
         live: keys.values().map(|content| content.size).sum(),
         past: history.iter().map(|delta| delta.size).sum(),
         keys,
-        leases: old.leases.iter().map(|(id, old)| (id, lease(old))).collect(),
+        leases: old
+            .leases
+            .iter()
+            .map(|(id, old)| (id, lease(old)))
+            .collect(),
         meta: Function::new(),
         serial: 0,
         compacted: old.compacted,
         history,
-        boundary: Delta { steps: Seq::new(), size: 0 },
+        boundary: Delta {
+            steps: Seq::new(),
+            size: 0,
+        },
         discarded: Seq::new(),
         history_limit,
         quota: UNCHECKED,
@@ -169,7 +288,15 @@ pub(crate) fn store(old: &model::Store, history_limit: i64) -> Store {
 pub(crate) fn machine(old: &model::Machine, history_limit: i64) -> Machine {
     let sessions = |old: &Function<i64, model::Session>| {
         old.iter()
-            .map(|(client, old)| (client, Session { number: old.number, outcome: outcome(&old.outcome) }))
+            .map(|(client, old)| {
+                (
+                    client,
+                    Session {
+                        number: old.number,
+                        outcome: outcome(&old.outcome),
+                    },
+                )
+            })
             .collect()
     };
     Machine {

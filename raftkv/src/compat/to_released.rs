@@ -4,8 +4,8 @@ use mpcal_runtime::value::{Function, Seq, Str};
 
 use super::model;
 use crate::raft::{
-    Action, Blob, Command, Condition, ConditionPart, ConditionRelation, Content, Delta, Failure, Lease, Machine,
-    Outcome, ReplyRecord, Request, Session, Store,
+    Action, Blob, Command, Condition, ConditionPart, ConditionRelation, Content, Delta, Failure,
+    Lease, Machine, Outcome, ReplyRecord, Request, Session, Store,
 };
 use crate::store::{self, KeyRange};
 use crate::{state, text};
@@ -40,20 +40,43 @@ fn condition(new: &Condition) -> model::Condition {
         ConditionRelation::Less => model::ConditionRelation::Less,
         ConditionRelation::Unequal => model::ConditionRelation::Unequal,
     };
-    model::Condition { key: string(&new.from), part, relation, value: string(&new.value), number: new.number }
+    model::Condition {
+        key: string(&new.from),
+        part,
+        relation,
+        value: string(&new.value),
+        number: new.number,
+    }
 }
 
 fn action(new: &Action) -> Option<model::Action> {
     Some(match *new {
-        Action::Put { ref key, ref value, lease, .. } => {
-            model::Action::Put { key: string(key), value: string(value), lease }
-        }
-        Action::Delete { ref from, ref to, .. } => model::Action::Delete { from: string(from), to: end(to) },
-        Action::Get { ref from, ref to } => model::Action::Get { from: string(from), to: end(to) },
+        Action::Put {
+            ref key,
+            ref value,
+            lease,
+            ..
+        } => model::Action::Put {
+            key: string(key),
+            value: string(value),
+            lease,
+        },
+        Action::Delete {
+            ref from, ref to, ..
+        } => model::Action::Delete {
+            from: string(from),
+            to: end(to),
+        },
+        Action::Get { ref from, ref to } => model::Action::Get {
+            from: string(from),
+            to: end(to),
+        },
         Action::Grant { lease, ttl } => model::Action::Grant { lease, ttl },
         Action::Renew { lease } => model::Action::Renew { lease },
         Action::Revoke { lease } => model::Action::Revoke { lease },
-        Action::Expire { lease, renewals, .. } => model::Action::Expire { lease, renewals },
+        Action::Expire {
+            lease, renewals, ..
+        } => model::Action::Expire { lease, renewals },
         Action::Compact { revision } => model::Action::Compact { revision },
         Action::Nest { .. }
         | Action::Require { .. }
@@ -66,37 +89,100 @@ fn action(new: &Action) -> Option<model::Action> {
 fn command(new: &Command) -> model::Command {
     let actions = |new: &Seq<Action>| new.iter().filter_map(action).collect();
     let conditions = new.conditions.iter().map(condition).collect();
-    model::Command { reads: new.reads, conditions, then: actions(&new.then), otherwise: actions(&new.otherwise) }
+    model::Command {
+        reads: new.reads,
+        conditions,
+        then: actions(&new.then),
+        otherwise: actions(&new.otherwise),
+    }
 }
 
 /// Converts a request. Nothing is lost if its command was converted from a released one.
 pub(crate) fn request(new: &Request) -> model::Request {
-    model::Request { client: new.client, number: new.number, seen: new.seen, command: command(&new.command) }
+    model::Request {
+        client: new.client,
+        number: new.number,
+        seen: new.seen,
+        command: command(&new.command),
+    }
 }
 
 fn content(new: &Content) -> model::Content {
-    let Content { version, created, modified, lease, .. } = *new;
-    model::Content { value: string(&new.value), version, created, modified, lease }
+    let Content {
+        version,
+        created,
+        modified,
+        lease,
+        ..
+    } = *new;
+    model::Content {
+        value: string(&new.value),
+        version,
+        created,
+        modified,
+        lease,
+    }
 }
 
 fn contents(new: &Function<Blob, Content>) -> Function<Str, model::Content> {
-    new.iter().map(|(key, new)| (string(&key), content(new))).collect()
+    new.iter()
+        .map(|(key, new)| (string(&key), content(new)))
+        .collect()
 }
 
 /// Converts the outcome of a command.
 pub(crate) fn outcome(new: &Outcome) -> model::Outcome {
-    let results = new.results.iter().map(|result| contents(&result.found)).collect();
-    model::Outcome { met: new.met, possible: new.failure == Failure::None, revision: new.revision, results }
+    let results = new
+        .results
+        .iter()
+        .map(|result| contents(&result.found))
+        .collect();
+    model::Outcome {
+        met: new.met,
+        possible: new.failure == Failure::None,
+        revision: new.revision,
+        results,
+    }
 }
 
 /// Converts a server's reply.
 pub(crate) fn reply(new: &ReplyRecord) -> model::ReplyRecord {
     match *new {
-        ReplyRecord::Redirect { client, leader, number } => model::ReplyRecord::Redirect { client, leader, number },
-        ReplyRecord::Forgotten { client, number, seen } => model::ReplyRecord::Forgotten { client, number, seen },
-        ReplyRecord::Answer { client, number, outcome: ref new, seen } => match new.failure {
-            Failure::Evicted => model::ReplyRecord::Forgotten { client, number, seen },
-            _ => model::ReplyRecord::Answer { client, number, outcome: outcome(new), seen },
+        ReplyRecord::Redirect {
+            client,
+            leader,
+            number,
+        } => model::ReplyRecord::Redirect {
+            client,
+            leader,
+            number,
+        },
+        ReplyRecord::Forgotten {
+            client,
+            number,
+            seen,
+        } => model::ReplyRecord::Forgotten {
+            client,
+            number,
+            seen,
+        },
+        ReplyRecord::Answer {
+            client,
+            number,
+            outcome: ref new,
+            seen,
+        } => match new.failure {
+            Failure::Evicted => model::ReplyRecord::Forgotten {
+                client,
+                number,
+                seen,
+            },
+            _ => model::ReplyRecord::Answer {
+                client,
+                number,
+                outcome: outcome(new),
+                seen,
+            },
         },
     }
 }
@@ -106,8 +192,16 @@ pub(crate) fn changes(delta: &Delta, range: &KeyRange) -> Function<Str, model::C
     let mut changes = Function::<Str, model::Change>::new();
     for (key, change) in state::changes(delta, range) {
         let key = string(&key);
-        let before = changes.get(&key).map_or_else(|| content(&change.before), |earlier| earlier.before.clone());
-        changes.insert(key, model::Change { before, after: content(&change.after) });
+        let before = changes
+            .get(&key)
+            .map_or_else(|| content(&change.before), |earlier| earlier.before.clone());
+        changes.insert(
+            key,
+            model::Change {
+                before,
+                after: content(&change.after),
+            },
+        );
     }
     changes
 }
@@ -122,17 +216,32 @@ pub(crate) fn store(new: &Store) -> model::Store {
     let all = KeyRange::all();
     model::Store {
         keys: contents(&new.keys),
-        leases: new.leases.iter().map(|(id, new)| (id, lease(new))).collect(),
+        leases: new
+            .leases
+            .iter()
+            .map(|(id, new)| (id, lease(new)))
+            .collect(),
         compacted: new.compacted,
-        history: new.history.iter().map(|delta| changes(delta, &all)).collect(),
+        history: new
+            .history
+            .iter()
+            .map(|delta| changes(delta, &all))
+            .collect(),
     }
 }
 
 /// Converts a state machine, which copies its whole store.
 #[allow(dead_code, reason = "for `Handle::machine`")]
 pub(crate) fn machine(new: &Machine) -> model::Machine {
-    let session = |new: &Session| model::Session { number: new.number, outcome: outcome(&new.outcome) };
-    let sessions = |new: &Function<i64, Session>| new.iter().map(|(client, new)| (client, session(new))).collect();
+    let session = |new: &Session| model::Session {
+        number: new.number,
+        outcome: outcome(&new.outcome),
+    };
+    let sessions = |new: &Function<i64, Session>| {
+        new.iter()
+            .map(|(client, new)| (client, session(new)))
+            .collect()
+    };
     model::Machine {
         store: store(&new.store),
         younger: sessions(&new.younger),

@@ -36,8 +36,18 @@ enum Support {
 
 use Support::{Always, Ignored, Only, Refused, WithoutFile};
 
-const fn option(support: Support, name: &'static str, value: &'static str, help: &'static str) -> OptionSpec {
-    OptionSpec { name, value, help, support }
+const fn option(
+    support: Support,
+    name: &'static str,
+    value: &'static str,
+    help: &'static str,
+) -> OptionSpec {
+    OptionSpec {
+        name,
+        value,
+        help,
+        support,
+    }
 }
 
 const NO_BACKEND: &str = "raftkv has no bbolt database and compacts its own log";
@@ -196,7 +206,14 @@ impl Options {
     /// # Errors
     /// Fails if raftkv does not support the option, or not with this value.
     pub fn set_flag(&mut self, name: &str, value: &str) -> Result<()> {
-        self.set(name, Value { text: value.to_owned(), origin: format!("--{name}"), base: PathBuf::new() })
+        self.set(
+            name,
+            Value {
+                text: value.to_owned(),
+                origin: format!("--{name}"),
+                base: PathBuf::new(),
+            },
+        )
     }
 
     /// Sets the option of an environment variable, such as `ETCD_DATA_DIR`. Other programs' variables are skipped.
@@ -204,12 +221,21 @@ impl Options {
     /// # Errors
     /// Fails if raftkv does not support the option, or not with this value.
     pub fn set_variable(&mut self, variable: &str, value: &str) -> Result<()> {
-        let Some(name) = variable.strip_prefix("ETCD_").filter(|_| !value.is_empty()) else { return Ok(()) };
+        let Some(name) = variable.strip_prefix("ETCD_").filter(|_| !value.is_empty()) else {
+            return Ok(());
+        };
         let name = name.to_ascii_lowercase().replace('_', "-");
         if OptionSpec::find(&name).is_none() && is_foreign(&name) {
             return Ok(());
         }
-        self.set(&name, Value { text: value.to_owned(), origin: variable.to_owned(), base: PathBuf::new() })
+        self.set(
+            &name,
+            Value {
+                text: value.to_owned(),
+                origin: variable.to_owned(),
+                base: PathBuf::new(),
+            },
+        )
     }
 
     /// Returns the options in the table `[options]` of the cluster file at `path`.
@@ -224,7 +250,14 @@ impl Options {
                 _ => bail!("{origin} must be a string, an integer or a Boolean"),
             };
             let name = key.replace('_', "-");
-            options.set(&name, Value { text, origin, base: path.parent().map(Into::into).unwrap_or_default() })?;
+            options.set(
+                &name,
+                Value {
+                    text,
+                    origin,
+                    base: path.parent().map(Into::into).unwrap_or_default(),
+                },
+            )?;
         }
         options.check_fits_file()?;
         Ok(options)
@@ -236,7 +269,10 @@ impl Options {
             bail!("{origin} is not supported: remove it; `raftkv server --help` lists the options");
         };
         let help = option.help;
-        let normal = boolean(text).ok().filter(|_| option.value == "BOOL").map_or(text.clone(), |on| on.to_string());
+        let normal = boolean(text)
+            .ok()
+            .filter(|_| option.value == "BOOL")
+            .map_or(text.clone(), |on| on.to_string());
         match option.support {
             Always | WithoutFile | Ignored | Only(_) | Refused if text.is_empty() => {
                 drop(self.values.remove(option.name))
@@ -261,7 +297,10 @@ impl Options {
             .filter(|option| option.support == WithoutFile)
             .find_map(|option| self.values.get(option.name))
         {
-            Some(value) => bail!("{} cannot be used with a cluster file, which has its own key for it", value.origin),
+            Some(value) => bail!(
+                "{} cannot be used with a cluster file, which has its own key for it",
+                value.origin
+            ),
             None => Ok(()),
         }
     }
@@ -293,13 +332,23 @@ impl Options {
     }
 
     pub(super) fn path(&self, name: &str) -> Option<PathBuf> {
-        self.values.get(name).map(|value| value.base.join(&value.text))
+        self.values
+            .get(name)
+            .map(|value| value.base.join(&value.text))
     }
 
     /// Parses the value of an option. An error names the flag, variable or key that gave the value.
-    pub(super) fn parse<T>(&self, name: &str, parse: impl FnOnce(&str) -> Result<T>) -> Result<Option<T>> {
-        let Some(Value { text, origin, .. }) = self.values.get(name) else { return Ok(None) };
-        parse(text).map(Some).with_context(|| format!("invalid value `{text}` for {origin}"))
+    pub(super) fn parse<T>(
+        &self,
+        name: &str,
+        parse: impl FnOnce(&str) -> Result<T>,
+    ) -> Result<Option<T>> {
+        let Some(Value { text, origin, .. }) = self.values.get(name) else {
+            return Ok(None);
+        };
+        parse(text)
+            .map(Some)
+            .with_context(|| format!("invalid value `{text}` for {origin}"))
     }
 }
 
@@ -317,8 +366,11 @@ pub(super) fn boolean(text: &str) -> Result<bool> {
 fn is_foreign(name: &str) -> bool {
     let words: Vec<_> = name.split('-').collect();
     let is_link = |pair: &[&str]| {
-        matches!(pair, ["service", "host" | "port"]) || matches!(pair, ["port", port] if port.parse::<u16>().is_ok())
+        matches!(pair, ["service", "host" | "port"])
+            || matches!(pair, ["port", port] if port.parse::<u16>().is_ok())
     };
     let is_port = words.last() == Some(&"port") && name != "socket-reuse-port";
-    is_port || words.windows(2).any(is_link) || ["ver", "version", "unsupported-arch"].contains(&name)
+    is_port
+        || words.windows(2).any(is_link)
+        || ["ver", "version", "unsupported-arch"].contains(&name)
 }

@@ -33,7 +33,9 @@ impl AppliedFile {
         let path = Self::path(directory);
         let mut bytes = Vec::new();
         if host::disk().exists(&path)? {
-            host::disk().open(&path, Access::Read)?.read_to_end(&mut bytes)?;
+            host::disk()
+                .open(&path, Access::Read)?
+                .read_to_end(&mut bytes)?;
         }
         Ok(bytes)
     }
@@ -42,7 +44,11 @@ impl AppliedFile {
     pub(crate) fn open(directory: &Path, disk: i64) -> io::Result<Self> {
         let stored = decode(&Self::read(directory)?, disk);
 
-        let access = if stored.is_some() { Access::Write } else { Access::Create };
+        let access = if stored.is_some() {
+            Access::Write
+        } else {
+            Access::Create
+        };
         let file = host::disk().open(&Self::path(directory), access)?;
         Ok(Self { file, disk, stored })
     }
@@ -55,7 +61,11 @@ impl AppliedFile {
         self.stored = Some(entry);
 
         // An older entry is still a lower bound. A disk that is failing stops the server through the log.
-        if let Err(error) = self.file.rewind().and_then(|()| self.file.write_all(&encode(entry, self.disk))) {
+        if let Err(error) = self
+            .file
+            .rewind()
+            .and_then(|()| self.file.write_all(&encode(entry, self.disk)))
+        {
             tracing::debug!(%error, "cannot record the applied index");
         }
     }
@@ -69,6 +79,9 @@ fn encode(EntryId { term, index }: EntryId, disk: i64) -> Vec<u8> {
 
 fn decode(bytes: &[u8], disk: i64) -> Option<EntryId> {
     let word = |at: usize| Some(i64::from_le_bytes(*bytes.get(8 * at..)?.first_chunk()?));
-    let entry = EntryId { index: word(0)?, term: word(1)? };
+    let entry = EntryId {
+        index: word(0)?,
+        term: word(1)?,
+    };
     (encode(entry, disk) == bytes).then_some(entry)
 }

@@ -23,7 +23,12 @@ pub(crate) struct GatedSnapshot {
 
 impl GatedSnapshot {
     pub(crate) fn new(log: &RaftLog, followers: Followers, constants: &Arc<Constants>) -> Self {
-        Self { variable: log.snapshot(), log: log.clone(), followers, constants: constants.clone() }
+        Self {
+            variable: log.snapshot(),
+            log: log.clone(),
+            followers,
+            constants: constants.clone(),
+        }
     }
 }
 
@@ -63,8 +68,12 @@ impl MappingMacro for GatedSnapshot {
 mod tests {
     #[test]
     fn the_gated_branch_is_the_models_compaction() {
-        let (_, serve) = include_str!("../../raftkv.tla").split_once("\n    serve:").unwrap();
-        let branch = serve.split("\n        } or {").position(|branch| branch.contains("compact the log"));
+        let (_, serve) = include_str!("../../raftkv.tla")
+            .split_once("\n    serve:")
+            .unwrap();
+        let branch = serve
+            .split("\n        } or {")
+            .position(|branch| branch.contains("compact the log"));
         assert_eq!(branch, Some(super::COMPACTION_BRANCH));
     }
 }

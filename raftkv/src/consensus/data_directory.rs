@@ -43,12 +43,15 @@ impl DataDirectory {
     /// Opens the directory, after creating it if necessary. The data of an earlier release is converted in memory.
     pub(crate) fn open(settings: &ConsensusSettings, constants: &Arc<Constants>) -> Result<Self> {
         let (directory, path) = (&settings.data, settings.data.join("log"));
-        host::disk().create_directory(directory).with_context(|| format!("cannot create {}", directory.display()))?;
+        host::disk()
+            .create_directory(directory)
+            .with_context(|| format!("cannot create {}", directory.display()))?;
 
         // The log of an earlier release has no watermark that would reveal its loss.
         let applied = AppliedFile::path(directory);
-        let has_applied =
-            !AppliedFile::read(directory).with_context(|| format!("cannot read {}", applied.display()))?.is_empty();
+        let has_applied = !AppliedFile::read(directory)
+            .with_context(|| format!("cannot read {}", applied.display()))?
+            .is_empty();
         let loss = || {
             format!(
                 "{} is missing or empty, but {} shows that it had entries. {REMEDY}",
@@ -59,11 +62,16 @@ impl DataDirectory {
         ensure!(!has_applied || host::disk().exists(&path)?, loss());
 
         let open = || {
-            let config = WalConfig { schema: SCHEMA, max_waiting: MAX_WAITING, ..WalConfig::default() };
-            let wal = Wal::open_with_watermark(&path, &config).map_err(|error| match error.kind() {
-                io::ErrorKind::InvalidData => anyhow!("{error}. {REMEDY}"),
-                _ => error.into(),
-            })?;
+            let config = WalConfig {
+                schema: SCHEMA,
+                max_waiting: MAX_WAITING,
+                ..WalConfig::default()
+            };
+            let wal =
+                Wal::open_with_watermark(&path, &config).map_err(|error| match error.kind() {
+                    io::ErrorKind::InvalidData => anyhow!("{error}. {REMEDY}"),
+                    _ => error.into(),
+                })?;
             let released_log = migration::open(&wal, settings, constants)?;
             anyhow::Ok(Self {
                 identity: Durable::new(&wal, "identity", constants.no_identity())?,
@@ -98,10 +106,18 @@ impl DataDirectory {
 
     /// Returns the id of the member that the directory belongs to, or `None` if the directory is new.
     pub(crate) fn member(&self, settings: &ConsensusSettings) -> Result<Option<i64>> {
-        let (stored, data, source) = (self.identity.load().server, settings.data.display(), &settings.source);
+        let (stored, data, source) = (
+            self.identity.load().server,
+            settings.data.display(),
+            &settings.source,
+        );
         let configured = settings.own().ok().and_then(|own| own.id);
         if self.is_released() {
-            let missing = || format!("{data} was written by an earlier release: start it once with its cluster file");
+            let missing = || {
+                format!(
+                    "{data} was written by an earlier release: start it once with its cluster file"
+                )
+            };
             return configured.with_context(missing).map(Some);
         }
         if let Some(id) = configured.filter(|id| ![NOBODY, *id].contains(&stored)) {
@@ -113,17 +129,36 @@ impl DataDirectory {
     }
 
     /// Returns the identity of the directory of member `id`, and the configuration to begin with if it has none.
-    pub(crate) fn origin(&self, id: i64, settings: &ConsensusSettings, constants: &Constants) -> Result<Origin> {
+    pub(crate) fn origin(
+        &self,
+        id: i64,
+        settings: &ConsensusSettings,
+        constants: &Constants,
+    ) -> Result<Origin> {
         let (identity, none) = (self.identity.load(), constants.no_configuration()?);
         if identity.disk != 0 {
-            return Ok(Origin(Beginning { identity, configuration: none }));
+            return Ok(Origin(Beginning {
+                identity,
+                configuration: none,
+            }));
         }
         if self.is_released() {
             return Ok(Origin(migration::beginning(id, settings)));
         }
-        let identity = Identity { server: id, disk: members::random_id()?, cluster: members::random_id()? };
-        let configuration = if settings.joins { none } else { settings.initial_configuration()? };
-        Ok(Origin(Beginning { identity, configuration }))
+        let identity = Identity {
+            server: id,
+            disk: members::random_id()?,
+            cluster: members::random_id()?,
+        };
+        let configuration = if settings.joins {
+            none
+        } else {
+            settings.initial_configuration()?
+        };
+        Ok(Origin(Beginning {
+            identity,
+            configuration,
+        }))
     }
 }
 
@@ -154,24 +189,55 @@ impl MappingMacro for Origin {
 /// # Errors
 /// Fails if the directory already holds a server's data or cannot be written, or if the settings are invalid.
 pub async fn create_data_directory(settings: &ConsensusSettings, store: Store) -> Result<()> {
-    let (constants, server) = (Arc::new(defaults::server_constants(settings, None)), settings.id_of(settings.own()?));
+    let (constants, server) = (
+        Arc::new(defaults::server_constants(settings, None)),
+        settings.id_of(settings.own()?),
+    );
     let mut configuration = settings.initial_configuration()?;
-    let mut names: Vec<_> = settings.initial_cluster.iter().map(|member| member.name.as_str()).collect();
+    let mut names: Vec<_> = settings
+        .initial_cluster
+        .iter()
+        .map(|member| member.name.as_str())
+        .collect();
     names.sort_unstable();
-    configuration.cluster = members::derived_id(["cluster", &settings.token].into_iter().chain(names));
-    let identity = Identity { server, disk: members::random_id()?, cluster: configuration.cluster };
+    configuration.cluster =
+        members::derived_id(["cluster", &settings.token].into_iter().chain(names));
+    let identity = Identity {
+        server,
+        disk: members::random_id()?,
+        cluster: configuration.cluster,
+    };
     // The store counts as the effect of a first entry, so that a member without it receives a snapshot.
-    let machine = Machine { store, ..constants.new_machine()? };
-    let snapshot = Snapshot { index: 1, machine, from: 1, term: 1, end: 0, configuration };
+    let machine = Machine {
+        store,
+        ..constants.new_machine()?
+    };
+    let snapshot = Snapshot {
+        index: 1,
+        machine,
+        from: 1,
+        term: 1,
+        end: 0,
+        configuration,
+    };
 
     let mut directory = DataDirectory::open(settings, &constants)?;
     let is_empty = directory.identity.load().disk == 0 && !directory.is_released();
-    ensure!(is_empty, "{} already holds a server's data: choose another directory", settings.data.display());
+    ensure!(
+        is_empty,
+        "{} already holds a server's data: choose another directory",
+        settings.data.display()
+    );
     let written = commit(|section| {
         directory.identity.write(section, &(), identity.clone())?;
         directory.term.write(section, &(), 1)?;
-        directory.raft_log.snapshot().write(section, &(), snapshot.clone())
+        directory
+            .raft_log
+            .snapshot()
+            .write(section, &(), snapshot.clone())
     });
-    written.await.map_err(|error| anyhow!("cannot write to {}: {error:?}", settings.data.display()))?;
+    written
+        .await
+        .map_err(|error| anyhow!("cannot write to {}: {error:?}", settings.data.display()))?;
     Ok(directory.wal.close().await?)
 }

@@ -67,7 +67,10 @@ impl Followers {
             return;
         }
 
-        if let Message::Appended { from, fits, index, .. } = *message {
+        if let Message::Appended {
+            from, fits, index, ..
+        } = *message
+        {
             let follower = table.followers.entry(from).or_default();
             follower.heard_at = Some(host::now());
             if fits {
@@ -96,7 +99,11 @@ impl Followers {
             }
         }
 
-        let last = follower.transfer.replace(Transfer { index, started_at: now, sending_at: now });
+        let last = follower.transfer.replace(Transfer {
+            index,
+            started_at: now,
+            sending_at: now,
+        });
         if !std::mem::replace(&mut follower.is_catching_up, true) {
             tracing::info!("sending the snapshot at index {index} to member {to:x}");
             if last.is_some_and(|last| now - last.sending_at < RELAPSE_TIME) {
@@ -107,9 +114,19 @@ impl Followers {
     }
 
     /// Returns `true` if a follower needs entries that compaction would discard. `contents` loads the log.
-    pub(crate) fn need_log(&self, constants: &Constants, contents: impl Fn() -> Arc<Contents>) -> bool {
+    pub(crate) fn need_log(
+        &self,
+        constants: &Constants,
+        contents: impl Fn() -> Arc<Contents>,
+    ) -> bool {
         let mut is_needed = false;
-        for (id, follower) in self.0.lock().followers.iter_mut().filter(|(_, follower)| follower.is_catching_up) {
+        for (id, follower) in self
+            .0
+            .lock()
+            .followers
+            .iter_mut()
+            .filter(|(_, follower)| follower.is_catching_up)
+        {
             follower.is_catching_up = follower.needs_log(*id, constants, &contents());
             is_needed |= follower.is_catching_up;
         }
@@ -119,7 +136,10 @@ impl Followers {
     /// Returns `true` if the member `id` has acknowledged `index`, and has responded at or after `since`.
     pub(crate) fn is_current(&self, id: i64, index: i64, since: Instant) -> bool {
         let table = self.0.lock();
-        table.followers.get(&id).is_some_and(|follower| follower.matched >= index && follower.heard_at >= Some(since))
+        table
+            .followers
+            .get(&id)
+            .is_some_and(|follower| follower.matched >= index && follower.heard_at >= Some(since))
     }
 }
 
@@ -127,7 +147,10 @@ impl Table {
     /// Forgets the followers of terms before `term`. Returns `false` if `term` itself is over.
     fn enter(&mut self, term: i64) -> bool {
         if term > self.term {
-            *self = Self { term, followers: BTreeMap::new() };
+            *self = Self {
+                term,
+                followers: BTreeMap::new(),
+            };
         }
         term == self.term
     }
@@ -137,7 +160,11 @@ impl Follower {
     fn needs_log(&mut self, id: i64, constants: &Constants, contents: &Contents) -> bool {
         let Contents { snapshot, log, .. } = contents;
         let last = contents.last();
-        let end = |index: i64| constants.end_at(snapshot, log, index.min(last)).unwrap_or(snapshot.end);
+        let end = |index: i64| {
+            constants
+                .end_at(snapshot, log, index.min(last))
+                .unwrap_or(snapshot.end)
+        };
 
         // Half of the usual retention leaves a margin for the next burst of writes.
         let has_caught_up = self.matched >= snapshot.index
@@ -151,7 +178,13 @@ impl Follower {
         let limit = MIN_RETAINED_BYTES.max(2 * state::size(&snapshot.machine.store));
         let retained = end(last) - end(snapshot.index) + (last - snapshot.index) * ENTRY_OVERHEAD;
         if retained > limit {
-            self.warn(id, &format!("the log that is retained for it has exceeded {} MiB", limit >> 20));
+            self.warn(
+                id,
+                &format!(
+                    "the log that is retained for it has exceeded {} MiB",
+                    limit >> 20
+                ),
+            );
             return false;
         }
 
@@ -159,7 +192,11 @@ impl Follower {
         if self.heard_at.is_none_or(|at| now - at >= MAX_SILENCE) {
             return false;
         }
-        if self.transfer.as_ref().is_some_and(|transfer| now - transfer.sending_at >= WARNING_INTERVAL) {
+        if self
+            .transfer
+            .as_ref()
+            .is_some_and(|transfer| now - transfer.sending_at >= WARNING_INTERVAL)
+        {
             self.warn(id, "it has not caught up within a minute of its snapshot");
         }
         true
@@ -183,7 +220,13 @@ mod tests {
     use crate::raft::Entry;
 
     fn response(term: i64, fits: bool, index: i64) -> Message {
-        Message::Appended { from: 2, term, fits, index, round: 0 }
+        Message::Appended {
+            from: 2,
+            term,
+            fits,
+            index,
+            round: 0,
+        }
     }
 
     /// Returns the followers of a leader that has just sent a snapshot.
@@ -196,9 +239,21 @@ mod tests {
 
     /// Returns `true` if a log with one entry of `size` bytes is retained.
     fn retains(followers: &Followers, size: i64) -> bool {
-        let constants = Constants { keep_bytes: 10, ..defaults::client_constants(1) };
-        let entry = Entry { term: 1, request: constants.no_request(), origin: 0, end: size, change: Seq::new() };
-        let contents = Arc::new(Contents { snapshot: constants.no_snapshot().unwrap(), log: Seq::from([entry]) });
+        let constants = Constants {
+            keep_bytes: 10,
+            ..defaults::client_constants(1)
+        };
+        let entry = Entry {
+            term: 1,
+            request: constants.no_request(),
+            origin: 0,
+            end: size,
+            change: Seq::new(),
+        };
+        let contents = Arc::new(Contents {
+            snapshot: constants.no_snapshot().unwrap(),
+            log: Seq::from([entry]),
+        });
         followers.need_log(&constants, || contents.clone())
     }
 
@@ -221,13 +276,16 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_member_that_keeps_falling_behind_is_reported_once_a_minute() {
         let log = tempfile::NamedTempFile::new().unwrap();
-        let subscriber = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
+        let subscriber = tracing_subscriber::fmt()
+            .with_writer(log.reopen().unwrap())
+            .finish();
         // With a single dispatcher, another test's thread could disable the warning's call site for all threads.
         let _second = tracing::Dispatch::new(tracing_subscriber::registry());
         let _guard = tracing::subscriber::set_default(subscriber);
         let count = |reason: &str| {
             let text = std::fs::read_to_string(&log).unwrap();
-            text.matches(&format!("member 2 keeps falling behind: {reason}")).count()
+            text.matches(&format!("member 2 keeps falling behind: {reason}"))
+                .count()
         };
 
         let followers = sending();
@@ -250,15 +308,21 @@ mod tests {
         }
 
         assert!(!retains(&sending(), MIN_RETAINED_BYTES));
-        assert_eq!(count("the log that is retained for it has exceeded 256 MiB"), 1);
+        assert_eq!(
+            count("the log that is retained for it has exceeded 256 MiB"),
+            1
+        );
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_snapshot_is_repeated_only_after_it_had_time_to_arrive() {
         let followers = Followers::default();
-        for (delay, is_sending, is_admitted) in
-            [(0, false, true), (1, true, false), (1, false, false), (3, false, true)]
-        {
+        for (delay, is_sending, is_admitted) in [
+            (0, false, true),
+            (1, true, false),
+            (1, false, false),
+            (3, false, true),
+        ] {
             host::sleep(Duration::from_secs(delay)).await;
             assert_eq!(followers.admit_snapshot(2, 1, 5, is_sending), is_admitted);
         }

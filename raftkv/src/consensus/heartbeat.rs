@@ -33,9 +33,18 @@ struct Linger {
 }
 
 /// Returns the resource that reads `beats`, and the task that sends its early heartbeats to `beat`.
-pub(crate) fn start(beat: InputSender<bool>, beats: Input<bool>) -> (Heartbeats, impl Future<Output = ()>) {
+pub(crate) fn start(
+    beat: InputSender<bool>,
+    beats: Input<bool>,
+) -> (Heartbeats, impl Future<Output = ()>) {
     let linger = Arc::<Linger>::default();
-    (Heartbeats { beats, linger: linger.clone() }, async move { linger.run(&beat).await })
+    (
+        Heartbeats {
+            beats,
+            linger: linger.clone(),
+        },
+        async move { linger.run(&beat).await },
+    )
 }
 
 impl Linger {

@@ -41,7 +41,11 @@ impl Lookup {
     fn open(port: &PeerPort, index: i64) -> Result<Self> {
         let peers = Peers::new();
         let builder = Mailboxes::builder(&port.config).channel(&port.channels()?, CHANNEL);
-        Ok(Self { mailboxes: builder.local([index]).peers(&peers).open()?, peers, index })
+        Ok(Self {
+            mailboxes: builder.local([index]).peers(&peers).open()?,
+            peers,
+            index,
+        })
     }
 
     /// Opens a member's end.
@@ -53,13 +57,18 @@ impl Lookup {
         self.peers.insert(MEMBER + NEWCOMER - self.index, to);
         // The mailboxes follow the address book in a task of their own.
         host::sleep(Duration::from_millis(10)).await;
-        let _ = self.mailboxes.try_send(&(MEMBER + NEWCOMER - self.index), packet);
+        let _ = self
+            .mailboxes
+            .try_send(&(MEMBER + NEWCOMER - self.index), packet);
     }
 
     /// Asks the member at `other` for its configuration, on behalf of the server at `own`.
     async fn ask(&self, other: &Address, own: &Address) -> Option<Configuration> {
-        self.send(other.clone(), &(own.to_string().into(), Seq::new())).await;
-        let (_, answer) = host::timeout(ANSWER_TIMEOUT, self.mailboxes.receive(&NEWCOMER)).await.ok()?;
+        self.send(other.clone(), &(own.to_string().into(), Seq::new()))
+            .await;
+        let (_, answer) = host::timeout(ANSWER_TIMEOUT, self.mailboxes.receive(&NEWCOMER))
+            .await
+            .ok()?;
         answer.at(1).ok().cloned()
     }
 
@@ -68,7 +77,8 @@ impl Lookup {
         loop {
             let (newcomer, _) = self.mailboxes.receive(&MEMBER).await;
             if let Ok(address) = newcomer.as_str().parse() {
-                self.send(address, &(newcomer, Seq::from([configuration.load()]))).await;
+                self.send(address, &(newcomer, Seq::from([configuration.load()])))
+                    .await;
             }
         }
     }
@@ -78,16 +88,27 @@ impl Lookup {
 /// members into the address books of `port`.
 pub(crate) async fn find_id(port: &PeerPort, settings: &ConsensusSettings) -> Result<i64> {
     let (own, source) = (&settings.own()?.peers, &settings.source);
-    let others: Vec<_> = settings.initial_cluster.iter().filter(|member| member.peers != *own).collect();
+    let others: Vec<_> = settings
+        .initial_cluster
+        .iter()
+        .filter(|member| member.peers != *own)
+        .collect();
     let lookup = Lookup::open(port, NEWCOMER)?;
     let mut deadline = host::now() + SILENCE_TIMEOUT;
-    let mut failure = format!("no other member of the initial cluster answers: check their addresses in {source}");
+    let mut failure = format!(
+        "no other member of the initial cluster answers: check their addresses in {source}"
+    );
     for other in others.iter().cycle() {
         if host::now() >= deadline {
             break;
         }
-        let Some(configuration) = lookup.ask(&other.peers, own).await else { continue };
-        let found = configuration.members.iter().find(|(_, member)| Details::of(member).peers().as_ref() == Some(own));
+        let Some(configuration) = lookup.ask(&other.peers, own).await else {
+            continue;
+        };
+        let found = configuration
+            .members
+            .iter()
+            .find(|(_, member)| Details::of(member).peers().as_ref() == Some(own));
         failure = match found {
             Some((id, member)) if member.disk == 0 => {
                 port.update(&configuration);
@@ -114,11 +135,20 @@ pub(super) async fn has_running_peer(
     own: &Address,
 ) -> Result<bool> {
     let lookup = Lookup::open(port, NEWCOMER)?;
-    let others = configuration.members.iter().filter(|(other, _)| *other != id);
-    let addresses: Vec<_> = others.filter_map(|(_, member)| Details::of(member).peers()).collect();
+    let others = configuration
+        .members
+        .iter()
+        .filter(|(other, _)| *other != id);
+    let addresses: Vec<_> = others
+        .filter_map(|(_, member)| Details::of(member).peers())
+        .collect();
 
     for address in addresses.iter().cycle().take(ATTEMPTS * addresses.len()) {
-        if lookup.ask(address, own).await.is_some_and(|theirs| theirs.cluster == configuration.cluster) {
+        if lookup
+            .ask(address, own)
+            .await
+            .is_some_and(|theirs| theirs.cluster == configuration.cluster)
+        {
             return Ok(true);
         }
     }

@@ -51,7 +51,9 @@ impl Details {
     }
 
     pub(crate) fn encode(&self) -> Str {
-        serde_json::to_string(self).expect("strings and booleans are valid JSON").into()
+        serde_json::to_string(self)
+            .expect("strings and booleans are valid JSON")
+            .into()
     }
 
     /// Returns the details of a member with which the cluster starts.
@@ -64,7 +66,11 @@ impl Details {
         Self {
             name: member.name.clone(),
             peer_urls: vec![format!("{scheme}://{}", member.peers)],
-            clients: member.clients.as_ref().map(Address::to_string).unwrap_or_default(),
+            clients: member
+                .clients
+                .as_ref()
+                .map(Address::to_string)
+                .unwrap_or_default(),
             is_founder: true,
             ..Self::default()
         }
@@ -79,15 +85,28 @@ impl Details {
 /// Returns the address in a peer URL, or `None` if the URL is invalid.
 pub(crate) fn peer_address(url: &str) -> Option<Address> {
     let (scheme, address) = url.split_once("://")?;
-    ["http", "https", "tcp"].contains(&scheme).then(|| address.parse().ok())?
+    ["http", "https", "tcp"]
+        .contains(&scheme)
+        .then(|| address.parse().ok())?
 }
 
 /// Returns the members of `configuration`, in the order of their ids.
 pub(crate) fn list(configuration: &Configuration) -> Vec<Member> {
     let member = |(id, member): (i64, &raft::Member)| {
-        let Details { name, peer_urls, client_urls, .. } = Details::of(member);
+        let Details {
+            name,
+            peer_urls,
+            client_urls,
+            ..
+        } = Details::of(member);
         let is_learner = !configuration.voters.contains(&id) && !member.promotes;
-        Member { id, name, peer_urls, client_urls, is_learner }
+        Member {
+            id,
+            name,
+            peer_urls,
+            client_urls,
+            is_learner,
+        }
     };
     configuration.members.iter().map(member).collect()
 }
@@ -113,29 +132,55 @@ impl ConsensusSettings {
     /// A restore appends words to the token. They leave the ids unchanged, so that a server with a restored directory
     /// can still reach its former peers, and learn from them that it belongs to another cluster.
     pub(crate) fn id_of(&self, member: &InitialMember) -> i64 {
-        member.id.unwrap_or_else(|| derived_id(self.token.split(' ').take(1).chain([member.name.as_str()])))
+        member.id.unwrap_or_else(|| {
+            derived_id(self.token.split(' ').take(1).chain([member.name.as_str()]))
+        })
     }
 
     /// Returns this server's entry in `initial_cluster`.
     pub(crate) fn own(&self) -> Result<&InitialMember> {
-        self.initial_cluster.iter().find(|member| member.name == self.name).with_context(|| {
-            anyhow!(
+        self.initial_cluster
+            .iter()
+            .find(|member| member.name == self.name)
+            .with_context(|| {
+                anyhow!(
                 "the initial cluster has no member named `{}`: add it or correct the name, see {}",
                 self.name,
                 self.source
             )
-        })
+            })
     }
 
     /// Returns the configuration of a new cluster, in which no member is bound to a disk.
     pub(crate) fn initial_configuration(&self) -> Result<Configuration> {
         let member = |member| {
             let details = Details::initial(member, self).encode();
-            (self.id_of(member), raft::Member { disk: 0, promotes: false, details })
+            (
+                self.id_of(member),
+                raft::Member {
+                    disk: 0,
+                    promotes: false,
+                    details,
+                },
+            )
         };
-        let voters: Set<i64> = self.initial_cluster.iter().map(|member| self.id_of(member)).collect();
-        ensure!(voters.len() == self.initial_cluster.len(), "two members have the same name, see {}", self.source);
+        let voters: Set<i64> = self
+            .initial_cluster
+            .iter()
+            .map(|member| self.id_of(member))
+            .collect();
+        ensure!(
+            voters.len() == self.initial_cluster.len(),
+            "two members have the same name, see {}",
+            self.source
+        );
         let members = self.initial_cluster.iter().map(member).collect();
-        Ok(Configuration { index: 0, cluster: 0, voters, members, retired: Set::new() })
+        Ok(Configuration {
+            index: 0,
+            cluster: 0,
+            voters,
+            members,
+            retired: Set::new(),
+        })
     }
 }

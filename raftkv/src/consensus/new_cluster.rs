@@ -61,8 +61,16 @@ impl DataDirectory {
         let server = old.server;
         let index = contents.last() + 1;
         let term = self.term.load() + SKIPPED_TERMS;
-        let identity = Identity { server, disk: members::random_id()?, cluster: members::random_id()? };
-        let member = Member { disk: identity.disk, promotes: false, details: details.encode() };
+        let identity = Identity {
+            server,
+            disk: members::random_id()?,
+            cluster: members::random_id()?,
+        };
+        let member = Member {
+            disk: identity.disk,
+            promotes: false,
+            details: details.encode(),
+        };
         let configuration = Configuration {
             index,
             cluster: identity.cluster,
@@ -70,16 +78,28 @@ impl DataDirectory {
             members: Function::from_iter([(server, member)]),
             retired: retired.iter().copied().chain([old.disk]).collect(),
         };
-        let snapshot = Snapshot { index, machine, from: index, term, end: 0, configuration: configuration.clone() };
+        let snapshot = Snapshot {
+            index,
+            machine,
+            from: index,
+            term,
+            end: 0,
+            configuration: configuration.clone(),
+        };
 
         let written = commit(|section| {
-            *self.raft_log.edit(section)? = Contents { snapshot: snapshot.clone(), log: Seq::new() };
+            *self.raft_log.edit(section)? = Contents {
+                snapshot: snapshot.clone(),
+                log: Seq::new(),
+            };
             self.identity.write(section, &(), identity.clone())?;
             self.term.write(section, &(), term)?;
             self.vote.write(section, &(), NOBODY)?;
             self.held.write(section, &(), Function::new())
         });
-        written.await.map_err(|error| anyhow!("cannot store the new cluster: {error:?}"))?;
+        written
+            .await
+            .map_err(|error| anyhow!("cannot store the new cluster: {error:?}"))?;
 
         tracing::warn!(
             "this server is now the only member of the new cluster {:x}, with all {} entries of its log. Remove \

@@ -20,14 +20,31 @@ pub(crate) struct Orders {
 
 impl Orders {
     fn order(&self, Wish { server, decides }: Wish, configuration: &Configuration) -> Order {
-        let order =
-            |operation, server, details: Details| Order { operation, server, details: details.encode(), base: 0 };
-        match (decides, configuration.members.get(&server), self.port.peers.get(&server)) {
+        let order = |operation, server, details: Details| Order {
+            operation,
+            server,
+            details: details.encode(),
+            base: 0,
+        };
+        match (
+            decides,
+            configuration.members.get(&server),
+            self.port.peers.get(&server),
+        ) {
             (false, _, _) if server != self.id => order(REMOVE, server, Details::default()),
             (true, Some(_), _) => order(PROMOTE, server, Details::default()),
             (true, None, Some(peers)) => {
-                let clients = self.port.clients.get(&server).map(|address| address.to_string()).unwrap_or_default();
-                let details = Details { peer_urls: vec![format!("tcp://{peers}")], clients, ..Details::default() };
+                let clients = self
+                    .port
+                    .clients
+                    .get(&server)
+                    .map(|address| address.to_string())
+                    .unwrap_or_default();
+                let details = Details {
+                    peer_urls: vec![format!("tcp://{peers}")],
+                    clients,
+                    ..Details::default()
+                };
                 order(ADD_VOTER, server, details)
             }
             // This protocol cannot remove the leader or add an unknown server. Promoting the leader changes nothing.

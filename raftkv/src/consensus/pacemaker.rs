@@ -27,13 +27,23 @@ pub(crate) fn start(
     leader: &Shared<i64>,
     timer: &ElectionTimer,
 ) -> Result<impl Future<Output = ()>> {
-    let pulses = Mailboxes::<i64, i64>::builder(&port.config).channel(&port.channels()?, CHANNEL).local([id]).open()?;
+    let pulses = Mailboxes::<i64, i64>::builder(&port.config)
+        .channel(&port.channels()?, CHANNEL)
+        .local([id])
+        .open()?;
     let (running, stopped) = oneshot::channel::<()>();
     if host::is_os() {
-        let (config, members, leader, timer) = (port.config.clone(), port.peers.clone(), leader.clone(), timer.clone());
+        let (config, members, leader, timer) = (
+            port.config.clone(),
+            port.peers.clone(),
+            leader.clone(),
+            timer.clone(),
+        );
         let pulse = async move {
             let peers = Peers::new();
-            let mailboxes = Mailboxes::<i64, i64>::builder(&config).peers(&peers).open()?;
+            let mailboxes = Mailboxes::<i64, i64>::builder(&config)
+                .peers(&peers)
+                .open()?;
             send_pulses(id, &mailboxes, (&members, &peers), &leader, &timer).await;
             std::io::Result::Ok(())
         };
@@ -74,7 +84,11 @@ async fn send_pulses(
     loop {
         host::sleep(timer.heartbeat_interval / 2).await;
         let (members, leader, is_stalled) = (members.to_map(), leader.load(), timer.is_stalled());
-        for former in peers.to_map().keys().filter(|peer| !members.contains_key(peer)) {
+        for former in peers
+            .to_map()
+            .keys()
+            .filter(|peer| !members.contains_key(peer))
+        {
             peers.remove(former);
         }
         for (member, address) in members.into_iter().filter(|(member, _)| *member != id) {

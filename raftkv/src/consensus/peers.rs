@@ -56,13 +56,32 @@ pub(crate) struct PeerPort {
 
 impl PeerPort {
     /// Describes the port `channels`, for peers that run the model `model`.
-    pub(crate) fn new(settings: &ConsensusSettings, channels: &Arc<Channels>, model: Identity) -> Self {
+    pub(crate) fn new(
+        settings: &ConsensusSettings,
+        channels: &Arc<Channels>,
+        model: Identity,
+    ) -> Self {
         let (secret, tls) = (settings.secret.clone(), settings.tls.clone());
-        let config = MailboxConfig { delivery: Delivery::Relaxed, model, secret, tls, ..MailboxConfig::default() };
-        let listed = settings.initial_cluster.iter().filter_map(|member| Some((member.id?, member.clone())));
+        let config = MailboxConfig {
+            delivery: Delivery::Relaxed,
+            model,
+            secret,
+            tls,
+            ..MailboxConfig::default()
+        };
+        let listed = settings
+            .initial_cluster
+            .iter()
+            .filter_map(|member| Some((member.id?, member.clone())));
         let file: BTreeMap<_, _> = listed.collect();
-        let peers = file.iter().map(|(id, member)| (*id, member.peers.clone())).collect();
-        let clients = file.iter().filter_map(|(id, member)| Some((*id, member.clients.clone()?))).collect();
+        let peers = file
+            .iter()
+            .map(|(id, member)| (*id, member.peers.clone()))
+            .collect();
+        let clients = file
+            .iter()
+            .filter_map(|(id, member)| Some((*id, member.clients.clone()?)))
+            .collect();
         let channels = Arc::downgrade(channels);
         Self {
             channels,
@@ -77,7 +96,11 @@ impl PeerPort {
 
     /// Returns the port, for opening a link on one of its channels. Fails if the server has stopped.
     pub(crate) fn channels(&self) -> io::Result<Channels> {
-        self.channels.upgrade().as_deref().cloned().ok_or_else(|| io::Error::other("the server has stopped"))
+        self.channels
+            .upgrade()
+            .as_deref()
+            .cloned()
+            .ok_or_else(|| io::Error::other("the server has stopped"))
     }
 
     /// Enters the addresses of the members of `configuration`. A removed member keeps its entry until another member
@@ -86,8 +109,13 @@ impl PeerPort {
         let mut founders = 0;
         for (id, member) in configuration.members.iter() {
             let (details, listed) = (Details::of(member), self.file.get(&id));
-            let in_file = listed.filter(|_| !details.is_updated).map(|listed| listed.peers.clone());
-            if let Some(address) = in_file.or(details.peers()).filter(|new| self.peers.get(&id).as_ref() != Some(new)) {
+            let in_file = listed
+                .filter(|_| !details.is_updated)
+                .map(|listed| listed.peers.clone());
+            if let Some(address) = in_file
+                .or(details.peers())
+                .filter(|new| self.peers.get(&id).as_ref() != Some(new))
+            {
                 self.assign(id, address);
             }
             if let (None, Ok(address)) = (listed, details.clients.parse()) {
@@ -102,7 +130,12 @@ impl PeerPort {
 
     /// Gives the peer address to the server `id`, and takes it from any other.
     fn assign(&self, id: i64, address: Address) {
-        for (other, _) in self.peers.to_map().into_iter().filter(|(_, old)| *old == address) {
+        for (other, _) in self
+            .peers
+            .to_map()
+            .into_iter()
+            .filter(|(_, old)| *old == address)
+        {
             self.peers.remove(&other);
         }
         self.peers.insert(id, address);
@@ -116,7 +149,9 @@ impl PeerPort {
             let current = Some(configuration.load());
             if current != known {
                 known = current;
-                known.iter().for_each(|configuration| self.update(configuration));
+                known
+                    .iter()
+                    .for_each(|configuration| self.update(configuration));
             }
         }
     }
@@ -126,8 +161,12 @@ impl PeerPort {
     /// Only a server that `is_member` of this cluster may take the address of another id. That happens if it has replaced
     /// a member that is still in this server's configuration, for example after an older snapshot was installed.
     fn learn(&self, id: i64, is_member: bool, peers: &str, clients: &str) {
-        let Ok(peers) = peers.parse::<Address>() else { return };
-        if self.peers.get(&id).is_none() && (is_member || !self.peers.to_map().values().any(|known| *known == peers)) {
+        let Ok(peers) = peers.parse::<Address>() else {
+            return;
+        };
+        if self.peers.get(&id).is_none()
+            && (is_member || !self.peers.to_map().values().any(|known| *known == peers))
+        {
             self.assign(id, peers);
         }
         if let (None, Ok(clients)) = (self.clients.get(&id), clients.parse()) {
@@ -165,17 +204,30 @@ pub(crate) fn link(
     settled: &Shared<Configuration>,
 ) -> Result<(Inbox, Outbox)> {
     // A lowered quota must not keep a snapshot of the existing store from being sent.
-    let quota = storage.quota_bytes.max(StorageSettings::default().quota_bytes);
+    let quota = storage
+        .quota_bytes
+        .max(StorageSettings::default().quota_bytes);
     let mailboxes = Mailboxes::builder(&port.config)
         .channel(&port.channels()?, "raft")
-        .max_message(quota.saturating_mul(QUOTAS_PER_MESSAGE).try_into().unwrap_or(usize::MAX))
-        .bulk(|(_, _, envelope): &Packet| matches!(envelope.message, Message::InstallSnapshot { .. }))
+        .max_message(
+            quota
+                .saturating_mul(QUOTAS_PER_MESSAGE)
+                .try_into()
+                .unwrap_or(usize::MAX),
+        )
+        .bulk(|(_, _, envelope): &Packet| {
+            matches!(envelope.message, Message::InstallSnapshot { .. })
+        })
         .max_queued_bytes(MAX_QUEUED_BYTES)
         .max_unread_bytes(MAX_UNREAD_BYTES)
         .local([id])
         .peers(&port.peers)
         .open()?;
-    let clients = own.clients.as_ref().map(Address::to_string).unwrap_or_default();
+    let clients = own
+        .clients
+        .as_ref()
+        .map(Address::to_string)
+        .unwrap_or_default();
     let addresses = (own.peers.to_string().into(), clients.into());
     let outbox = Outbox {
         mailboxes: mailboxes.clone(),
@@ -183,7 +235,15 @@ pub(crate) fn link(
         addresses,
         followers: port.followers.clone(),
     };
-    Ok((Inbox { mailboxes, port: port.clone(), settled: settled.clone(), warned: None }, outbox))
+    Ok((
+        Inbox {
+            mailboxes,
+            port: port.clone(),
+            settled: settled.clone(),
+            warned: None,
+        },
+        outbox,
+    ))
 }
 
 impl raft::Inbox for Inbox {}
@@ -197,7 +257,11 @@ impl MappingMacro for Inbox {
         let (peers, clients, mut envelope) = self.mailboxes.read(section, id)?;
         let (from, ours) = (*envelope.message.from(), self.settled.get(section).cluster);
         let is_foreign = ours != 0 && ![0, ours].contains(&envelope.cluster);
-        if is_foreign && self.warned.is_none_or(|at| host::now() - at >= WARNING_INTERVAL) {
+        if is_foreign
+            && self
+                .warned
+                .is_none_or(|at| host::now() - at >= WARNING_INTERVAL)
+        {
             self.warned = Some(host::now());
             let (address, theirs) = (peers.as_str(), envelope.cluster);
             tracing::warn!(
@@ -208,13 +272,24 @@ impl MappingMacro for Inbox {
 
         // After `--force-new-cluster`, an old member that has applied nothing names no cluster. It would not count this
         // disk's vote, but would adopt the term of the response, so its request counts only as a greeting.
-        let is_misdirected = envelope.cluster == 0 && self.settled.get(section).retired.contains(&envelope.your_disk);
+        let is_misdirected = envelope.cluster == 0
+            && self
+                .settled
+                .get(section)
+                .retired
+                .contains(&envelope.your_disk);
         if is_misdirected && matches!(envelope.message, Message::RequestVote { .. }) {
             envelope.message = Message::Hello { from, term: 0 };
         }
 
-        if matches!(envelope.message, Message::Hello { .. }) || self.port.peers.get(&from).is_none() {
-            self.port.learn(from, envelope.cluster != 0 && !is_foreign, peers.as_str(), clients.as_str());
+        if matches!(envelope.message, Message::Hello { .. }) || self.port.peers.get(&from).is_none()
+        {
+            self.port.learn(
+                from,
+                envelope.cluster != 0 && !is_foreign,
+                peers.as_str(),
+                clients.as_str(),
+            );
         }
         if !is_foreign {
             self.port.followers.observe(&envelope.message);
@@ -243,15 +318,24 @@ impl MappingMacro for Outbox {
     }
 
     fn write(&mut self, section: &mut Section, (): &(), envelopes: Self::Write) -> StepResult<()> {
-        for (to, envelope) in envelopes.iter().filter(|(to, _)| self.peers.get(to).is_some()) {
+        for (to, envelope) in envelopes
+            .iter()
+            .filter(|(to, _)| self.peers.get(to).is_some())
+        {
             if let Message::InstallSnapshot { term, snapshot, .. } = &envelope.message {
-                if !self.followers.admit_snapshot(to, *term, snapshot.index, self.mailboxes.is_sending_bulk(&to)) {
+                if !self.followers.admit_snapshot(
+                    to,
+                    *term,
+                    snapshot.index,
+                    self.mailboxes.is_sending_bulk(&to),
+                ) {
                     continue;
                 }
             }
 
             let (peers, clients) = self.addresses.clone();
-            self.mailboxes.write(section, &to, (peers, clients, envelope.clone()))?;
+            self.mailboxes
+                .write(section, &to, (peers, clients, envelope.clone()))?;
         }
         Ok(())
     }

@@ -26,8 +26,13 @@ pub(crate) fn start(
     port: &PeerPort,
     configuration: Shared<Configuration>,
 ) -> Result<impl Future<Output = ()>> {
-    let builder = Mailboxes::<i64, Probe>::builder(&port.config).channel(&port.channels()?, CHANNEL);
-    Ok(run(id, builder.local([id]).peers(&port.peers).open()?, configuration))
+    let builder =
+        Mailboxes::<i64, Probe>::builder(&port.config).channel(&port.channels()?, CHANNEL);
+    Ok(run(
+        id,
+        builder.local([id]).peers(&port.peers).open()?,
+        configuration,
+    ))
 }
 
 async fn run(id: i64, mailboxes: Mailboxes<i64, Probe>, configuration: Shared<Configuration>) {
@@ -54,7 +59,9 @@ async fn run(id: i64, mailboxes: Mailboxes<i64, Probe>, configuration: Shared<Co
                 let (peer, is_response, sent_at) = mailboxes.receive(&id).await;
                 if !is_response {
                     mailboxes.try_send(&peer, &(id, true, sent_at));
-                } else if silent.remove(&peer) && sent_at >= *reachable_since.entry(peer).or_insert_with(clock) {
+                } else if silent.remove(&peer)
+                    && sent_at >= *reachable_since.entry(peer).or_insert_with(clock)
+                {
                     let time = Duration::from_micros(clock().abs_diff(sent_at));
                     metrics::histogram!("etcd_network_peer_round_trip_time_seconds", "To" => format!("{peer:x}"))
                         .record(time);

@@ -71,9 +71,28 @@ pub(crate) fn open(
         progress: signal::Sender::default(),
         released: Arc::default(),
     };
-    let ((sender, updates), recovered) = (output(MAX_UPDATES), Mark { index, term, commit: 0 });
-    let marker = Marker { recovered, machine: machine.clone(), settled: settled.clone(), updates: sender };
-    (marker, Publisher { published, updates, file })
+    let ((sender, updates), recovered) = (
+        output(MAX_UPDATES),
+        Mark {
+            index,
+            term,
+            commit: 0,
+        },
+    );
+    let marker = Marker {
+        recovered,
+        machine: machine.clone(),
+        settled: settled.clone(),
+        updates: sender,
+    };
+    (
+        marker,
+        Publisher {
+            published,
+            updates,
+            file,
+        },
+    )
 }
 
 impl raft::Marked for Marker {}
@@ -88,7 +107,11 @@ impl MappingMacro for Marker {
     }
 
     fn write(&mut self, section: &mut Section, (): &(), mark: Mark) -> StepResult<()> {
-        let update = (mark, self.machine.get(section).clone(), self.settled.get(section).clone());
+        let update = (
+            mark,
+            self.machine.get(section).clone(),
+            self.settled.get(section).clone(),
+        );
         self.updates.write(section, &(), update)
     }
 
@@ -100,7 +123,11 @@ impl MappingMacro for Marker {
 impl Publisher {
     /// Publishes the applied state, and passes `replies` to `sessions`. A reply follows the state that it reflects, so
     /// a client can read its own write. Never returns.
-    pub(crate) async fn run(mut self, replies: OutputReceiver<Seq<ReplyRecord>>, sessions: Arc<Sessions>) {
+    pub(crate) async fn run(
+        mut self,
+        replies: OutputReceiver<Seq<ReplyRecord>>,
+        sessions: Arc<Sessions>,
+    ) {
         loop {
             tokio::select! {
                 biased;
@@ -115,12 +142,21 @@ impl Publisher {
 
     /// Publishes the newest among `first` and the updates that are ready.
     fn publish(&mut self, first: Option<Update>) {
-        let updates = first.into_iter().chain(std::iter::from_fn(|| self.updates.try_receive()));
+        let updates = first
+            .into_iter()
+            .chain(std::iter::from_fn(|| self.updates.try_receive()));
         let mut recovered = self.published.progress.borrow().recovered;
         let is_first = recovered.is_none();
-        let newest = updates.inspect(|(mark, ..)| _ = recovered.get_or_insert(mark.commit)).last();
-        let Some((mark, machine, configuration)) = newest else { return };
-        self.file.advance(EntryId { term: mark.term, index: mark.index });
+        let newest = updates
+            .inspect(|(mark, ..)| _ = recovered.get_or_insert(mark.commit))
+            .last();
+        let Some((mark, machine, configuration)) = newest else {
+            return;
+        };
+        self.file.advance(EntryId {
+            term: mark.term,
+            index: mark.index,
+        });
 
         let published = &self.published;
         if let Some(released) = published.released.get() {

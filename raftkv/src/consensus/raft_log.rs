@@ -15,7 +15,8 @@ use anyhow::Result;
 use mpcal_runtime::value::{Data, Seq, Value};
 use mpcal_runtime::wal::Wal;
 use mpcal_runtime::{
-    Cell, CellHeader, Durability, DurableCell, DurableHandle, MappingMacro, PlainVariable, Section, StepResult,
+    Cell, CellHeader, Durability, DurableCell, DurableHandle, MappingMacro, PlainVariable, Section,
+    StepResult,
 };
 use parking_lot::Mutex;
 
@@ -62,17 +63,27 @@ impl RaftLog {
     pub(crate) fn edit<'s>(&self, section: &'s mut Section) -> StepResult<&'s mut Contents> {
         let staged = self.0.stage(section)?;
         staged.is_written = true;
-        Ok(Arc::make_mut(staged.contents.get_or_insert_with(|| self.load())))
+        Ok(Arc::make_mut(
+            staged.contents.get_or_insert_with(|| self.load()),
+        ))
     }
 
     /// Returns the model's variable `snapshot`.
     pub(crate) fn snapshot(&self) -> Variable<Snapshot> {
-        Variable { whole: self.clone(), get: |contents| &contents.snapshot, get_mut: |contents| &mut contents.snapshot }
+        Variable {
+            whole: self.clone(),
+            get: |contents| &contents.snapshot,
+            get_mut: |contents| &mut contents.snapshot,
+        }
     }
 
     /// Returns the model's variable `log`.
     pub(crate) fn log(&self) -> Variable<Seq<Entry>> {
-        Variable { whole: self.clone(), get: |contents| &contents.log, get_mut: |contents| &mut contents.log }
+        Variable {
+            whole: self.clone(),
+            get: |contents| &contents.log,
+            get_mut: |contents| &mut contents.log,
+        }
     }
 }
 
@@ -122,7 +133,12 @@ impl<T: Data> MappingMacro for Variable<T> {
     type Write = T;
 
     fn read(&mut self, section: &mut Section, (): &()) -> StepResult<T> {
-        let contents = self.whole.0.stage(section)?.contents.get_or_insert_with(|| self.whole.load());
+        let contents = self
+            .whole
+            .0
+            .stage(section)?
+            .contents
+            .get_or_insert_with(|| self.whole.load());
         Ok((self.get)(contents).clone())
     }
 

@@ -53,7 +53,10 @@ impl RecoveryGate {
         let file = AppliedFile::path(&settings.data);
         let file = file.display();
         let last = contents.last();
-        let last_term = contents.log.iter().fold(contents.snapshot.term, |_, entry| entry.term);
+        let last_term = contents
+            .log
+            .iter()
+            .fold(contents.snapshot.term, |_, entry| entry.term);
         let last_write = last_write(contents);
         let known = applied.unwrap_or_default();
 
@@ -70,7 +73,10 @@ impl RecoveryGate {
         } else if known >= last_write {
             None
         } else if applied.is_some() {
-            Some(format!("{file} confirms only {} of the {last} entries in the log", known.index))
+            Some(format!(
+                "{file} confirms only {} of the {last} entries in the log",
+                known.index
+            ))
         } else {
             Some(format!("{file} is missing, empty or damaged"))
         };
@@ -92,7 +98,8 @@ impl RecoveryGate {
             is_open: signal::Sender::new(false),
             required: known.max(last_write),
             reason: reason.into(),
-            timeout: (AWAITED_ELECTIONS * settings.election_timeout).clamp(2 * PEER_GRACE, COMMAND_TIMEOUT),
+            timeout: (AWAITED_ELECTIONS * settings.election_timeout)
+                .clamp(2 * PEER_GRACE, COMMAND_TIMEOUT),
             is_only_voter,
             leader: leader.clone(),
         })
@@ -122,9 +129,17 @@ impl RecoveryGate {
 
     /// Opens the gate as soon as the `published` state of the server with the given identity is current.
     pub(crate) async fn open_when_current(self, published: Published, identity: Identity) {
-        let is_applied = |now: &Progress| EntryId { term: now.applied_term, index: now.applied } >= self.required;
-        let is_bound =
-            |now: &Configuration| now.members.get(&identity.server).is_some_and(|own| own.disk == identity.disk);
+        let is_applied = |now: &Progress| {
+            EntryId {
+                term: now.applied_term,
+                index: now.applied,
+            } >= self.required
+        };
+        let is_bound = |now: &Configuration| {
+            now.members
+                .get(&identity.server)
+                .is_some_and(|own| own.disk == identity.disk)
+        };
 
         let open = async {
             if !self.is_only_voter {
@@ -156,6 +171,12 @@ impl RecoveryGate {
 fn last_write(Contents { snapshot, log }: &Contents) -> EntryId {
     let has_effect = |entry: &Entry| entry.request.client != NOBODY || !entry.change.is_empty();
     let entries = (snapshot.from + 1..).zip(log.iter());
-    let last = entries.filter(|(index, entry)| *index > snapshot.index && has_effect(entry)).last();
-    last.map(|(index, entry)| EntryId { term: entry.term, index }).unwrap_or_default()
+    let last = entries
+        .filter(|(index, entry)| *index > snapshot.index && has_effect(entry))
+        .last();
+    last.map(|(index, entry)| EntryId {
+        term: entry.term,
+        index,
+    })
+    .unwrap_or_default()
 }

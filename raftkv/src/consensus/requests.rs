@@ -42,8 +42,13 @@ impl MappingMacro for Requests {
             if !request.command.reads {
                 end += request.command.size;
             }
-            let forwards = request.client < 0 || *self.leader.get(section) > self.founders.load(Ordering::Relaxed);
-            batch.push(Submission { request, forwards, end });
+            let forwards = request.client < 0
+                || *self.leader.get(section) > self.founders.load(Ordering::Relaxed);
+            batch.push(Submission {
+                request,
+                forwards,
+                end,
+            });
         }
         Ok(batch)
     }
@@ -71,9 +76,18 @@ impl MappingMacro for Answers {
         forbidden("read its replies")
     }
 
-    fn write(&mut self, section: &mut Section, (): &(), replies: Seq<ReplyRecord>) -> StepResult<()> {
+    fn write(
+        &mut self,
+        section: &mut Section,
+        (): &(),
+        replies: Seq<ReplyRecord>,
+    ) -> StepResult<()> {
         // Each receiver ignores the sessions that it does not know.
-        if let Some(remote) = self.remote.as_mut().filter(|_| replies.iter().any(|reply| *reply.client() > 0)) {
+        if let Some(remote) = self
+            .remote
+            .as_mut()
+            .filter(|_| replies.iter().any(|reply| *reply.client() > 0))
+        {
             remote.write(section, &(), replies.clone())?;
         }
         if replies.iter().any(|reply| *reply.client() < 0) {

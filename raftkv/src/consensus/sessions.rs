@@ -72,7 +72,15 @@ impl Sessions {
     pub(crate) fn new(constants: Arc<Constants>, requests: InputSender<Request>) -> Self {
         let (routes, idle, readers) = Default::default();
         let failed_proposals = metrics::counter!("etcd_server_proposals_failed_total");
-        Self { constants, requests, routes, idle, readers, has_readers: Notify::new(), failed_proposals }
+        Self {
+            constants,
+            requests,
+            routes,
+            idle,
+            readers,
+            has_readers: Notify::new(),
+            failed_proposals,
+        }
     }
 
     /// Passes replies to their sessions.
@@ -87,7 +95,10 @@ impl Sessions {
 
     /// Makes the waiting sessions resend their requests, because the server has a new leader.
     pub(crate) fn resend(&self) {
-        self.routes.lock().values().for_each(|mailbox| mailbox.resend());
+        self.routes
+            .lock()
+            .values()
+            .for_each(|mailbox| mailbox.resend());
     }
 
     /// Runs `command` at most once, and returns its outcome after this server has applied it.
@@ -117,7 +128,11 @@ impl Sessions {
                 self.has_readers.notify_one();
             }
         }
-        host::timeout(COMMAND_TIMEOUT, passed).await.ok().and_then(Result::ok).ok_or(Error::TimedOut)
+        host::timeout(COMMAND_TIMEOUT, passed)
+            .await
+            .ok()
+            .and_then(Result::ok)
+            .ok_or(Error::TimedOut)
     }
 
     /// Runs one empty read at a time, for all the callers of [`read_barrier`](Self::read_barrier) that were waiting when
@@ -139,11 +154,17 @@ impl Sessions {
 
     fn open(&self) -> Result<RoutedSession, Error> {
         // The shift leaves headroom for the model's signed arithmetic.
-        let id = -1 - (host::unique().map_err(|error| Error::Internal(error.to_string()))? >> 2).cast_signed();
+        let id = -1
+            - (host::unique().map_err(|error| Error::Internal(error.to_string()))? >> 2)
+                .cast_signed();
         let mailbox = Arc::default();
         let session = Box::new(Session::new(id, &self.constants, &mailbox)?);
         self.routes.lock().insert(id, mailbox);
-        Ok(RoutedSession { id, session, routes: self.routes.clone() })
+        Ok(RoutedSession {
+            id,
+            session,
+            routes: self.routes.clone(),
+        })
     }
 
     /// Opens a session and runs an empty read. That gives the session a recent log index, so that it is not mistaken

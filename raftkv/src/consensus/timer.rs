@@ -41,7 +41,9 @@ struct Schedule {
 
 impl Schedule {
     fn postpone(&mut self, until: Instant) {
-        self.deadline = self.deadline.max(until.min(self.started + self.length + MAX_POSTPONEMENT));
+        self.deadline = self
+            .deadline
+            .max(until.min(self.started + self.length + MAX_POSTPONEMENT));
     }
 }
 
@@ -49,9 +51,18 @@ impl ElectionTimer {
     /// Starts a timer that expires after one to two times `timeout`, or at once if the server `is_alone`.
     pub(crate) fn new(heartbeat_interval: Duration, timeout: Duration, is_alone: bool) -> Self {
         let (now, length) = (host::now(), host::between(&(timeout..2 * timeout)));
-        let schedule =
-            Schedule { length, started: now, deadline: if is_alone { now } else { now + length }, polled: now };
-        Self { heartbeat_interval, timeout, schedule: Arc::new(Mutex::new(schedule)), ticks: Shared::new(0) }
+        let schedule = Schedule {
+            length,
+            started: now,
+            deadline: if is_alone { now } else { now + length },
+            polled: now,
+        };
+        Self {
+            heartbeat_interval,
+            timeout,
+            schedule: Arc::new(Mutex::new(schedule)),
+            ticks: Shared::new(0),
+        }
     }
 
     /// Keeps the timer from expiring for another timeout, because a peer has reported that it is busy.
@@ -77,7 +88,14 @@ impl ElectionTimer {
                 let _ = beat.try_send(true);
             }
             self.ticks.update(|ticks| Some(ticks.wrapping_add(1)));
-            host::sleep(if deadline > now { deadline.min(next_beat) } else { next_beat } - now).await;
+            host::sleep(
+                if deadline > now {
+                    deadline.min(next_beat)
+                } else {
+                    next_beat
+                } - now,
+            )
+            .await;
         }
     }
 }

@@ -35,7 +35,9 @@ pub use self::token::bootstrap_password;
 use self::token::{Claims, TokenUses};
 use super::error::EtcdError;
 use super::EtcdService;
-use crate::raft::{Action, Command, Condition, ConditionPart, ConditionRelation, Failure, Guard, Outcome, Store};
+use crate::raft::{
+    Action, Command, Condition, ConditionPart, ConditionRelation, Failure, Guard, Outcome, Store,
+};
 use crate::store::{self, KeyRange};
 
 /// The name of the policy's entry in the store's `meta` map.
@@ -43,7 +45,8 @@ const ENTRY: Str = Str::literal("auth");
 
 const USER_EMPTY: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: user name is empty");
 const INVALID_TOKEN: EtcdError = EtcdError(Code::Unauthenticated, "etcdserver: invalid auth token");
-const PERMISSION_DENIED: EtcdError = EtcdError(Code::PermissionDenied, "etcdserver: permission denied");
+const PERMISSION_DENIED: EtcdError =
+    EtcdError(Code::PermissionDenied, "etcdserver: permission denied");
 
 tokio::task_local! {
     /// The call on whose behalf the current task submits commands.
@@ -76,11 +79,17 @@ impl AuthState {
     /// Returns the policy in `store`, and its version.
     fn policy(&self, store: &Store) -> (i64, Arc<Policy>) {
         let entry = store.meta.get(&ENTRY);
-        let (version, cached) = (entry.map_or(0, |entry| entry.version), self.policy.read().clone());
+        let (version, cached) = (
+            entry.map_or(0, |entry| entry.version),
+            self.policy.read().clone(),
+        );
         if cached.0 == version {
             return cached;
         }
-        let decoded = (version, Arc::new(entry.map_or_else(Policy::default, |entry| Policy::decode(&entry.value))));
+        let decoded = (
+            version,
+            Arc::new(entry.map_or_else(Policy::default, |entry| Policy::decode(&entry.value))),
+        );
         *self.policy.write() = decoded.clone();
         decoded
     }
@@ -114,7 +123,11 @@ pub(super) struct Caller {
 }
 
 impl Caller {
-    pub(super) fn new(token: Option<HeaderValue>, certificate: Certificate, address: IpAddr) -> Self {
+    pub(super) fn new(
+        token: Option<HeaderValue>,
+        certificate: Certificate,
+        address: IpAddr,
+    ) -> Self {
         let token = token.filter(|token| !token.is_empty());
         Self {
             token,
@@ -178,7 +191,11 @@ impl EtcdService {
             Box::pin(self.freshest_store()).await?;
         }
         let version = self.authorize(&caller, &needs).await?;
-        let call = Arc::new(AuthorizedCall { caller, needs, has_written: AtomicBool::new(false) });
+        let call = Arc::new(AuthorizedCall {
+            caller,
+            needs,
+            has_written: AtomicBool::new(false),
+        });
         let output = CALL.scope(call.clone(), handler).await?;
         let mut clearance = Clearance { call, version };
         // A call that has taken effect must not be reported as denied.
@@ -189,17 +206,34 @@ impl EtcdService {
     }
 
     /// Checks that `caller` meets all `needs`. Returns the version of the policy that says so.
-    pub(super) async fn authorize(&self, caller: &Caller, needs: &[Need]) -> Result<i64, EtcdError> {
+    pub(super) async fn authorize(
+        &self,
+        caller: &Caller,
+        needs: &[Need],
+    ) -> Result<i64, EtcdError> {
         match self.check_locally(caller, needs) {
             Ok(version) => Ok(version),
             // The user or the permission may be so new that this server has yet to apply it.
-            Err(denial) => self.check(&Box::pin(self.freshest_store()).await.map_err(|_| denial)?, caller, needs),
+            Err(denial) => self.check(
+                &Box::pin(self.freshest_store()).await.map_err(|_| denial)?,
+                caller,
+                needs,
+            ),
         }
     }
 
     /// Checks `needs` again if the policy no longer has the given `version`. Returns the current version.
-    pub(super) fn reauthorize(&self, caller: &Caller, needs: &[Need], version: i64) -> Result<i64, EtcdError> {
-        match self.state.inspect(|store| store.meta.get(&ENTRY).map_or(0, |entry| entry.version)) == version {
+    pub(super) fn reauthorize(
+        &self,
+        caller: &Caller,
+        needs: &[Need],
+        version: i64,
+    ) -> Result<i64, EtcdError> {
+        match self
+            .state
+            .inspect(|store| store.meta.get(&ENTRY).map_or(0, |entry| entry.version))
+            == version
+        {
             true => Ok(version),
             false => self.check_locally(caller, needs),
         }
@@ -207,19 +241,33 @@ impl EtcdService {
 
     /// Passes `command` to `submit`, in a form that is applied only if the current call is permitted at that moment.
     /// The server's own commands, which belong to no call, are passed on as they are.
-    pub(super) async fn guarded<F>(&self, command: Command, submit: impl Fn(Command) -> F) -> Result<Outcome, Status>
+    pub(super) async fn guarded<F>(
+        &self,
+        command: Command,
+        submit: impl Fn(Command) -> F,
+    ) -> Result<Outcome, Status>
     where
         F: Future<Output = Result<Outcome, Status>>,
     {
         let call = CALL.try_with(Arc::clone).ok().filter(|_| !command.reads);
-        let Some(call) = call else { return submit(command).await };
+        let Some(call) = call else {
+            return submit(command).await;
+        };
         loop {
             let version = self.check_locally(&call.caller, &call.needs)?;
-            let guard = Guard { name: ENTRY, version };
+            let guard = Guard {
+                name: ENTRY,
+                version,
+            };
             let guards: Seq<_> = command.guards.iter().cloned().chain([guard]).collect();
-            let outcome = submit(Command { guards, ..command.clone() }).await?;
+            let outcome = submit(Command {
+                guards,
+                ..command.clone()
+            })
+            .await?;
             // The server has applied the command's entry, so its policy is at least the one that the command met.
-            if outcome.failure != Failure::Stale || self.auth.policy(&self.state.now()).0 == version {
+            if outcome.failure != Failure::Stale || self.auth.policy(&self.state.now()).0 == version
+            {
                 call.has_written.store(true, Ordering::Relaxed);
                 return Ok(outcome);
             }
@@ -230,9 +278,18 @@ impl EtcdService {
     pub(super) async fn revoke_if_permitted(&self, lease: i64) -> Result<Outcome, Status> {
         loop {
             let (version, policy) = self.auth.policy(&self.state.now());
-            let call = CALL.try_with(Arc::clone).ok().filter(|_| policy.is_enabled && lease != 0);
-            let user = call.map(|call| self.user(&policy, &call.caller)).transpose()?.map(|(_, user)| user);
-            let forbidden = user.filter(|user| !user.is_root()).into_iter().flat_map(|user| user.writable.gaps());
+            let call = CALL
+                .try_with(Arc::clone)
+                .ok()
+                .filter(|_| policy.is_enabled && lease != 0);
+            let user = call
+                .map(|call| self.user(&policy, &call.caller))
+                .transpose()?
+                .map(|(_, user)| user);
+            let forbidden = user
+                .filter(|user| !user.is_root())
+                .into_iter()
+                .flat_map(|user| user.writable.gaps());
             let conditions = forbidden.map(|KeyRange { from, to, .. }| Condition {
                 from,
                 to,
@@ -241,11 +298,21 @@ impl EtcdService {
                 value: store::blob(&[]),
                 number: lease,
             });
-            let command = store::command(conditions.collect(), Seq::from([Action::Revoke { lease }]), Seq::new());
-            let guards = Seq::from([Guard { name: ENTRY, version }]);
+            let command = store::command(
+                conditions.collect(),
+                Seq::from([Action::Revoke { lease }]),
+                Seq::new(),
+            );
+            let guards = Seq::from([Guard {
+                name: ENTRY,
+                version,
+            }]);
             let outcome = self.run_command(Command { guards, ..command }).await?;
             if outcome.failure != Failure::Stale {
-                return outcome.met.then_some(outcome).ok_or_else(|| PERMISSION_DENIED.into());
+                return outcome
+                    .met
+                    .then_some(outcome)
+                    .ok_or_else(|| PERMISSION_DENIED.into());
             }
         }
     }
@@ -263,13 +330,20 @@ impl EtcdService {
     fn depends_on_lease_keys(&self, caller: &Caller, needs: &[Need]) -> bool {
         needs.iter().any(Need::concerns_lease_keys) && {
             let (_, policy) = self.auth.policy(&self.state.now());
-            policy.is_enabled && self.user(&policy, caller).is_ok_and(|(_, user)| !user.is_root())
+            policy.is_enabled
+                && self
+                    .user(&policy, caller)
+                    .is_ok_and(|(_, user)| !user.is_root())
         }
     }
 
     /// Returns the cluster's secret if it keeps anonymous clients out while authentication is disabled.
     fn bootstrap_secret(&self) -> Option<&Secret> {
-        self.settings.consensus.secret.as_ref().filter(|_| !self.settings.api.allow_anonymous)
+        self.settings
+            .consensus
+            .secret
+            .as_ref()
+            .filter(|_| !self.settings.api.allow_anonymous)
     }
 
     /// Checks `needs` against this server's store, which is not copied if the server admits everyone.
@@ -292,20 +366,32 @@ impl EtcdService {
             if !user.is_root() && !needs.iter().all(|need| need.is_met(name, user, store)) {
                 return Err(PERMISSION_DENIED);
             }
-        } else if let Some(secret) = self.bootstrap_secret().filter(|_| !caller.certificate.is_verified) {
+        } else if let Some(secret) = self
+            .bootstrap_secret()
+            .filter(|_| !caller.certificate.is_verified)
+        {
             self.claims(caller, secret)?.ok_or(USER_EMPTY)?;
         }
         Ok(version)
     }
 
     /// Returns the user that the caller's token names, or else the user that its certificate names.
-    fn user<'p>(&self, policy: &'p Policy, caller: &Caller) -> Result<(&'p str, &'p User), EtcdError> {
+    fn user<'p>(
+        &self,
+        policy: &'p Policy,
+        caller: &Caller,
+    ) -> Result<(&'p str, &'p User), EtcdError> {
         let claims = self.claims(caller, &Secret::new(policy.token_key))?;
         let (name, denial) = match &claims {
             Some(claims) => (claims.user.as_str(), INVALID_TOKEN),
-            None => (caller.certificate.user.as_deref().ok_or(USER_EMPTY)?, PERMISSION_DENIED),
+            None => (
+                caller.certificate.user.as_deref().ok_or(USER_EMPTY)?,
+                PERMISSION_DENIED,
+            ),
         };
-        let Some((name, user)) = policy.users.get_key_value(name) else { return Err(denial) };
+        let Some((name, user)) = policy.users.get_key_value(name) else {
+            return Err(denial);
+        };
 
         let mut incarnation = caller.incarnation.lock();
         let is_valid = match *incarnation {
@@ -322,10 +408,18 @@ impl EtcdService {
 
     /// Verifies the caller's token, if it has one.
     fn claims(&self, caller: &Caller, key: &Secret) -> Result<Option<Claims>, EtcdError> {
-        let Some(token) = &caller.token else { return Ok(None) };
+        let Some(token) = &caller.token else {
+            return Ok(None);
+        };
         let token = token.as_bytes();
-        let (claims, id) = Claims::verify(token.strip_prefix(b"Bearer ").unwrap_or(token), key).ok_or(INVALID_TOKEN)?;
-        if !self.auth.tokens.renew(id, &claims, self.settings.api.token_ttl) && caller.is_accepted.get().is_none() {
+        let (claims, id) = Claims::verify(token.strip_prefix(b"Bearer ").unwrap_or(token), key)
+            .ok_or(INVALID_TOKEN)?;
+        if !self
+            .auth
+            .tokens
+            .renew(id, &claims, self.settings.api.token_ttl)
+            && caller.is_accepted.get().is_none()
+        {
             return Err(INVALID_TOKEN);
         }
         caller.is_accepted.get_or_init(|| ());
@@ -334,14 +428,21 @@ impl EtcdService {
 
     /// Logs who can use this server without credentials, once it has recovered its users and roles.
     pub(super) async fn report_exposure(self) {
-        let store = self.freshest_store().await.unwrap_or_else(|_| self.state.now());
+        let store = self
+            .freshest_store()
+            .await
+            .unwrap_or_else(|_| self.state.now());
         let is_enabled = self.auth.is_enabled(&store);
         for warning in self.settings.exposures(is_enabled) {
             tracing::warn!("INSECURE: {warning}");
         }
-        let is_open =
-            |listener: &crate::settings::ClientListener| !listener.monitoring_only && !listener.verifies_clients();
-        if !is_enabled && self.bootstrap_secret().is_some() && self.settings.api.listeners.iter().any(is_open) {
+        let is_open = |listener: &crate::settings::ClientListener| {
+            !listener.monitoring_only && !listener.verifies_clients()
+        };
+        if !is_enabled
+            && self.bootstrap_secret().is_some()
+            && self.settings.api.listeners.iter().any(is_open)
+        {
             tracing::info!(
                 "the cluster has a secret, so etcd clients must log in as `root` with the password that \
                  `raftkv root-password` prints; --allow-anonymous admits them without credentials"

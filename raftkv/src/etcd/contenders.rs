@@ -17,7 +17,9 @@ use super::api::compare::{CompareResult, CompareTarget, TargetUnion};
 use super::api::kv_server::Kv;
 use super::api::lease_server::Lease;
 use super::api::request_op::Request as Operation;
-use super::api::{Compare, DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest, TxnResponse};
+use super::api::{
+    Compare, DeleteRangeRequest, LeaseGrantRequest, PutRequest, RequestOp, TxnRequest, TxnResponse,
+};
 use super::EtcdService;
 use crate::raft::{Blob, Content, Store};
 use crate::state;
@@ -51,18 +53,28 @@ impl Contender {
         };
         TxnRequest {
             compare: vec![compare],
-            success: vec![RequestOp { request: Some(operation) }],
+            success: vec![RequestOp {
+                request: Some(operation),
+            }],
             failure: Vec::new(),
         }
     }
 
     pub(super) fn put(&self, value: Bytes) -> TxnRequest {
-        let put = PutRequest { key: self.key.clone(), value, lease: self.lease, ..PutRequest::default() };
+        let put = PutRequest {
+            key: self.key.clone(),
+            value,
+            lease: self.lease,
+            ..PutRequest::default()
+        };
         self.guarded(Operation::RequestPut(put))
     }
 
     pub(super) fn delete(&self) -> TxnRequest {
-        let delete = DeleteRangeRequest { key: self.key.clone(), ..DeleteRangeRequest::default() };
+        let delete = DeleteRangeRequest {
+            key: self.key.clone(),
+            ..DeleteRangeRequest::default()
+        };
         self.guarded(Operation::RequestDeleteRange(delete))
     }
 
@@ -70,7 +82,10 @@ impl Contender {
     ///
     /// The transaction may be delayed for long. By then, another call with the same lease may hold the lock.
     fn departure(&self, store: &Store) -> TxnRequest {
-        let modified = store.keys.get(&store::blob(&self.key)).map_or(0, |content| content.modified);
+        let modified = store
+            .keys
+            .get(&store::blob(&self.key))
+            .map_or(0, |content| content.modified);
         let mut request = self.delete();
         request.compare.push(Compare {
             key: self.key.clone(),
@@ -85,16 +100,25 @@ impl Contender {
 
 /// Returns the range of the keys in the queue `name`.
 pub(super) fn queue(name: &[u8]) -> KeyRange {
-    KeyRange::new(store::blob(&[name, b"/"].concat()), Some(store::blob(&[name, b"0"].concat())))
+    KeyRange::new(
+        store::blob(&[name, b"/"].concat()),
+        Some(store::blob(&[name, b"0"].concat())),
+    )
 }
 
 /// Returns the winner of a queue.
 pub(super) fn first(store: &Store, queue: &KeyRange) -> Option<(Blob, Content)> {
-    queue.select(&store.keys).min_by_key(|(_, content)| content.created).map(|(key, content)| (key, content.clone()))
+    queue
+        .select(&store.keys)
+        .min_by_key(|(_, content)| content.created)
+        .map(|(key, content)| (key, content.clone()))
 }
 
 fn exists(store: &Store, key: &Blob, created: i64) -> bool {
-    store.keys.get(key).is_some_and(|content| content.created == created)
+    store
+        .keys
+        .get(key)
+        .is_some_and(|content| content.created == created)
 }
 
 /// The queue of transactions that delete the keys of contenders whose calls ended while they waited.
@@ -117,37 +141,82 @@ impl EtcdService {
     }
 
     /// Joins the queue `name` with `value`. A lease that already has a place keeps it.
-    pub(super) async fn join_queue(&self, name: &[u8], lease: i64, value: Bytes) -> Result<Contender, Status> {
+    pub(super) async fn join_queue(
+        &self,
+        name: &[u8],
+        lease: i64,
+        value: Bytes,
+    ) -> Result<Contender, Status> {
         let lease = match lease {
-            0 => self.lease_grant(Request::new(LeaseGrantRequest { id: 0, ttl: DEFAULT_TTL })).await?.into_inner().id,
+            0 => {
+                self.lease_grant(Request::new(LeaseGrantRequest {
+                    id: 0,
+                    ttl: DEFAULT_TTL,
+                }))
+                .await?
+                .into_inner()
+                .id
+            }
             lease => lease,
         };
-        let suffix = format!("/{}{:x}", if lease < 0 { "-" } else { "" }, lease.unsigned_abs());
+        let suffix = format!(
+            "/{}{:x}",
+            if lease < 0 { "-" } else { "" },
+            lease.unsigned_abs()
+        );
         let key: Bytes = [name, suffix.as_bytes()].concat().into();
         // An existing key is written too, which revokes any pending departure of an earlier call.
-        let put = PutRequest { key: key.clone(), value, lease, prev_kv: true, ..PutRequest::default() };
+        let put = PutRequest {
+            key: key.clone(),
+            value,
+            lease,
+            prev_kv: true,
+            ..PutRequest::default()
+        };
         let response = self.put(Request::new(put)).await?.into_inner();
-        let created = response.prev_kv.map_or(response.header.unwrap_or_default().revision, |kv| kv.create_revision);
-        Ok(Contender { key, created, lease })
+        let created = response
+            .prev_kv
+            .map_or(response.header.unwrap_or_default().revision, |kv| {
+                kv.create_revision
+            });
+        Ok(Contender {
+            key,
+            created,
+            lease,
+        })
     }
 
     /// Waits until `contender` is the first in the queue `name`, and returns a revision at which it is. Returns `None`
     /// as soon as its key is deleted.
     ///
     /// If this fails or is cancelled, the contender leaves the queue.
-    pub(super) async fn wait_for_turn(&self, name: &[u8], contender: &Contender) -> Result<Option<i64>, Status> {
+    pub(super) async fn wait_for_turn(
+        &self,
+        name: &[u8],
+        contender: &Contender,
+    ) -> Result<Option<i64>, Status> {
         let (queue, key, created) = (queue(name), store::blob(&contender.key), contender.created);
         // The contender's own transaction has been applied here, so this store is recent enough.
         let mut store = self.state.wait_for_revision(created).await;
         let (mut waiting, mut has_waited) = (None, false);
         while exists(&store, &key, created) {
-            let earlier = queue.select(&store.keys).map(|(key, content)| (content.created, key));
+            let earlier = queue
+                .select(&store.keys)
+                .map(|(key, content)| (content.created, key));
             if let Some((ahead, other)) = earlier.filter(|(other, _)| *other < created).max() {
-                waiting.get_or_insert_with(|| Waiting(&self.departures, Some(contender.departure(&store))));
+                waiting.get_or_insert_with(|| {
+                    Waiting(&self.departures, Some(contender.departure(&store)))
+                });
                 // An old store must not stay in memory for as long as the lock is held.
                 drop(store);
-                let has_moved = |now: &Store| !exists(now, &other, ahead) || !exists(now, &key, created);
-                (store, has_waited) = (self.state.until(|now| has_moved(now).then(|| now.clone())).await, true);
+                let has_moved =
+                    |now: &Store| !exists(now, &other, ahead) || !exists(now, &key, created);
+                (store, has_waited) = (
+                    self.state
+                        .until(|now| has_moved(now).then(|| now.clone()))
+                        .await,
+                    true,
+                );
             } else if std::mem::take(&mut has_waited) {
                 // A lagging server must not hand out a turn that has already ended.
                 store = self.linearizable_store().await?;
@@ -162,18 +231,31 @@ impl EtcdService {
     }
 
     /// Deletes the keys of departed contenders.
-    pub(super) fn remove_departed(self, mut departed: mpsc::UnboundedReceiver<TxnRequest>) -> impl Future<Output = ()> {
-        stream::poll_fn(move |cx| departed.poll_recv(cx)).for_each_concurrent(MAX_DELETIONS, move |departure| {
-            let service = self.clone();
-            async move {
-                while service.transact(departure.clone()).await.is_err_and(|status| is_transient(&status)) {
-                    host::sleep(RETRY_DELAY).await;
+    pub(super) fn remove_departed(
+        self,
+        mut departed: mpsc::UnboundedReceiver<TxnRequest>,
+    ) -> impl Future<Output = ()> {
+        stream::poll_fn(move |cx| departed.poll_recv(cx)).for_each_concurrent(
+            MAX_DELETIONS,
+            move |departure| {
+                let service = self.clone();
+                async move {
+                    while service
+                        .transact(departure.clone())
+                        .await
+                        .is_err_and(|status| is_transient(&status))
+                    {
+                        host::sleep(RETRY_DELAY).await;
+                    }
                 }
-            }
-        })
+            },
+        )
     }
 }
 
 fn is_transient(status: &Status) -> bool {
-    matches!(status.code(), tonic::Code::Unavailable | tonic::Code::ResourceExhausted)
+    matches!(
+        status.code(),
+        tonic::Code::Unavailable | tonic::Code::ResourceExhausted
+    )
 }

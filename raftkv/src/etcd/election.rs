@@ -5,8 +5,8 @@ use tonic::codegen::BoxStream;
 use tonic::{Code, Request, Response, Status};
 
 use super::api::election::{
-    election_server, CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse, ProclaimRequest,
-    ProclaimResponse, ResignRequest, ResignResponse,
+    election_server, CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse,
+    ProclaimRequest, ProclaimResponse, ResignRequest, ResignResponse,
 };
 use super::contenders::{self, Contender};
 use super::{range, EtcdError, EtcdService};
@@ -23,54 +23,114 @@ const REVISIONS_PER_TURN: i64 = 1024;
 
 #[tonic::async_trait]
 impl election_server::Election for EtcdService {
-    async fn campaign(&self, request: Request<CampaignRequest>) -> Result<Response<CampaignResponse>, Status> {
+    async fn campaign(
+        &self,
+        request: Request<CampaignRequest>,
+    ) -> Result<Response<CampaignResponse>, Status> {
         let CampaignRequest { name, lease, value } = request.into_inner();
         let contender = self.join_queue(&name, lease, value).await?;
-        let revision = self.wait_for_turn(&name, &contender).await?.ok_or(NOT_LEADER)?;
-        let leader = LeaderKey { name, key: contender.key, rev: contender.created, lease: contender.lease };
-        Ok(Response::new(CampaignResponse { header: Some(self.header(revision)), leader: Some(leader) }))
+        let revision = self
+            .wait_for_turn(&name, &contender)
+            .await?
+            .ok_or(NOT_LEADER)?;
+        let leader = LeaderKey {
+            name,
+            key: contender.key,
+            rev: contender.created,
+            lease: contender.lease,
+        };
+        Ok(Response::new(CampaignResponse {
+            header: Some(self.header(revision)),
+            leader: Some(leader),
+        }))
     }
 
-    async fn proclaim(&self, request: Request<ProclaimRequest>) -> Result<Response<ProclaimResponse>, Status> {
+    async fn proclaim(
+        &self,
+        request: Request<ProclaimRequest>,
+    ) -> Result<Response<ProclaimResponse>, Status> {
         let ProclaimRequest { leader, value } = request.into_inner();
         let response = self.transact(contender(leader)?.put(value)).await?;
         if !response.succeeded {
             return Err(NOT_LEADER.into());
         }
-        Ok(Response::new(ProclaimResponse { header: response.header }))
+        Ok(Response::new(ProclaimResponse {
+            header: response.header,
+        }))
     }
 
-    async fn leader(&self, request: Request<LeaderRequest>) -> Result<Response<LeaderResponse>, Status> {
-        let (queue, store) = (contenders::queue(&request.into_inner().name), self.linearizable_store().await?);
+    async fn leader(
+        &self,
+        request: Request<LeaderRequest>,
+    ) -> Result<Response<LeaderResponse>, Status> {
+        let (queue, store) = (
+            contenders::queue(&request.into_inner().name),
+            self.linearizable_store().await?,
+        );
         let (key, content) = contenders::first(&store, &queue).ok_or(NO_LEADER)?;
-        Ok(Response::new(self.leader_response(state::revision(&store), &key, &content)))
+        Ok(Response::new(self.leader_response(
+            state::revision(&store),
+            &key,
+            &content,
+        )))
     }
 
-    async fn observe(&self, request: Request<LeaderRequest>) -> Result<Response<BoxStream<LeaderResponse>>, Status> {
+    async fn observe(
+        &self,
+        request: Request<LeaderRequest>,
+    ) -> Result<Response<BoxStream<LeaderResponse>>, Status> {
         let queue = contenders::queue(&request.into_inner().name);
         let revision = state::revision(&self.linearizable_store().await?);
-        let observer = Observer { state: self.state.clone(), queue, revision, leader: None, has_looked: false };
-        let responses = stream::unfold((self.clone(), observer), |(service, mut observer)| async move {
-            let (key, content) = observer.next().await;
-            Some((Ok(service.leader_response(observer.revision, &key, &content)), (service, observer)))
-        });
+        let observer = Observer {
+            state: self.state.clone(),
+            queue,
+            revision,
+            leader: None,
+            has_looked: false,
+        };
+        let responses = stream::unfold(
+            (self.clone(), observer),
+            |(service, mut observer)| async move {
+                let (key, content) = observer.next().await;
+                Some((
+                    Ok(service.leader_response(observer.revision, &key, &content)),
+                    (service, observer),
+                ))
+            },
+        );
         Ok(Response::new(Box::pin(responses)))
     }
 
-    async fn resign(&self, request: Request<ResignRequest>) -> Result<Response<ResignResponse>, Status> {
-        let response = self.transact(contender(request.into_inner().leader)?.delete()).await?;
-        Ok(Response::new(ResignResponse { header: response.header }))
+    async fn resign(
+        &self,
+        request: Request<ResignRequest>,
+    ) -> Result<Response<ResignResponse>, Status> {
+        let response = self
+            .transact(contender(request.into_inner().leader)?.delete())
+            .await?;
+        Ok(Response::new(ResignResponse {
+            header: response.header,
+        }))
     }
 }
 
 impl EtcdService {
     fn leader_response(&self, revision: i64, key: &Blob, content: &Content) -> LeaderResponse {
-        LeaderResponse { header: Some(self.header(revision)), kv: Some(range::key_value(key, content)) }
+        LeaderResponse {
+            header: Some(self.header(revision)),
+            kv: Some(range::key_value(key, content)),
+        }
     }
 }
 
 fn contender(leader: Option<LeaderKey>) -> Result<Contender, EtcdError> {
-    leader.map(|leader| Contender { key: leader.key, created: leader.rev, lease: leader.lease }).ok_or(NO_LEADER_KEY)
+    leader
+        .map(|leader| Contender {
+            key: leader.key,
+            created: leader.rev,
+            lease: leader.lease,
+        })
+        .ok_or(NO_LEADER_KEY)
 }
 
 /// A cursor over the leaders of an election and the values that they proclaim.
@@ -91,7 +151,10 @@ impl Observer {
         loop {
             let (found, is_current) = {
                 let store = self.state.now();
-                (self.advance(&store), self.revision == state::revision(&store))
+                (
+                    self.advance(&store),
+                    self.revision == state::revision(&store),
+                )
             };
             match found {
                 Some(leader) => return leader,
@@ -111,9 +174,13 @@ impl Observer {
         for revision in self.revision + 1..=now.min(self.revision + REVISIONS_PER_TURN) {
             self.revision = revision;
             // A new key cannot displace the leader.
-            let watched =
-                self.leader.as_ref().map_or_else(|| self.queue.clone(), |(key, _)| KeyRange::single(key.clone()));
-            if state::delta(store, revision).is_some_and(|delta| state::changes(delta, &watched).next().is_some()) {
+            let watched = self.leader.as_ref().map_or_else(
+                || self.queue.clone(),
+                |(key, _)| KeyRange::single(key.clone()),
+            );
+            if state::delta(store, revision)
+                .is_some_and(|delta| state::changes(delta, &watched).next().is_some())
+            {
                 return self.look(store);
             }
         }
@@ -123,8 +190,10 @@ impl Observer {
     /// Determines the leader at `revision`, and returns it if it differs from the last one.
     fn look(&mut self, store: &Store) -> Option<(Blob, Content)> {
         let view = self.state.view(store, &self.queue, self.revision);
-        let leader =
-            view.iter().min_by_key(|(_, content)| content.created).map(|(key, content)| (key, content.clone()));
+        let leader = view
+            .iter()
+            .min_by_key(|(_, content)| content.created)
+            .map(|(key, content)| (key, content.clone()));
         let earlier = std::mem::replace(&mut self.leader, leader);
         self.leader.clone().filter(|_| self.leader != earlier)
     }

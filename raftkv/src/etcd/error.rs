@@ -8,29 +8,53 @@ use crate::client;
 #[derive(Clone, Copy)]
 pub struct EtcdError(pub(super) Code, pub(super) &'static str);
 
-pub(super) const NO_KEY: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: key is not provided");
-pub(super) const KEY_NOT_FOUND: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: key not found");
-pub(super) const VALUE_PROVIDED: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: value is provided");
-pub(super) const LEASE_PROVIDED: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: lease is provided");
-pub(super) const TOO_MANY_OPERATIONS: EtcdError =
-    EtcdError(Code::InvalidArgument, "etcdserver: too many operations in txn request");
-pub(super) const DUPLICATE_KEY: EtcdError =
-    EtcdError(Code::InvalidArgument, "etcdserver: duplicate key given in txn request");
-pub(super) const TOO_LARGE: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: request is too large");
-pub(super) const COMPACTED: EtcdError =
-    EtcdError(Code::OutOfRange, "etcdserver: mvcc: required revision has been compacted");
-pub(super) const FUTURE_REVISION: EtcdError =
-    EtcdError(Code::OutOfRange, "etcdserver: mvcc: required revision is a future revision");
-pub(super) const LEASE_NOT_FOUND: EtcdError = EtcdError(Code::NotFound, "etcdserver: requested lease not found");
-pub(super) const LEASE_EXISTS: EtcdError = EtcdError(Code::FailedPrecondition, "etcdserver: lease already exists");
-pub(super) const TTL_TOO_LARGE: EtcdError = EtcdError(Code::OutOfRange, "etcdserver: too large lease TTL");
-pub(super) const TOO_MANY_REQUESTS: EtcdError = EtcdError(Code::ResourceExhausted, "etcdserver: too many requests");
-pub(super) const NOT_FOR_LEARNER: EtcdError =
-    EtcdError(Code::FailedPrecondition, "etcdserver: rpc not supported for learner");
+pub(super) const NO_KEY: EtcdError =
+    EtcdError(Code::InvalidArgument, "etcdserver: key is not provided");
+pub(super) const KEY_NOT_FOUND: EtcdError =
+    EtcdError(Code::InvalidArgument, "etcdserver: key not found");
+pub(super) const VALUE_PROVIDED: EtcdError =
+    EtcdError(Code::InvalidArgument, "etcdserver: value is provided");
+pub(super) const LEASE_PROVIDED: EtcdError =
+    EtcdError(Code::InvalidArgument, "etcdserver: lease is provided");
+pub(super) const TOO_MANY_OPERATIONS: EtcdError = EtcdError(
+    Code::InvalidArgument,
+    "etcdserver: too many operations in txn request",
+);
+pub(super) const DUPLICATE_KEY: EtcdError = EtcdError(
+    Code::InvalidArgument,
+    "etcdserver: duplicate key given in txn request",
+);
+pub(super) const TOO_LARGE: EtcdError =
+    EtcdError(Code::InvalidArgument, "etcdserver: request is too large");
+pub(super) const COMPACTED: EtcdError = EtcdError(
+    Code::OutOfRange,
+    "etcdserver: mvcc: required revision has been compacted",
+);
+pub(super) const FUTURE_REVISION: EtcdError = EtcdError(
+    Code::OutOfRange,
+    "etcdserver: mvcc: required revision is a future revision",
+);
+pub(super) const LEASE_NOT_FOUND: EtcdError =
+    EtcdError(Code::NotFound, "etcdserver: requested lease not found");
+pub(super) const LEASE_EXISTS: EtcdError =
+    EtcdError(Code::FailedPrecondition, "etcdserver: lease already exists");
+pub(super) const TTL_TOO_LARGE: EtcdError =
+    EtcdError(Code::OutOfRange, "etcdserver: too large lease TTL");
+pub(super) const TOO_MANY_REQUESTS: EtcdError =
+    EtcdError(Code::ResourceExhausted, "etcdserver: too many requests");
+pub(super) const NOT_FOR_LEARNER: EtcdError = EtcdError(
+    Code::FailedPrecondition,
+    "etcdserver: rpc not supported for learner",
+);
 pub(super) const NO_LEADER: EtcdError = EtcdError(Code::Unavailable, "etcdserver: no leader");
-pub(super) const NO_SPACE: EtcdError = EtcdError(Code::ResourceExhausted, "etcdserver: mvcc: database space exceeded");
-pub(super) const INVALID_SORT_OPTION: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: invalid sort option");
-pub(super) const TIMED_OUT: EtcdError = EtcdError(Code::Unavailable, "etcdserver: request timed out");
+pub(super) const NO_SPACE: EtcdError = EtcdError(
+    Code::ResourceExhausted,
+    "etcdserver: mvcc: database space exceeded",
+);
+pub(super) const INVALID_SORT_OPTION: EtcdError =
+    EtcdError(Code::InvalidArgument, "etcdserver: invalid sort option");
+pub(super) const TIMED_OUT: EtcdError =
+    EtcdError(Code::Unavailable, "etcdserver: request timed out");
 
 impl From<EtcdError> for Status {
     fn from(EtcdError(code, text): EtcdError) -> Self {

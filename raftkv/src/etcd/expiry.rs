@@ -55,7 +55,12 @@ pub(super) struct Timekeeper {
 
 impl Timekeeper {
     pub(super) fn new(handle: Handle, state: LocalStore) -> Self {
-        Self { handle, state, running: Mutex::default(), queried: Notify::new() }
+        Self {
+            handle,
+            state,
+            running: Mutex::default(),
+            queried: Notify::new(),
+        }
     }
 
     /// Answers a batch of queries, with one confirmation of leadership for all of them.
@@ -74,19 +79,31 @@ impl Timekeeper {
     fn evaluate(&self, term: i64, queries: &[Query]) -> Vec<Answer> {
         let mut running = self.running.lock();
         let (leases, now) = (self.state.now().leases, host::now());
-        let mut clocks = running.as_mut().filter(|(since, _)| *since == term).map(|(_, clocks)| clocks);
+        let mut clocks = running
+            .as_mut()
+            .filter(|(since, _)| *since == term)
+            .map(|(_, clocks)| clocks);
         let answer = |query: &Query| {
             let (Query::Renew(id) | Query::Inspect(id)) = *query;
-            let Some(lease) = leases.get(&id) else { return Answer::Gone };
+            let Some(lease) = leases.get(&id) else {
+                return Answer::Gone;
+            };
             let remaining = match (&mut clocks, query) {
-                (Some(clocks), Query::Renew(_)) => clocks.renew(id, lease, now).then_some(lease.ttl),
-                (Some(clocks), Query::Inspect(_)) => Some(clocks.remaining(id, lease, now).as_secs() as i64),
+                (Some(clocks), Query::Renew(_)) => {
+                    clocks.renew(id, lease, now).then_some(lease.ttl)
+                }
+                (Some(clocks), Query::Inspect(_)) => {
+                    Some(clocks.remaining(id, lease, now).as_secs() as i64)
+                }
                 (None, _) => {
                     self.queried.notify_one();
                     None
                 }
             };
-            remaining.map_or(Answer::Undecided, |remaining| Answer::Alive { granted: lease.ttl, remaining })
+            remaining.map_or(Answer::Undecided, |remaining| Answer::Alive {
+                granted: lease.ttl,
+                remaining,
+            })
         };
         queries.iter().map(answer).collect()
     }
@@ -137,9 +154,22 @@ impl Timekeeper {
     async fn advance_epoch(&self, term: i64) -> Option<i64> {
         self.confirm(term).await.then_some(())?;
         let (name, value) = (Str::literal(EPOCH), Blob::new(term.to_string().into()));
-        let action = Action::SetMeta { name: name.clone(), version: epoch(&self.state.now()), value: value.clone() };
-        self.handle.run(store::single(action)).await.ok().filter(|outcome| outcome.failure == Failure::None)?;
-        self.state.now().meta.get(&name).filter(|entry| entry.value == value).map(|entry| entry.version)
+        let action = Action::SetMeta {
+            name: name.clone(),
+            version: epoch(&self.state.now()),
+            value: value.clone(),
+        };
+        self.handle
+            .run(store::single(action))
+            .await
+            .ok()
+            .filter(|outcome| outcome.failure == Failure::None)?;
+        self.state
+            .now()
+            .meta
+            .get(&name)
+            .filter(|entry| entry.value == value)
+            .map(|entry| entry.version)
     }
 
     /// Expires each lease that reaches its deadline. Returns if leadership cannot be confirmed or the epoch has ended.
@@ -154,16 +184,29 @@ impl Timekeeper {
                 if has_changed && now >= search_at {
                     clocks.synchronize(&store.leases, now);
                     searched = Some(store.leases.clone());
-                    search_at = now + SEARCH_PAUSE * u32::try_from(store.leases.len()).unwrap_or(u32::MAX);
+                    search_at =
+                        now + SEARCH_PAUSE * u32::try_from(store.leases.len()).unwrap_or(u32::MAX);
                 } else if has_changed {
                     wake_at = search_at;
                 }
-                wake_at = clocks.next_deadline().map_or(wake_at, |deadline| deadline.min(wake_at));
-                (self::epoch(store) == epoch).then(|| clocks.next_deadline().is_some_and(|deadline| deadline <= now))
+                wake_at = clocks
+                    .next_deadline()
+                    .map_or(wake_at, |deadline| deadline.min(wake_at));
+                (self::epoch(store) == epoch).then(|| {
+                    clocks
+                        .next_deadline()
+                        .is_some_and(|deadline| deadline <= now)
+                })
             });
-            let Some(is_overdue) = found.flatten() else { return };
+            let Some(is_overdue) = found.flatten() else {
+                return;
+            };
             if !is_overdue {
-                let _ = host::timeout(wake_at.saturating_duration_since(host::now()), state.changed()).await;
+                let _ = host::timeout(
+                    wake_at.saturating_duration_since(host::now()),
+                    state.changed(),
+                )
+                .await;
                 host::sleep(PRECISION).await;
                 continue;
             }
@@ -172,19 +215,41 @@ impl Timekeeper {
                 return;
             }
             let commands = self.with_clocks(|clocks, store, now| {
-                let overdue = std::iter::from_fn(|| clocks.take_overdue(&store.leases, now)).take(MAX_EXPIRIES);
+                let overdue = std::iter::from_fn(|| clocks.take_overdue(&store.leases, now))
+                    .take(MAX_EXPIRIES);
                 overdue
-                    .map(|(id, lease)| (id, Action::Expire { lease: id, renewals: lease.renewals, grant: lease.grant }))
+                    .map(|(id, lease)| {
+                        (
+                            id,
+                            Action::Expire {
+                                lease: id,
+                                renewals: lease.renewals,
+                                grant: lease.grant,
+                            },
+                        )
+                    })
                     .collect::<Vec<_>>()
             });
-            join_all(commands.into_iter().flatten().map(|(id, action)| self.expire(id, action, epoch))).await;
+            join_all(
+                commands
+                    .into_iter()
+                    .flatten()
+                    .map(|(id, action)| self.expire(id, action, epoch)),
+            )
+            .await;
         }
     }
 
     /// Submits the `Expire` action for the lease `id` until it has an outcome.
     async fn expire(&self, id: i64, action: Action, epoch: i64) {
-        let guards = Seq::from([Guard { name: Str::literal(EPOCH), version: epoch }]);
-        let command = Command { guards, ..store::single(action) };
+        let guards = Seq::from([Guard {
+            name: Str::literal(EPOCH),
+            version: epoch,
+        }]);
+        let command = Command {
+            guards,
+            ..store::single(action)
+        };
         while self.handle.run(command.clone()).await.is_err() {
             host::sleep(PRECISION).await;
         }
@@ -192,10 +257,16 @@ impl Timekeeper {
     }
 
     fn with_clocks<T>(&self, act: impl FnOnce(&mut Clocks, &Store, Instant) -> T) -> Option<T> {
-        self.running.lock().as_mut().map(|(_, clocks)| act(clocks, &self.state.now(), host::now()))
+        self.running
+            .lock()
+            .as_mut()
+            .map(|(_, clocks)| act(clocks, &self.state.now(), host::now()))
     }
 }
 
 fn epoch(store: &Store) -> i64 {
-    store.meta.get(&Str::literal(EPOCH)).map_or(0, |entry| entry.version)
+    store
+        .meta
+        .get(&Str::literal(EPOCH))
+        .map_or(0, |entry| entry.version)
 }

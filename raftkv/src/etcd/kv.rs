@@ -6,12 +6,12 @@ use tonic::{Request, Response, Status};
 
 use super::api::request_op::Request as Operation;
 use super::api::{
-    kv_server, CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse,
-    RangeRequest, RangeResponse, TxnRequest, TxnResponse,
+    kv_server, CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse,
+    PutRequest, PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse,
 };
 use super::error::{
-    EtcdError, COMPACTED, FUTURE_REVISION, KEY_NOT_FOUND, LEASE_EXISTS, LEASE_NOT_FOUND, NO_SPACE, TIMED_OUT,
-    TOO_LARGE, TOO_MANY_REQUESTS,
+    EtcdError, COMPACTED, FUTURE_REVISION, KEY_NOT_FOUND, LEASE_EXISTS, LEASE_NOT_FOUND, NO_SPACE,
+    TIMED_OUT, TOO_LARGE, TOO_MANY_REQUESTS,
 };
 use super::{range, transaction, EtcdService, COMMAND_TIMEOUT};
 use crate::raft::{Action, Command, Failure, Outcome, Store};
@@ -20,12 +20,18 @@ use crate::{defaults, state, store};
 
 #[tonic::async_trait]
 impl kv_server::Kv for EtcdService {
-    async fn range(&self, request: Request<RangeRequest>) -> Result<Response<RangeResponse>, Status> {
+    async fn range(
+        &self,
+        request: Request<RangeRequest>,
+    ) -> Result<Response<RangeResponse>, Status> {
         let request = request.into_inner();
         range::checked(&request)?;
         let store = self.readable_store(request.serializable).await?;
         let header = Some(self.header(state::revision(&store)));
-        Ok(Response::new(RangeResponse { header, ..self.read(&store, &request, request.revision)? }))
+        Ok(Response::new(RangeResponse {
+            header,
+            ..self.read(&store, &request, request.revision)?
+        }))
     }
 
     async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
@@ -33,7 +39,10 @@ impl kv_server::Kv for EtcdService {
         let action = transaction::put(&request)?;
         let outcome = self.write(&request, store::single(action)).await?;
         let header = Some(self.header(outcome.revision));
-        Ok(Response::new(transaction::put_response(outcome.results.at(1).ok(), header)))
+        Ok(Response::new(transaction::put_response(
+            outcome.results.at(1).ok(),
+            header,
+        )))
     }
 
     async fn delete_range(
@@ -44,7 +53,10 @@ impl kv_server::Kv for EtcdService {
         let action = transaction::delete(&request)?;
         let outcome = self.write(&request, store::single(action)).await?;
         let header = Some(self.header(outcome.revision));
-        Ok(Response::new(transaction::delete_response(outcome.results.at(1).ok(), header)))
+        Ok(Response::new(transaction::delete_response(
+            outcome.results.at(1).ok(),
+            header,
+        )))
     }
 
     async fn txn(&self, request: Request<TxnRequest>) -> Result<Response<TxnResponse>, Status> {
@@ -57,14 +69,20 @@ impl kv_server::Kv for EtcdService {
         Ok(Response::new(response))
     }
 
-    async fn compact(&self, request: Request<CompactionRequest>) -> Result<Response<CompactionResponse>, Status> {
+    async fn compact(
+        &self,
+        request: Request<CompactionRequest>,
+    ) -> Result<Response<CompactionResponse>, Status> {
         let revision = request.into_inner().revision;
         let mut outcome = self.run(Action::Compact { revision }).await?;
         // A new store counts as compacted to revision 1, but etcd's does not.
-        if outcome.failure == Failure::Compacted && revision >= 0 && self.state.now().compacted == 1 {
+        if outcome.failure == Failure::Compacted && revision >= 0 && self.state.now().compacted == 1
+        {
             outcome.failure = Failure::None;
         }
-        Ok(Response::new(CompactionResponse { header: Some(self.header(succeeded(outcome)?.revision)) }))
+        Ok(Response::new(CompactionResponse {
+            header: Some(self.header(succeeded(outcome)?.revision)),
+        }))
     }
 }
 
@@ -80,8 +98,12 @@ pub(super) fn succeeded(outcome: Outcome) -> Result<Outcome, Status> {
         Failure::NoSpace => NO_SPACE.into(),
         // As after a timeout, the client cannot learn the results.
         Failure::Evicted => TIMED_OUT.into(),
-        Failure::Conflict | Failure::Stale => Status::aborted("raftkv: a concurrent request came first; try again"),
-        Failure::Refused => Status::internal("raftkv: the store refused the command; please report this as a bug"),
+        Failure::Conflict | Failure::Stale => {
+            Status::aborted("raftkv: a concurrent request came first; try again")
+        }
+        Failure::Refused => {
+            Status::internal("raftkv: the store refused the command; please report this as a bug")
+        }
     })
 }
 
@@ -105,9 +127,20 @@ impl EtcdService {
     }
 
     /// Serves a range request from `store` at `revision`, which is 0 for the current one. The response has no header.
-    fn read(&self, store: &Store, request: &RangeRequest, revision: i64) -> Result<RangeResponse, EtcdError> {
+    fn read(
+        &self,
+        store: &Store,
+        request: &RangeRequest,
+        revision: i64,
+    ) -> Result<RangeResponse, EtcdError> {
         let keys = range::checked(request)?;
-        Ok(range::respond(request, &self.state.view(store, &keys, self::revision(store, revision)?), None))
+        Ok(range::respond(
+            request,
+            &self
+                .state
+                .view(store, &keys, self::revision(store, revision)?),
+            None,
+        ))
     }
 
     /// Runs the `command` that `request` was converted to, and fails unless it is applied.
@@ -120,18 +153,32 @@ impl EtcdService {
 
     /// Serves a read-only transaction, by running it on a copy of this server's store.
     async fn read_transaction(&self, request: &TxnRequest) -> Result<TxnResponse, Status> {
-        let is_linearizable = |op: &Operation| !matches!(op, Operation::RequestRange(range) if range.serializable);
-        let is_serializable = transaction::any(request, |_| true) && !transaction::any(request, is_linearizable);
+        let is_linearizable =
+            |op: &Operation| !matches!(op, Operation::RequestRange(range) if range.serializable);
+        let is_serializable =
+            transaction::any(request, |_| true) && !transaction::any(request, is_linearizable);
         let store = self.readable_store(is_serializable).await?;
         let now = state::revision(&store);
         let command = transaction::command(request, usize::MAX, Some(now))?;
         let done = defaults::client_constants(1).run(store.clone(), &command);
-        let outcome = succeeded(done.map_err(|error| Status::internal(error.to_string()))?.outcome)?;
-        let response = transaction::response(request, &command, &outcome, &|range, at| self.read(&store, range, at))?;
-        Ok(TxnResponse { header: Some(self.header(now)), ..response })
+        let outcome = succeeded(
+            done.map_err(|error| Status::internal(error.to_string()))?
+                .outcome,
+        )?;
+        let response = transaction::response(request, &command, &outcome, &|range, at| {
+            self.read(&store, range, at)
+        })?;
+        Ok(TxnResponse {
+            header: Some(self.header(now)),
+            ..response
+        })
     }
 
-    async fn write_transaction(&self, request: &TxnRequest, command: Command) -> Result<TxnResponse, Status> {
+    async fn write_transaction(
+        &self,
+        request: &TxnRequest,
+        command: Command,
+    ) -> Result<TxnResponse, Status> {
         let count = range_limit::key_count(&command, || self.state.now());
         let limit = self.settings.api.max_txn_range_keys;
         if count > limit {
@@ -142,20 +189,40 @@ impl EtcdService {
         }
 
         // A compaction may follow the command at once, so keep a store that still has the revisions to read.
-        let reads_past = transaction::any(request, |op| matches!(op, Operation::RequestRange(r) if r.revision != 0));
-        let before = if reads_past { Some(self.linearizable_store().await?) } else { None };
+        let reads_past = transaction::any(
+            request,
+            |op| matches!(op, Operation::RequestRange(r) if r.revision != 0),
+        );
+        let before = if reads_past {
+            Some(self.linearizable_store().await?)
+        } else {
+            None
+        };
         let outcome = self.write(request, command.clone()).await?;
         let after = match reads_past {
-            true => host::timeout(COMMAND_TIMEOUT, self.state.wait_for_revision(outcome.revision)).await.ok(),
+            true => host::timeout(
+                COMMAND_TIMEOUT,
+                self.state.wait_for_revision(outcome.revision),
+            )
+            .await
+            .ok(),
             false => None,
         };
         let read = |range: &RangeRequest, revision| {
-            let store = before.as_ref().filter(|store| revision <= state::revision(store)).or(after.as_ref());
+            let store = before
+                .as_ref()
+                .filter(|store| revision <= state::revision(store))
+                .or(after.as_ref());
             // The command has been applied, so the error must not say that it failed.
-            store.and_then(|store| self.read(store, range, revision).ok()).ok_or(TIMED_OUT)
+            store
+                .and_then(|store| self.read(store, range, revision).ok())
+                .ok_or(TIMED_OUT)
         };
         let response = transaction::response(request, &command, &outcome, &read)?;
-        Ok(TxnResponse { header: Some(self.header(outcome.revision)), ..response })
+        Ok(TxnResponse {
+            header: Some(self.header(outcome.revision)),
+            ..response
+        })
     }
 
     /// Submits one store operation, such as a put, to the Raft cluster as a transaction of its own. Returns the
@@ -165,8 +232,14 @@ impl EtcdService {
     }
 
     pub(super) async fn run_command(&self, command: Command) -> Result<Outcome, Status> {
-        let _permit = self.command_permits.try_acquire().map_err(|_| TOO_MANY_REQUESTS)?;
-        self.guarded(command, |command| async { Ok(self.handle.run(command).await?) }).await
+        let _permit = self
+            .command_permits
+            .try_acquire()
+            .map_err(|_| TOO_MANY_REQUESTS)?;
+        self.guarded(command, |command| async {
+            Ok(self.handle.run(command).await?)
+        })
+        .await
     }
 
     /// Returns this server's store for a serializable read, which may be stale.

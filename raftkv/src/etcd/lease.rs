@@ -12,9 +12,9 @@ use tonic::{Request, Response, Status, Streaming};
 pub(super) use self::relay::Relay;
 use self::relay::MAX_QUERIES;
 use super::api::{
-    lease_server, LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
-    LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest, LeaseRevokeResponse, LeaseStatus,
-    LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
+    lease_server, LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest,
+    LeaseKeepAliveResponse, LeaseLeasesRequest, LeaseLeasesResponse, LeaseRevokeRequest,
+    LeaseRevokeResponse, LeaseStatus, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
 use super::error::TTL_TOO_LARGE;
 use super::expiry::MAX_TTL;
@@ -29,9 +29,13 @@ const MIN_TTL: i64 = 2;
 
 #[tonic::async_trait]
 impl lease_server::Lease for EtcdService {
-    type LeaseKeepAliveStream = Pin<Box<dyn Stream<Item = Result<LeaseKeepAliveResponse, Status>> + Send>>;
+    type LeaseKeepAliveStream =
+        Pin<Box<dyn Stream<Item = Result<LeaseKeepAliveResponse, Status>> + Send>>;
 
-    async fn lease_grant(&self, request: Request<LeaseGrantRequest>) -> Result<Response<LeaseGrantResponse>, Status> {
+    async fn lease_grant(
+        &self,
+        request: Request<LeaseGrantRequest>,
+    ) -> Result<Response<LeaseGrantResponse>, Status> {
         let LeaseGrantRequest { ttl, id } = request.into_inner();
         if ttl > MAX_TTL {
             return Err(TTL_TOO_LARGE.into());
@@ -43,9 +47,16 @@ impl lease_server::Lease for EtcdService {
             0 => (host::unique()? >> 1).max(1) as i64,
             id => id,
         };
-        let outcome = self.within_quota(self.run(Action::Grant { lease: id, ttl }).await?).await?;
+        let outcome = self
+            .within_quota(self.run(Action::Grant { lease: id, ttl }).await?)
+            .await?;
         let header = Some(self.header(outcome.revision));
-        Ok(Response::new(LeaseGrantResponse { header, id, ttl, error: String::new() }))
+        Ok(Response::new(LeaseGrantResponse {
+            header,
+            id,
+            ttl,
+            error: String::new(),
+        }))
     }
 
     async fn lease_revoke(
@@ -53,7 +64,9 @@ impl lease_server::Lease for EtcdService {
         request: Request<LeaseRevokeRequest>,
     ) -> Result<Response<LeaseRevokeResponse>, Status> {
         let outcome = succeeded(self.revoke_if_permitted(request.into_inner().id).await?)?;
-        Ok(Response::new(LeaseRevokeResponse { header: Some(self.header(outcome.revision)) }))
+        Ok(Response::new(LeaseRevokeResponse {
+            header: Some(self.header(outcome.revision)),
+        }))
     }
 
     async fn lease_keep_alive(
@@ -70,9 +83,16 @@ impl lease_server::Lease for EtcdService {
         let LeaseTimeToLiveRequest { id, keys } = request.into_inner();
         let store = self.linearizable_store().await?;
         let header = Some(self.header(state::revision(&store)));
-        let mut response = LeaseTimeToLiveResponse { header, id, ttl: -1, ..LeaseTimeToLiveResponse::default() };
+        let mut response = LeaseTimeToLiveResponse {
+            header,
+            id,
+            ttl: -1,
+            ..LeaseTimeToLiveResponse::default()
+        };
         if let Some(lease) = store.leases.get(&id) {
-            if let [Answer::Alive { granted, remaining }] = self.leases.ask(&[Query::Inspect(id)]).await?[..] {
+            if let [Answer::Alive { granted, remaining }] =
+                self.leases.ask(&[Query::Inspect(id)]).await?[..]
+            {
                 (response.granted_ttl, response.ttl) = (granted, remaining);
                 if keys {
                     response.keys = lease.keys.iter().map(|key| (**key).clone()).collect();
@@ -82,7 +102,10 @@ impl lease_server::Lease for EtcdService {
         Ok(Response::new(response))
     }
 
-    async fn lease_leases(&self, _: Request<LeaseLeasesRequest>) -> Result<Response<LeaseLeasesResponse>, Status> {
+    async fn lease_leases(
+        &self,
+        _: Request<LeaseLeasesRequest>,
+    ) -> Result<Response<LeaseLeasesResponse>, Status> {
         let store = self.linearizable_store().await?;
         let header = Some(self.header(state::revision(&store)));
         let leases = store.leases.keys().map(|id| LeaseStatus { id }).collect();
@@ -109,7 +132,10 @@ impl EtcdService {
         &self,
         requests: Vec<Result<LeaseKeepAliveRequest, Status>>,
     ) -> Vec<Result<LeaseKeepAliveResponse, Status>> {
-        let ids: Vec<i64> = requests.iter().map_while(|request| Some(request.as_ref().ok()?.id)).collect();
+        let ids: Vec<i64> = requests
+            .iter()
+            .map_while(|request| Some(request.as_ref().ok()?.id))
+            .collect();
         let queries: Vec<_> = ids.iter().copied().map(Query::Renew).collect();
         let answers = match self.leases.ask(&queries).await {
             Ok(answers) => answers,
@@ -117,11 +143,19 @@ impl EtcdService {
         };
         let header = Some(self.header(state::revision(&self.state.now())));
         let respond = |(id, answer)| match answer {
-            Answer::Alive { granted, .. } => Ok(LeaseKeepAliveResponse { header, id, ttl: granted }),
+            Answer::Alive { granted, .. } => Ok(LeaseKeepAliveResponse {
+                header,
+                id,
+                ttl: granted,
+            }),
             // A TTL of 0 tells the client that the lease is gone.
             Answer::Gone | Answer::Undecided => Ok(LeaseKeepAliveResponse { header, id, ttl: 0 }),
         };
         let failure = requests.into_iter().find_map(Result::err);
-        ids.into_iter().zip(answers).map(respond).chain(failure.map(Err)).collect()
+        ids.into_iter()
+            .zip(answers)
+            .map(respond)
+            .chain(failure.map(Err))
+            .collect()
     }
 }

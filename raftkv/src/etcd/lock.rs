@@ -15,12 +15,30 @@ impl lock_server::Lock for EtcdService {
     async fn lock(&self, request: Request<LockRequest>) -> Result<Response<LockResponse>, Status> {
         let LockRequest { name, lease } = request.into_inner();
         let contender = self.join_queue(&name, lease, Bytes::new()).await?;
-        let revision = self.wait_for_turn(&name, &contender).await?.ok_or(SESSION_EXPIRED)?;
-        Ok(Response::new(LockResponse { header: Some(self.header(revision)), key: contender.key }))
+        let revision = self
+            .wait_for_turn(&name, &contender)
+            .await?
+            .ok_or(SESSION_EXPIRED)?;
+        Ok(Response::new(LockResponse {
+            header: Some(self.header(revision)),
+            key: contender.key,
+        }))
     }
 
-    async fn unlock(&self, request: Request<UnlockRequest>) -> Result<Response<UnlockResponse>, Status> {
-        let delete = DeleteRangeRequest { key: request.into_inner().key, ..DeleteRangeRequest::default() };
-        Ok(Response::new(UnlockResponse { header: self.delete_range(Request::new(delete)).await?.into_inner().header }))
+    async fn unlock(
+        &self,
+        request: Request<UnlockRequest>,
+    ) -> Result<Response<UnlockResponse>, Status> {
+        let delete = DeleteRangeRequest {
+            key: request.into_inner().key,
+            ..DeleteRangeRequest::default()
+        };
+        Ok(Response::new(UnlockResponse {
+            header: self
+                .delete_range(Request::new(delete))
+                .await?
+                .into_inner()
+                .header,
+        }))
     }
 }

@@ -4,9 +4,9 @@ use tonic::codegen::BoxStream;
 use tonic::{Request, Response, Status};
 
 use super::api::{
-    maintenance_server, AlarmRequest, AlarmResponse, DefragmentRequest, DefragmentResponse, HashKvRequest,
-    HashKvResponse, HashRequest, HashResponse, MoveLeaderRequest, MoveLeaderResponse, SnapshotRequest,
-    SnapshotResponse, StatusRequest, StatusResponse,
+    maintenance_server, AlarmRequest, AlarmResponse, DefragmentRequest, DefragmentResponse,
+    HashKvRequest, HashKvResponse, HashRequest, HashResponse, MoveLeaderRequest,
+    MoveLeaderResponse, SnapshotRequest, SnapshotResponse, StatusRequest, StatusResponse,
 };
 use super::error::NO_LEADER;
 use super::{EtcdService, VERSION};
@@ -17,11 +17,20 @@ impl maintenance_server::Maintenance for EtcdService {
     async fn status(&self, _: Request<StatusRequest>) -> Result<Response<StatusResponse>, Status> {
         let status = self.handle.status();
         let size = self.store_size() as i64;
-        let alarms = self
-            .alarms()
+        let alarms = self.alarms().into_iter().map(|alarm| {
+            format!(
+                "memberID:{} alarm:{} ",
+                alarm.member_id,
+                alarm.alarm().as_str_name()
+            )
+        });
+        let errors = status
+            .leader
+            .is_none()
+            .then(|| NO_LEADER.1.to_owned())
             .into_iter()
-            .map(|alarm| format!("memberID:{} alarm:{} ", alarm.member_id, alarm.alarm().as_str_name()));
-        let errors = status.leader.is_none().then(|| NO_LEADER.1.to_owned()).into_iter().chain(alarms).collect();
+            .chain(alarms)
+            .collect();
         Ok(Response::new(StatusResponse {
             header: Some(self.header(state::revision(&self.state.now()))),
             version: VERSION.to_owned(),
@@ -36,11 +45,19 @@ impl maintenance_server::Maintenance for EtcdService {
         }))
     }
 
-    async fn alarm(&self, request: Request<AlarmRequest>) -> Result<Response<AlarmResponse>, Status> {
-        self.handle_alarm(request.into_inner()).await.map(Response::new)
+    async fn alarm(
+        &self,
+        request: Request<AlarmRequest>,
+    ) -> Result<Response<AlarmResponse>, Status> {
+        self.handle_alarm(request.into_inner())
+            .await
+            .map(Response::new)
     }
 
-    async fn defragment(&self, _: Request<DefragmentRequest>) -> Result<Response<DefragmentResponse>, Status> {
+    async fn defragment(
+        &self,
+        _: Request<DefragmentRequest>,
+    ) -> Result<Response<DefragmentResponse>, Status> {
         self.handle_defragment().await.map(Response::new)
     }
 
@@ -48,15 +65,28 @@ impl maintenance_server::Maintenance for EtcdService {
         self.handle_hash().await.map(Response::new)
     }
 
-    async fn hash_kv(&self, request: Request<HashKvRequest>) -> Result<Response<HashKvResponse>, Status> {
-        self.handle_hash_kv(request.into_inner()).await.map(Response::new)
+    async fn hash_kv(
+        &self,
+        request: Request<HashKvRequest>,
+    ) -> Result<Response<HashKvResponse>, Status> {
+        self.handle_hash_kv(request.into_inner())
+            .await
+            .map(Response::new)
     }
 
-    async fn snapshot(&self, _: Request<SnapshotRequest>) -> Result<Response<BoxStream<SnapshotResponse>>, Status> {
+    async fn snapshot(
+        &self,
+        _: Request<SnapshotRequest>,
+    ) -> Result<Response<BoxStream<SnapshotResponse>>, Status> {
         self.handle_snapshot().await.map(Response::new)
     }
 
-    async fn move_leader(&self, request: Request<MoveLeaderRequest>) -> Result<Response<MoveLeaderResponse>, Status> {
-        self.handle_move_leader(request.into_inner()).await.map(Response::new)
+    async fn move_leader(
+        &self,
+        request: Request<MoveLeaderRequest>,
+    ) -> Result<Response<MoveLeaderResponse>, Status> {
+        self.handle_move_leader(request.into_inner())
+            .await
+            .map(Response::new)
     }
 }

@@ -3,9 +3,10 @@
 use tonic::{Code, Request, Response, Status};
 
 use super::api::{
-    cluster_server, Member, MemberAddRequest, MemberAddResponse, MemberListRequest, MemberListResponse,
-    MemberPromoteRequest, MemberPromoteResponse, MemberRemoveRequest, MemberRemoveResponse, MemberUpdateRequest,
-    MemberUpdateResponse, MoveLeaderRequest, MoveLeaderResponse, ResponseHeader,
+    cluster_server, Member, MemberAddRequest, MemberAddResponse, MemberListRequest,
+    MemberListResponse, MemberPromoteRequest, MemberPromoteResponse, MemberRemoveRequest,
+    MemberRemoveResponse, MemberUpdateRequest, MemberUpdateResponse, MoveLeaderRequest,
+    MoveLeaderResponse, ResponseHeader,
 };
 use super::error::{EtcdError, TIMED_OUT};
 use super::EtcdService;
@@ -20,15 +21,20 @@ impl From<ChangeError> for Status {
         let precondition = |text| EtcdError(Code::FailedPrecondition, text);
         Self::from(match error {
             ChangeError::NotFound => EtcdError(Code::NotFound, "etcdserver: member not found"),
-            ChangeError::InvalidUrl => EtcdError(Code::InvalidArgument, "etcdserver: given member URLs are invalid"),
+            ChangeError::InvalidUrl => EtcdError(
+                Code::InvalidArgument,
+                "etcdserver: given member URLs are invalid",
+            ),
             ChangeError::UrlInUse => precondition("etcdserver: Peer URLs already exists"),
-            ChangeError::NotLearner => precondition("etcdserver: can only promote a learner member"),
-            ChangeError::NotCaughtUp => {
-                precondition("etcdserver: can only promote a learner member which is in sync with leader")
+            ChangeError::NotLearner => {
+                precondition("etcdserver: can only promote a learner member")
             }
-            ChangeError::TooFewVoters => {
-                precondition("etcdserver: re-configuration failed due to not enough started members")
-            }
+            ChangeError::NotCaughtUp => precondition(
+                "etcdserver: can only promote a learner member which is in sync with leader",
+            ),
+            ChangeError::TooFewVoters => precondition(
+                "etcdserver: re-configuration failed due to not enough started members",
+            ),
             ChangeError::NotVoter => precondition("etcdserver: bad leader transferee"),
             ChangeError::TimedOut => TIMED_OUT,
         })
@@ -37,12 +43,23 @@ impl From<ChangeError> for Status {
 
 #[tonic::async_trait]
 impl cluster_server::Cluster for EtcdService {
-    async fn member_add(&self, request: Request<MemberAddRequest>) -> Result<Response<MemberAddResponse>, Status> {
+    async fn member_add(
+        &self,
+        request: Request<MemberAddRequest>,
+    ) -> Result<Response<MemberAddResponse>, Status> {
         let request = request.into_inner();
-        let id = self.handle.add_member(&request.peer_ur_ls, request.is_learner).await?.cast_unsigned();
+        let id = self
+            .handle
+            .add_member(&request.peer_ur_ls, request.is_learner)
+            .await?
+            .cast_unsigned();
         let (header, members) = self.member_listing();
         let member = members.iter().find(|member| member.id == id).cloned();
-        Ok(Response::new(MemberAddResponse { header, member, members }))
+        Ok(Response::new(MemberAddResponse {
+            header,
+            member,
+            members,
+        }))
     }
 
     async fn member_remove(
@@ -61,12 +78,17 @@ impl cluster_server::Cluster for EtcdService {
         request: Request<MemberUpdateRequest>,
     ) -> Result<Response<MemberUpdateResponse>, Status> {
         let request = request.into_inner();
-        self.handle.update_member(request.id.cast_signed(), &request.peer_ur_ls).await?;
+        self.handle
+            .update_member(request.id.cast_signed(), &request.peer_ur_ls)
+            .await?;
         let (header, members) = self.member_listing();
         Ok(Response::new(MemberUpdateResponse { header, members }))
     }
 
-    async fn member_list(&self, request: Request<MemberListRequest>) -> Result<Response<MemberListResponse>, Status> {
+    async fn member_list(
+        &self,
+        request: Request<MemberListRequest>,
+    ) -> Result<Response<MemberListResponse>, Status> {
         if request.into_inner().linearizable {
             self.handle.read_barrier().await?;
         }
@@ -78,7 +100,9 @@ impl cluster_server::Cluster for EtcdService {
         &self,
         request: Request<MemberPromoteRequest>,
     ) -> Result<Response<MemberPromoteResponse>, Status> {
-        self.handle.promote_member(request.into_inner().id.cast_signed()).await?;
+        self.handle
+            .promote_member(request.into_inner().id.cast_signed())
+            .await?;
         let (header, members) = self.member_listing();
         Ok(Response::new(MemberPromoteResponse { header, members }))
     }
@@ -86,16 +110,29 @@ impl cluster_server::Cluster for EtcdService {
 
 impl EtcdService {
     /// Handles `Maintenance.MoveLeader`, which only the leader accepts.
-    pub(super) async fn handle_move_leader(&self, request: MoveLeaderRequest) -> Result<MoveLeaderResponse, Status> {
+    pub(super) async fn handle_move_leader(
+        &self,
+        request: MoveLeaderRequest,
+    ) -> Result<MoveLeaderResponse, Status> {
         if self.handle.leader() != Some(self.handle.id) {
             return Err(NOT_LEADER.into());
         }
-        self.handle.move_leader(request.target_id.cast_signed()).await?;
-        Ok(MoveLeaderResponse { header: self.member_listing().0 })
+        self.handle
+            .move_leader(request.target_id.cast_signed())
+            .await?;
+        Ok(MoveLeaderResponse {
+            header: self.member_listing().0,
+        })
     }
 
     fn member_listing(&self) -> (Option<ResponseHeader>, Vec<Member>) {
-        let convert = |members::Member { id, name, peer_urls, client_urls, is_learner }| Member {
+        let convert = |members::Member {
+                           id,
+                           name,
+                           peer_urls,
+                           client_urls,
+                           is_learner,
+                       }| Member {
             id: id.cast_unsigned(),
             name,
             peer_ur_ls: peer_urls,
@@ -103,6 +140,9 @@ impl EtcdService {
             is_learner,
         };
         let header = self.header(state::revision(&self.state.now()));
-        (Some(header), self.handle.members().into_iter().map(convert).collect())
+        (
+            Some(header),
+            self.handle.members().into_iter().map(convert).collect(),
+        )
     }
 }

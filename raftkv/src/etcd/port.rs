@@ -81,7 +81,11 @@ struct Connection {
 impl Port {
     pub(super) fn new(service: EtcdService) -> Arc<Self> {
         let connections = ConnectionLimit::new(service.settings.api.max_connections);
-        Arc::new(Self { service, connections, calls: CallCounts::default() })
+        Arc::new(Self {
+            service,
+            connections,
+            calls: CallCounts::default(),
+        })
     }
 
     /// Serves the clients of `listener` forever.
@@ -91,8 +95,10 @@ impl Port {
             true => ConnectionLimit::new(self.service.settings.api.max_connections.min(64)),
             false => self.connections.clone(),
         };
-        let serve =
-            move |stream, address, refusal| self.clone().serve_connection(stream, address, settings.clone(), refusal);
+        let serve = move |stream, address, refusal| {
+            self.clone()
+                .serve_connection(stream, address, settings.clone(), refusal)
+        };
         connections::serve(listener, limit, serve).await;
     }
 
@@ -115,15 +121,28 @@ impl Port {
         let connection = Arc::new(Connection {
             port: self.clone(),
             address,
-            certificate: Certificate { is_verified: listener.verifies_clients(), user: user.map(Into::into) },
+            certificate: Certificate {
+                is_verified: listener.verifies_clients(),
+                user: user.map(Into::into),
+            },
             monitoring_only: listener.monitoring_only,
             refusal,
-            streams: Arc::new(Semaphore::new(api.max_concurrent_streams.min(Semaphore::MAX_PERMITS))),
+            streams: Arc::new(Semaphore::new(
+                api.max_concurrent_streams.min(Semaphore::MAX_PERMITS),
+            )),
         });
-        let service = service_fn(move |request| connection.clone().respond(request).map(Ok::<_, Infallible>).boxed());
+        let service = service_fn(move |request| {
+            connection
+                .clone()
+                .respond(request)
+                .map(Ok::<_, Infallible>)
+                .boxed()
+        });
         if !is_http2 {
             let mut http = http1::Builder::new();
-            http.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).max_buf_size(MAX_HEADER_BYTES as usize);
+            http.timer(TokioTimer::new())
+                .header_read_timeout(IDLE_TIMEOUT)
+                .max_buf_size(MAX_HEADER_BYTES as usize);
             return Ok(http.serve_connection(stream, service).await?);
         }
         let served = http2::Builder::new(HostExecutor)
@@ -144,9 +163,14 @@ impl Port {
 
 impl Connection {
     async fn respond(self: Arc<Self>, request: Request<Incoming>) -> Response<Body> {
-        let is_grpc = request.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(grpc::TYPE));
+        let is_grpc = request
+            .headers()
+            .get(CONTENT_TYPE)
+            .is_some_and(|kind| kind.as_bytes().starts_with(grpc::TYPE));
         match self.admit() {
-            Ok(permit) if is_grpc && !self.monitoring_only => grpc::respond(&self, request, permit).await,
+            Ok(permit) if is_grpc && !self.monitoring_only => {
+                grpc::respond(&self, request, permit).await
+            }
             // The future is large and seldom needed, so it must not be part of every gRPC call's future.
             Ok(permit) => Box::pin(self.respond_to_http(request, permit)).await,
             Err(status) if is_grpc => status.into_http(),
@@ -167,10 +191,19 @@ impl Connection {
         })
     }
 
-    async fn respond_to_http(&self, request: Request<Incoming>, permit: OwnedSemaphorePermit) -> Response<Body> {
+    async fn respond_to_http(
+        &self,
+        request: Request<Incoming>,
+        permit: OwnedSemaphorePermit,
+    ) -> Response<Body> {
         let service = &self.port.service;
-        let (path, query) = (request.uri().path(), request.uri().query().unwrap_or_default());
-        let route = path.strip_prefix("/v3/").or_else(|| path.strip_prefix("/v3beta/"));
+        let (path, query) = (
+            request.uri().path(),
+            request.uri().query().unwrap_or_default(),
+        );
+        let route = path
+            .strip_prefix("/v3/")
+            .or_else(|| path.strip_prefix("/v3beta/"));
         let has_gateway = service.settings.api.json_gateway && !self.monitoring_only;
         if let Some(method) = route.filter(|_| has_gateway).and_then(methods::by_route) {
             return match *request.method() {
@@ -184,7 +217,11 @@ impl Connection {
         let found = match path {
             "/health" => Some(health::legacy(service, query).await),
             "/version" => Some(health::version()),
-            "/metrics" => Some(page(StatusCode::OK, metrics::TYPE, metrics::render(&self.port))),
+            "/metrics" => Some(page(
+                StatusCode::OK,
+                metrics::TYPE,
+                metrics::render(&self.port),
+            )),
             _ => health::probe(service, path, query).await,
         };
         found.unwrap_or_else(|| page(StatusCode::NOT_FOUND, TEXT, "404 page not found\n"))
@@ -194,16 +231,24 @@ impl Connection {
 const TEXT: &str = "text/plain; charset=utf-8";
 const JSON: &str = "application/json";
 
-fn page(status: StatusCode, content_type: &'static str, content: impl Into<Bytes>) -> Response<Body> {
+fn page(
+    status: StatusCode,
+    content_type: &'static str,
+    content: impl Into<Bytes>,
+) -> Response<Body> {
     let mut response = Response::new(Body::new(Full::new(content.into())));
     *response.status_mut() = status;
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
+    response
+        .headers_mut()
+        .insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
     response
 }
 
 fn method_not_allowed(allowed: &'static str) -> Response<Body> {
     let mut response = page(StatusCode::METHOD_NOT_ALLOWED, TEXT, "Method Not Allowed\n");
-    response.headers_mut().insert(ALLOW, HeaderValue::from_static(allowed));
+    response
+        .headers_mut()
+        .insert(ALLOW, HeaderValue::from_static(allowed));
     response
 }
 

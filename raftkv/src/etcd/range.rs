@@ -22,7 +22,10 @@ pub(super) fn keys(key: &[u8], end: &[u8]) -> Result<KeyRange, EtcdError> {
 /// Checks a range request, and returns its keys.
 pub(super) fn checked(request: &RangeRequest) -> Result<KeyRange, EtcdError> {
     let range = keys(&request.key, &request.range_end)?;
-    match (SortOrder::try_from(request.sort_order), SortTarget::try_from(request.sort_target)) {
+    match (
+        SortOrder::try_from(request.sort_order),
+        SortTarget::try_from(request.sort_target),
+    ) {
         (Ok(_), Ok(_)) => Ok(range),
         _ => Err(INVALID_SORT_OPTION),
     }
@@ -43,16 +46,36 @@ pub(super) fn key_value(key: &Blob, content: &Content) -> KeyValue {
 /// Builds the response to a range request, by applying its filters, sort order and limit to the keys in `view`.
 ///
 /// A request in key order visits only the keys that it returns or filters out.
-pub(super) fn respond(request: &RangeRequest, view: &View<'_>, header: Option<ResponseHeader>) -> RangeResponse {
+pub(super) fn respond(
+    request: &RangeRequest,
+    view: &View<'_>,
+    header: Option<ResponseHeader>,
+) -> RangeResponse {
     let count = view.count() as i64;
     if request.count_only {
-        return RangeResponse { header, kvs: Vec::new(), more: false, count };
+        return RangeResponse {
+            header,
+            kvs: Vec::new(),
+            more: false,
+            count,
+        };
     }
-    let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
-    let is_in_key_order = request.sort_target() == SortTarget::Key && request.sort_order() != SortOrder::Descend;
-    let matching = view.iter().filter(|(_, content)| passes_revision_filters(request, content));
-    let mut chosen: Vec<_> =
-        matching.take(if is_in_key_order { limit.saturating_add(1) } else { usize::MAX }).collect();
+    let limit = usize::try_from(request.limit)
+        .ok()
+        .filter(|limit| *limit > 0)
+        .unwrap_or(usize::MAX);
+    let is_in_key_order =
+        request.sort_target() == SortTarget::Key && request.sort_order() != SortOrder::Descend;
+    let matching = view
+        .iter()
+        .filter(|(_, content)| passes_revision_filters(request, content));
+    let mut chosen: Vec<_> = matching
+        .take(if is_in_key_order {
+            limit.saturating_add(1)
+        } else {
+            usize::MAX
+        })
+        .collect();
     let more = chosen.len() > limit;
     if !is_in_key_order {
         if more {
@@ -61,15 +84,28 @@ pub(super) fn respond(request: &RangeRequest, view: &View<'_>, header: Option<Re
         }
         chosen.sort_unstable_by(|a, b| compare(request, a, b));
     }
-    let mut kvs: Vec<_> = chosen.iter().take(limit).map(|(key, content)| key_value(key, content)).collect();
+    let mut kvs: Vec<_> = chosen
+        .iter()
+        .take(limit)
+        .map(|(key, content)| key_value(key, content))
+        .collect();
     if request.keys_only {
         kvs.iter_mut().for_each(|kv| kv.value.clear());
     }
-    RangeResponse { header, kvs, more, count }
+    RangeResponse {
+        header,
+        kvs,
+        more,
+        count,
+    }
 }
 
 /// Compares two keys in the order that `request` asks for. Ties are in ascending key order.
-fn compare(request: &RangeRequest, (a_key, a): &(Blob, &Content), (b_key, b): &(Blob, &Content)) -> Ordering {
+fn compare(
+    request: &RangeRequest,
+    (a_key, a): &(Blob, &Content),
+    (b_key, b): &(Blob, &Content),
+) -> Ordering {
     let ascending = match request.sort_target() {
         SortTarget::Key => a_key.cmp(b_key),
         SortTarget::Version => a.version.cmp(&b.version),
@@ -77,12 +113,23 @@ fn compare(request: &RangeRequest, (a_key, a): &(Blob, &Content), (b_key, b): &(
         SortTarget::Mod => a.modified.cmp(&b.modified),
         SortTarget::Value => a.value.cmp(&b.value),
     };
-    let order = if request.sort_order() == SortOrder::Descend { ascending.reverse() } else { ascending };
+    let order = if request.sort_order() == SortOrder::Descend {
+        ascending.reverse()
+    } else {
+        ascending
+    };
     order.then_with(|| a_key.cmp(b_key))
 }
 
 fn passes_revision_filters(request: &RangeRequest, content: &Content) -> bool {
     let is_between = |revision, least, most| revision >= least && (most == 0 || revision <= most);
-    is_between(content.modified, request.min_mod_revision, request.max_mod_revision)
-        && is_between(content.created, request.min_create_revision, request.max_create_revision)
+    is_between(
+        content.modified,
+        request.min_mod_revision,
+        request.max_mod_revision,
+    ) && is_between(
+        content.created,
+        request.min_create_revision,
+        request.max_create_revision,
+    )
 }

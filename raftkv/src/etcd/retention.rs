@@ -32,8 +32,10 @@ fn leads(service: &EtcdService) -> bool {
 
 async fn replicate_limits(service: &EtcdService) {
     let settings = &service.settings.storage;
-    let (history, quota) =
-        (settings.history.unwrap_or(UNCHECKED), settings.quota_bytes.try_into().unwrap_or(UNCHECKED));
+    let (history, quota) = (
+        settings.history.unwrap_or(UNCHECKED),
+        settings.quota_bytes.try_into().unwrap_or(UNCHECKED),
+    );
     let mut state = service.state.clone();
     loop {
         let current = Some(state.now()).map(|store| (store.history_limit, store.quota));
@@ -48,7 +50,9 @@ async fn replicate_limits(service: &EtcdService) {
 }
 
 async fn compact_automatically(service: &EtcdService) {
-    let Some(policy) = service.settings.storage.auto_compaction else { return };
+    let Some(policy) = service.settings.storage.auto_compaction else {
+        return;
+    };
     // Followers keep a schedule too, so that a change of leader does not postpone a compaction.
     let mut schedule = Schedule::new(policy);
     loop {
@@ -56,13 +60,22 @@ async fn compact_automatically(service: &EtcdService) {
             let store = service.state.now();
             (state::revision(&store), store.compacted)
         };
-        if let Some(revision) = schedule.due(host::now(), now).filter(|due| *due > compacted && leads(service)) {
+        if let Some(revision) = schedule
+            .due(host::now(), now)
+            .filter(|due| *due > compacted && leads(service))
+        {
             match service.run(Action::Compact { revision }).await {
-                Ok(outcome) if outcome.failure == Failure::None => tracing::info!(revision, "compacted the history"),
+                Ok(outcome) if outcome.failure == Failure::None => {
+                    tracing::info!(revision, "compacted the history")
+                }
                 // A client has compacted further in the meantime.
                 Ok(_) => {}
                 Err(status) => {
-                    tracing::warn!(revision, "cannot compact the history, and will try again: {}", status.message());
+                    tracing::warn!(
+                        revision,
+                        "cannot compact the history, and will try again: {}",
+                        status.message()
+                    );
                     schedule.last = None;
                 }
             }
@@ -82,13 +95,19 @@ struct Schedule {
 
 impl Schedule {
     fn new(policy: AutoCompaction) -> Self {
-        Self { policy, samples: VecDeque::new(), last: None }
+        Self {
+            policy,
+            samples: VecDeque::new(),
+            last: None,
+        }
     }
 
     /// Returns the time between two compactions.
     fn interval(&self) -> Duration {
         match self.policy {
-            AutoCompaction::Periodic(period) => period.clamp(Duration::from_millis(100), MAX_PERIODIC_INTERVAL),
+            AutoCompaction::Periodic(period) => {
+                period.clamp(Duration::from_millis(100), MAX_PERIODIC_INTERVAL)
+            }
             AutoCompaction::Revisions(_) => REVISIONS_INTERVAL,
         }
     }
@@ -96,15 +115,23 @@ impl Schedule {
     /// Notes that the store has `revision` at the time `now`. Returns the revision to compact to, if that is due.
     fn due(&mut self, now: Instant, revision: i64) -> Option<i64> {
         let target = match self.policy {
-            AutoCompaction::Revisions(count) => Some(revision.saturating_sub(count)).filter(|target| *target > 1),
+            AutoCompaction::Revisions(count) => {
+                Some(revision.saturating_sub(count)).filter(|target| *target > 1)
+            }
             AutoCompaction::Periodic(period) => {
                 self.samples.push_back((now, revision));
-                let old = self.samples.partition_point(|(time, _)| now - *time >= period);
+                let old = self
+                    .samples
+                    .partition_point(|(time, _)| now - *time >= period);
                 self.samples.drain(..old.saturating_sub(1));
-                self.samples.front().filter(|_| old > 0).map(|(_, revision)| *revision)
+                self.samples
+                    .front()
+                    .filter(|_| old > 0)
+                    .map(|(_, revision)| *revision)
             }
         };
-        let target = target.filter(|_| self.last.is_none_or(|last| now - last >= self.interval()))?;
+        let target =
+            target.filter(|_| self.last.is_none_or(|last| now - last >= self.interval()))?;
         self.last = Some(now);
         Some(target)
     }
@@ -118,14 +145,25 @@ mod tests {
     fn compactions(policy: AutoCompaction, minutes: i64) -> Vec<(i64, i64)> {
         let (mut schedule, start) = (Schedule::new(policy), Instant::now());
         let at = |minute: i64| start + Duration::from_secs(60 * minute.unsigned_abs());
-        (0..=minutes).filter_map(|minute| Some((minute, schedule.due(at(minute), 10 * minute)?))).collect()
+        (0..=minutes)
+            .filter_map(|minute| Some((minute, schedule.due(at(minute), 10 * minute)?)))
+            .collect()
     }
 
     #[test]
     fn a_schedule_retains_the_period_or_the_revisions() {
         let periodic = |minutes: u64| AutoCompaction::Periodic(Duration::from_secs(60 * minutes));
-        assert_eq!(compactions(periodic(10), 35), [(10, 0), (20, 100), (30, 200)]);
-        assert_eq!(compactions(periodic(180), 300), [(180, 0), (240, 600), (300, 1200)]);
-        assert_eq!(compactions(AutoCompaction::Revisions(25), 14), [(3, 5), (8, 55), (13, 105)]);
+        assert_eq!(
+            compactions(periodic(10), 35),
+            [(10, 0), (20, 100), (30, 200)]
+        );
+        assert_eq!(
+            compactions(periodic(180), 300),
+            [(180, 0), (240, 600), (300, 1200)]
+        );
+        assert_eq!(
+            compactions(AutoCompaction::Revisions(25), 14),
+            [(3, 5), (8, 55), (13, 105)]
+        );
     }
 }

@@ -29,7 +29,11 @@ impl EtcdService {
     /// The backup has every acknowledged write if there is a quorum. Otherwise it has this server's state, as in etcd,
     /// because a cluster that has lost its quorum is rebuilt from such a backup.
     pub(super) async fn handle_snapshot(&self) -> Result<BoxStream<SnapshotResponse>, Status> {
-        let current = if self.handle.leader().is_some() { self.linearizable_store().await.ok() } else { None };
+        let current = if self.handle.leader().is_some() {
+            self.linearizable_store().await.ok()
+        } else {
+            None
+        };
         let store = match current {
             Some(store) => store,
             None => {
@@ -42,12 +46,18 @@ impl EtcdService {
         let header = self.header(state::revision(&store));
         let (sender, mut receiver) = mpsc::channel(1);
         let encoding = stream::once(encode(store, header, sender)).filter_map(|_| ready(None));
-        Ok(Box::pin(stream::select(stream::poll_fn(move |cx| receiver.poll_recv(cx)), encoding).map(Ok)))
+        Ok(Box::pin(
+            stream::select(stream::poll_fn(move |cx| receiver.poll_recv(cx)), encoding).map(Ok),
+        ))
     }
 }
 
 /// Sends the backup of `store`. The last response holds only the checksum, as in etcd.
-async fn encode(store: Store, header: ResponseHeader, to: mpsc::Sender<SnapshotResponse>) -> Option<()> {
+async fn encode(
+    store: Store,
+    header: ResponseHeader,
+    to: mpsc::Sender<SnapshotResponse>,
+) -> Option<()> {
     let mut size = 0;
     for (count, record) in backup::records(&store).enumerate() {
         size += Encoder::size_of(&record);
@@ -59,7 +69,11 @@ async fn encode(store: Store, header: ResponseHeader, to: mpsc::Sender<SnapshotR
     let mut remaining_bytes = encoder.final_size(size);
     let mut response = |blob: Bytes| {
         remaining_bytes = remaining_bytes.saturating_sub(blob.len() as u64);
-        SnapshotResponse { header: Some(header), remaining_bytes, blob }
+        SnapshotResponse {
+            header: Some(header),
+            remaining_bytes,
+            blob,
+        }
     };
     for record in backup::records(&store) {
         encoder.push(&record);

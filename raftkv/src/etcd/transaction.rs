@@ -11,22 +11,34 @@ use super::api::compare::{CompareResult, CompareTarget, TargetUnion};
 use super::api::request_op::Request;
 use super::api::response_op::Response;
 use super::api::{
-    Compare, DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse, RangeRequest, RangeResponse, RequestOp,
-    ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
+    Compare, DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse, RangeRequest,
+    RangeResponse, RequestOp, ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
 };
 use super::error::{
-    EtcdError, DUPLICATE_KEY, KEY_NOT_FOUND, LEASE_PROVIDED, NO_KEY, TOO_MANY_OPERATIONS, VALUE_PROVIDED,
+    EtcdError, DUPLICATE_KEY, KEY_NOT_FOUND, LEASE_PROVIDED, NO_KEY, TOO_MANY_OPERATIONS,
+    VALUE_PROVIDED,
 };
 use super::range;
-use crate::raft::{Action, ActionResult, Command, Condition, ConditionPart, ConditionRelation, Outcome, Transaction};
+use crate::raft::{
+    Action, ActionResult, Command, Condition, ConditionPart, ConditionRelation, Outcome,
+    Transaction,
+};
 use crate::state::View;
 use crate::store::{self, blob, KeyRange};
 
 pub(super) fn put(request: &PutRequest) -> Result<Action, EtcdError> {
     match request {
         PutRequest { key, .. } if key.is_empty() => Err(NO_KEY),
-        PutRequest { ignore_value: true, value, .. } if !value.is_empty() => Err(VALUE_PROVIDED),
-        PutRequest { ignore_lease: true, lease, .. } if *lease != 0 => Err(LEASE_PROVIDED),
+        PutRequest {
+            ignore_value: true,
+            value,
+            ..
+        } if !value.is_empty() => Err(VALUE_PROVIDED),
+        PutRequest {
+            ignore_lease: true,
+            lease,
+            ..
+        } if *lease != 0 => Err(LEASE_PROVIDED),
         PutRequest { key, value, .. } => Ok(Action::Put {
             key: blob(key),
             value: blob(value),
@@ -39,20 +51,39 @@ pub(super) fn put(request: &PutRequest) -> Result<Action, EtcdError> {
     }
 }
 
-pub(super) fn put_response(result: Option<&ActionResult>, header: Option<ResponseHeader>) -> PutResponse {
+pub(super) fn put_response(
+    result: Option<&ActionResult>,
+    header: Option<ResponseHeader>,
+) -> PutResponse {
     let before = result.and_then(|result| result.found.iter().next());
-    PutResponse { header, prev_kv: before.map(|(key, content)| range::key_value(&key, content)) }
+    PutResponse {
+        header,
+        prev_kv: before.map(|(key, content)| range::key_value(&key, content)),
+    }
 }
 
 pub(super) fn delete(request: &DeleteRangeRequest) -> Result<Action, EtcdError> {
     let KeyRange { from, to } = range::keys(&request.key, &request.range_end)?;
-    Ok(Action::Delete { from, to, reports: request.prev_kv })
+    Ok(Action::Delete {
+        from,
+        to,
+        reports: request.prev_kv,
+    })
 }
 
-pub(super) fn delete_response(result: Option<&ActionResult>, header: Option<ResponseHeader>) -> DeleteRangeResponse {
+pub(super) fn delete_response(
+    result: Option<&ActionResult>,
+    header: Option<ResponseHeader>,
+) -> DeleteRangeResponse {
     let before = result.into_iter().flat_map(|result| result.found.iter());
-    let prev_kvs = before.map(|(key, content)| range::key_value(&key, content)).collect();
-    DeleteRangeResponse { header, deleted: result.map_or(0, |result| result.count), prev_kvs }
+    let prev_kvs = before
+        .map(|(key, content)| range::key_value(&key, content))
+        .collect();
+    DeleteRangeResponse {
+        header,
+        deleted: result.map_or(0, |result| result.count),
+        prev_kvs,
+    }
 }
 
 /// The translation of a transaction and of those nested in it.
@@ -65,8 +96,15 @@ struct Translator {
 /// Converts an etcd transaction to a command, or returns the reason why etcd rejects it.
 ///
 /// If `read_at` is `Some`, the command reads no keys, and the caller must read them at that revision.
-pub(super) fn command(request: &TxnRequest, max_operations: usize, read_at: Option<i64>) -> Result<Command, EtcdError> {
-    let mut translator = Translator { read_at, nested: Seq::new() };
+pub(super) fn command(
+    request: &TxnRequest,
+    max_operations: usize,
+    read_at: Option<i64>,
+) -> Result<Command, EtcdError> {
+    let mut translator = Translator {
+        read_at,
+        nested: Seq::new(),
+    };
     let outer = translator.transaction(request, max_operations)?;
     Writes::of(&request.success)?;
     Writes::of(&request.failure)?;
@@ -75,29 +113,66 @@ pub(super) fn command(request: &TxnRequest, max_operations: usize, read_at: Opti
 
 impl Translator {
     /// Translates one transaction. As in etcd, its longest list counts against the limit of those nested in it.
-    fn transaction(&mut self, request: &TxnRequest, max_operations: usize) -> Result<Transaction, EtcdError> {
-        let longest = request.compare.len().max(request.success.len()).max(request.failure.len());
-        let left = max_operations.checked_sub(longest).ok_or(TOO_MANY_OPERATIONS)?;
-        let conditions = request.compare.iter().map(condition).collect::<Result<_, _>>()?;
-        let then = request.success.iter().map(|operation| self.action(operation, left)).collect::<Result<_, _>>()?;
-        let otherwise =
-            request.failure.iter().map(|operation| self.action(operation, left)).collect::<Result<_, _>>()?;
-        Ok(Transaction { conditions, then, otherwise })
+    fn transaction(
+        &mut self,
+        request: &TxnRequest,
+        max_operations: usize,
+    ) -> Result<Transaction, EtcdError> {
+        let longest = request
+            .compare
+            .len()
+            .max(request.success.len())
+            .max(request.failure.len());
+        let left = max_operations
+            .checked_sub(longest)
+            .ok_or(TOO_MANY_OPERATIONS)?;
+        let conditions = request
+            .compare
+            .iter()
+            .map(condition)
+            .collect::<Result<_, _>>()?;
+        let then = request
+            .success
+            .iter()
+            .map(|operation| self.action(operation, left))
+            .collect::<Result<_, _>>()?;
+        let otherwise = request
+            .failure
+            .iter()
+            .map(|operation| self.action(operation, left))
+            .collect::<Result<_, _>>()?;
+        Ok(Transaction {
+            conditions,
+            then,
+            otherwise,
+        })
     }
 
-    fn action(&mut self, operation: &RequestOp, max_operations: usize) -> Result<Action, EtcdError> {
+    fn action(
+        &mut self,
+        operation: &RequestOp,
+        max_operations: usize,
+    ) -> Result<Action, EtcdError> {
         match operation.request.as_ref().ok_or(KEY_NOT_FOUND)? {
             Request::RequestRange(request) => {
                 let KeyRange { from, to } = range::checked(request)?;
-                let revision = Some(request.revision).filter(|revision| *revision != 0).or(self.read_at);
-                Ok(revision.map_or(Action::Get { from, to }, |revision| Action::Require { revision }))
+                let revision = Some(request.revision)
+                    .filter(|revision| *revision != 0)
+                    .or(self.read_at);
+                Ok(
+                    revision.map_or(Action::Get { from, to }, |revision| Action::Require {
+                        revision,
+                    }),
+                )
             }
             Request::RequestPut(request) => put(request),
             Request::RequestDeleteRange(request) => delete(request),
             Request::RequestTxn(request) => {
                 let transaction = self.transaction(request, max_operations)?;
                 self.nested.push(transaction);
-                Ok(Action::Nest { index: self.nested.len() as i64 })
+                Ok(Action::Nest {
+                    index: self.nested.len() as i64,
+                })
             }
         }
     }
@@ -117,7 +192,10 @@ impl<'r> Writes<'r> {
     /// transaction.
     fn of(operations: &'r [RequestOp]) -> Result<Self, EtcdError> {
         let (mut writes, mut nested, mut puts) = (Self::default(), Vec::new(), Vec::new());
-        for request in operations.iter().filter_map(|operation| operation.request.as_ref()) {
+        for request in operations
+            .iter()
+            .filter_map(|operation| operation.request.as_ref())
+        {
             match request {
                 Request::RequestDeleteRange(delete) => writes.deletes.push(delete),
                 Request::RequestTxn(transaction) => nested.push(transaction),
@@ -126,9 +204,16 @@ impl<'r> Writes<'r> {
             }
         }
         for transaction in nested {
-            let (then, otherwise) = (Self::of(&transaction.success)?, Self::of(&transaction.failure)?);
-            then.puts.union(&otherwise.puts).try_for_each(|key| writes.put(key))?;
-            writes.deletes.extend(then.deletes.into_iter().chain(otherwise.deletes));
+            let (then, otherwise) = (
+                Self::of(&transaction.success)?,
+                Self::of(&transaction.failure)?,
+            );
+            then.puts
+                .union(&otherwise.puts)
+                .try_for_each(|key| writes.put(key))?;
+            writes
+                .deletes
+                .extend(then.deletes.into_iter().chain(otherwise.deletes));
         }
         puts.into_iter().try_for_each(|key| writes.put(key))?;
         Ok(writes)
@@ -139,7 +224,9 @@ impl<'r> Writes<'r> {
             [] => *delete.key == *key,
             end => *delete.key <= *key && key < end,
         };
-        (self.puts.insert(key) && !self.deletes.iter().any(deletes)).then_some(()).ok_or(DUPLICATE_KEY)
+        (self.puts.insert(key) && !self.deletes.iter().any(deletes))
+            .then_some(())
+            .ok_or(DUPLICATE_KEY)
     }
 }
 
@@ -153,10 +240,18 @@ fn condition(compare: &Compare) -> Result<Condition, EtcdError> {
     };
     // An operand that is omitted, or is meant for another target, counts as 0 or the empty string.
     let (part, number, value): (_, _, &[u8]) = match (compare.target(), &compare.target_union) {
-        (CompareTarget::Version, Some(TargetUnion::Version(number))) => (ConditionPart::Version, *number, &[]),
-        (CompareTarget::Create, Some(TargetUnion::CreateRevision(number))) => (ConditionPart::Created, *number, &[]),
-        (CompareTarget::Mod, Some(TargetUnion::ModRevision(number))) => (ConditionPart::Modified, *number, &[]),
-        (CompareTarget::Lease, Some(TargetUnion::Lease(number))) => (ConditionPart::Lease, *number, &[]),
+        (CompareTarget::Version, Some(TargetUnion::Version(number))) => {
+            (ConditionPart::Version, *number, &[])
+        }
+        (CompareTarget::Create, Some(TargetUnion::CreateRevision(number))) => {
+            (ConditionPart::Created, *number, &[])
+        }
+        (CompareTarget::Mod, Some(TargetUnion::ModRevision(number))) => {
+            (ConditionPart::Modified, *number, &[])
+        }
+        (CompareTarget::Lease, Some(TargetUnion::Lease(number))) => {
+            (ConditionPart::Lease, *number, &[])
+        }
         (CompareTarget::Value, Some(TargetUnion::Value(value))) => (ConditionPart::Value, 0, value),
         (CompareTarget::Version, _) => (ConditionPart::Version, 0, &[]),
         (CompareTarget::Create, _) => (ConditionPart::Created, 0, &[]),
@@ -164,12 +259,23 @@ fn condition(compare: &Compare) -> Result<Condition, EtcdError> {
         (CompareTarget::Lease, _) => (ConditionPart::Lease, 0, &[]),
         (CompareTarget::Value, _) => (ConditionPart::Value, 0, &[]),
     };
-    Ok(Condition { from, to, part, relation, value: blob(value), number })
+    Ok(Condition {
+        from,
+        to,
+        part,
+        relation,
+        value: blob(value),
+        number,
+    })
 }
 
 /// Returns `true` if `test` holds for some operation of `request`, at any depth, that is not itself a transaction.
 pub(super) fn any(request: &TxnRequest, test: fn(&Request) -> bool) -> bool {
-    let mut operations = request.success.iter().chain(&request.failure).filter_map(|op| op.request.as_ref());
+    let mut operations = request
+        .success
+        .iter()
+        .chain(&request.failure)
+        .filter_map(|op| op.request.as_ref());
     operations.any(|operation| match operation {
         Request::RequestTxn(nested) => any(nested, test),
         operation => test(operation),
@@ -184,9 +290,21 @@ pub(super) fn response(
     outcome: &Outcome,
     read: &dyn Fn(&RangeRequest, i64) -> Result<RangeResponse, EtcdError>,
 ) -> Result<TxnResponse, EtcdError> {
-    let mut responder = Responder { command, outcome, read, results: 0, first_change: None };
-    let mut response = responder.transaction(request, outcome.met, [&command.then, &command.otherwise])?;
-    stamp(&mut response, outcome.revision, responder.first_change.unwrap_or(0), &mut 0);
+    let mut responder = Responder {
+        command,
+        outcome,
+        read,
+        results: 0,
+        first_change: None,
+    };
+    let mut response =
+        responder.transaction(request, outcome.met, [&command.then, &command.otherwise])?;
+    stamp(
+        &mut response,
+        outcome.revision,
+        responder.first_change.unwrap_or(0),
+        &mut 0,
+    );
     Ok(response)
 }
 
@@ -208,10 +326,20 @@ impl Responder<'_> {
         succeeded: bool,
         [then, otherwise]: [&Seq<Action>; 2],
     ) -> Result<TxnResponse, EtcdError> {
-        let (operations, actions) = if succeeded { (&request.success, then) } else { (&request.failure, otherwise) };
-        let operations = operations.iter().filter_map(|operation| operation.request.as_ref()).zip(actions.iter());
-        let responses =
-            operations.map(|(request, action)| Ok(ResponseOp { response: Some(self.operation(request, action)?) }));
+        let (operations, actions) = if succeeded {
+            (&request.success, then)
+        } else {
+            (&request.failure, otherwise)
+        };
+        let operations = operations
+            .iter()
+            .filter_map(|operation| operation.request.as_ref())
+            .zip(actions.iter());
+        let responses = operations.map(|(request, action)| {
+            Ok(ResponseOp {
+                response: Some(self.operation(request, action)?),
+            })
+        });
         Ok(TxnResponse {
             header: Some(ResponseHeader::default()),
             succeeded,
@@ -226,13 +354,26 @@ impl Responder<'_> {
         let result = outcome.results.at(self.results).ok();
         Ok(match request {
             Request::RequestTxn(request) => {
-                let index = *action.index().expect("a nested transaction becomes a `Nest` action");
-                let (nested, met) = (command.nested.at(index).expect(FITS), outcome.nested.at(index).expect(FITS));
-                Response::ResponseTxn(self.transaction(request, *met, [&nested.then, &nested.otherwise])?)
+                let index = *action
+                    .index()
+                    .expect("a nested transaction becomes a `Nest` action");
+                let (nested, met) = (
+                    command.nested.at(index).expect(FITS),
+                    outcome.nested.at(index).expect(FITS),
+                );
+                Response::ResponseTxn(self.transaction(
+                    request,
+                    *met,
+                    [&nested.then, &nested.otherwise],
+                )?)
             }
             Request::RequestRange(request) => Response::ResponseRange(match action.revision() {
                 Ok(revision) => (self.read)(request, *revision)?,
-                Err(_) => range::respond(request, &View::new(&result.expect(FITS).found, &KeyRange::all()), None),
+                Err(_) => range::respond(
+                    request,
+                    &View::new(&result.expect(FITS).found, &KeyRange::all()),
+                    None,
+                ),
             }),
             Request::RequestPut(_) => {
                 self.first_change.get_or_insert(self.results);
@@ -252,7 +393,11 @@ impl Responder<'_> {
 /// Gives each operation of `response` a header with the revision after it. That is `revision` from the operation at
 /// position `first_change` on, and the previous revision before. `position` counts the operations so far.
 fn stamp(response: &mut TxnResponse, revision: i64, first_change: i64, position: &mut i64) {
-    for operation in response.responses.iter_mut().filter_map(|operation| operation.response.as_mut()) {
+    for operation in response
+        .responses
+        .iter_mut()
+        .filter_map(|operation| operation.response.as_mut())
+    {
         let header = match operation {
             Response::ResponseRange(response) => &mut response.header,
             Response::ResponsePut(response) => &mut response.header,
@@ -264,6 +409,9 @@ fn stamp(response: &mut TxnResponse, revision: i64, first_change: i64, position:
         };
         *position += 1;
         let revision = revision - i64::from(*position < first_change);
-        *header = Some(ResponseHeader { revision, ..ResponseHeader::default() });
+        *header = Some(ResponseHeader {
+            revision,
+            ..ResponseHeader::default()
+        });
     }
 }

@@ -22,13 +22,17 @@ use super::EtcdService;
 impl watch_server::Watch for EtcdService {
     type WatchStream = Pin<Box<dyn Stream<Item = Result<WatchResponse, Status>> + Send>>;
 
-    async fn watch(&self, request: Request<Streaming<WatchRequest>>) -> Result<Response<Self::WatchStream>, Status> {
+    async fn watch(
+        &self,
+        request: Request<Streaming<WatchRequest>>,
+    ) -> Result<Response<Self::WatchStream>, Status> {
         // Catch up first. Otherwise a watch for future changes would report old entries that a restarted server
         // replays.
         self.serializable_store().await?;
         let watches = WatchStream::new(self.clone(), request.into_inner());
-        Ok(Response::new(Box::pin(futures_util::stream::unfold(watches, |mut watches| async {
-            watches.next().await.map(|response| (response, watches))
-        }))))
+        Ok(Response::new(Box::pin(futures_util::stream::unfold(
+            watches,
+            |mut watches| async { watches.next().await.map(|response| (response, watches)) },
+        ))))
     }
 }

@@ -10,7 +10,9 @@ use mpcal_runtime::value::Str;
 
 use super::Handle;
 use crate::consensus::members::{self, peer_address, Details};
-use crate::raft::{Configuration, Order, ADD_LEARNER, ADD_VOTER, DESCRIBE, MOVE_LEADER, PROMOTE, REMOVE};
+use crate::raft::{
+    Configuration, Order, ADD_LEARNER, ADD_VOTER, DESCRIBE, MOVE_LEADER, PROMOTE, REMOVE,
+};
 use crate::topology;
 
 /// The interval at which a request is repeated.
@@ -59,9 +61,19 @@ impl Handle {
     ///
     /// # Errors
     /// Fails if a URL is invalid or in use, or if the request times out.
-    pub async fn add_member(&self, peer_urls: &[String], is_learner: bool) -> Result<i64, ChangeError> {
-        let details = Details { peer_urls: peer_urls.to_vec(), ..Details::default() };
-        let (random, mut added) = (members::random_id().map_err(|_| ChangeError::TimedOut)?, None);
+    pub async fn add_member(
+        &self,
+        peer_urls: &[String],
+        is_learner: bool,
+    ) -> Result<i64, ChangeError> {
+        let details = Details {
+            peer_urls: peer_urls.to_vec(),
+            ..Details::default()
+        };
+        let (random, mut added) = (
+            members::random_id().map_err(|_| ChangeError::TimedOut)?,
+            None,
+        );
         let plan = |configuration: &Configuration| {
             let member = added.and_then(|id| configuration.members.get(&id));
             if member.is_some_and(|member| Details::of(member).peer_urls == peer_urls) {
@@ -69,7 +81,11 @@ impl Handle {
             }
             check_urls(configuration, None, peer_urls)?;
             let id = *added.insert(self.position_for(configuration, &details).unwrap_or(random));
-            Ok(Some((if is_learner { ADD_LEARNER } else { ADD_VOTER }, id, details.clone())))
+            Ok(Some((
+                if is_learner { ADD_LEARNER } else { ADD_VOTER },
+                id,
+                details.clone(),
+            )))
         };
         self.reconfigure(ChangeError::TimedOut, plan).await?;
         Ok(added.expect("the first plan names the member"))
@@ -79,9 +95,17 @@ impl Handle {
     fn position_for(&self, configuration: &Configuration, details: &Details) -> Option<i64> {
         let last = *self.port.file.keys().last()?;
         let is_free = |id: &i64| configuration.members.get(id).is_none();
-        let known =
-            self.port.peers.to_map().into_iter().filter(|(_, address)| Some(address) == details.peers().as_ref());
-        known.map(|(id, _)| id).filter(|id| topology::is_position(*id)).chain(last + 1..).find(is_free)
+        let known = self
+            .port
+            .peers
+            .to_map()
+            .into_iter()
+            .filter(|(_, address)| Some(address) == details.peers().as_ref());
+        known
+            .map(|(id, _)| id)
+            .filter(|id| topology::is_position(*id))
+            .chain(last + 1..)
+            .find(is_free)
     }
 
     /// Makes a learner a voter.
@@ -91,8 +115,14 @@ impl Handle {
     pub async fn promote_member(&self, id: i64) -> Result<(), ChangeError> {
         let mut was_learner = false;
         let plan = |configuration: &Configuration| {
-            configuration.members.get(&id).ok_or(ChangeError::NotFound)?;
-            match (configuration.voters.contains(&id), std::mem::replace(&mut was_learner, true)) {
+            configuration
+                .members
+                .get(&id)
+                .ok_or(ChangeError::NotFound)?;
+            match (
+                configuration.voters.contains(&id),
+                std::mem::replace(&mut was_learner, true),
+            ) {
                 (true, true) => Ok(None),
                 (true, false) => Err(ChangeError::NotLearner),
                 (false, _) => Ok(Some((PROMOTE, id, Details::default()))),
@@ -131,9 +161,18 @@ impl Handle {
     /// Fails if there is no such member, if a URL is invalid or in use, or if the request times out.
     pub async fn update_member(&self, id: i64, peer_urls: &[String]) -> Result<(), ChangeError> {
         let plan = |configuration: &Configuration| {
-            let old = Details::of(configuration.members.get(&id).ok_or(ChangeError::NotFound)?);
+            let old = Details::of(
+                configuration
+                    .members
+                    .get(&id)
+                    .ok_or(ChangeError::NotFound)?,
+            );
             check_urls(configuration, Some(id), peer_urls)?;
-            let new = Details { peer_urls: peer_urls.to_vec(), is_updated: true, ..old.clone() };
+            let new = Details {
+                peer_urls: peer_urls.to_vec(),
+                is_updated: true,
+                ..old.clone()
+            };
             Ok((new != old).then_some((DESCRIBE, id, new)))
         };
         self.reconfigure(ChangeError::TimedOut, plan).await
@@ -144,8 +183,13 @@ impl Handle {
     /// # Errors
     /// Fails if `id` is not a voter, or has not become the leader within five seconds.
     pub async fn move_leader(&self, id: i64) -> Result<(), ChangeError> {
-        self.read_barrier().await.map_err(|_| ChangeError::TimedOut)?;
-        let (mut leadership, mut settled) = (self.leadership(), self.parts.published.configuration.subscribe());
+        self.read_barrier()
+            .await
+            .map_err(|_| ChangeError::TimedOut)?;
+        let (mut leadership, mut settled) = (
+            self.leadership(),
+            self.parts.published.configuration.subscribe(),
+        );
         let moved = async {
             while self.leader() != Some(id) {
                 let configuration = self.parts.configuration.load();
@@ -164,7 +208,9 @@ impl Handle {
             }
             Ok(())
         };
-        host::timeout(TRANSFER_TIMEOUT, moved).await.map_err(|_| ChangeError::TimedOut)?
+        host::timeout(TRANSFER_TIMEOUT, moved)
+            .await
+            .map_err(|_| ChangeError::TimedOut)?
     }
 
     /// Keeps this member's record in step with `own`, the details in its settings. Never returns.
@@ -172,12 +218,26 @@ impl Handle {
         let mut settled = self.parts.published.configuration.subscribe();
         loop {
             let configuration = settled.borrow_and_update().clone();
-            let outdated = configuration.members.get(&self.id).map(Details::of).and_then(|old| {
-                let follows_file = !old.is_updated && self.port.file.contains_key(&self.id);
-                let peer_urls = if follows_file { &own.peer_urls } else { &old.peer_urls }.clone();
-                let new = Details { peer_urls, is_updated: old.is_updated, is_founder: old.is_founder, ..own.clone() };
-                (new != old).then_some(new)
-            });
+            let outdated = configuration
+                .members
+                .get(&self.id)
+                .map(Details::of)
+                .and_then(|old| {
+                    let follows_file = !old.is_updated && self.port.file.contains_key(&self.id);
+                    let peer_urls = if follows_file {
+                        &own.peer_urls
+                    } else {
+                        &old.peer_urls
+                    }
+                    .clone();
+                    let new = Details {
+                        peer_urls,
+                        is_updated: old.is_updated,
+                        is_founder: old.is_founder,
+                        ..own.clone()
+                    };
+                    (new != old).then_some(new)
+                });
             match outdated {
                 Some(new) => {
                     self.order((DESCRIBE, self.id, new), &configuration);
@@ -196,18 +256,28 @@ impl Handle {
         mut plan: impl FnMut(&Configuration) -> Result<Option<Request>, ChangeError>,
     ) -> Result<(), ChangeError> {
         let mut settled = self.parts.published.configuration.subscribe();
-        self.read_barrier().await.map_err(|_| ChangeError::TimedOut)?;
+        self.read_barrier()
+            .await
+            .map_err(|_| ChangeError::TimedOut)?;
         let deadline = host::now() + REFUSAL_TIMEOUT;
         loop {
             let is_last = host::now() >= deadline;
             if is_last {
-                self.read_barrier().await.map_err(|_| ChangeError::TimedOut)?;
+                self.read_barrier()
+                    .await
+                    .map_err(|_| ChangeError::TimedOut)?;
             }
             let configuration = settled.borrow_and_update().clone();
-            let Some(request) = plan(&configuration)? else { return Ok(()) };
+            let Some(request) = plan(&configuration)? else {
+                return Ok(());
+            };
             if is_last {
                 let is_pending = self.parts.configuration.load().index != configuration.index;
-                return Err(if is_pending { ChangeError::TimedOut } else { refusal });
+                return Err(if is_pending {
+                    ChangeError::TimedOut
+                } else {
+                    refusal
+                });
             }
             self.order(request, &configuration);
             let _ = host::timeout(RETRY_INTERVAL, settled.changed()).await;
@@ -217,18 +287,33 @@ impl Handle {
     fn order(&self, (operation, server, details): Request, base: &Configuration) {
         // An index of 0 would make the request unconditional. No leader keeps that configuration.
         if base.index != 0 {
-            let _ =
-                self.parts.orders.try_send(Order { operation, server, details: details.encode(), base: base.index });
+            let _ = self.parts.orders.try_send(Order {
+                operation,
+                server,
+                details: details.encode(),
+                base: base.index,
+            });
         }
     }
 }
 
 /// Checks that `urls` are valid, and that no member but `owner` has one of their addresses.
-fn check_urls(configuration: &Configuration, owner: Option<i64>, urls: &[String]) -> Result<(), ChangeError> {
+fn check_urls(
+    configuration: &Configuration,
+    owner: Option<i64>,
+    urls: &[String],
+) -> Result<(), ChangeError> {
     let addresses: Option<Vec<_>> = urls.iter().map(|url| peer_address(url)).collect();
-    let addresses = addresses.filter(|all| !all.is_empty()).ok_or(ChangeError::InvalidUrl)?;
-    let others = configuration.members.iter().filter(|(id, _)| Some(*id) != owner);
-    let mut taken = others.flat_map(|(_, member)| Details::of(member).peer_urls).filter_map(|url| peer_address(&url));
+    let addresses = addresses
+        .filter(|all| !all.is_empty())
+        .ok_or(ChangeError::InvalidUrl)?;
+    let others = configuration
+        .members
+        .iter()
+        .filter(|(id, _)| Some(*id) != owner);
+    let mut taken = others
+        .flat_map(|(_, member)| Details::of(member).peer_urls)
+        .filter_map(|url| peer_address(&url));
     if taken.any(|address| addresses.contains(&address)) {
         return Err(ChangeError::UrlInUse);
     }

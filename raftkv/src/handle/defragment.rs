@@ -34,7 +34,15 @@ impl Handle {
         let size = if is_small { KEEP_BYTES } else { SNAPSHOT_BYTES };
 
         let applied = self.applied_index();
-        if self.run(Command { reads: false, size, ..store::empty_read() }).await.is_ok() {
+        if self
+            .run(Command {
+                reads: false,
+                size,
+                ..store::empty_read()
+            })
+            .await
+            .is_ok()
+        {
             while self.parts.raft_log.load().snapshot.index <= applied {
                 host::sleep(POLL_INTERVAL).await;
             }

@@ -18,10 +18,14 @@ impl Handle {
     /// # Errors
     /// Fails if no other voter has taken over within `limit`.
     pub async fn hand_over(&self, limit: Duration) -> Result<(), ChangeError> {
-        if self.leader() != Some(self.id) || self.parts.configuration.load().voters.iter().eq([&self.id]) {
+        if self.leader() != Some(self.id)
+            || self.parts.configuration.load().voters.iter().eq([&self.id])
+        {
             return Ok(());
         }
-        host::timeout(limit, self.find_successor()).await.map_err(|_| ChangeError::TimedOut)
+        host::timeout(limit, self.find_successor())
+            .await
+            .map_err(|_| ChangeError::TimedOut)
     }
 
     async fn find_successor(&self) {
@@ -34,9 +38,17 @@ impl Handle {
 
         while self.leader().is_none_or(|leader| leader == self.id) {
             let voters = self.parts.configuration.load().voters;
-            if let Some(&server) = voters.iter().find(|voter| self.port.followers.is_current(**voter, commit, since)) {
+            if let Some(&server) = voters
+                .iter()
+                .find(|voter| self.port.followers.is_current(**voter, commit, since))
+            {
                 // The leader ignores the order during a transfer. With a `base` of 0, it is not forwarded afterwards.
-                let order = Order { operation: MOVE_LEADER, server, details: Details::default().encode(), base: 0 };
+                let order = Order {
+                    operation: MOVE_LEADER,
+                    server,
+                    details: Details::default().encode(),
+                    base: 0,
+                };
                 let _ = self.parts.orders.try_send(order);
                 since = host::now();
             }

@@ -18,7 +18,12 @@ where
     S: Subscriber + for<'s> LookupSpan<'s>,
     N: for<'w> FormatFields<'w> + 'static,
 {
-    fn format_event(&self, _: &FmtContext<'_, S, N>, mut writer: Writer<'_>, event: &Event<'_>) -> fmt::Result {
+    fn format_event(
+        &self,
+        _: &FmtContext<'_, S, N>,
+        mut writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> fmt::Result {
         let mut line = json!({
             "level": event.metadata().level().as_str().to_ascii_lowercase(),
             "ts": humantime::format_rfc3339_micros(SystemTime::now()).to_string(),
@@ -26,7 +31,11 @@ where
         });
 
         event.record(&mut |field: &Field, value: &dyn fmt::Debug| {
-            let key = if field.name() == "message" { "msg" } else { field.name() };
+            let key = if field.name() == "message" {
+                "msg"
+            } else {
+                field.name()
+            };
             line[key] = format!("{value:?}").into();
         });
         writeln!(writer, "{line}")

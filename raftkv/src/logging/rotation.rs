@@ -36,7 +36,9 @@ impl Rotation {
         // Go matches the keys in any case.
         let text = options.text("log-rotation-config-json").unwrap_or("{}");
         let parsed = serde_json::from_str(&text.to_ascii_lowercase());
-        parsed.map(Some).with_context(|| format!("invalid value `{text}` for --log-rotation-config-json"))
+        parsed
+            .map(Some)
+            .with_context(|| format!("invalid value `{text}` for --log-rotation-config-json"))
     }
 
     /// Opens the existing file at `path`.
@@ -45,15 +47,26 @@ impl Rotation {
         let path = fs::canonicalize(path)?;
         path.parent().map(fs::read_dir).transpose()?;
 
-        let megabytes = if self.megabytes == 0 { DEFAULT_MEGABYTES } else { self.megabytes };
+        let megabytes = if self.megabytes == 0 {
+            DEFAULT_MEGABYTES
+        } else {
+            self.megabytes
+        };
         let age = match self.days {
             0 => FileLimit::Unlimited,
             days => FileLimit::Age(chrono::Duration::days(days.into())),
         };
 
-        let suffixes = Suffixes { by_age: AppendTimestamp::default(age), file_count: self.file_count };
+        let suffixes = Suffixes {
+            by_age: AppendTimestamp::default(age),
+            file_count: self.file_count,
+        };
         let size = ContentLimit::BytesSurpassed(megabytes.saturating_mul(1 << 20));
-        let compression = if self.compress { Compression::OnRotate(0) } else { Compression::None };
+        let compression = if self.compress {
+            Compression::OnRotate(0)
+        } else {
+            Compression::None
+        };
         Ok(FileRotate::new(path, suffixes, size, compression, None))
     }
 }
@@ -81,6 +94,7 @@ impl SuffixScheme for Suffixes {
     }
 
     fn too_old(&self, suffix: &Self::Repr, position: usize) -> bool {
-        (self.file_count > 0 && position >= self.file_count) || self.by_age.too_old(suffix, position)
+        (self.file_count > 0 && position >= self.file_count)
+            || self.by_age.too_old(suffix, position)
     }
 }

@@ -11,19 +11,36 @@ pub(super) fn render() -> String {
     let metrics = [
         ("process_resident_memory_bytes", "gauge", memory("VmRSS:")),
         ("process_virtual_memory_bytes", "gauge", memory("VmSize:")),
-        ("process_open_fds", "gauge", fs::read_dir("/proc/self/fd").ok().map(|files| files.count() as f64)),
-        ("process_max_fds", "gauge", number_after("/proc/self/limits", "Max open files")),
+        (
+            "process_open_fds",
+            "gauge",
+            fs::read_dir("/proc/self/fd")
+                .ok()
+                .map(|files| files.count() as f64),
+        ),
+        (
+            "process_max_fds",
+            "gauge",
+            number_after("/proc/self/limits", "Max open files"),
+        ),
         ("process_cpu_seconds_total", "counter", cpu_seconds()),
     ];
     metrics
         .into_iter()
-        .filter_map(|(name, kind, value)| Some(format!("# TYPE {name} {kind}\n{name} {}\n", value?)))
+        .filter_map(|(name, kind, value)| {
+            Some(format!("# TYPE {name} {kind}\n{name} {}\n", value?))
+        })
         .collect()
 }
 
 fn number_after(path: &str, label: &str) -> Option<f64> {
     let text = fs::read_to_string(path).ok()?;
-    text.lines().find_map(|line| line.strip_prefix(label))?.split_whitespace().next()?.parse().ok()
+    text.lines()
+        .find_map(|line| line.strip_prefix(label))?
+        .split_whitespace()
+        .next()?
+        .parse()
+        .ok()
 }
 
 fn cpu_seconds() -> Option<f64> {
@@ -31,6 +48,11 @@ fn cpu_seconds() -> Option<f64> {
 
     // `utime` and `stime` are the 12th and 13th fields after the program's name, which may contain spaces.
     let (_, fields) = text.rsplit_once(')')?;
-    let ticks: Option<f64> = fields.split_whitespace().skip(11).take(2).map(|field| field.parse::<f64>().ok()).sum();
+    let ticks: Option<f64> = fields
+        .split_whitespace()
+        .skip(11)
+        .take(2)
+        .map(|field| field.parse::<f64>().ok())
+        .sum();
     Some(ticks? / TICKS_PER_SECOND)
 }

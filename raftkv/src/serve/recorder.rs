@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use metrics::{Counter, Gauge, Histogram, HistogramFn, Key, KeyName, Metadata, Recorder, SharedString, Unit};
+use metrics::{
+    Counter, Gauge, Histogram, HistogramFn, Key, KeyName, Metadata, Recorder, SharedString, Unit,
+};
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusRecorder};
 use raftkv::config;
 use raftkv::settings::Settings;
@@ -12,23 +14,35 @@ use raftkv::settings::Settings;
 /// The interval at which the samples of histograms are summarized, so that they do not pile up between scrapes.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 /// The names of the duration of a flush. The write-ahead log is also the backend, so it has both of etcd's names.
-const FLUSH_NAMES: [&str; 3] =
-    ["mpcal_flush_seconds", "etcd_disk_wal_fsync_duration_seconds", "etcd_disk_backend_commit_duration_seconds"];
+const FLUSH_NAMES: [&str; 3] = [
+    "mpcal_flush_seconds",
+    "etcd_disk_wal_fsync_duration_seconds",
+    "etcd_disk_backend_commit_duration_seconds",
+];
 /// Prometheus's default buckets, in seconds.
-const CALL_BUCKETS: [f64; 11] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
+const CALL_BUCKETS: [f64; 11] = [
+    0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0,
+];
 
 /// Records the metrics, adds them to `/metrics`, and also serves them on `address`.
 pub(super) fn install(settings: &mut Settings, address: Option<&str>) -> Result<()> {
-    let doubling = |first: f64, count| Vec::from_iter((0..count).map(|power| first * 2_f64.powi(power)));
+    let doubling =
+        |first: f64, count| Vec::from_iter((0..count).map(|power| first * 2_f64.powi(power)));
     let builder = PrometheusBuilder::new()
         .set_buckets_for_metric(Matcher::Prefix("etcd_disk_".into()), &doubling(0.001, 14))?
-        .set_buckets_for_metric(Matcher::Prefix("etcd_network_".into()), &doubling(0.0001, 16))?
+        .set_buckets_for_metric(
+            Matcher::Prefix("etcd_network_".into()),
+            &doubling(0.0001, 16),
+        )?
         .set_buckets_for_metric(Matcher::Prefix("grpc_".into()), &CALL_BUCKETS)?;
 
     let recorder = match address {
         Some(address) => {
-            let built = builder.with_http_listener(config::address(address)?).build();
-            let (recorder, exporter) = built.with_context(|| format!("cannot serve metrics on {address}"))?;
+            let built = builder
+                .with_http_listener(config::address(address)?)
+                .build();
+            let (recorder, exporter) =
+                built.with_context(|| format!("cannot serve metrics on {address}"))?;
             tokio::spawn(exporter);
             recorder
         }
@@ -76,7 +90,8 @@ impl Recorder for FlushAliases {
         if !FLUSH_NAMES.contains(&key.name()) {
             return self.0.register_histogram(key, metadata);
         }
-        let histograms = FLUSH_NAMES.map(|name| self.0.register_histogram(&Key::from_name(name), metadata));
+        let histograms =
+            FLUSH_NAMES.map(|name| self.0.register_histogram(&Key::from_name(name), metadata));
         Histogram::from_arc(Arc::new(Fanout(histograms)))
     }
 }

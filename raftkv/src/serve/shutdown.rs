@@ -11,7 +11,10 @@ const MIN_HANDOVER_TIME: Duration = Duration::from_secs(1);
 const MAX_HANDOVER_TIME: Duration = Duration::from_secs(5);
 
 /// Installs the signal handlers. The future completes after a signal, once `server` has handed over its leadership.
-pub(super) fn requested(server: Handle, election_timeout: Duration) -> io::Result<impl Future<Output = ()>> {
+pub(super) fn requested(
+    server: Handle,
+    election_timeout: Duration,
+) -> io::Result<impl Future<Output = ()>> {
     let signal = signal()?;
     let limit = (3 * election_timeout).clamp(MIN_HANDOVER_TIME, MAX_HANDOVER_TIME);
 
@@ -19,7 +22,9 @@ pub(super) fn requested(server: Handle, election_timeout: Duration) -> io::Resul
         signal.await;
         tracing::info!("received a termination signal, stopping the server");
         if server.hand_over(limit).await.is_err() {
-            tracing::warn!("stopping although no other voter has taken over the leadership within {limit:?}");
+            tracing::warn!(
+                "stopping although no other voter has taken over the leadership within {limit:?}"
+            );
         }
     })
 }

@@ -84,7 +84,11 @@ impl ClientListener {
     /// Returns a listener for the whole API, without TLS.
     #[must_use]
     pub fn new(address: Address) -> Self {
-        Self { address, tls: None, monitoring_only: false }
+        Self {
+            address,
+            tls: None,
+            monitoring_only: false,
+        }
     }
 
     /// Returns `true` if only clients with a trusted certificate can connect.

@@ -66,7 +66,13 @@ impl InitialMember {
     /// Returns a member that has no fixed id and does not offer raftkv's own protocol.
     #[must_use]
     pub fn new(name: String, peers: Address) -> Self {
-        Self { name, id: None, peers, clients: None, is_secure: false }
+        Self {
+            name,
+            id: None,
+            peers,
+            clients: None,
+            is_secure: false,
+        }
     }
 }
 

@@ -12,21 +12,43 @@ impl Settings {
         let (consensus, mut warnings) = (&self.consensus, Vec::new());
         let mut warn = |address: &Address, risk: &str, remedy: &str| {
             if !is_loopback(address) {
-                warnings.push(format!("anybody who can reach {address} can {risk}: {remedy}"));
+                warnings.push(format!(
+                    "anybody who can reach {address} can {risk}: {remedy}"
+                ));
             }
         };
-        let (has_secret, risk) = (consensus.secret.is_some(), "read, change and delete all data");
+        let (has_secret, risk) = (
+            consensus.secret.is_some(),
+            "read, change and delete all data",
+        );
         if !has_users && (!has_secret || self.api.allow_anonymous) {
-            for listener in self.api.listeners.iter().filter(|port| !port.monitoring_only && !port.verifies_clients()) {
-                warn(&listener.address, risk, "use https with --client-cert-auth, or run `etcdctl auth enable`");
+            for listener in self
+                .api
+                .listeners
+                .iter()
+                .filter(|port| !port.monitoring_only && !port.verifies_clients())
+            {
+                warn(
+                    &listener.address,
+                    risk,
+                    "use https with --client-cert-auth, or run `etcdctl auth enable`",
+                );
             }
         }
-        if let Some(address) = consensus.listen_clients.as_ref().filter(|_| !self.guards_clients(has_users)) {
+        if let Some(address) = consensus
+            .listen_clients
+            .as_ref()
+            .filter(|_| !self.guards_clients(has_users))
+        {
             warn(address, risk, "set `secret_file`");
         }
         if !has_secret && consensus.tls.is_none() {
             let remedy = "use TLS between the servers, or give them a shared secret";
-            warn(&consensus.listen_peers, "pose as a server, and so read and change all data", remedy);
+            warn(
+                &consensus.listen_peers,
+                "pose as a server, and so read and change all data",
+                remedy,
+            );
         }
         warnings
     }
@@ -34,7 +56,13 @@ impl Settings {
     /// Returns `true` if the operator has set up any authentication of clients. raftkv's own protocol then admits only
     /// clients that know the cluster's secret.
     pub(crate) fn guards_clients(&self, has_users: bool) -> bool {
-        has_users || self.consensus.secret.is_some() || self.api.listeners.iter().any(|port| port.verifies_clients())
+        has_users
+            || self.consensus.secret.is_some()
+            || self
+                .api
+                .listeners
+                .iter()
+                .any(|port| port.verifies_clients())
     }
 }
 
@@ -42,6 +70,9 @@ impl Settings {
 pub(crate) fn is_loopback(address: &Address) -> bool {
     match address.socket_addr() {
         Some(socket) => socket.ip().to_canonical().is_loopback(),
-        None => address.to_string().to_ascii_lowercase().starts_with("localhost:"),
+        None => address
+            .to_string()
+            .to_ascii_lowercase()
+            .starts_with("localhost:"),
     }
 }

@@ -26,6 +26,10 @@ pub enum AutoCompaction {
 
 impl Default for StorageSettings {
     fn default() -> Self {
-        Self { history: None, auto_compaction: None, quota_bytes: 2 << 30 }
+        Self {
+            history: None,
+            auto_compaction: None,
+            quota_bytes: 2 << 30,
+        }
     }
 }

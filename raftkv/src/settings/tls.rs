@@ -68,7 +68,9 @@ impl ClientTls {
     /// Fails if a file cannot be read or is invalid, or if the key does not belong to the certificate.
     pub fn from_files(certificate: &Path, key: &Path, authority: Option<&Path>) -> Result<Self> {
         let tls = Self::with_profile(certificate, key, authority, EtcdProfile::default())?;
-        tls.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
+        tls.warnings()
+            .iter()
+            .for_each(|warning| tracing::warn!("{warning}"));
         Ok(tls)
     }
 
@@ -78,10 +80,18 @@ impl ClientTls {
         authority: Option<&Path>,
         profile: EtcdProfile,
     ) -> Result<Self> {
-        let files =
-            Files { certificate: certificate.into(), key: key.into(), authority: authority.map(Into::into), profile };
+        let files = Files {
+            certificate: certificate.into(),
+            key: key.into(),
+            authority: authority.map(Into::into),
+            profile,
+        };
         let contents = files.read()?;
-        let loaded = Loaded { acceptor: files.parse(&contents)?, contents, read_at: None };
+        let loaded = Loaded {
+            acceptor: files.parse(&contents)?,
+            contents,
+            read_at: None,
+        };
         Ok(Self {
             files: Arc::new(files),
             loaded: Arc::new(Mutex::new(loaded)),
@@ -93,7 +103,10 @@ impl ClientTls {
     /// Makes the common name of a client's certificate its user name.
     #[must_use]
     pub fn with_common_name_as_user(self) -> Self {
-        Self { names_users: true, ..self }
+        Self {
+            names_users: true,
+            ..self
+        }
     }
 
     /// Returns the warnings about the trusted certificates.
@@ -107,34 +120,60 @@ impl ClientTls {
 
     /// Performs the server's side of the handshake. Returns the encrypted stream and the user that the client's
     /// certificate names. Logs the reason if the handshake with the client at `from` fails.
-    pub(crate) async fn accept(&self, stream: Stream, from: IpAddr) -> io::Result<(Stream, Option<String>)> {
-        let stream = self.acceptor().accept(stream).await.inspect_err(|error| self.log_refusal(error, from))?;
-        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first).filter(|_| self.names_users);
+    pub(crate) async fn accept(
+        &self,
+        stream: Stream,
+        from: IpAddr,
+    ) -> io::Result<(Stream, Option<String>)> {
+        let stream = self
+            .acceptor()
+            .accept(stream)
+            .await
+            .inspect_err(|error| self.log_refusal(error, from))?;
+        let certificate = stream
+            .get_ref()
+            .1
+            .peer_certificates()
+            .and_then(<[_]>::first)
+            .filter(|_| self.names_users);
         let user = certificate.and_then(|certificate| Leaf::new(certificate).common_name());
         Ok((Stream::new(stream), user))
     }
 
     fn log_refusal(&self, error: &io::Error, from: IpAddr) {
         // A connection that merely closes, such as a load balancer's check, has no TLS error.
-        let Some(error) = error.get_ref().and_then(|error| error.downcast_ref()) else { return };
+        let Some(error) = error.get_ref().and_then(|error| error.downcast_ref()) else {
+            return;
+        };
         let reason = match error {
-            rustls::Error::NoCertificatesPresented => "it has sent no certificate that --trusted-ca-file covers".into(),
+            rustls::Error::NoCertificatesPresented => {
+                "it has sent no certificate that --trusted-ca-file covers".into()
+            }
             rustls::Error::InvalidCertificate(fault) => match fault {
                 CertificateError::Expired => "its certificate has expired".into(),
                 CertificateError::NotValidYet => "its certificate is not valid yet".into(),
-                CertificateError::InvalidPurpose => "its certificate lacks the extended key usage clientAuth".into(),
-                CertificateError::UnknownIssuer => "its certificate's authority is not in --trusted-ca-file".into(),
+                CertificateError::InvalidPurpose => {
+                    "its certificate lacks the extended key usage clientAuth".into()
+                }
+                CertificateError::UnknownIssuer => {
+                    "its certificate's authority is not in --trusted-ca-file".into()
+                }
                 CertificateError::Other(cause) => format!("its certificate is invalid: {cause}"),
                 other => format!("its certificate is invalid: {other}"),
             },
             other => other.to_string(),
         };
-        self.refusals.warn(format!("the TLS handshake with the client at {from} has failed: {reason:.300}"));
+        self.refusals.warn(format!(
+            "the TLS handshake with the client at {from} has failed: {reason:.300}"
+        ));
     }
 
     fn acceptor(&self) -> TlsAcceptor {
         let (now, mut loaded) = (host::now(), self.loaded.lock());
-        if loaded.read_at.is_none_or(|at| now.saturating_duration_since(at) >= RELOAD_INTERVAL) {
+        if loaded
+            .read_at
+            .is_none_or(|at| now.saturating_duration_since(at) >= RELOAD_INTERVAL)
+        {
             loaded.read_at = Some(now);
             if let Err(error) = self.reload(&mut loaded) {
                 tracing::warn!("keeping the previous TLS configuration for clients: {error:#}");
@@ -148,8 +187,14 @@ impl ClientTls {
         if contents != loaded.contents {
             loaded.contents = contents;
             loaded.acceptor = self.files.parse(&loaded.contents)?;
-            tracing::info!("reloaded the TLS certificate {}", self.files.certificate.display());
-            self.files.warnings(&loaded.contents).iter().for_each(|warning| tracing::warn!("{warning}"));
+            tracing::info!(
+                "reloaded the TLS certificate {}",
+                self.files.certificate.display()
+            );
+            self.files
+                .warnings(&loaded.contents)
+                .iter()
+                .for_each(|warning| tracing::warn!("{warning}"));
         }
         Ok(())
     }
@@ -158,15 +203,28 @@ impl ClientTls {
 impl Files {
     fn read(&self) -> Result<[Vec<u8>; 3]> {
         let authority = self.authority.as_deref().map(read).transpose()?;
-        Ok([read(&self.certificate)?, read(&self.key)?, authority.unwrap_or_default()])
+        Ok([
+            read(&self.certificate)?,
+            read(&self.key)?,
+            authority.unwrap_or_default(),
+        ])
     }
 
     fn warnings(&self, [_, _, authority]: &[Vec<u8>; 3]) -> Vec<String> {
-        let Some(path) = &self.authority else { return Vec::new() };
+        let Some(path) = &self.authority else {
+            return Vec::new();
+        };
         let mut warnings = Vec::new();
-        for (index, certificate) in CertificateDer::pem_slice_iter(authority).flatten().enumerate() {
+        for (index, certificate) in CertificateDer::pem_slice_iter(authority)
+            .flatten()
+            .enumerate()
+        {
             if let Some(warning) = Marking::of(&certificate).warning() {
-                warnings.push(format!("certificate {} in {} {warning}", index + 1, path.display()));
+                warnings.push(format!(
+                    "certificate {} in {} {warning}",
+                    index + 1,
+                    path.display()
+                ));
             }
         }
         warnings
@@ -174,13 +232,16 @@ impl Files {
 
     fn parse(&self, [certificate, key, authority]: &[Vec<u8>; 3]) -> Result<TlsAcceptor> {
         let provider = self.profile.provider();
-        let clients = match &self.authority {
-            Some(path) => {
-                let verifier = Verifier::for_users(certificates(authority, path)?);
-                Arc::new(verifier.with_context(|| format!("{} has an invalid certificate", path.display()))?)
-            }
-            None => WebPkiClientVerifier::no_client_auth(),
-        };
+        let clients =
+            match &self.authority {
+                Some(path) => {
+                    let verifier = Verifier::for_users(certificates(authority, path)?);
+                    Arc::new(verifier.with_context(|| {
+                        format!("{} has an invalid certificate", path.display())
+                    })?)
+                }
+                None => WebPkiClientVerifier::no_client_auth(),
+            };
         let identity = identity(certificate, &self.certificate, key, &self.key, &provider)?;
 
         let mut config = ServerConfig::builder_with_provider(provider)
@@ -202,16 +263,25 @@ pub fn outgoing_tls(authority: &Path, own: Option<(&Path, &Path)>) -> Result<Cli
     let profile = EtcdProfile::default();
     let provider = profile.provider();
     let trusted = certificates(&read(authority)?, authority)?;
-    let (_, servers) =
-        profile.verifiers(trusted).with_context(|| format!("{} has an invalid certificate", authority.display()))?;
+    let (_, servers) = profile
+        .verifiers(trusted)
+        .with_context(|| format!("{} has an invalid certificate", authority.display()))?;
 
     let builder = ClientConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()?
         .dangerous()
         .with_custom_certificate_verifier(servers);
-    let Some((certificate, key)) = own else { return Ok(builder.with_no_client_auth()) };
+    let Some((certificate, key)) = own else {
+        return Ok(builder.with_no_client_auth());
+    };
 
-    let identity = identity(&read(certificate)?, certificate, &read(key)?, key, &provider)?;
+    let identity = identity(
+        &read(certificate)?,
+        certificate,
+        &read(key)?,
+        key,
+        &provider,
+    )?;
     Ok(builder.with_client_cert_resolver(identity))
 }
 
@@ -224,12 +294,22 @@ fn identity(
     provider: &CryptoProvider,
 ) -> Result<Arc<SingleCertAndKey>> {
     let chain = certificates(chain, chain_path)?;
-    let key = PrivateKeyDer::from_pem_slice(key)
-        .with_context(|| format!("{} has no unencrypted private key in PEM format", key_path.display()))?;
+    let key = PrivateKeyDer::from_pem_slice(key).with_context(|| {
+        format!(
+            "{} has no unencrypted private key in PEM format",
+            key_path.display()
+        )
+    })?;
 
     // rustls parses the leaf to compare it with the key.
     let mut identity = CertifiedKey::from_der(vec![Leaf::new(&chain[0]).normalized], key, provider)
-        .with_context(|| format!("cannot use the key {} with {}", key_path.display(), chain_path.display()))?;
+        .with_context(|| {
+            format!(
+                "cannot use the key {} with {}",
+                key_path.display(),
+                chain_path.display()
+            )
+        })?;
     identity.cert = chain;
     Ok(Arc::new(identity.into()))
 }
@@ -241,6 +321,10 @@ fn read(path: &Path) -> Result<Vec<u8>> {
 fn certificates(pem: &[u8], path: &Path) -> Result<Vec<CertificateDer<'static>>> {
     let parsed: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
     let parsed = parsed.with_context(|| format!("{} is not in PEM format", path.display()))?;
-    ensure!(!parsed.is_empty(), "{} has no certificate in PEM format", path.display());
+    ensure!(
+        !parsed.is_empty(),
+        "{} has no certificate in PEM format",
+        path.display()
+    );
     Ok(parsed)
 }

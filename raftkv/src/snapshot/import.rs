@@ -10,7 +10,9 @@ use clap::Args;
 use futures_util::{stream, StreamExt, TryStreamExt};
 use prost::Message;
 use raftkv::backup::{Encoder, Header, KeyRecord, LeaseRecord, Record};
-use raftkv::etcd::api::{KeyValue, LeaseLeasesRequest, LeaseTimeToLiveRequest, RangeRequest, ResponseHeader};
+use raftkv::etcd::api::{
+    KeyValue, LeaseLeasesRequest, LeaseTimeToLiveRequest, RangeRequest, ResponseHeader,
+};
 use tempfile::NamedTempFile;
 use tonic::Code;
 
@@ -37,24 +39,59 @@ pub(crate) struct Arguments {
 
 pub(super) async fn run(arguments: &Arguments) -> Result<()> {
     let path = &arguments.file;
-    ensure!(!path.exists(), "{} already exists: choose another file", path.display());
+    ensure!(
+        !path.exists(),
+        "{} already exists: choose another file",
+        path.display()
+    );
     let source = Source::connect(&arguments.source).await?;
-    let ResponseHeader { cluster_id, revision, .. } = current(&source).await?;
-    let directory = path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."));
-    let file = NamedTempFile::new_in(directory).with_context(|| format!("cannot write to {}", directory.display()))?;
+    let ResponseHeader {
+        cluster_id,
+        revision,
+        ..
+    } = current(&source).await?;
+    let directory = path
+        .parent()
+        .filter(|parent| *parent != Path::new(""))
+        .unwrap_or(Path::new("."));
+    let file = NamedTempFile::new_in(directory)
+        .with_context(|| format!("cannot write to {}", directory.display()))?;
     let encoder = Encoder::new(&Header::new("etcd", cluster_id, revision));
-    let mut import = Import { source: &source, file, encoder, leases: BTreeSet::new() };
+    let mut import = Import {
+        source: &source,
+        file,
+        encoder,
+        leases: BTreeSet::new(),
+    };
 
-    let listed = source.leases().lease_leases(LeaseLeasesRequest {}).await.map_err(explain)?.into_inner().leases;
-    import.copy_leases(listed.iter().map(|lease| lease.id).collect()).await?;
+    let listed = source
+        .leases()
+        .lease_leases(LeaseLeasesRequest {})
+        .await
+        .map_err(explain)?
+        .into_inner()
+        .leases;
+    import
+        .copy_leases(listed.iter().map(|lease| lease.id).collect())
+        .await?;
     let key_count = import.copy_keys(revision).await?;
     let latest = current(&source).await?.revision;
 
-    let Import { mut file, encoder, leases, .. } = import;
+    let Import {
+        mut file,
+        encoder,
+        leases,
+        ..
+    } = import;
     file.write_all(&encoder.finish().concat())?;
     file.as_file().sync_all()?;
-    file.persist_noclobber(path).with_context(|| format!("cannot create {}", path.display()))?;
-    say!("imported {key_count} keys and {} leases at revision {revision} into {}", leases.len(), path.display());
+    file.persist_noclobber(path)
+        .with_context(|| format!("cannot create {}", path.display()))?;
+    say!(
+        "imported {key_count} keys and {} leases at revision {revision} into {}",
+        leases.len(),
+        path.display()
+    );
     if latest > revision {
         eprintln!(
             "warning: etcd has reached revision {latest} meanwhile, and the backup lacks those writes: stop its clients \
@@ -71,8 +108,19 @@ pub(super) async fn run(arguments: &Arguments) -> Result<()> {
 
 /// Returns the header of a linearizable read.
 async fn current(source: &Source) -> Result<ResponseHeader> {
-    let request = RangeRequest { key: Bytes::from_static(&[0]), count_only: true, ..RangeRequest::default() };
-    source.kv().range(request).await.map_err(explain)?.into_inner().header.context("the response has no header")
+    let request = RangeRequest {
+        key: Bytes::from_static(&[0]),
+        count_only: true,
+        ..RangeRequest::default()
+    };
+    source
+        .kv()
+        .range(request)
+        .await
+        .map_err(explain)?
+        .into_inner()
+        .header
+        .context("the response has no header")
 }
 
 /// A backup in the making.
@@ -98,12 +146,26 @@ impl Import<'_> {
         ids.retain(|id| *id != 0 && self.leases.insert(*id));
         let source = self.source;
         let look_up = |id| async move {
-            let response = source.leases().lease_time_to_live(LeaseTimeToLiveRequest { id, keys: false }).await;
+            let response = source
+                .leases()
+                .lease_time_to_live(LeaseTimeToLiveRequest { id, keys: false })
+                .await;
             let mut record = LeaseRecord::default();
-            (record.id, record.ttl) = (id, response.map_err(explain)?.into_inner().granted_ttl.max(ENDED_TTL));
+            (record.id, record.ttl) = (
+                id,
+                response
+                    .map_err(explain)?
+                    .into_inner()
+                    .granted_ttl
+                    .max(ENDED_TTL),
+            );
             anyhow::Ok(Record::Lease(record))
         };
-        let records: Vec<_> = stream::iter(ids).map(look_up).buffered(LEASE_LOOKUPS).try_collect().await?;
+        let records: Vec<_> = stream::iter(ids)
+            .map(look_up)
+            .buffered(LEASE_LOOKUPS)
+            .try_collect()
+            .await?;
         records.iter().try_for_each(|record| self.write(record))
     }
 
@@ -112,24 +174,49 @@ impl Import<'_> {
         let (mut key, mut limit, mut count) = (Bytes::from_static(&[0]), PAGE_KEYS.0, 0);
         loop {
             let range_end = Bytes::from_static(&[0]);
-            let request = RangeRequest { key, range_end, revision, limit: limit as i64, ..RangeRequest::default() };
-            let page = self.source.kv().range(request).await.map_err(|status| match status.code() {
-                Code::OutOfRange => anyhow!("etcd has compacted revision {revision} during the import: run it again"),
-                _ => explain(status),
-            });
+            let request = RangeRequest {
+                key,
+                range_end,
+                revision,
+                limit: limit as i64,
+                ..RangeRequest::default()
+            };
+            let page =
+                self.source
+                    .kv()
+                    .range(request)
+                    .await
+                    .map_err(|status| match status.code() {
+                        Code::OutOfRange => anyhow!(
+                        "etcd has compacted revision {revision} during the import: run it again"
+                    ),
+                        _ => explain(status),
+                    });
             let page = page?.into_inner();
-            self.copy_leases(page.kvs.iter().map(|kv| kv.lease).collect()).await?;
-            for KeyValue { key, create_revision, mod_revision, version, value, lease } in page.kvs.iter().cloned() {
+            self.copy_leases(page.kvs.iter().map(|kv| kv.lease).collect())
+                .await?;
+            for KeyValue {
+                key,
+                create_revision,
+                mod_revision,
+                version,
+                value,
+                lease,
+            } in page.kvs.iter().cloned()
+            {
                 let mut record = KeyRecord::default();
                 (record.key, record.value, record.lease) = (key, value, lease);
-                (record.created, record.modified, record.version) = (create_revision, mod_revision, version);
+                (record.created, record.modified, record.version) =
+                    (create_revision, mod_revision, version);
                 self.write(&Record::Key(record))?;
             }
             count += page.kvs.len();
-            let Some(last) = page.kvs.last().filter(|_| page.more) else { return Ok(count) };
+            let Some(last) = page.kvs.last().filter(|_| page.more) else {
+                return Ok(count);
+            };
             key = [&last.key[..], &[0]].concat().into();
-            limit =
-                (limit * (PAGE_BYTES >> 10) / (page.encoded_len() >> 10).max(1)).clamp(1, PAGE_KEYS.1.min(2 * limit));
+            limit = (limit * (PAGE_BYTES >> 10) / (page.encoded_len() >> 10).max(1))
+                .clamp(1, PAGE_KEYS.1.min(2 * limit));
         }
     }
 }

@@ -57,18 +57,31 @@ struct Member {
 
 impl Arguments {
     fn settings(&self) -> Result<ConsensusSettings> {
-        let Member { name, data_dir, initial_cluster, initial_advertise_peer_urls } = &self.member;
+        let Member {
+            name,
+            data_dir,
+            initial_cluster,
+            initial_advertise_peer_urls,
+        } = &self.member;
         // A restore connects to no peer, and so needs none of the certificates that https URLs would require.
-        let plain = |urls: &Option<String>| urls.as_ref().map(|urls| urls.replace("https://", "http://"));
+        let plain = |urls: &Option<String>| {
+            urls.as_ref()
+                .map(|urls| urls.replace("https://", "http://"))
+        };
         let mut options = Options::default();
         for (flag, value) in [
             ("name", name),
             ("data-dir", data_dir),
             ("initial-cluster", &plain(initial_cluster)),
-            ("initial-advertise-peer-urls", &plain(initial_advertise_peer_urls)),
+            (
+                "initial-advertise-peer-urls",
+                &plain(initial_advertise_peer_urls),
+            ),
             ("initial-cluster-token", &self.initial_cluster_token),
         ] {
-            value.iter().try_for_each(|value| options.set_flag(flag, value))?;
+            value
+                .iter()
+                .try_for_each(|value| options.set_flag(flag, value))?;
         }
         if let Some((path, id)) = self.config.as_ref().zip(self.id) {
             return Ok(config::load_settings(path, id, &mut options)?.consensus);
@@ -77,22 +90,35 @@ impl Arguments {
             // Nothing listens here, but a server with peers must name an address.
             options.set_flag("listen-peer-urls", "http://localhost:2380")?;
             let is_mixed = members.contains("https://") && members.contains("http://");
-            ensure!(!is_mixed, "--initial-cluster has both http and https URLs: use one scheme for all peers");
+            ensure!(
+                !is_mixed,
+                "--initial-cluster has both http and https URLs: use one scheme for all peers"
+            );
         }
         let mut settings = options.settings()?.consensus;
-        let is_secure = initial_cluster.iter().chain(initial_advertise_peer_urls).any(|urls| urls.contains("https://"));
-        settings.initial_cluster.iter_mut().for_each(|member| member.is_secure = is_secure);
+        let is_secure = initial_cluster
+            .iter()
+            .chain(initial_advertise_peer_urls)
+            .any(|urls| urls.contains("https://"));
+        settings
+            .initial_cluster
+            .iter_mut()
+            .for_each(|member| member.is_secure = is_secure);
         Ok(settings)
     }
 }
 
 pub(super) async fn run(arguments: &Arguments) -> Result<()> {
     let bump = arguments.bump_revision;
-    ensure!((bump > 0) == arguments.mark_compacted, "--bump-revision and --mark-compacted must be given together");
+    ensure!(
+        (bump > 0) == arguments.mark_compacted,
+        "--bump-revision and --mark-compacted must be given together"
+    );
     let mut settings = arguments.settings()?;
     let existed = check_empty(&settings.data)?;
     let unreadable = || format!("cannot read {}", arguments.file.display());
-    let mut reader = Reader::open(&arguments.file, !arguments.skip_hash_check).with_context(unreadable)?;
+    let mut reader =
+        Reader::open(&arguments.file, !arguments.skip_hash_check).with_context(unreadable)?;
     let store = backup::restore(&mut reader, bump).with_context(unreadable)?;
     let (key_count, revision) = (store.keys.len(), store.compacted);
     // Servers with different contents must never take each other for members of one cluster.
@@ -104,7 +130,10 @@ pub(super) async fn run(arguments: &Arguments) -> Result<()> {
         return Err(error);
     }
     let keys = if key_count == 1 { "key" } else { "keys" };
-    say!("restored {key_count} {keys} at revision {revision} into {}", settings.data.display());
+    say!(
+        "restored {key_count} {keys} at revision {revision} into {}",
+        settings.data.display()
+    );
     Ok(())
 }
 
@@ -114,11 +143,15 @@ fn check_empty(directory: &Path) -> Result<bool> {
         Ok(mut entries) => {
             // A new file system has this entry at its root.
             if entries.any(|entry| !entry.is_ok_and(|entry| entry.file_name() == "lost+found")) {
-                bail!("{} is not empty: move it away, or choose another directory", directory.display());
+                bail!(
+                    "{} is not empty: move it away, or choose another directory",
+                    directory.display()
+                );
             }
             Ok(true)
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(error).with_context(|| format!("cannot use {} as the data directory", directory.display())),
+        Err(error) => Err(error)
+            .with_context(|| format!("cannot use {} as the data directory", directory.display())),
     }
 }

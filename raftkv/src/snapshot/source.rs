@@ -57,10 +57,15 @@ impl Arguments {
     /// Returns the TLS settings, or `None` for a URL without TLS.
     fn tls(&self) -> Result<Option<TlsConnector>> {
         if !self.from.starts_with("https://") {
-            ensure!(self.cacert.is_none() && self.cert.is_none(), "--cacert and --cert need an https URL in --from");
+            ensure!(
+                self.cacert.is_none() && self.cert.is_none(),
+                "--cacert and --cert need an https URL in --from"
+            );
             return Ok(None);
         }
-        let Some(authority) = &self.cacert else { bail!("an https URL needs --cacert") };
+        let Some(authority) = &self.cacert else {
+            bail!("an https URL needs --cacert")
+        };
 
         let mut config = outgoing_tls(authority, self.cert.as_deref().zip(self.key.as_deref()))?;
         config.alpn_protocols = vec![b"h2".to_vec()];
@@ -68,10 +73,20 @@ impl Arguments {
     }
 
     fn credentials(&self) -> Result<Option<AuthenticateRequest>> {
-        let Some(user) = &self.user else { return Ok(None) };
-        let pair = self.password.as_deref().map(|password| (user.as_str(), password)).or(user.split_once(':'));
-        let (name, password) = pair.context("--user needs a password: add --password or set ETCDCTL_PASSWORD")?;
-        Ok(Some(AuthenticateRequest { name: name.to_owned(), password: password.to_owned() }))
+        let Some(user) = &self.user else {
+            return Ok(None);
+        };
+        let pair = self
+            .password
+            .as_deref()
+            .map(|password| (user.as_str(), password))
+            .or(user.split_once(':'));
+        let (name, password) =
+            pair.context("--user needs a password: add --password or set ETCDCTL_PASSWORD")?;
+        Ok(Some(AuthenticateRequest {
+            name: name.to_owned(),
+            password: password.to_owned(),
+        }))
     }
 }
 
@@ -94,20 +109,45 @@ impl Interceptor for Token {
 impl Source {
     pub(super) async fn connect(arguments: &Arguments) -> Result<Self> {
         let url = &arguments.from;
-        let authority =
-            url.strip_prefix("https://").or(url.strip_prefix("http://")).unwrap_or(url).trim_end_matches('/');
-        ensure!(!authority.contains(['/', ',']), "invalid --from `{url}`: give one URL, such as http://127.0.0.1:2379");
+        let authority = url
+            .strip_prefix("https://")
+            .or(url.strip_prefix("http://"))
+            .unwrap_or(url)
+            .trim_end_matches('/');
+        ensure!(
+            !authority.contains(['/', ',']),
+            "invalid --from `{url}`: give one URL, such as http://127.0.0.1:2379"
+        );
         let address: Address = authority.parse().context("invalid --from")?;
         let (tls, credentials) = (arguments.tls()?, arguments.credentials()?);
-        let endpoint = Endpoint::from_shared(format!("http://{authority}"))?.timeout(REQUEST_TIMEOUT);
-        let endpoint = endpoint.http2_keep_alive_interval(REQUEST_TIMEOUT / 4).keep_alive_timeout(REQUEST_TIMEOUT / 4);
-        let channel = host::timeout(CONNECT_TIMEOUT, endpoint.connect_with_connector(Connector { address, tls })).await;
-        let channel = channel.map_err(anyhow::Error::from).and_then(|channel| Ok(channel?));
-        let channel = channel.map_err(|error| anyhow!("cannot connect to {url}: {}", error.root_cause()))?;
+        let endpoint =
+            Endpoint::from_shared(format!("http://{authority}"))?.timeout(REQUEST_TIMEOUT);
+        let endpoint = endpoint
+            .http2_keep_alive_interval(REQUEST_TIMEOUT / 4)
+            .keep_alive_timeout(REQUEST_TIMEOUT / 4);
+        let channel = host::timeout(
+            CONNECT_TIMEOUT,
+            endpoint.connect_with_connector(Connector { address, tls }),
+        )
+        .await;
+        let channel = channel
+            .map_err(anyhow::Error::from)
+            .and_then(|channel| Ok(channel?));
+        let channel =
+            channel.map_err(|error| anyhow!("cannot connect to {url}: {}", error.root_cause()))?;
         let mut token = None;
         if let Some(credentials) = credentials {
-            let response = AuthClient::new(channel.clone()).authenticate(credentials).await.map_err(explain)?;
-            token = Some(response.into_inner().token.parse().context("etcd has sent a malformed token")?);
+            let response = AuthClient::new(channel.clone())
+                .authenticate(credentials)
+                .await
+                .map_err(explain)?;
+            token = Some(
+                response
+                    .into_inner()
+                    .token
+                    .parse()
+                    .context("etcd has sent a malformed token")?,
+            );
         }
         Ok(Self(InterceptedService::new(channel, Token(token))))
     }
@@ -143,7 +183,11 @@ impl tonic::codegen::Service<tonic::transport::Uri> for Connector {
             let stream = address.connect().await?;
             let stream: Box<dyn Duplex> = match tls {
                 Some(tls) => Box::new(
-                    tls.connect(ServerName::try_from(address.host()).map_err(io::Error::other)?, stream).await?,
+                    tls.connect(
+                        ServerName::try_from(address.host()).map_err(io::Error::other)?,
+                        stream,
+                    )
+                    .await?,
                 ),
                 None => Box::new(stream),
             };

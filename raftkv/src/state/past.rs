@@ -37,9 +37,18 @@ pub(crate) struct View<'s> {
 }
 
 impl PastIndex {
-    pub(super) fn view<'s>(&self, store: &'s Store, range: &'s KeyRange, revision: i64) -> View<'s> {
+    pub(super) fn view<'s>(
+        &self,
+        store: &'s Store,
+        range: &'s KeyRange,
+        revision: i64,
+    ) -> View<'s> {
         let (mut view, now) = (View::new(&store.keys, range), super::revision(store));
-        let is_unchanged = range.is_single() && store.keys.get(&range.from).is_some_and(|key| key.modified <= revision);
+        let is_unchanged = range.is_single()
+            && store
+                .keys
+                .get(&range.from)
+                .is_some_and(|key| key.modified <= revision);
         if revision >= now || is_unchanged || range.is_empty() {
             return view;
         }
@@ -49,11 +58,18 @@ impl PastIndex {
         };
         let mut interval = self.0.lock();
         interval.cover(store, revision, now);
-        let replaced = interval.changes.range((Bound::Included(&range.from), end)).filter_map(|(key, revisions)| {
-            let next = revisions.get(revisions.partition_point(|changed| *changed <= revision))?;
-            let change = super::delta(store, *next)?.steps.iter().find_map(|step| step.get(key))?;
-            Some((key.clone(), &change.before))
-        });
+        let replaced = interval
+            .changes
+            .range((Bound::Included(&range.from), end))
+            .filter_map(|(key, revisions)| {
+                let next =
+                    revisions.get(revisions.partition_point(|changed| *changed <= revision))?;
+                let change = super::delta(store, *next)?
+                    .steps
+                    .iter()
+                    .find_map(|step| step.get(key))?;
+                Some((key.clone(), &change.before))
+            });
         view.replaced = replaced.collect();
         view
     }
@@ -64,13 +80,21 @@ impl Interval {
     fn cover(&mut self, store: &Store, after: i64, until: i64) {
         // Starting again frees the compacted part, and skips a gap that no reader has asked for.
         if self.after < store.compacted || self.until < after || self.after > until {
-            *self = Self { after, until: after, changes: BTreeMap::new() };
+            *self = Self {
+                after,
+                until: after,
+                changes: BTreeMap::new(),
+            };
         }
         let keys = |revision| {
-            super::delta(store, revision).into_iter().flat_map(|delta| delta.steps.iter()).flat_map(Function::keys)
+            super::delta(store, revision)
+                .into_iter()
+                .flat_map(|delta| delta.steps.iter())
+                .flat_map(Function::keys)
         };
         for revision in (after + 1..=self.after).rev() {
-            keys(revision).for_each(|key| self.changes.entry(key).or_default().push_front(revision));
+            keys(revision)
+                .for_each(|key| self.changes.entry(key).or_default().push_front(revision));
         }
         for revision in self.until + 1..=until {
             keys(revision).for_each(|key| self.changes.entry(key).or_default().push_back(revision));
@@ -82,22 +106,40 @@ impl Interval {
 impl<'s> View<'s> {
     /// Returns a view of those of `keys` that are in `range`.
     pub(crate) fn new(keys: &'s Function<Blob, Content>, range: &'s KeyRange) -> Self {
-        Self { keys, range, replaced: Vec::new() }
+        Self {
+            keys,
+            range,
+            replaced: Vec::new(),
+        }
     }
 
     /// Returns the number of keys, without visiting those that have not changed since the revision.
     pub(crate) fn count(&self) -> usize {
-        let existed = self.replaced.iter().filter(|(_, content)| content.version > 0).count();
-        let exist = self.replaced.iter().filter(|(key, _)| self.keys.get(key).is_some()).count();
+        let existed = self
+            .replaced
+            .iter()
+            .filter(|(_, content)| content.version > 0)
+            .count();
+        let exist = self
+            .replaced
+            .iter()
+            .filter(|(key, _)| self.keys.get(key).is_some())
+            .count();
         self.range.count(self.keys) + existed - exist
     }
 
     /// Iterates over the keys and their contents, in key order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Blob, &'s Content)> + '_ {
-        let (mut current, mut replaced) = (self.range.select(self.keys).peekable(), self.replaced.iter().peekable());
+        let (mut current, mut replaced) = (
+            self.range.select(self.keys).peekable(),
+            self.replaced.iter().peekable(),
+        );
         let merged = std::iter::from_fn(move || {
-            let former = replaced.next_if(|(key, _)| current.peek().is_none_or(|(next, _)| key <= next));
-            let Some((key, content)) = former else { return current.next() };
+            let former =
+                replaced.next_if(|(key, _)| current.peek().is_none_or(|(next, _)| key <= next));
+            let Some((key, content)) = former else {
+                return current.next();
+            };
             current.next_if(|(next, _)| next == key);
             Some((key.clone(), *content))
         });

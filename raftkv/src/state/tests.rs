@@ -8,11 +8,17 @@ use crate::raft::{Action, Constants, Failure, Request, Store};
 use crate::store::{self, blob, KeyRange, UNCHECKED};
 
 fn constants() -> Constants {
-    Constants { sessions: 1000, ..defaults::client_constants(1) }
+    Constants {
+        sessions: 1000,
+        ..defaults::client_constants(1)
+    }
 }
 
 fn run(store: Store, actions: impl IntoIterator<Item = Action>) -> Store {
-    let done = constants().run(store, &store::command(Seq::new(), actions.into_iter().collect(), Seq::new()));
+    let done = constants().run(
+        store,
+        &store::command(Seq::new(), actions.into_iter().collect(), Seq::new()),
+    );
     let done = done.expect("the command is well-formed");
     assert_eq!(done.outcome.failure, Failure::None);
     done.store
@@ -36,24 +42,68 @@ fn a_view_equals_the_keys_at_its_revision() {
         let KeyRange { from, to } = range(&mut random);
         let put = store::put(from.clone(), blob(&[random.u8(..)]), 0);
         stores.push(match random.u8(..40) {
-            0 if store.history.len() > 9 => run(store.clone(), [Action::Compact { revision: store.compacted + 9 }]),
-            ..8 => run(store, [Action::Delete { from, to, reports: false }, put]),
-            8..12 => run(store, [Action::Delete { from, to, reports: false }]),
+            0 if store.history.len() > 9 => run(
+                store.clone(),
+                [Action::Compact {
+                    revision: store.compacted + 9,
+                }],
+            ),
+            ..8 => run(
+                store,
+                [
+                    Action::Delete {
+                        from,
+                        to,
+                        reports: false,
+                    },
+                    put,
+                ],
+            ),
+            8..12 => run(
+                store,
+                [Action::Delete {
+                    from,
+                    to,
+                    reports: false,
+                }],
+            ),
             _ => run(store, [put]),
         });
         // Concurrent readers have stores of different ages.
         let reader = &stores[random.usize(stores.len().saturating_sub(30)..stores.len())];
-        let (past, keys) = (random.i64(reader.compacted..=revision(reader)), range(&mut random));
-        let then = stores.iter().find(|store| revision(store) == past).expect("every revision is kept");
-        let (view, expected) = (index.view(reader, &keys, past), Vec::from_iter(keys.select(&then.keys)));
-        assert_eq!((view.count(), view.iter().collect()), (expected.len(), expected), "{keys:?} at {past}");
+        let (past, keys) = (
+            random.i64(reader.compacted..=revision(reader)),
+            range(&mut random),
+        );
+        let then = stores
+            .iter()
+            .find(|store| revision(store) == past)
+            .expect("every revision is kept");
+        let (view, expected) = (
+            index.view(reader, &keys, past),
+            Vec::from_iter(keys.select(&then.keys)),
+        );
+        assert_eq!(
+            (view.count(), view.iter().collect()),
+            (expected.len(), expected),
+            "{keys:?} at {past}"
+        );
     }
 }
 
 #[test]
 fn history_is_kept_and_counted_until_it_is_compacted() {
-    let mut store = Store { history_limit: 2, ..new_store() };
-    store = run(store, [Action::Configure { history: UNCHECKED, quota: UNCHECKED }]);
+    let mut store = Store {
+        history_limit: 2,
+        ..new_store()
+    };
+    store = run(
+        store,
+        [Action::Configure {
+            history: UNCHECKED,
+            quota: UNCHECKED,
+        }],
+    );
     let put = store::put(blob(b"key"), blob(&vec![0; 1 << 20]), 0);
     store = (0..40).fold(store, |store, _| run(store, [put.clone()]));
     assert_eq!((store.compacted, size(&store) >> 20), (1, 40));
@@ -73,14 +123,42 @@ fn a_long_transaction_does_not_exhaust_the_stack() {
 fn the_session_table_discards_old_large_results() {
     let (constants, key) = (constants(), blob(b"key"));
     let mut machine = constants.new_machine().expect("the expression is constant");
-    machine.store = run(machine.store, [store::put(key.clone(), blob(&vec![0; 1 << 20]), 0)]);
+    machine.store = run(
+        machine.store,
+        [store::put(key.clone(), blob(&vec![0; 1 << 20]), 0)],
+    );
     for client in 1..=600 {
-        let get = Action::Get { from: key.clone(), to: key.clone() };
-        let command = if client <= 100 { store::single(get) } else { store::empty_read() };
-        let request = Request { client, number: 1, seen: 0, command };
-        machine = constants.carry_out(machine, client, &request).expect("the entry applies");
-        let first = &machine.younger.get(&1).expect("the session remains").outcome;
+        let get = Action::Get {
+            from: key.clone(),
+            to: key.clone(),
+        };
+        let command = if client <= 100 {
+            store::single(get)
+        } else {
+            store::empty_read()
+        };
+        let request = Request {
+            client,
+            number: 1,
+            seen: 0,
+            command,
+        };
+        machine = constants
+            .carry_out(machine, client, &request)
+            .expect("the entry applies");
+        let first = &machine
+            .younger
+            .get(&1)
+            .expect("the session remains")
+            .outcome;
         assert_eq!(first.failure == Failure::Evicted, client > 257);
     }
-    assert_eq!(machine.younger.values().filter(|session| session.outcome.size > 0).count(), 15);
+    assert_eq!(
+        machine
+            .younger
+            .values()
+            .filter(|session| session.outcome.size > 0)
+            .count(),
+        15
+    );
 }

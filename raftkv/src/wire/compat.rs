@@ -28,6 +28,10 @@ pub fn is_short(command: &Command) -> bool {
 
 /// The former name of [`super::accept`].
 #[deprecated(note = "renamed to `accept`")]
-pub async fn receive(stream: Stream, secret: Option<&Secret>, welcome: &Welcome) -> io::Result<(Reader, Writer)> {
+pub async fn receive(
+    stream: Stream,
+    secret: Option<&Secret>,
+    welcome: &Welcome,
+) -> io::Result<(Reader, Writer)> {
     super::accept(stream, secret, welcome).await
 }

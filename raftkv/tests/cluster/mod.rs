@@ -51,8 +51,11 @@ pub fn free_port() -> u16 {
     static NEXT: AtomicU16 = AtomicU16::new(0);
     let own = (std::process::id() % 90) as u16 * 200;
     let mut ports =
-        std::iter::repeat_with(|| 12_000 + (own + NEXT.fetch_add(1, Ordering::Relaxed)) % 18_000).take(18_000);
-    ports.find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok()).expect("a port is free")
+        std::iter::repeat_with(|| 12_000 + (own + NEXT.fetch_add(1, Ordering::Relaxed)) % 18_000)
+            .take(18_000);
+    ports
+        .find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok())
+        .expect("a port is free")
 }
 
 impl Cluster {
@@ -69,9 +72,19 @@ impl Cluster {
         let directory = tempfile::tempdir().expect("a directory can be made");
         let ports: Vec<u16> = (0..6).map(|_| free_port()).collect();
         let etcd: Vec<u16> = (0..3).map(|_| free_port()).collect();
-        fs::write(directory.path().join("secret"), "known to servers and clients").expect("a file can be written");
+        fs::write(
+            directory.path().join("secret"),
+            "known to servers and clients",
+        )
+        .expect("a file can be written");
         let (servers, environment) = (vec![None, None, None], Vec::new());
-        let cluster = Self { directory, ports, etcd, servers, environment };
+        let cluster = Self {
+            directory,
+            ports,
+            etcd,
+            servers,
+            environment,
+        };
         cluster.write("cluster.toml", |server| cluster.ports[2 * server]);
         cluster
     }
@@ -79,14 +92,19 @@ impl Cluster {
     fn write(&self, name: &str, peer: impl Fn(usize) -> u16) {
         let servers = (0..3).map(|server| {
             let (clients, etcd) = (self.ports[2 * server + 1], self.etcd[server]);
-            let addresses = [("peers", peer(server)), ("clients", clients), ("etcd", etcd)];
+            let addresses = [
+                ("peers", peer(server)),
+                ("clients", clients),
+                ("etcd", etcd),
+            ];
             let lines = addresses.map(|(name, port)| format!("{name} = \"127.0.0.1:{port}\"\n"));
             format!("[[server]]\n{}", lines.concat())
         });
         // A short log forces restarted servers to catch up from a snapshot.
         let settings =
             "data = \"data\"\nsecret_file = \"secret\"\nkeep = 50\n[options]\nallow-anonymous = true\n".to_owned();
-        fs::write(self.path(name), settings + &servers.collect::<String>()).expect("a file can be written");
+        fs::write(self.path(name), settings + &servers.collect::<String>())
+            .expect("a file can be written");
     }
 
     pub fn run_all(&mut self) {
@@ -97,7 +115,9 @@ impl Cluster {
     /// Returns the server's own configuration file if it has one, and the shared file otherwise.
     fn config(&self, server: usize) -> PathBuf {
         let own = self.path(&format!("server-{}.toml", server + 1));
-        Some(own).filter(|own| own.exists()).unwrap_or(self.path("cluster.toml"))
+        Some(own)
+            .filter(|own| own.exists())
+            .unwrap_or(self.path("cluster.toml"))
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -108,9 +128,14 @@ impl Cluster {
         // Ignore SIGXFSZ, so that exceeding the file size limit fails the write instead of killing the server.
         let mut command = Command::new("sh");
         command.args(["-c", "trap '' XFSZ; exec \"$0\" \"$@\""]);
-        command.arg(raftkv()).args(["server", "--config"]).arg(self.config(server));
+        command
+            .arg(raftkv())
+            .args(["server", "--config"])
+            .arg(self.config(server));
         command.args(["--id", &(server + 1).to_string()]);
-        command.envs(self.environment.iter().cloned()).stdin(Stdio::null());
+        command
+            .envs(self.environment.iter().cloned())
+            .stdin(Stdio::null());
         command
     }
 
@@ -129,13 +154,24 @@ impl Cluster {
         // Reap the previous process, which may have exited on its own.
         self.kill(server);
         let log = File::create(self.stderr_path(server)).expect("a file can be written");
-        self.servers[server] = Some(self.server(server).stderr(log).spawn().expect("the process starts"));
+        self.servers[server] = Some(
+            self.server(server)
+                .stderr(log)
+                .spawn()
+                .expect("the process starts"),
+        );
     }
 
     fn wait(&self, server: usize) {
         let started = Instant::now();
-        while !fs::read_to_string(self.stderr_path(server)).is_ok_and(|log| log.contains("is ready")) {
-            assert!(started.elapsed() < TIMEOUT, "server {} is not ready", server + 1);
+        while !fs::read_to_string(self.stderr_path(server))
+            .is_ok_and(|log| log.contains("is ready"))
+        {
+            assert!(
+                started.elapsed() < TIMEOUT,
+                "server {} is not ready",
+                server + 1
+            );
             thread::sleep(Duration::from_millis(10));
         }
     }
@@ -149,26 +185,48 @@ impl Cluster {
     }
 
     pub fn signal(&self, server: usize, signal: &str) {
-        let Some(child) = &self.servers[server] else { return };
-        let sent =
-            Command::new("kill").args([signal, &child.id().to_string()]).status().expect("`kill` is on the PATH");
+        let Some(child) = &self.servers[server] else {
+            return;
+        };
+        let sent = Command::new("kill")
+            .args([signal, &child.id().to_string()])
+            .status()
+            .expect("`kill` is on the PATH");
         assert!(sent.success(), "{signal} cannot be sent");
     }
 
     pub fn client(&self, arguments: &[&str]) -> Output {
-        let endpoints: Vec<_> = self.ports.chunks(2).map(|ports| format!("127.0.0.1:{}", ports[1])).collect();
+        let endpoints: Vec<_> = self
+            .ports
+            .chunks(2)
+            .map(|ports| format!("127.0.0.1:{}", ports[1]))
+            .collect();
         let mut command = Command::new(raftkv());
-        command.args(arguments).args(["--timeout", "30", "--endpoints", &endpoints.join(","), "--secret-file"]);
-        command.arg(self.path("secret")).stdin(Stdio::null()).output().expect("the process runs")
+        command.args(arguments).args([
+            "--timeout",
+            "30",
+            "--endpoints",
+            &endpoints.join(","),
+            "--secret-file",
+        ]);
+        command
+            .arg(self.path("secret"))
+            .stdin(Stdio::null())
+            .output()
+            .expect("the process runs")
     }
 
     pub fn json(&self, arguments: &[&str]) -> Value {
         let output = self.client(&[arguments, &["--json"]].concat());
-        serde_json::from_slice(&output.stdout).unwrap_or_else(|e| panic!("{arguments:?}: {e}: {}", text(&output)))
+        serde_json::from_slice(&output.stdout)
+            .unwrap_or_else(|e| panic!("{arguments:?}: {e}: {}", text(&output)))
     }
 
     /// Waits until there is a leader, and returns its index.
     pub fn leader(&self) -> usize {
-        self.json(&["members"])["leader"].as_u64().expect("the leader is a number") as usize - 1
+        self.json(&["members"])["leader"]
+            .as_u64()
+            .expect("the leader is a number") as usize
+            - 1
     }
 }

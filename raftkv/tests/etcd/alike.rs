@@ -9,8 +9,9 @@ use raftkv::etcd::api::range_request::{SortOrder, SortTarget};
 use raftkv::etcd::api::request_op::Request;
 use raftkv::etcd::api::watch_create_request::FilterType;
 use raftkv::etcd::api::{
-    CompactionRequest, Compare, DeleteRangeRequest, Event, LeaseGrantRequest, LeaseLeasesRequest, LeaseRevokeRequest,
-    LeaseTimeToLiveRequest, PutRequest, RangeRequest, RequestOp, ResponseHeader, TxnRequest, WatchCreateRequest,
+    CompactionRequest, Compare, DeleteRangeRequest, Event, LeaseGrantRequest, LeaseLeasesRequest,
+    LeaseRevokeRequest, LeaseTimeToLiveRequest, PutRequest, RangeRequest, RequestOp,
+    ResponseHeader, TxnRequest, WatchCreateRequest,
 };
 use tokio::time::{sleep, timeout};
 
@@ -19,7 +20,16 @@ use crate::watches::Watches;
 use crate::{require, Connection};
 
 /// The keys that requests use. There are few, so that requests collide, and some are not valid UTF-8.
-const KEYS: [&[u8]; 8] = [b"a", b"a\0", b"a\x7f", b"a\x80", b"b", b"b\xff", "ü".as_bytes(), b"\xff\xff"];
+const KEYS: [&[u8]; 8] = [
+    b"a",
+    b"a\0",
+    b"a\x7f",
+    b"a\x80",
+    b"b",
+    b"b\xff",
+    "ü".as_bytes(),
+    b"\xff\xff",
+];
 const LEASES: u64 = 4;
 /// The timeout for etcd's startup, generous enough for a loaded machine.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -40,19 +50,43 @@ impl Drop for Etcd {
 
 impl Etcd {
     fn start() -> Self {
-        let (data, port, peers) = (tempfile::tempdir().expect("a directory can be made"), free_port(), free_port());
-        let (clients, peers) = (format!("http://127.0.0.1:{port}"), format!("http://127.0.0.1:{peers}"));
+        let (data, port, peers) = (
+            tempfile::tempdir().expect("a directory can be made"),
+            free_port(),
+            free_port(),
+        );
+        let (clients, peers) = (
+            format!("http://127.0.0.1:{port}"),
+            format!("http://127.0.0.1:{peers}"),
+        );
         let log = fs::File::create(data.path().join("log")).expect("a file can be written");
         let process = Command::new("etcd")
-            .args(["--data-dir", &data.path().join("data").display().to_string()])
-            .args(["--listen-client-urls", &clients, "--advertise-client-urls", &clients])
-            .args(["--listen-peer-urls", &peers, "--initial-advertise-peer-urls", &peers])
+            .args([
+                "--data-dir",
+                &data.path().join("data").display().to_string(),
+            ])
+            .args([
+                "--listen-client-urls",
+                &clients,
+                "--advertise-client-urls",
+                &clients,
+            ])
+            .args([
+                "--listen-peer-urls",
+                &peers,
+                "--initial-advertise-peer-urls",
+                &peers,
+            ])
             .args(["--initial-cluster", &format!("default={peers}")])
             .stdout(Stdio::null())
             .stderr(log)
             .spawn()
             .expect("the process starts");
-        Self { process, port, _data: data }
+        Self {
+            process,
+            port,
+            _data: data,
+        }
     }
 }
 
@@ -82,10 +116,22 @@ impl RequestGenerator {
     }
 
     fn range(&mut self, revision: i64) -> RangeRequest {
-        let mut request = RangeRequest { key: self.key().into(), range_end: self.end().into(), ..Default::default() };
+        let mut request = RangeRequest {
+            key: self.key().into(),
+            range_end: self.end().into(),
+            ..Default::default()
+        };
         request.limit = if self.chance(30) { self.below(4) } else { 0 };
-        request.set_sort_order([SortOrder::None, SortOrder::Ascend, SortOrder::Descend][self.0.usize(..3)]);
-        let targets = [SortTarget::Key, SortTarget::Version, SortTarget::Create, SortTarget::Mod, SortTarget::Value];
+        request.set_sort_order(
+            [SortOrder::None, SortOrder::Ascend, SortOrder::Descend][self.0.usize(..3)],
+        );
+        let targets = [
+            SortTarget::Key,
+            SortTarget::Version,
+            SortTarget::Create,
+            SortTarget::Mod,
+            SortTarget::Value,
+        ];
         request.set_sort_target(targets[self.0.usize(..5)]);
         // etcd applies the limit before it sorts, if there is a target but no order.
         if request.sort_order() == SortOrder::None && request.sort_target() != SortTarget::Key {
@@ -93,19 +139,31 @@ impl RequestGenerator {
         }
         (request.keys_only, request.count_only) = (self.chance(20), self.chance(10));
         if self.chance(20) {
-            (request.min_mod_revision, request.max_create_revision) = (self.below(revision as u64 + 2), revision / 2);
+            (request.min_mod_revision, request.max_create_revision) =
+                (self.below(revision as u64 + 2), revision / 2);
         }
         request
     }
 
     /// Returns a range request that may be for a past, compacted or future revision.
     fn range_at_any_revision(&mut self, revision: i64) -> RangeRequest {
-        let past = if self.chance(70) { revision + 2 - self.below(12) } else { self.below(revision as u64 + 3) };
-        RangeRequest { revision: if self.chance(40) { past.max(0) } else { 0 }, ..self.range(revision) }
+        let past = if self.chance(70) {
+            revision + 2 - self.below(12)
+        } else {
+            self.below(revision as u64 + 3)
+        };
+        RangeRequest {
+            revision: if self.chance(40) { past.max(0) } else { 0 },
+            ..self.range(revision)
+        }
     }
 
     fn put(&mut self) -> PutRequest {
-        let lease = if self.chance(20) { 1 + self.below(LEASES) } else { 0 };
+        let lease = if self.chance(20) {
+            1 + self.below(LEASES)
+        } else {
+            0
+        };
         let mut request = PutRequest {
             key: self.key().into(),
             value: self.key().into(),
@@ -124,12 +182,25 @@ impl RequestGenerator {
     }
 
     fn delete(&mut self) -> DeleteRangeRequest {
-        DeleteRangeRequest { key: self.key().into(), range_end: self.end().into(), prev_kv: self.chance(50) }
+        DeleteRangeRequest {
+            key: self.key().into(),
+            range_end: self.end().into(),
+            prev_kv: self.chance(50),
+        }
     }
 
     fn compare(&mut self, revision: i64) -> Compare {
-        let mut compare = Compare { key: self.key().into(), range_end: self.end().into(), ..Default::default() };
-        let results = [CompareResult::Equal, CompareResult::Greater, CompareResult::Less, CompareResult::NotEqual];
+        let mut compare = Compare {
+            key: self.key().into(),
+            range_end: self.end().into(),
+            ..Default::default()
+        };
+        let results = [
+            CompareResult::Equal,
+            CompareResult::Greater,
+            CompareResult::Less,
+            CompareResult::NotEqual,
+        ];
         compare.set_result(results[self.0.usize(..4)]);
         let past = self.below(revision as u64 + 1);
         let (target, with) = match self.below(5) {
@@ -137,7 +208,10 @@ impl RequestGenerator {
             1 => (CompareTarget::Create, TargetUnion::CreateRevision(past)),
             2 => (CompareTarget::Mod, TargetUnion::ModRevision(past)),
             3 => (CompareTarget::Value, TargetUnion::Value(self.key().into())),
-            _ => (CompareTarget::Lease, TargetUnion::Lease(self.below(LEASES + 1))),
+            _ => (
+                CompareTarget::Lease,
+                TargetUnion::Lease(self.below(LEASES + 1)),
+            ),
         };
         compare.set_target(target);
         compare.target_union = Some(with);
@@ -147,8 +221,16 @@ impl RequestGenerator {
     /// Returns a transaction in which others are nested up to `depth` levels deep.
     fn transaction(&mut self, revision: i64, depth: u8) -> TxnRequest {
         let compare = (0..self.below(3)).map(|_| self.compare(revision)).collect();
-        let mut operations = || (0..self.below(4)).map(|_| self.operation(revision, depth)).collect();
-        TxnRequest { compare, success: operations(), failure: operations() }
+        let mut operations = || {
+            (0..self.below(4))
+                .map(|_| self.operation(revision, depth))
+                .collect()
+        };
+        TxnRequest {
+            compare,
+            success: operations(),
+            failure: operations(),
+        }
     }
 
     fn operation(&mut self, revision: i64, depth: u8) -> RequestOp {
@@ -158,7 +240,9 @@ impl RequestGenerator {
             4 | 5 if depth > 0 => Request::RequestTxn(self.transaction(revision, depth - 1)),
             _ => Request::RequestRange(self.range_at_any_revision(revision)),
         };
-        RequestOp { request: Some(request) }
+        RequestOp {
+            request: Some(request),
+        }
     }
 
     /// Returns a transaction that etcd can run. It crashes on a put that keeps the value or the lease of a key that the
@@ -178,19 +262,34 @@ impl RequestGenerator {
         let filter = [FilterType::Noput, FilterType::Nodelete][self.0.usize(..2)];
         let filters = Vec::from_iter(self.chance(30).then_some(filter.into()));
         let (key, range_end, prev_kv) = (self.key().into(), self.end().into(), self.chance(50));
-        WatchCreateRequest { key, range_end, start_revision, filters, prev_kv, ..Default::default() }
+        WatchCreateRequest {
+            key,
+            range_end,
+            start_revision,
+            filters,
+            prev_kv,
+            ..Default::default()
+        }
     }
 }
 
 /// Clears everything in a header except the revision, because the cluster and member ids differ between the systems.
 fn normalize_header(header: &mut Option<ResponseHeader>) {
     if let Some(header) = header {
-        *header = ResponseHeader { revision: header.revision, ..Default::default() };
+        *header = ResponseHeader {
+            revision: header.revision,
+            ..Default::default()
+        };
     }
 }
 
 /// Sends the random request with seed `number`, updates `revision`, and returns the normalized response as text.
-async fn send_random_request(to: &mut Connection, number: u64, revision: &mut i64, may_compact: bool) -> String {
+async fn send_random_request(
+    to: &mut Connection,
+    number: u64,
+    revision: &mut i64,
+    may_compact: bool,
+) -> String {
     let mut random = RequestGenerator(fastrand::Rng::with_seed(number));
     let now = *revision;
     macro_rules! call {
@@ -239,7 +338,11 @@ async fn send_random_request(to: &mut Connection, number: u64, revision: &mut i6
 
 /// Returns the reason for which `request` is refused, or its events up to the put and the deletion of its key that
 /// follow the random requests at revision `until`.
-async fn events(to: &mut Connection, request: WatchCreateRequest, until: i64) -> Result<Vec<Event>, String> {
+async fn events(
+    to: &mut Connection,
+    request: WatchCreateRequest,
+    until: i64,
+) -> Result<Vec<Event>, String> {
     let mut watches = Watches::open(to).await;
     let created = watches.create(request).await;
     if created.canceled {
@@ -262,39 +365,87 @@ async fn events(to: &mut Connection, request: WatchCreateRequest, until: i64) ->
 #[ignore = "needs etcd: cargo xtask corpus"]
 async fn responses_match_etcd() {
     require("etcd");
-    let number = |name: &str, or| std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(or);
+    let number = |name: &str, or| {
+        std::env::var(name)
+            .ok()
+            .and_then(|text| text.parse().ok())
+            .unwrap_or(or)
+    };
     let (seed, count): (u64, u64) = (number("SEED", 1), number("REQUESTS", 500));
     let (etcd, cluster) = (Etcd::start(), Cluster::start());
-    let (mut theirs, mut ours) = (Connection::to(etcd.port).await, Connection::to(cluster.etcd[0]).await);
+    let (mut theirs, mut ours) = (
+        Connection::to(etcd.port).await,
+        Connection::to(cluster.etcd[0]).await,
+    );
     let started = async {
-        while theirs.kv.range(RangeRequest { key: "a".into(), ..Default::default() }).await.is_err() {
+        while theirs
+            .kv
+            .range(RangeRequest {
+                key: "a".into(),
+                ..Default::default()
+            })
+            .await
+            .is_err()
+        {
             sleep(Duration::from_millis(50)).await;
         }
     };
-    timeout(STARTUP_TIMEOUT, started).await.expect("etcd starts");
+    timeout(STARTUP_TIMEOUT, started)
+        .await
+        .expect("etcd starts");
     let (mut revision, mut our_revision, mut last_compaction) = (1, 1, 1);
     // The last fifth compacts nothing, so that watches can replay it.
     for number in 0..count {
         let may_compact = number < count * 4 / 5;
-        let expected = send_random_request(&mut theirs, seed << 32 | number, &mut revision, may_compact).await;
-        let actual = send_random_request(&mut ours, seed << 32 | number, &mut our_revision, may_compact).await;
+        let expected =
+            send_random_request(&mut theirs, seed << 32 | number, &mut revision, may_compact).await;
+        let actual = send_random_request(
+            &mut ours,
+            seed << 32 | number,
+            &mut our_revision,
+            may_compact,
+        )
+        .await;
         // If several operations of a transaction cannot run, etcd 3.4 blames a put, and later releases the first.
         let blames_a_read = actual.starts_with("OutOfRange") && expected.ends_with("not found");
-        assert!(actual == expected || blames_a_read, "request {number} at {revision}: {actual} instead of {expected}");
-        last_compaction = if may_compact { revision } else { last_compaction };
+        assert!(
+            actual == expected || blames_a_read,
+            "request {number} at {revision}: {actual} instead of {expected}"
+        );
+        last_compaction = if may_compact {
+            revision
+        } else {
+            last_compaction
+        };
     }
     // Every watch gets an event after the random ones.
     for to in [&mut theirs, &mut ours] {
         for key in KEYS {
-            to.kv.put(PutRequest { key: key.into(), ..Default::default() }).await.expect("the request succeeds");
-            let delete = DeleteRangeRequest { key: key.into(), ..Default::default() };
-            to.kv.delete_range(delete).await.expect("the request succeeds");
+            to.kv
+                .put(PutRequest {
+                    key: key.into(),
+                    ..Default::default()
+                })
+                .await
+                .expect("the request succeeds");
+            let delete = DeleteRangeRequest {
+                key: key.into(),
+                ..Default::default()
+            };
+            to.kv
+                .delete_range(delete)
+                .await
+                .expect("the request succeeds");
         }
     }
     let mut random = RequestGenerator(fastrand::Rng::with_seed(seed));
     for number in 0..20 {
         let request = random.watch(if number == 0 { 1 } else { last_compaction + 1 });
         let expected = events(&mut theirs, request.clone(), revision).await;
-        assert_eq!(events(&mut ours, request.clone(), revision).await, expected, "{request:?}");
+        assert_eq!(
+            events(&mut ours, request.clone(), revision).await,
+            expected,
+            "{request:?}"
+        );
     }
 }

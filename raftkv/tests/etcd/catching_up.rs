@@ -30,7 +30,9 @@ async fn proxy(target: u16, link: &watch::Sender<Link>) -> String {
 
     tokio::spawn(async move {
         while let Ok((near, _)) = listener.accept().await {
-            let Ok(far) = TcpStream::connect(("127.0.0.1", target)).await else { continue };
+            let Ok(far) = TcpStream::connect(("127.0.0.1", target)).await else {
+                continue;
+            };
             let (near_reader, near_writer) = near.into_split();
             let (far_reader, far_writer) = far.into_split();
 
@@ -40,7 +42,10 @@ async fn proxy(target: u16, link: &watch::Sender<Link>) -> String {
                     let count = io::copy(&mut (&mut from).take(STALL_AFTER), &mut to).await?;
                     if count == STALL_AFTER && *link.borrow() != Link::Open {
                         link.send_replace(Link::Stalled);
-                        link.subscribe().wait_for(|link| *link == Link::Open).await.unwrap();
+                        link.subscribe()
+                            .wait_for(|link| *link == Link::Open)
+                            .await
+                            .unwrap();
                     }
                     io::copy(&mut from, &mut to).await
                 });
@@ -62,13 +67,21 @@ async fn the_log_is_retained_until_a_new_member_has_caught_up() {
     let urls = [proxy(ports[0], &link).await, proxy(ports[1], &link).await];
 
     let first = format!("default={}", urls[0]);
-    let node =
-        Node::start(&[("listen-peer-urls", &listen[0]), ("initial-cluster", &first), ("snapshot-count", "2")]).await;
+    let node = Node::start(&[
+        ("listen-peer-urls", &listen[0]),
+        ("initial-cluster", &first),
+        ("snapshot-count", "2"),
+    ])
+    .await;
     let leader = &node.server.handle;
     let mut client = Connection::to(node.port).await;
     let mut write = async || {
         for key in 0..20 {
-            let put = PutRequest { key: key.to_string().into(), value: vec![key; 10_000].into(), ..Default::default() };
+            let put = PutRequest {
+                key: key.to_string().into(),
+                value: vec![key; 10_000].into(),
+                ..Default::default()
+            };
             client.kv.put(put).await.unwrap();
         }
     };
@@ -83,7 +96,13 @@ async fn the_log_is_retained_until_a_new_member_has_caught_up() {
         ("initial-cluster-state", "existing"),
     ];
     let learner = Node::launch("http", &flags).await;
-    tokio::time::timeout(TIMEOUT, link.subscribe().wait_for(|link| *link == Link::Stalled)).await.unwrap().unwrap();
+    tokio::time::timeout(
+        TIMEOUT,
+        link.subscribe().wait_for(|link| *link == Link::Stalled),
+    )
+    .await
+    .unwrap()
+    .unwrap();
 
     let sent = leader.status().snapshot;
     write().await;
@@ -91,10 +110,16 @@ async fn the_log_is_retained_until_a_new_member_has_caught_up() {
 
     link.send_replace(Link::Open);
     let caught_up = async {
-        while learner.server.handle.applied_index() < leader.applied_index() || log_start(leader) <= sent {
+        while learner.server.handle.applied_index() < leader.applied_index()
+            || log_start(leader) <= sent
+        {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
     tokio::time::timeout(TIMEOUT, caught_up).await.unwrap();
-    assert_eq!(log_start(&learner.server.handle), sent, "the learner has installed a later snapshot");
+    assert_eq!(
+        log_start(&learner.server.handle),
+        sent,
+        "the learner has installed a later snapshot"
+    );
 }

@@ -11,13 +11,23 @@ const P384: &str = "ec -pkeyopt ec_paramgen_curve:P-384";
 const P521: &str = "ec -pkeyopt ec_paramgen_curve:P-521";
 
 fn shell(cluster: &Cluster, line: &str) -> String {
-    text(&Command::new("sh").args(["-c", line]).current_dir(cluster.path("")).output().unwrap())
+    text(
+        &Command::new("sh")
+            .args(["-c", line])
+            .current_dir(cluster.path(""))
+            .output()
+            .unwrap(),
+    )
 }
 
 /// Creates `NAME.key` and `NAME.crt`. Without `extensions`, OpenSSL before 3.2 issues a certificate of version 1.
 fn issue(cluster: &Cluster, name: &str, key: &str, issuer: &str, extensions: &str, flags: &str) {
     fs::write(cluster.path("extensions"), extensions).unwrap();
-    let extensions = if extensions.is_empty() { "" } else { "-extfile extensions" };
+    let extensions = if extensions.is_empty() {
+        ""
+    } else {
+        "-extfile extensions"
+    };
     let signer = match issuer {
         "" => format!("-signkey {name}.key"),
         _ => format!("-CA {issuer}.crt -CAkey {issuer}.key -set_serial 1"),
@@ -25,17 +35,29 @@ fn issue(cluster: &Cluster, name: &str, key: &str, issuer: &str, extensions: &st
 
     // The part of a name after a dash is not in the subject.
     let subject = name.split('-').next().unwrap();
-    let request = format!("openssl req -newkey {key} -nodes -keyout {name}.key -subj /CN={subject} -out request");
+    let request = format!(
+        "openssl req -newkey {key} -nodes -keyout {name}.key -subj /CN={subject} -out request"
+    );
     let output = shell(
         cluster,
         &format!("{request} && openssl x509 -req -in request {signer} {extensions} {flags} -out {name}.crt"),
     );
-    assert!(cluster.path(&format!("{name}.crt")).exists(), "this test needs `openssl` on the PATH: {output}");
+    assert!(
+        cluster.path(&format!("{name}.crt")).exists(),
+        "this test needs `openssl` on the PATH: {output}"
+    );
 }
 
 fn is_served(cluster: &Cluster, flags: &str) -> bool {
-    let client = format!("openssl s_client -quiet -connect 127.0.0.1:{} {flags}", cluster.etcd[0]);
-    shell(cluster, &format!(r"printf 'GET /version HTTP/1.0\r\n\r\n' | {client}")).contains("200 OK")
+    let client = format!(
+        "openssl s_client -quiet -connect 127.0.0.1:{} {flags}",
+        cluster.etcd[0]
+    );
+    shell(
+        cluster,
+        &format!(r"printf 'GET /version HTTP/1.0\r\n\r\n' | {client}"),
+    )
+    .contains("200 OK")
 }
 
 #[tokio::test]
@@ -52,8 +74,22 @@ async fn clients_are_accepted_and_refused_as_in_etcd() {
         ("by384", "ed25519", "trusted384", "", "-sha512", true),
         ("by521", P256, "trusted521", "", "-sha256", true),
         ("authority", P256, "trusted", authority, "", true),
-        ("any", P256, "trusted", "extendedKeyUsage=anyExtendedKeyUsage", "", true),
-        ("policy", P256, "trusted", "certificatePolicies=critical,1.2.3", "", true),
+        (
+            "any",
+            P256,
+            "trusted",
+            "extendedKeyUsage=anyExtendedKeyUsage",
+            "",
+            true,
+        ),
+        (
+            "policy",
+            P256,
+            "trusted",
+            "certificatePolicies=critical,1.2.3",
+            "",
+            true,
+        ),
         ("unknown", P256, "", authority, "", false),
         ("pinned", P256, "unknown", "", "", true),
         ("pinned-expired", P256, "unknown", "", "-days -1", false),
@@ -63,23 +99,46 @@ async fn clients_are_accepted_and_refused_as_in_etcd() {
         ("byleaf", P256, "version1", "", "", false),
         ("expired", P256, "trusted", "", "-days -1", false),
         ("server", P256, "trusted", server_only, "", false),
-        ("critical", P256, "trusted", "1.2.3=critical,ASN1:NULL", "", false),
+        (
+            "critical",
+            P256,
+            "trusted",
+            "1.2.3=critical,ASN1:NULL",
+            "",
+            false,
+        ),
     ];
     for (name, key, issuer, extensions, flags, _) in cases {
         issue(&cluster, name, key, issuer, extensions, flags);
     }
-    shell(&cluster, "cat trusted.crt trusted???.crt pinned*.crt > roots");
-    configure(&cluster, 0, "cert-file = 'version1.crt'\nkey-file = 'version1.key'\ntrusted-ca-file = 'roots'");
+    shell(
+        &cluster,
+        "cat trusted.crt trusted???.crt pinned*.crt > roots",
+    );
+    configure(
+        &cluster,
+        0,
+        "cert-file = 'version1.crt'\nkey-file = 'version1.key'\ntrusted-ca-file = 'roots'",
+    );
     cluster.run(0);
 
     for (name, _, issuer, _, _, is_accepted) in cases {
-        let chain = if issuer.is_empty() { String::new() } else { format!("-cert_chain {issuer}.crt") };
+        let chain = if issuer.is_empty() {
+            String::new()
+        } else {
+            format!("-cert_chain {issuer}.crt")
+        };
         for version in ["-tls1_2", "-tls1_3"] {
             let flags = format!("-cert {name}.crt -key {name}.key {chain} {version}");
             assert_eq!(is_served(&cluster, &flags), is_accepted, "{flags}");
         }
     }
-    wait_for_log(&cluster, 0, "the client at 127.0.0.1 has failed: its certificate has expired").await;
+    wait_for_log(
+        &cluster,
+        0,
+        "the client at 127.0.0.1 has failed: its certificate has expired",
+    )
+    .await;
 }
 
 #[tokio::test]
@@ -91,34 +150,79 @@ async fn a_trusted_certificate_issues_others_unless_it_is_marked_otherwise() {
         ("malformed", "basicConstraints=DER:30:01:01", "", false),
         ("version1", "", "", true),
         ("client", "basicConstraints=CA:FALSE", "", false),
-        ("oddclient", "basicConstraints=critical,CA:FALSE", long_serial.as_str(), false),
-        ("oddauthority", "basicConstraints=CA:TRUE,pathlen:300", long_serial.as_str(), true),
+        (
+            "oddclient",
+            "basicConstraints=critical,CA:FALSE",
+            long_serial.as_str(),
+            false,
+        ),
+        (
+            "oddauthority",
+            "basicConstraints=CA:TRUE,pathlen:300",
+            long_serial.as_str(),
+            true,
+        ),
     ];
     for (name, extensions, flags, _) in cases {
         issue(&cluster, name, P256, "", extensions, flags);
         issue(&cluster, &format!("root-{name}"), P256, name, "", "");
         shell(&cluster, &format!("cat {name}.crt >> roots"));
     }
-    configure(&cluster, 0, "cert-file = 'client.crt'\nkey-file = 'client.key'\ntrusted-ca-file = 'roots'");
+    configure(
+        &cluster,
+        0,
+        "cert-file = 'client.crt'\nkey-file = 'client.key'\ntrusted-ca-file = 'roots'",
+    );
     cluster.run(0);
 
     assert!(is_served(&cluster, "-cert client.crt -key client.key"));
     for (name, _, _, may_issue) in cases {
-        assert_eq!(is_served(&cluster, &format!("-cert root-{name}.crt -key root-{name}.key")), may_issue, "{name}");
+        assert_eq!(
+            is_served(
+                &cluster,
+                &format!("-cert root-{name}.crt -key root-{name}.key")
+            ),
+            may_issue,
+            "{name}"
+        );
     }
 
-    let log = wait_for_log(&cluster, 0, "its issuer is in --trusted-ca-file, but is marked CA:FALSE").await;
+    let log = wait_for_log(
+        &cluster,
+        0,
+        "its issuer is in --trusted-ca-file, but is marked CA:FALSE",
+    )
+    .await;
     assert!(!log.contains("is not in --trusted-ca-file"), "{log}");
-    assert_eq!(log.matches("roots has no basic constraints").count(), 2, "{log}");
-    assert_eq!(log.matches("roots has malformed extensions").count(), 1, "{log}");
+    assert_eq!(
+        log.matches("roots has no basic constraints").count(),
+        2,
+        "{log}"
+    );
+    assert_eq!(
+        log.matches("roots has malformed extensions").count(),
+        1,
+        "{log}"
+    );
 }
 
 #[test]
 fn an_import_accepts_the_certificates_that_a_server_accepts() {
     let mut cluster = Cluster::stopped();
-    issue(&cluster, "own", P521, "", "basicConstraints=CA:TRUE\nsubjectAltName=IP:127.0.0.1", "");
+    issue(
+        &cluster,
+        "own",
+        P521,
+        "",
+        "basicConstraints=CA:TRUE\nsubjectAltName=IP:127.0.0.1",
+        "",
+    );
     issue(&cluster, "version1", P256, "own", "", "-sha512");
-    configure(&cluster, 0, "cert-file = 'own.crt'\nkey-file = 'own.key'\ntrusted-ca-file = 'own.crt'");
+    configure(
+        &cluster,
+        0,
+        "cert-file = 'own.crt'\nkey-file = 'own.key'\ntrusted-ca-file = 'own.crt'",
+    );
     cluster.run_all();
     cluster.leader();
 
@@ -128,8 +232,21 @@ fn an_import_accepts_the_certificates_that_a_server_accepts() {
         ("127.0.0.1", "own.crt", None),
     ] {
         let mut import = Command::new(raftkv());
-        import.args(["snapshot", "import", "backup", "--from", &format!("https://{host}:{}", cluster.etcd[0])]);
-        import.args(["--cacert", authority, "--cert", "version1.crt", "--key", "version1.key"]);
+        import.args([
+            "snapshot",
+            "import",
+            "backup",
+            "--from",
+            &format!("https://{host}:{}", cluster.etcd[0]),
+        ]);
+        import.args([
+            "--cacert",
+            authority,
+            "--cert",
+            "version1.crt",
+            "--key",
+            "version1.key",
+        ]);
         let output = text(&import.current_dir(cluster.path("")).output().unwrap());
 
         assert_eq!(cluster.path("backup").exists(), error.is_none(), "{output}");
@@ -141,24 +258,47 @@ fn an_import_accepts_the_certificates_that_a_server_accepts() {
 fn versions_and_cipher_suites_can_be_restricted() {
     let mut cluster = Cluster::stopped();
     issue(&cluster, "own", P521, "", "", "");
-    let clients = ["-tls1_3", "-tls1_2 -cipher AES128", "-tls1_2 -cipher CHACHA20"];
+    let clients = [
+        "-tls1_3",
+        "-tls1_2 -cipher AES128",
+        "-tls1_2 -cipher CHACHA20",
+    ];
 
     for (option, expected) in [
         ("tls-min-version = 'TLS1.3'", [true, false, false]),
         ("tls-max-version = 'TLS1.2'", [false, true, true]),
-        ("cipher-suites = 'TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305,TLS_RSA_WITH_AES_128_CBC_SHA'", [true, false, true]),
+        (
+            "cipher-suites = 'TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305,TLS_RSA_WITH_AES_128_CBC_SHA'",
+            [true, false, true],
+        ),
     ] {
-        configure(&cluster, 0, &format!("cert-file = 'own.crt'\nkey-file = 'own.key'\n{option}"));
+        configure(
+            &cluster,
+            0,
+            &format!("cert-file = 'own.crt'\nkey-file = 'own.key'\n{option}"),
+        );
         cluster.run(0);
-        assert_eq!(clients.map(|flags| is_served(&cluster, flags)), expected, "{option}");
+        assert_eq!(
+            clients.map(|flags| is_served(&cluster, flags)),
+            expected,
+            "{option}"
+        );
     }
 }
 
 #[tokio::test]
 async fn members_accept_a_self_signed_authority_and_restrict_versions() {
     let mut cluster = Cluster::stopped();
-    issue(&cluster, "own", P256, "", "basicConstraints=CA:TRUE\nsubjectAltName=DNS:kv", "");
-    let tls = "[tls]\nauthority = 'own.crt'\ncertificate = 'own.crt'\nkey = 'own.key'\nname = 'kv'\n";
+    issue(
+        &cluster,
+        "own",
+        P256,
+        "",
+        "basicConstraints=CA:TRUE\nsubjectAltName=DNS:kv",
+        "",
+    );
+    let tls =
+        "[tls]\nauthority = 'own.crt'\ncertificate = 'own.crt'\nkey = 'own.key'\nname = 'kv'\n";
     let file = cluster.path("cluster.toml");
     fs::write(&file, fs::read_to_string(&file).unwrap() + tls).unwrap();
 

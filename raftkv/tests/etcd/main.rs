@@ -36,10 +36,14 @@ struct Connection {
 
 impl Connection {
     async fn to(port: u16) -> Self {
-        let endpoint = Channel::from_shared(format!("http://127.0.0.1:{port}")).expect("the address is valid");
+        let endpoint =
+            Channel::from_shared(format!("http://127.0.0.1:{port}")).expect("the address is valid");
         let channel = endpoint.connect_lazy();
-        let (kv, lease, watch) =
-            (KvClient::new(channel.clone()), LeaseClient::new(channel.clone()), WatchClient::new(channel));
+        let (kv, lease, watch) = (
+            KvClient::new(channel.clone()),
+            LeaseClient::new(channel.clone()),
+            WatchClient::new(channel),
+        );
         Self { kv, lease, watch }
     }
 }
@@ -48,5 +52,8 @@ impl Connection {
 #[track_caller]
 fn require(program: &str) {
     let found = Command::new(program).arg("--version").output();
-    assert!(found.is_ok(), "this test needs `{program}` on the PATH: {found:?}");
+    assert!(
+        found.is_ok(),
+        "this test needs `{program}` on the PATH: {found:?}"
+    );
 }

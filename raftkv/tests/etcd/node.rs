@@ -34,25 +34,41 @@ impl Node {
     /// Starts a server whose client URL has the given scheme.
     pub async fn launch(scheme: &str, flags: &[(&str, &str)]) -> Self {
         let (directory, port) = (tempfile::tempdir().unwrap(), free_port());
-        let (clients, peers) = (format!("{scheme}://127.0.0.1:{port}"), format!("http://127.0.0.1:{}", free_port()));
+        let (clients, peers) = (
+            format!("{scheme}://127.0.0.1:{port}"),
+            format!("http://127.0.0.1:{}", free_port()),
+        );
         let data = directory.path().to_str().unwrap();
-        let own =
-            [("data-dir", data), ("listen-client-urls", &clients), ("listen-peer-urls", &peers), ("bcrypt-cost", "4")];
+        let own = [
+            ("data-dir", data),
+            ("listen-client-urls", &clients),
+            ("listen-peer-urls", &peers),
+            ("bcrypt-cost", "4"),
+        ];
         let mut settings = settings(&[&own, flags].concat()).unwrap();
         let native = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));
         settings.consensus.listen_clients = Some(native.into());
         settings.consensus.initial_cluster[0].clients = Some(native.into());
-        Self { server: Server::start(&settings).await.unwrap(), port, native, _directory: directory }
+        Self {
+            server: Server::start(&settings).await.unwrap(),
+            port,
+            native,
+            _directory: directory,
+        }
     }
 
     pub async fn wait_for_leader(&self) {
         let mut leadership = self.server.handle.leadership();
-        tokio::time::timeout(TIMEOUT, leadership.wait_for(|now| now.leader.is_some())).await.unwrap().unwrap();
+        tokio::time::timeout(TIMEOUT, leadership.wait_for(|now| now.leader.is_some()))
+            .await
+            .unwrap()
+            .unwrap();
     }
 
     /// Returns the error with which a client of raftkv's own protocol is refused, if it is.
     pub async fn native_refusal(&self) -> Option<String> {
-        let connected = raftkv::client::Client::connect(&[self.native], None, Duration::from_secs(5)).await;
+        let connected =
+            raftkv::client::Client::connect(&[self.native], None, Duration::from_secs(5)).await;
         connected.err().map(|error| error.to_string())
     }
 }
@@ -60,12 +76,16 @@ impl Node {
 /// Returns the settings that the given flags describe.
 pub fn settings(flags: &[(&str, &str)]) -> anyhow::Result<Settings> {
     let mut options = Options::default();
-    flags.iter().try_for_each(|(name, value)| options.set_flag(name, value))?;
+    flags
+        .iter()
+        .try_for_each(|(name, value)| options.set_flag(name, value))?;
     options.settings()
 }
 
 pub fn channel(port: u16) -> Channel {
-    Channel::from_shared(format!("http://127.0.0.1:{port}")).unwrap().connect_lazy()
+    Channel::from_shared(format!("http://127.0.0.1:{port}"))
+        .unwrap()
+        .connect_lazy()
 }
 
 pub async fn connect(port: u16) -> TcpStream {
@@ -78,19 +98,29 @@ pub fn base64(text: &str) -> String {
 
 /// Returns a request to the JSON gateway. HTTP/1.0 spares the client the chunked encoding.
 pub fn json_request(route: &str, token: &str, body: &str) -> String {
-    format!("POST /v3/{route} HTTP/1.0\r\nAuthorization: {token}\r\nContent-Length: {}\r\n\r\n{body}", body.len())
+    format!(
+        "POST /v3/{route} HTTP/1.0\r\nAuthorization: {token}\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    )
 }
 
 /// Sends `request`, and returns the status and body of the response, or status 0 if there is none.
-pub async fn exchange(mut stream: impl AsyncRead + AsyncWrite + Unpin, request: &str) -> (u16, String) {
+pub async fn exchange(
+    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    request: &str,
+) -> (u16, String) {
     let mut response = Vec::new();
     if stream.write_all(request.as_bytes()).await.is_ok() {
-        let _ = tokio::time::timeout(TIMEOUT, stream.read_to_end(&mut response)).await.unwrap();
+        let _ = tokio::time::timeout(TIMEOUT, stream.read_to_end(&mut response))
+            .await
+            .unwrap();
     }
     let response = String::from_utf8(response).unwrap();
     response
         .split_once("\r\n\r\n")
-        .map_or((0, String::new()), |(head, body)| (head[9..12].parse().unwrap(), body.into()))
+        .map_or((0, String::new()), |(head, body)| {
+            (head[9..12].parse().unwrap(), body.into())
+        })
 }
 
 pub async fn get(port: u16, path: &str) -> (u16, String) {
@@ -106,35 +136,64 @@ pub struct Gateway {
 
 impl Gateway {
     pub fn new(port: u16) -> Self {
-        Self { port, token: String::new() }
+        Self {
+            port,
+            token: String::new(),
+        }
     }
 
     /// Returns the first response, or the error's message.
     pub async fn call(&self, route: &str, request: Value) -> Result<Value, String> {
-        let (status, body) =
-            exchange(connect(self.port).await, &json_request(route, &self.token, &request.to_string())).await;
+        let (status, body) = exchange(
+            connect(self.port).await,
+            &json_request(route, &self.token, &request.to_string()),
+        )
+        .await;
         let body: Value = serde_json::from_str(body.lines().next().unwrap_or_default()).unwrap();
         match status {
             200 => Ok(body),
-            _ => Err(body["message"].as_str().or(body["error"]["message"].as_str()).unwrap().to_owned()),
+            _ => Err(body["message"]
+                .as_str()
+                .or(body["error"]["message"].as_str())
+                .unwrap()
+                .to_owned()),
         }
     }
 
     pub async fn login(&self, name: &str, password: &str) -> Result<Self, String> {
-        let response = self.call("auth/authenticate", json!({ "name": name, "password": password })).await?;
-        Ok(Self { port: self.port, token: response["token"].as_str().unwrap().to_owned() })
+        let response = self
+            .call(
+                "auth/authenticate",
+                json!({ "name": name, "password": password }),
+            )
+            .await?;
+        Ok(Self {
+            port: self.port,
+            token: response["token"].as_str().unwrap().to_owned(),
+        })
     }
 
     /// Adds a user whose password and only role have the user's name.
     pub async fn add_user(&self, name: &str) {
-        self.call("auth/user/add", json!({ "name": name, "password": name })).await.unwrap();
-        self.call("auth/role/add", json!({ "name": name })).await.unwrap();
-        self.call("auth/user/grant", json!({ "user": name, "role": name })).await.unwrap();
+        self.call("auth/user/add", json!({ "name": name, "password": name }))
+            .await
+            .unwrap();
+        self.call("auth/role/add", json!({ "name": name }))
+            .await
+            .unwrap();
+        self.call("auth/user/grant", json!({ "user": name, "role": name }))
+            .await
+            .unwrap();
     }
 
     pub async fn grant(&self, role: &str, kind: &str, key: &str, end: &str) {
         let permission = json!({ "permType": kind, "key": base64(key), "range_end": base64(end) });
-        self.call("auth/role/grant", json!({ "name": role, "perm": permission })).await.unwrap();
+        self.call(
+            "auth/role/grant",
+            json!({ "name": role, "perm": permission }),
+        )
+        .await
+        .unwrap();
     }
 
     /// Enables authentication, and returns a client that is logged in as root.

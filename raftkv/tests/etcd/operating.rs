@@ -32,7 +32,10 @@ async fn wait_for(expected: &str, read: impl AsyncFn() -> String) -> String {
 }
 
 pub async fn wait_for_log(cluster: &Cluster, server: usize, expected: &str) -> String {
-    wait_for(expected, async || fs::read_to_string(cluster.path(&format!("server-{server}.log"))).unwrap()).await
+    wait_for(expected, async || {
+        fs::read_to_string(cluster.path(&format!("server-{server}.log"))).unwrap()
+    })
+    .await
 }
 
 /// Only server 0 can time out within the test, so any other leader has got its role from a transfer.
@@ -63,16 +66,34 @@ async fn failed_logins_and_changes_of_users_are_logged() {
     let root = Gateway::new(cluster.etcd[0]).enable_auth().await;
     root.add_user("app").await;
     root.grant("app", "READ", "a", "b").await;
-    root.call("auth/user/changepw", json!({ "name": "app", "password": "sesame" })).await.unwrap();
+    root.call(
+        "auth/user/changepw",
+        json!({ "name": "app", "password": "sesame" }),
+    )
+    .await
+    .unwrap();
     for name in ["app"; 20].into_iter().chain(["two\nlines"]) {
         assert!(root.login(name, "open sesame").await.is_err());
     }
 
-    let log = wait_for_log(&cluster, 0, r#"failed login as "two\nlines" from 127.0.0.1: there is no such user"#).await;
+    let log = wait_for_log(
+        &cluster,
+        0,
+        r#"failed login as "two\nlines" from 127.0.0.1: there is no such user"#,
+    )
+    .await;
     assert_eq!(log.matches(r#"failed login as "app""#).count(), 5);
-    assert!(log.contains(r#"user "root" at 127.0.0.1 requests"#) && log.contains("change the password"), "{log}");
+    assert!(
+        log.contains(r#"user "root" at 127.0.0.1 requests"#) && log.contains("change the password"),
+        "{log}"
+    );
     assert!(!log.contains("sesame"));
-    wait_for_log(&cluster, 1, r#"add read permission on ["a", "b") for role "app""#).await;
+    wait_for_log(
+        &cluster,
+        1,
+        r#"add read permission on ["a", "b") for role "app""#,
+    )
+    .await;
 }
 
 #[tokio::test]
@@ -101,15 +122,30 @@ fn the_log_can_be_json_in_a_rotated_file() {
 
     let rotation = r#"log-rotation-config-json = '{"maxsize": 1, "maxbackups": 1}'"#;
     let outputs = format!("log-outputs = '{},stderr'", file.display());
-    configure(&cluster, 0, &[rotation, &outputs, "enable-log-rotation = true", "log-format = 'json'"].join("\n"));
+    configure(
+        &cluster,
+        0,
+        &[
+            rotation,
+            &outputs,
+            "enable-log-rotation = true",
+            "log-format = 'json'",
+        ]
+        .join("\n"),
+    );
     cluster.run(0);
     cluster.kill(0);
 
     assert!(!oldest.exists());
     for path in [file, cluster.path("server-0.log")] {
         let text = fs::read_to_string(path).unwrap();
-        let lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-        assert!(lines.iter().any(|line| line["level"] == "info" && line["msg"].to_string().contains("is ready")));
+        let lines: Vec<Value> = text
+            .lines()
+            .map(|line| serde_json::from_str(line).unwrap())
+            .collect();
+        assert!(lines
+            .iter()
+            .any(|line| line["level"] == "info" && line["msg"].to_string().contains("is ready")));
     }
 }
 
@@ -121,10 +157,16 @@ async fn the_metrics_of_etcds_alerts_follow_a_failure() {
     let put = || client.call("kv/put", json!({ "key": base64("key") }));
     let page = async || get(client.port, "/metrics").await.1;
     let value = async |series: &str| -> Option<f64> {
-        page().await.lines().find_map(|line| line.strip_prefix(series)?.trim().parse().ok())
+        page()
+            .await
+            .lines()
+            .find_map(|line| line.strip_prefix(series)?.trim().parse().ok())
     };
     let grows = async |series: &str, before: Option<f64>| {
-        wait_for("true", async || format!("{series} has grown: {}", value(series).await > before)).await;
+        wait_for("true", async || {
+            format!("{series} has grown: {}", value(series).await > before)
+        })
+        .await;
     };
 
     put().await.unwrap();
@@ -142,8 +184,14 @@ async fn the_metrics_of_etcds_alerts_follow_a_failure() {
         grows(series, Some(0.0)).await;
     }
 
-    let failures = ["etcd_server_proposals_failed_total", r#"etcd_network_peer_sent_failures_total{To="2"}"#];
-    let before = [value(failures[0]).await.unwrap(), value(failures[1]).await.unwrap()];
+    let failures = [
+        "etcd_server_proposals_failed_total",
+        r#"etcd_network_peer_sent_failures_total{To="2"}"#,
+    ];
+    let before = [
+        value(failures[0]).await.unwrap(),
+        value(failures[1]).await.unwrap(),
+    ];
     cluster.kill(1);
     cluster.kill(2);
     tokio::select! {
@@ -158,18 +206,34 @@ async fn the_metrics_of_etcds_alerts_follow_a_failure() {
 #[tokio::test]
 async fn ranges_are_limited_in_raftkvs_own_protocol() {
     let node = Node::start(&[("max-txn-range-keys", "3")]).await;
-    let client = Client::connect(&[node.native], None, TIMEOUT).await.unwrap();
+    let client = Client::connect(&[node.native], None, TIMEOUT)
+        .await
+        .unwrap();
     for key in ["a", "b"] {
         client.put(key, "old").await.unwrap();
     }
 
-    let range = Action::Get { from: "a".into(), to: "z".into() };
-    let put = Action::Put { key: "a".into(), value: "new".into(), lease: 0 };
-    for (reads, actions, is_possible) in
-        [(true, vec![&range, &range], false), (false, vec![&put, &range, &range], false), (true, vec![&range], true)]
-    {
+    let range = Action::Get {
+        from: "a".into(),
+        to: "z".into(),
+    };
+    let put = Action::Put {
+        key: "a".into(),
+        value: "new".into(),
+        lease: 0,
+    };
+    for (reads, actions, is_possible) in [
+        (true, vec![&range, &range], false),
+        (false, vec![&put, &range, &range], false),
+        (true, vec![&range], true),
+    ] {
         let then = actions.into_iter().cloned().collect();
-        let command = Command { reads, conditions: Seq::new(), then, otherwise: Seq::new() };
+        let command = Command {
+            reads,
+            conditions: Seq::new(),
+            then,
+            otherwise: Seq::new(),
+        };
         assert_eq!(client.run(command).await.unwrap().possible, is_possible);
     }
     assert_eq!(client.get("a").await.unwrap().unwrap().value, "old");

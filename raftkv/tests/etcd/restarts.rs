@@ -41,10 +41,15 @@ async fn only_a_member_with_data_ignores_a_stale_initial_cluster() -> Result<()>
     let stale = ["default", "renamed"].map(|name| format!("{name}={}", url(free_port())));
 
     // A failed start leaves a log without a member.
-    assert!(start(data.path(), &[("force-new-cluster", "true")]).await.is_err());
+    assert!(start(data.path(), &[("force-new-cluster", "true")])
+        .await
+        .is_err());
     let unused = tempfile::tempdir()?;
     std::fs::copy(data.path().join("log"), unused.path().join("log"))?;
-    let error = start(unused.path(), &[("initial-cluster", &stale[0])]).await.map(drop).unwrap_err();
+    let error = start(unused.path(), &[("initial-cluster", &stale[0])])
+        .await
+        .map(drop)
+        .unwrap_err();
     assert!(error.to_string().contains("make them equal"), "{error}");
 
     let used = tempfile::tempdir()?;
@@ -62,14 +67,23 @@ async fn a_recovered_value_shares_its_memory_with_the_history() -> Result<()> {
     let data = tempfile::tempdir()?;
     let key = blob(b"key");
     let (server, gateway) = start(data.path(), &[]).await?;
-    server.handle.run(store::single(store::put(key.clone(), blob(b"value"), 0))).await?;
-    gateway.call("maintenance/defragment", json!({})).await.unwrap();
+    server
+        .handle
+        .run(store::single(store::put(key.clone(), blob(b"value"), 0)))
+        .await?;
+    gateway
+        .call("maintenance/defragment", json!({}))
+        .await
+        .unwrap();
     stop(server).await?;
 
     let (server, _) = start(data.path(), &[]).await?;
     let store = server.handle.entries().0.machine.store;
     let in_history = &store.history.at(1)?.steps.at(1)?.at(&key)?.after;
-    assert_eq!(store.keys.at(&key)?.value.as_ptr(), in_history.value.as_ptr());
+    assert_eq!(
+        store.keys.at(&key)?.value.as_ptr(),
+        in_history.value.as_ptr()
+    );
     Ok(())
 }
 
@@ -78,15 +92,40 @@ async fn defragmenting_frees_the_space_of_compacted_values() -> Result<()> {
     let data = tempfile::tempdir()?;
     let (server, gateway) = start(data.path(), &[]).await?;
     for key in b'a'..=b'j' {
-        server.handle.run(store::single(store::put(blob(&[key]), blob(&vec![key; 1 << 20]), 0))).await?;
+        server
+            .handle
+            .run(store::single(store::put(
+                blob(&[key]),
+                blob(&vec![key; 1 << 20]),
+                0,
+            )))
+            .await?;
     }
 
-    let deleted =
-        gateway.call("kv/deleterange", json!({ "key": base64("a"), "range_end": base64("z") })).await.unwrap();
-    gateway.call("kv/compaction", json!({ "revision": deleted["header"]["revision"] })).await.unwrap();
-    gateway.call("maintenance/defragment", json!({})).await.unwrap();
+    let deleted = gateway
+        .call(
+            "kv/deleterange",
+            json!({ "key": base64("a"), "range_end": base64("z") }),
+        )
+        .await
+        .unwrap();
+    gateway
+        .call(
+            "kv/compaction",
+            json!({ "revision": deleted["header"]["revision"] }),
+        )
+        .await
+        .unwrap();
+    gateway
+        .call("maintenance/defragment", json!({}))
+        .await
+        .unwrap();
 
-    let size: u64 = data.path().read_dir()?.map(|file| file.unwrap().metadata().unwrap().len()).sum();
+    let size: u64 = data
+        .path()
+        .read_dir()?
+        .map(|file| file.unwrap().metadata().unwrap().len())
+        .sum();
     assert!(size < 2 << 20, "{size} bytes");
     Ok(())
 }

@@ -21,7 +21,9 @@ use parking_lot::Mutex;
 use raftkv::cluster::{Handle, Server};
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::lease_client::LeaseClient;
-use raftkv::etcd::api::{KeyValue, LeaseGrantRequest, LeaseRevokeRequest, PutRequest, RangeRequest};
+use raftkv::etcd::api::{
+    KeyValue, LeaseGrantRequest, LeaseRevokeRequest, PutRequest, RangeRequest,
+};
 use raftkv::settings::{ClientListener, ConsensusSettings, InitialMember, Settings};
 use tonic::transport::{Channel, Endpoint, Uri};
 
@@ -40,15 +42,24 @@ struct Servers {
 }
 
 /// Runs `workload` against `count` servers, of which the first leads. Each fault starts at the given second.
-fn simulate<F: Future<Output = Result<()>>>(count: u8, faults: &[(u32, Fault)], workload: impl FnOnce(Servers) -> F) {
-    let (mut simulation, handles) = (Simulation::new(1), Arc::<Mutex<BTreeMap<u8, Handle>>>::default());
+fn simulate<F: Future<Output = Result<()>>>(
+    count: u8,
+    faults: &[(u32, Fault)],
+    workload: impl FnOnce(Servers) -> F,
+) {
+    let (mut simulation, handles) = (
+        Simulation::new(1),
+        Arc::<Mutex<BTreeMap<u8, Handle>>>::default(),
+    );
     simulation.faults(Faults::none());
     for (at, fault) in faults {
         simulation.fault(*at * SECOND, fault.clone());
     }
     for server in 1..=count {
         let handles = handles.clone();
-        simulation.node(server.to_string(), move || serve(server, count, handles.clone()));
+        simulation.node(server.to_string(), move || {
+            serve(server, count, handles.clone())
+        });
     }
     let run = simulation.run(|world| async move {
         let servers = Servers { world, handles };
@@ -62,9 +73,11 @@ fn simulate<F: Future<Output = Result<()>>>(count: u8, faults: &[(u32, Fault)], 
 }
 
 async fn serve(server: u8, count: u8, handles: Arc<Mutex<BTreeMap<u8, Handle>>>) -> Result<()> {
-    let mut consensus = ConsensusSettings::single(server.to_string(), "data".into(), address(server, 2380));
-    consensus.initial_cluster =
-        (1..=count).map(|other| InitialMember::new(other.to_string(), address(other, 2380))).collect();
+    let mut consensus =
+        ConsensusSettings::single(server.to_string(), "data".into(), address(server, 2380));
+    consensus.initial_cluster = (1..=count)
+        .map(|other| InitialMember::new(other.to_string(), address(other, 2380)))
+        .collect();
     let mut settings = Settings::new(consensus);
     settings.api.listeners = vec![ClientListener::new(address(server, 2379))];
     let mut running = Server::start(&settings).await?;
@@ -81,7 +94,12 @@ impl Servers {
     async fn make_leader(&self, server: u8) {
         let wanted = self.handle(server);
         while wanted.leader() != Some(wanted.id) || wanted.read_barrier().await.is_err() {
-            let leader = self.handles.lock().values().find(|handle| handle.leader() == Some(handle.id)).cloned();
+            let leader = self
+                .handles
+                .lock()
+                .values()
+                .find(|handle| handle.leader() == Some(handle.id))
+                .cloned();
             if let Some(leader) = leader {
                 let _ = leader.move_leader(wanted.id).await;
             }
@@ -91,8 +109,12 @@ impl Servers {
 
     /// Sleeps until the given second of the simulation.
     async fn until(&self, second: f64) {
-        host::sleep(Duration::from_secs_f64(second).checked_sub(self.world.elapsed()).expect("the test is on time"))
-            .await;
+        host::sleep(
+            Duration::from_secs_f64(second)
+                .checked_sub(self.world.elapsed())
+                .expect("the test is on time"),
+        )
+        .await;
     }
 }
 
@@ -106,7 +128,11 @@ impl Client {
     }
 
     fn at(address: Address) -> Self {
-        Self(Endpoint::from_static("http://server").executor(OnHost).connect_with_connector_lazy(Connector(address)))
+        Self(
+            Endpoint::from_static("http://server")
+                .executor(OnHost)
+                .connect_with_connector_lazy(Connector(address)),
+        )
     }
 
     fn leases(&self) -> LeaseClient<Channel> {
@@ -114,28 +140,59 @@ impl Client {
     }
 
     async fn grant(&self, id: i64, ttl: i64) -> Result<()> {
-        Ok(self.leases().lease_grant(LeaseGrantRequest { id, ttl }).await.map(drop)?)
+        Ok(self
+            .leases()
+            .lease_grant(LeaseGrantRequest { id, ttl })
+            .await
+            .map(drop)?)
     }
 
     async fn revoke(&self, id: i64) -> Result<()> {
-        Ok(self.leases().lease_revoke(LeaseRevokeRequest { id }).await.map(drop)?)
+        Ok(self
+            .leases()
+            .lease_revoke(LeaseRevokeRequest { id })
+            .await
+            .map(drop)?)
     }
 
     async fn put(&self, key: &[u8], value: &[u8], lease: i64) -> Result<i64> {
-        let request =
-            PutRequest { key: key.to_vec().into(), value: value.to_vec().into(), lease, ..PutRequest::default() };
-        Ok(KvClient::new(self.0.clone()).put(request).await?.into_inner().header.unwrap_or_default().revision)
+        let request = PutRequest {
+            key: key.to_vec().into(),
+            value: value.to_vec().into(),
+            lease,
+            ..PutRequest::default()
+        };
+        Ok(KvClient::new(self.0.clone())
+            .put(request)
+            .await?
+            .into_inner()
+            .header
+            .unwrap_or_default()
+            .revision)
     }
 
     /// Returns all keys, and the revision.
     async fn all(&self) -> Result<(Vec<KeyValue>, i64)> {
-        let request = RangeRequest { key: vec![0].into(), range_end: vec![0].into(), ..RangeRequest::default() };
-        let response = KvClient::new(self.0.clone()).range(request).await?.into_inner();
+        let request = RangeRequest {
+            key: vec![0].into(),
+            range_end: vec![0].into(),
+            ..RangeRequest::default()
+        };
+        let response = KvClient::new(self.0.clone())
+            .range(request)
+            .await?
+            .into_inner();
         Ok((response.kvs, response.header.unwrap_or_default().revision))
     }
 
     async fn keys(&self) -> Result<Vec<String>> {
-        Ok(self.all().await?.0.iter().map(|kv| kv.key.escape_ascii().to_string()).collect())
+        Ok(self
+            .all()
+            .await?
+            .0
+            .iter()
+            .map(|kv| kv.key.escape_ascii().to_string())
+            .collect())
     }
 }
 

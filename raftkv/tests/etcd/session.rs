@@ -23,17 +23,31 @@ fn etcdctl_session_matches_the_documentation() {
         .expect("the page has an etcdctl session");
     let session = session.split("```").next().unwrap_or_default();
     let cluster = Cluster::start();
-    let mut shell = Command::new("sh").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("`sh` starts");
-    let (mut commands, printed) =
-        (shell.stdin.take().expect("the stream is piped"), shell.stdout.take().expect("the stream is piped"));
+    let mut shell = Command::new("sh")
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("`sh` starts");
+    let (mut commands, printed) = (
+        shell.stdin.take().expect("the stream is piped"),
+        shell.stdout.take().expect("the stream is piped"),
+    );
     let (line, lines) = mpsc::channel();
-    thread::spawn(move || BufReader::new(printed).lines().map_while(Result::ok).try_for_each(|l| line.send(l)));
+    thread::spawn(move || {
+        BufReader::new(printed)
+            .lines()
+            .map_while(Result::ok)
+            .try_for_each(|l| line.send(l))
+    });
     for text in session.lines() {
         if let Some(command) = text.strip_prefix("$ ") {
-            let command = command.replace("127.0.0.1:2379", &format!("127.0.0.1:{}", cluster.etcd[0]));
+            let command =
+                command.replace("127.0.0.1:2379", &format!("127.0.0.1:{}", cluster.etcd[0]));
             writeln!(commands, "{command}").expect("the shell accepts input");
         } else {
-            let actual = lines.recv_timeout(OUTPUT_TIMEOUT).unwrap_or_else(|e| panic!("{e} instead of {text:?}"));
+            let actual = lines
+                .recv_timeout(OUTPUT_TIMEOUT)
+                .unwrap_or_else(|e| panic!("{e} instead of {text:?}"));
             assert_eq!(actual, text);
         }
     }
@@ -43,7 +57,10 @@ fn etcdctl_session_matches_the_documentation() {
         Err(mpsc::RecvTimeoutError::Disconnected),
         "unexpected extra output"
     );
-    assert!(shell.wait().expect("the process can be waited for").success());
+    assert!(shell
+        .wait()
+        .expect("the process can be waited for")
+        .success());
 }
 
 #[test]
@@ -52,7 +69,11 @@ fn the_crate_etcd_client_works_unchanged() {
     let cluster = Cluster::start();
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["run", "--manifest-path", "tests/etcd/foreign/Cargo.toml"]);
-    cargo.args(["--target-dir", concat!(env!("CARGO_TARGET_TMPDIR"), "/foreign"), "--"]);
+    cargo.args([
+        "--target-dir",
+        concat!(env!("CARGO_TARGET_TMPDIR"), "/foreign"),
+        "--",
+    ]);
     cargo.args(cluster.etcd.iter().map(|port| format!("127.0.0.1:{port}")));
     assert!(cargo.status().expect("cargo starts").success());
 }

@@ -40,25 +40,34 @@ pub enum Store {
 impl Store {
     /// Creates clients of etcd's API for all servers, in a random order.
     pub fn etcd(context: &mut Context) -> Self {
-        let mut clients: Vec<_> = context.endpoints.channels[..SERVERS].iter().cloned().map(KvClient::new).collect();
+        let mut clients: Vec<_> = context.endpoints.channels[..SERVERS]
+            .iter()
+            .cloned()
+            .map(KvClient::new)
+            .collect();
         context.rng.shuffle(&mut clients);
         Self::Etcd(clients)
     }
 
     async fn send(&mut self, input: &KeyCommand) -> CallResult {
         match self {
-            Self::Own(client) => input.call(client).await.map_or(CallResult::Lost, CallResult::Completed),
+            Self::Own(client) => input
+                .call(client)
+                .await
+                .map_or(CallResult::Lost, CallResult::Completed),
             Self::Etcd(servers) => {
-                let answer = match tokio::time::timeout(REQUEST_TIMEOUT, call(&mut servers[0], input)).await {
-                    Ok(Ok(output)) => return CallResult::Completed(output),
-                    Ok(Err(status)) if is_refused(&status) => CallResult::Refused,
-                    // A server may fail each command at once, for example while it has no leader.
-                    Ok(Err(_)) => {
-                        tokio::time::sleep(BACKOFF).await;
-                        CallResult::Lost
-                    }
-                    Err(_) => CallResult::Lost,
-                };
+                let answer =
+                    match tokio::time::timeout(REQUEST_TIMEOUT, call(&mut servers[0], input)).await
+                    {
+                        Ok(Ok(output)) => return CallResult::Completed(output),
+                        Ok(Err(status)) if is_refused(&status) => CallResult::Refused,
+                        // A server may fail each command at once, for example while it has no leader.
+                        Ok(Err(_)) => {
+                            tokio::time::sleep(BACKOFF).await;
+                            CallResult::Lost
+                        }
+                        Err(_) => CallResult::Lost,
+                    };
                 servers.rotate_left(1);
                 answer
             }
@@ -78,7 +87,9 @@ enum CallResult {
 /// Returns `true` if `status` was caused by a refused TCP connection.
 fn is_refused(status: &Status) -> bool {
     let is_refusal = |error: &(dyn Error + 'static)| {
-        error.downcast_ref().is_some_and(|error: &io::Error| error.kind() == io::ErrorKind::ConnectionRefused)
+        error
+            .downcast_ref()
+            .is_some_and(|error: &io::Error| error.kind() == io::ErrorKind::ConnectionRefused)
     };
     std::iter::successors(status.source(), |&error| error.source()).any(is_refusal)
 }
@@ -91,34 +102,68 @@ async fn call(server: &mut KvClient<Channel>, input: &KeyCommand) -> Result<Opti
     };
     match input {
         KeyCommand::Get(key) => {
-            let range = RangeRequest { key: key.clone().into(), ..RangeRequest::default() };
+            let range = RangeRequest {
+                key: key.clone().into(),
+                ..RangeRequest::default()
+            };
             Ok(server.range(range).await?.into_inner().kvs.pop().map(entry))
         }
         KeyCommand::Put(key, value) => {
             let (key, new) = (key.clone().into(), value.clone().into());
-            let put = PutRequest { key, value: new, prev_kv: true, ..PutRequest::default() };
-            let before = server.put(put).await?.into_inner().prev_kv.map_or(0, |kv| kv.version);
-            Ok(Some(Entry { value: value.clone(), version: before + 1 }))
+            let put = PutRequest {
+                key,
+                value: new,
+                prev_kv: true,
+                ..PutRequest::default()
+            };
+            let before = server
+                .put(put)
+                .await?
+                .into_inner()
+                .prev_kv
+                .map_or(0, |kv| kv.version);
+            Ok(Some(Entry {
+                value: value.clone(),
+                version: before + 1,
+            }))
         }
         KeyCommand::Delete(key) => {
-            let delete = DeleteRangeRequest { key: key.clone().into(), prev_kv: true, ..DeleteRangeRequest::default() };
-            Ok(server.delete_range(delete).await?.into_inner().prev_kvs.pop().map(entry))
+            let delete = DeleteRangeRequest {
+                key: key.clone().into(),
+                prev_kv: true,
+                ..DeleteRangeRequest::default()
+            };
+            Ok(server
+                .delete_range(delete)
+                .await?
+                .into_inner()
+                .prev_kvs
+                .pop()
+                .map(entry))
         }
     }
 }
 
 /// Sends random commands one at a time until the client is stopped, and returns its history. `answered` counts the
 /// completed commands.
-pub async fn run(mut context: Context, mut store: Store, answered: Arc<AtomicU64>) -> Vec<HistoryEntry> {
+pub async fn run(
+    mut context: Context,
+    mut store: Store,
+    answered: Arc<AtomicU64>,
+) -> Vec<HistoryEntry> {
     let (id, start, mut history, mut incarnation) = (context.id, context.start, Vec::new(), 0);
     // Commands of earlier clients may still take effect, so no key of theirs is used.
     let first_period = id / CLIENTS_PER_ROUND * 1_000_000;
     while !context.is_stopped() {
         tokio::time::sleep(THINK_TIME).await;
-        let key = (first_period + start.elapsed().as_secs() / KEY_ROTATION_SECONDS) * KEYS + context.rng.u64(..KEYS);
+        let key = (first_period + start.elapsed().as_secs() / KEY_ROTATION_SECONDS) * KEYS
+            + context.rng.u64(..KEYS);
         let command = KeyCommand::new(context.rng.u64(..3), key, format!("{id}/{}", history.len()));
         let called = start.elapsed();
-        let (client, answer) = (id + incarnation * CLIENTS_PER_ROUND, store.send(&command).await);
+        let (client, answer) = (
+            id + incarnation * CLIENTS_PER_ROUND,
+            store.send(&command).await,
+        );
         // After a lost response, the client continues under a new id.
         incarnation += u64::from(matches!(answer, CallResult::Lost));
         let returned = match answer {
@@ -130,7 +175,12 @@ pub async fn run(mut context: Context, mut store: Store, answered: Arc<AtomicU64
             // A lost read or a refused command has no effect, so it is left out of the history.
             CallResult::Lost | CallResult::Refused => continue,
         };
-        history.push(Operation { client, input: command, called, returned });
+        history.push(Operation {
+            client,
+            input: command,
+            called,
+            returned,
+        });
     }
     history
 }

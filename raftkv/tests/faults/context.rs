@@ -42,7 +42,11 @@ impl Context {
 }
 
 /// Awaits a response for at most the request timeout.
-pub async fn respond<T>(call: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, Status> {
+pub async fn respond<T>(
+    call: impl Future<Output = Result<Response<T>, Status>>,
+) -> Result<T, Status> {
     let response = tokio::time::timeout(REQUEST_TIMEOUT, call).await;
-    response.map_err(|_| Status::deadline_exceeded("no response"))?.map(Response::into_inner)
+    response
+        .map_err(|_| Status::deadline_exceeded("no response"))?
+        .map(Response::into_inner)
 }

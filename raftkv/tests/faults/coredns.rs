@@ -34,40 +34,75 @@ fn on_etcd() {
 }
 
 async fn run(system: System, directory: &Path) -> Result<()> {
-    let (mut servers, port) = (Servers::start(system, Profile::Quick, directory).await?, free_port());
+    let (mut servers, port) = (
+        Servers::start(system, Profile::Quick, directory).await?,
+        free_port(),
+    );
     let endpoints = Vec::from_iter((0..SERVERS).map(|server| servers.client_url(server))).join(" ");
     let zone = format!("example.test:{port} {{\n bind 127.0.0.1\n errors\n etcd {{\n  endpoint {endpoints}\n }}\n}}\n");
     fs::write(directory.join("Corefile"), zone)?;
-    let _coredns = Process::spawn(Command::new("coredns").current_dir(directory), directory.join("coredns.log"))?;
+    let _coredns = Process::spawn(
+        Command::new("coredns").current_dir(directory),
+        directory.join("coredns.log"),
+    )?;
 
     // These addresses are reserved for documentation. They are only stored and served.
     publish(&mut servers, 0, port, Some(Ipv4Addr::new(192, 0, 2, 1))).await?;
     println!("CoreDNS serves a record");
     let leader = servers.leader().await.unwrap_or(0);
     servers.kill(leader);
-    publish(&mut servers, others(leader)[0], port, Some(Ipv4Addr::new(192, 0, 2, 2))).await?;
-    println!("CoreDNS serves the changed record after {} was killed", name(leader));
+    publish(
+        &mut servers,
+        others(leader)[0],
+        port,
+        Some(Ipv4Addr::new(192, 0, 2, 2)),
+    )
+    .await?;
+    println!(
+        "CoreDNS serves the changed record after {} was killed",
+        name(leader)
+    );
     publish(&mut servers, others(leader)[1], port, None).await?;
     println!("CoreDNS no longer serves the deleted record");
     Ok(())
 }
 
 /// Sets or deletes the record through `server`, and waits until CoreDNS on `port` answers accordingly.
-async fn publish(servers: &mut Servers, server: usize, port: u16, address: Option<Ipv4Addr>) -> Result<()> {
+async fn publish(
+    servers: &mut Servers,
+    server: usize,
+    port: u16,
+    address: Option<Ipv4Addr>,
+) -> Result<()> {
     let mut client = KvClient::new(servers.endpoints.channels[server].clone());
     let write = async || {
         let Some(address) = address else {
             return Ok(client
-                .delete_range(DeleteRangeRequest { key: KEY.into(), ..Default::default() })
+                .delete_range(DeleteRangeRequest {
+                    key: KEY.into(),
+                    ..Default::default()
+                })
                 .await
                 .map(drop)?);
         };
         let value = format!(r#"{{"host": "{address}"}}"#).into();
-        Ok(client.put(PutRequest { key: KEY.into(), value, ..PutRequest::default() }).await.map(drop)?)
+        Ok(client
+            .put(PutRequest {
+                key: KEY.into(),
+                value,
+                ..PutRequest::default()
+            })
+            .await
+            .map(drop)?)
     };
     servers.until("the record is written", write).await?;
-    let served = servers.until("CoreDNS answers", async || resolve(port).await).await?;
-    ensure!(served == address, "CoreDNS serves {served:?} instead of {address:?}");
+    let served = servers
+        .until("CoreDNS answers", async || resolve(port).await)
+        .await?;
+    ensure!(
+        served == address,
+        "CoreDNS serves {served:?} instead of {address:?}"
+    );
     Ok(())
 }
 
@@ -81,7 +116,14 @@ async fn resolve(port: u16) -> Result<Option<Ipv4Addr>> {
     if code == NXDOMAIN {
         return Ok(None);
     }
-    ensure!(code == 0 && answers == 1, "the response has the code {code} and {answers} answers");
+    ensure!(
+        code == 0 && answers == 1,
+        "the response has the code {code} and {answers} answers"
+    );
     // The only record ends with its address.
-    Ok(Some(Ipv4Addr::from(*buffer[..length].last_chunk::<4>().context("the response is too short")?)))
+    Ok(Some(Ipv4Addr::from(
+        *buffer[..length]
+            .last_chunk::<4>()
+            .context("the response is too short")?,
+    )))
 }

@@ -11,7 +11,9 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::Value;
-use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::io::{
+    AsyncBufRead, AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader,
+};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
@@ -31,30 +33,54 @@ pub struct HttpResponse {
 
 impl HttpClient {
     pub fn plain(port: u16) -> Self {
-        Self { port, credentials: None }
+        Self {
+            port,
+            credentials: None,
+        }
     }
 
     /// Returns a client that trusts the certificate in the file `authority`, and authenticates itself with `token`.
     pub fn secure(port: u16, authority: &Path, token: String) -> Result<Self> {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_file(authority)?)?;
-        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
-        let config = builder.with_safe_default_protocol_versions()?.with_root_certificates(roots).with_no_client_auth();
-        Ok(Self { port, credentials: Some((Arc::new(config).into(), token)) })
+        let builder =
+            ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+        let config = builder
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(roots)
+            .with_no_client_auth();
+        Ok(Self {
+            port,
+            credentials: Some((Arc::new(config).into(), token)),
+        })
     }
 
     /// Sends a request, with a body unless `body` is null.
     pub async fn send(&self, method: &str, path: &str, body: &Value) -> Result<HttpResponse> {
-        let body = if body.is_null() { String::new() } else { body.to_string() };
-        let head = format!("{method} {path} HTTP/1.0\r\nHost: 127.0.0.1:{}\r\n", self.port);
-        let rest = format!("Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+        let body = if body.is_null() {
+            String::new()
+        } else {
+            body.to_string()
+        };
+        let head = format!(
+            "{method} {path} HTTP/1.0\r\nHost: 127.0.0.1:{}\r\n",
+            self.port
+        );
+        let rest = format!(
+            "Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        );
         let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port)).await?;
         stream.set_nodelay(true)?;
         match &self.credentials {
             None => exchange(stream, head + &rest).await,
             Some((tls, token)) => {
                 let stream = tls.connect(Ipv4Addr::LOCALHOST.into(), stream).await?;
-                exchange(stream, format!("{head}Authorization: Bearer {token}\r\n{rest}")).await
+                exchange(
+                    stream,
+                    format!("{head}Authorization: Bearer {token}\r\n{rest}"),
+                )
+                .await
             }
         }
     }
@@ -63,7 +89,11 @@ impl HttpClient {
     pub async fn text(&self, method: &str, path: &str, body: &Value) -> Result<String> {
         let (mut response, mut text) = (self.send(method, path, body).await?, String::new());
         response.body.read_to_string(&mut text).await?;
-        ensure!((200..300).contains(&response.status), "{method} {path}: {} {text:.500}", response.status);
+        ensure!(
+            (200..300).contains(&response.status),
+            "{method} {path}: {} {text:.500}",
+            response.status
+        );
         Ok(text)
     }
 
@@ -81,7 +111,17 @@ async fn exchange(
     stream.flush().await?;
     let (mut body, mut head) = (Box::new(BufReader::new(stream)), String::new());
     while !head.ends_with("\r\n\r\n") {
-        ensure!(body.read_line(&mut head).await? > 0, "the connection was closed");
+        ensure!(
+            body.read_line(&mut head).await? > 0,
+            "the connection was closed"
+        );
     }
-    Ok(HttpResponse { status: head.split(' ').nth(1).context("the response has no status")?.parse()?, body })
+    Ok(HttpResponse {
+        status: head
+            .split(' ')
+            .nth(1)
+            .context("the response has no status")?
+            .parse()?,
+        body,
+    })
 }

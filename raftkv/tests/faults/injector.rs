@@ -90,21 +90,39 @@ pub struct Injector {
 
 /// Returns the number in an environment variable, if that is set.
 fn variable(name: &str) -> Result<Option<u64>> {
-    let parse = |text: String| text.parse().with_context(|| format!("{name} must be a number, but is `{text}`"));
+    let parse = |text: String| {
+        text.parse()
+            .with_context(|| format!("{name} must be a number, but is `{text}`"))
+    };
     env::var(name).ok().map(parse).transpose()
 }
 
 impl Injector {
     /// Creates an injector from the variables `SEED`, `FAULTS`, `FAULT_KINDS` and `MINUTES`.
     pub fn from_environment(default_faults: u64, servers: &Servers) -> Result<Self> {
-        let (seed, goal) = (variable("SEED")?.unwrap_or(1), variable("FAULTS")?.unwrap_or(default_faults));
-        let limit =
-            variable("MINUTES")?.map_or(Duration::MAX, |minutes| Duration::from_secs(minutes.saturating_mul(60)));
-        let mut kinds = Vec::from_iter(Fault::ALL.into_iter().filter(|fault| fault.applies_to(servers)));
+        let (seed, goal) = (
+            variable("SEED")?.unwrap_or(1),
+            variable("FAULTS")?.unwrap_or(default_faults),
+        );
+        let limit = variable("MINUTES")?.map_or(Duration::MAX, |minutes| {
+            Duration::from_secs(minutes.saturating_mul(60))
+        });
+        let mut kinds = Vec::from_iter(
+            Fault::ALL
+                .into_iter()
+                .filter(|fault| fault.applies_to(servers)),
+        );
         if let Ok(names) = env::var("FAULT_KINDS") {
-            let find = |name| kinds.iter().copied().find(|kind| format!("{kind:?}") == name);
+            let find = |name| {
+                kinds
+                    .iter()
+                    .copied()
+                    .find(|kind| format!("{kind:?}") == name)
+            };
             let found: Option<_> = names.split(',').map(find).collect();
-            kinds = found.with_context(|| format!("FAULT_KINDS is `{names}`, but this test has only {kinds:?}"))?;
+            kinds = found.with_context(|| {
+                format!("FAULT_KINDS is `{names}`, but this test has only {kinds:?}")
+            })?;
         }
         Ok(Self {
             seed,
@@ -125,9 +143,18 @@ impl Injector {
 
     /// Describes how far the run has come.
     pub fn progress(&self) -> String {
-        let Self { seed, count, goal, .. } = self;
-        let note = if self.is_done() && count < goal { ", stopped by the time limit" } else { "" };
-        format!("seed {seed}, {count} of {goal} faults, {:.1} s{note}", self.start.elapsed().as_secs_f64())
+        let Self {
+            seed, count, goal, ..
+        } = self;
+        let note = if self.is_done() && count < goal {
+            ", stopped by the time limit"
+        } else {
+            ""
+        };
+        format!(
+            "seed {seed}, {count} of {goal} faults, {:.1} s{note}",
+            self.start.elapsed().as_secs_f64()
+        )
     }
 
     /// Injects the next fault into the leader or a random server, waits for its end, and prints it.
@@ -136,7 +163,10 @@ impl Injector {
             self.deck = self.kinds.clone();
             self.rng.shuffle(&mut self.deck);
         }
-        let (fault, mut rng) = (self.deck.pop().expect("the deck was just refilled"), self.rng.fork());
+        let (fault, mut rng) = (
+            self.deck.pop().expect("the deck was just refilled"),
+            self.rng.fork(),
+        );
         sleep(Duration::from_millis(rng.u64(..300))).await;
         if self.count > 0 && self.count.is_multiple_of(FAULTS_PER_BURST) {
             servers.wait_until_healthy().await?;
@@ -144,18 +174,32 @@ impl Injector {
         }
         servers.supervise()?;
         let (random, leader) = (rng.usize(..SERVERS), servers.leader().await);
-        let server = if rng.bool() { leader.unwrap_or(random) } else { random };
+        let server = if rng.bool() {
+            leader.unwrap_or(random)
+        } else {
+            random
+        };
         self.count += 1;
-        let role = if leader == Some(server) { " (the leader)" } else { "" };
+        let role = if leader == Some(server) {
+            " (the leader)"
+        } else {
+            ""
+        };
         let result = inject(fault, server, servers, &mut rng).await;
-        let event = result.with_context(|| format!("{}: {fault:?} of {}{role}", self.progress(), name(server)))?;
+        let event = result
+            .with_context(|| format!("{}: {fault:?} of {}{role}", self.progress(), name(server)))?;
         println!("{}: {}{role} {event}", self.progress(), name(server));
         Ok(())
     }
 }
 
 /// Injects `fault` into `server` and ends it. Returns a description of what happened to the server.
-async fn inject(fault: Fault, server: usize, servers: &mut Servers, rng: &mut Rng) -> Result<String> {
+async fn inject(
+    fault: Fault,
+    server: usize,
+    servers: &mut Servers,
+    rng: &mut Rng,
+) -> Result<String> {
     let peers = others(server);
     Ok(match fault {
         Fault::Kill => {
@@ -175,21 +219,38 @@ async fn inject(fault: Fault, server: usize, servers: &mut Servers, rng: &mut Rn
             servers.process(server).signal("CONT")?;
             format!("was paused for {time:.1?}")
         }
-        Fault::Isolate => format!("was isolated for {:.1?}", isolate(server, servers, rng).await?),
+        Fault::Isolate => format!(
+            "was isolated for {:.1?}",
+            isolate(server, servers, rng).await?
+        ),
         Fault::OneWayPartition => {
             let is_inbound = rng.bool();
-            servers.links.block(peers.iter().map(|&peer| if is_inbound { (peer, server) } else { (server, peer) }));
+            servers.links.block(peers.iter().map(|&peer| {
+                if is_inbound {
+                    (peer, server)
+                } else {
+                    (server, peer)
+                }
+            }));
             let time = hold(servers, rng).await?;
             servers.links.block([]);
-            format!("could not {} for {time:.1?}", if is_inbound { "receive" } else { "send" })
+            format!(
+                "could not {} for {time:.1?}",
+                if is_inbound { "receive" } else { "send" }
+            )
         }
         Fault::PartialPartition => {
-            let both_ways = peers.iter().flat_map(|&peer| [(peer, server), (server, peer)]);
+            let both_ways = peers
+                .iter()
+                .flat_map(|&peer| [(peer, server), (server, peer)]);
             let blocked = rng.choose_multiple(both_ways, 3).split_off(rng.usize(..3));
             servers.links.block(blocked.iter().copied());
             let time = hold(servers, rng).await?;
             servers.links.block([]);
-            let links: Vec<_> = blocked.iter().map(|(from, to)| format!("{} to {}", from + 1, to + 1)).collect();
+            let links: Vec<_> = blocked
+                .iter()
+                .map(|(from, to)| format!("{} to {}", from + 1, to + 1))
+                .collect();
             format!("lost the links {} for {time:.1?}", links.join(", "))
         }
         Fault::FailWrites => {
@@ -203,31 +264,47 @@ async fn inject(fault: Fault, server: usize, servers: &mut Servers, rng: &mut Rn
         }
         Fault::ClockJump => {
             let seconds = rng.i64(-100_000..100_000);
-            fs::write(servers.clock.as_ref().expect("the fault applies"), format!("{seconds:+}"))?;
+            fs::write(
+                servers.clock.as_ref().expect("the fault applies"),
+                format!("{seconds:+}"),
+            )?;
             format!("and all others have clocks that are wrong by {seconds} s")
         }
         Fault::MoveLeader if servers.move_leader(server).await => "was made the leader".to_owned(),
         Fault::MoveLeader => "was asked for as the leader, without success".to_owned(),
         Fault::WipeDisk => {
             restart_without_data(server, servers).await?;
-            format!("lost its disk, refused to run, and {}", replace(server, servers, rng).await?)
+            format!(
+                "lost its disk, refused to run, and {}",
+                replace(server, servers, rng).await?
+            )
         }
         Fault::DamageFile => {
             let damage = damaged_file::restart_with_damage(server, servers, rng).await?;
             match servers.process(server).status() {
                 None => format!("recovered from {damage}"),
-                Some(_) => format!("refused to run after {damage}, and {}", replace(server, servers, rng).await?),
+                Some(_) => format!(
+                    "refused to run after {damage}, and {}",
+                    replace(server, servers, rng).await?
+                ),
             }
         }
         Fault::ReplaceMember => replace(server, servers, rng).await?,
         Fault::AddMember => {
             servers.wait_until_healthy().await?;
             let joined = join(SPARE, servers, rng).await?;
-            let led = if rng.bool() && servers.move_leader(SPARE).await { ", led the cluster" } else { "" };
+            let led = if rng.bool() && servers.move_leader(SPARE).await {
+                ", led the cluster"
+            } else {
+                ""
+            };
             hold(servers, rng).await?;
             servers.remove(SPARE).await?;
             servers.wipe(SPARE)?;
-            format!("and the others were joined by {}, which {joined}{led} and was removed", name(SPARE))
+            format!(
+                "and the others were joined by {}, which {joined}{led} and was removed",
+                name(SPARE)
+            )
         }
     })
 }
@@ -241,12 +318,17 @@ async fn hold(servers: &mut Servers, rng: &mut Rng) -> Result<Duration> {
         let channels = servers.endpoints.channels[..SERVERS].to_vec();
         let write = async || {
             let puts = channels.iter().cloned().map(|channel| {
-                let put = PutRequest { key: "progress".into(), ..PutRequest::default() };
+                let put = PutRequest {
+                    key: "progress".into(),
+                    ..PutRequest::default()
+                };
                 Box::pin(async move { KvClient::new(channel).put(put).await })
             });
             Ok(select_ok(puts).await.map(drop)?)
         };
-        servers.until("the connected majority accepts a write", write).await?;
+        servers
+            .until("the connected majority accepts a write", write)
+            .await?;
     }
     Ok(start.elapsed())
 }
@@ -256,29 +338,58 @@ async fn hold(servers: &mut Servers, rng: &mut Rng) -> Result<Duration> {
 async fn isolate(server: usize, servers: &mut Servers, rng: &mut Rng) -> Result<Duration> {
     let mut client = WatchClient::new(servers.endpoints.channels[server].clone());
     let open = async || {
-        let create = WatchCreateRequest { key: "never written".into(), ..WatchCreateRequest::default() };
-        let create = WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
+        let create = WatchCreateRequest {
+            key: "never written".into(),
+            ..WatchCreateRequest::default()
+        };
+        let create = WatchRequest {
+            request_union: Some(RequestUnion::CreateRequest(create)),
+        };
         let mut request = Request::new(stream::iter([create]).chain(stream::pending()));
-        request.metadata_mut().insert("hasleader", MetadataValue::from_static("true"));
+        request
+            .metadata_mut()
+            .insert("hasleader", MetadataValue::from_static("true"));
         let mut responses = client.watch(request).await?.into_inner();
-        ensure!(responses.message().await?.is_some_and(|response| response.created), "the watch was not created");
+        ensure!(
+            responses
+                .message()
+                .await?
+                .is_some_and(|response| response.created),
+            "the watch was not created"
+        );
         Ok(responses)
     };
-    let mut responses = servers.until("a watch that requires a leader is created", open).await?;
+    let mut responses = servers
+        .until("a watch that requires a leader is created", open)
+        .await?;
     let start = Instant::now();
-    servers.links.block(others(server).into_iter().flat_map(|peer| [(peer, server), (server, peer)]));
+    servers.links.block(
+        others(server)
+            .into_iter()
+            .flat_map(|peer| [(peer, server), (server, peer)]),
+    );
     match timeout(TIMEOUT, responses.message()).await {
         Ok(Err(status)) if status.message() == "etcdserver: no leader" => {}
         // The server may exit because of an earlier fault.
         Ok(Err(_)) if servers.all[server].on_exit == OnExit::Restart => {}
-        Ok(other) => bail!("a watch that requires a leader got {other:?} instead of the error `no leader`"),
-        Err(_) => bail!("a watch that requires a leader is still open after {TIMEOUT:?} without a quorum"),
+        Ok(other) => {
+            bail!("a watch that requires a leader got {other:?} instead of the error `no leader`")
+        }
+        Err(_) => {
+            bail!("a watch that requires a leader is still open after {TIMEOUT:?} without a quorum")
+        }
     }
     if servers.all[server].on_exit != OnExit::Restart {
         let mut client = KvClient::new(servers.endpoints.channels[server].clone());
-        let range = RangeRequest { key: "progress".into(), serializable: true, ..RangeRequest::default() };
+        let range = RangeRequest {
+            key: "progress".into(),
+            serializable: true,
+            ..RangeRequest::default()
+        };
         let read = async || Ok(client.range(range.clone()).await?);
-        servers.until("the isolated server answers a serializable read", read).await?;
+        servers
+            .until("the isolated server answers a serializable read", read)
+            .await?;
     }
     hold(servers, rng).await?;
     servers.links.block([]);
@@ -297,13 +408,22 @@ async fn restart_without_data(server: usize, servers: &mut Servers) -> Result<()
     servers.all[server].on_exit = OnExit::Ignore;
     let start = Instant::now();
     while servers.process(server).status().is_none() {
-        ensure!(start.elapsed() < TIMEOUT, "the server still runs {TIMEOUT:?} after it has lost its disk");
+        ensure!(
+            start.elapsed() < TIMEOUT,
+            "the server still runs {TIMEOUT:?} after it has lost its disk"
+        );
         servers.supervise()?;
         sleep(Duration::from_millis(25)).await;
     }
     // etcd may take itself for a member that has been removed, which is no error.
-    let has_failed = servers.process(server).status().is_some_and(|status| !status.success());
-    ensure!(has_failed || servers.system == System::Etcd, "the server has lost its disk, but exited with 0");
+    let has_failed = servers
+        .process(server)
+        .status()
+        .is_some_and(|status| !status.success());
+    ensure!(
+        has_failed || servers.system == System::Etcd,
+        "the server has lost its disk, but exited with 0"
+    );
     Ok(())
 }
 
@@ -315,14 +435,20 @@ async fn replace(server: usize, servers: &mut Servers, rng: &mut Rng) -> Result<
     servers.remove(server).await?;
     sleep(Duration::from_millis(rng.u64(..300))).await;
     servers.wipe(server)?;
-    Ok(format!("was removed and {}", join(server, servers, rng).await?))
+    Ok(format!(
+        "was removed and {}",
+        join(server, servers, rng).await?
+    ))
 }
 
 /// Makes `server` a voting member. Another server may crash in the meantime. Returns a description.
 async fn join(server: usize, servers: &mut Servers, rng: &mut Rng) -> Result<String> {
     let is_learner = rng.bool();
     servers.add(server, is_learner).await?;
-    let mut event = format!("was added as a {}", if is_learner { "learner" } else { "voter" });
+    let mut event = format!(
+        "was added as a {}",
+        if is_learner { "learner" } else { "voter" }
+    );
     if let Some(peer) = rng.choice(others(server)).filter(|_| rng.bool()) {
         sleep(Duration::from_millis(rng.u64(..200))).await;
         servers.spawn(peer)?;

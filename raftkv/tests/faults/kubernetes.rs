@@ -51,11 +51,18 @@ async fn run(system: System, directory: &Path) -> Result<()> {
     create(&mut servers, &api, "/api/v1/namespaces", &namespace).await?;
     let before = create_large_secret(&mut servers, &api, "before").await?;
 
-    let (mut injector, stop) = (Injector::from_environment(100, &servers)?, Arc::new(AtomicBool::new(false)));
-    let workloads = [CACHED, UNCACHED].map(|resource| Workload::start(&api, resource, injector.seed, &stop));
+    let (mut injector, stop) = (
+        Injector::from_environment(100, &servers)?,
+        Arc::new(AtomicBool::new(false)),
+    );
+    let workloads =
+        [CACHED, UNCACHED].map(|resource| Workload::start(&api, resource, injector.seed, &stop));
     loop {
         for workload in &workloads {
-            workload.wait_for_progress(&mut servers).await.with_context(|| injector.progress())?;
+            workload
+                .wait_for_progress(&mut servers)
+                .await
+                .with_context(|| injector.progress())?;
         }
         if injector.is_done() {
             break;
@@ -69,15 +76,26 @@ async fn run(system: System, directory: &Path) -> Result<()> {
         let resource = workload.resource;
         let history = workload.finish(&mut servers).await?;
         println!("{resource}: {history}");
-        history.check().with_context(|| format!("{}: {resource}", injector.progress()))?;
+        history
+            .check()
+            .with_context(|| format!("{}: {resource}", injector.progress()))?;
         // Only a watch cache that has been reset may ask its watchers to list again.
-        ensure!(resource == CACHED || history.watches.len() == 1, "the watch of {resource} could not be resumed");
+        ensure!(
+            resource == CACHED || history.watches.len() == 1,
+            "the watch of {resource} could not be resumed"
+        );
     }
 
-    for secret in [before, create_large_secret(&mut servers, &api, "after").await?] {
+    for secret in [
+        before,
+        create_large_secret(&mut servers, &api, "after").await?,
+    ] {
         let path = format!("{LARGE_SECRETS}/{}", check::name(&secret));
-        let stored =
-            servers.until("a large secret is read", async || api.json("GET", &path, &Value::Null).await).await?;
+        let stored = servers
+            .until("a large secret is read", async || {
+                api.json("GET", &path, &Value::Null).await
+            })
+            .await?;
         ensure!(stored["data"] == secret["data"], "{path} has changed");
     }
     println!("secrets of 400 KiB: intact");
@@ -89,8 +107,12 @@ async fn run(system: System, directory: &Path) -> Result<()> {
 /// Starts kube-apiserver on loopback, and waits until it is ready.
 async fn start_apiserver(servers: &mut Servers, directory: &Path) -> Result<(Process, HttpClient)> {
     let (port, token) = (free_port(), format!("{:032x}", fastrand::u128(..)));
-    fs::write(directory.join("tokens.csv"), format!("{token},admin,1,system:masters\n"))?;
-    let endpoints = Vec::from_iter((0..SERVERS).map(|server| servers.tls_client_url(server))).join(",");
+    fs::write(
+        directory.join("tokens.csv"),
+        format!("{token},admin,1,system:masters\n"),
+    )?;
+    let endpoints =
+        Vec::from_iter((0..SERVERS).map(|server| servers.tls_client_url(server))).join(",");
     // The endpoint reconciler rejects a loopback address, and by default the server advertises an external one.
     let flags = format!(
         "--bind-address=127.0.0.1 --advertise-address=127.0.0.1 --external-hostname=127.0.0.1 --secure-port={port} \
@@ -102,26 +124,44 @@ async fn start_apiserver(servers: &mut Servers, directory: &Path) -> Result<(Pro
          --etcd-compaction-interval=2m --watch-cache-sizes={UNCACHED}#0"
     );
     let mut command = Command::new("kube-apiserver");
-    let mut process =
-        Process::spawn(command.args(flags.split(' ')).current_dir(directory), directory.join("apiserver.log"))?;
+    let mut process = Process::spawn(
+        command.args(flags.split(' ')).current_dir(directory),
+        directory.join("apiserver.log"),
+    )?;
     let api = HttpClient::secure(port, &directory.join("ca.pem"), token)?;
     let is_ready = async || match process.ensure_running() {
-        Ok(()) => api.text("GET", "/readyz", &Value::Null).await.map(|_| Ok(())),
+        Ok(()) => api
+            .text("GET", "/readyz", &Value::Null)
+            .await
+            .map(|_| Ok(())),
         Err(exit) => Ok(Err(exit)),
     };
     // The API server first creates hundreds of objects, one after the other.
-    servers.until_within(5 * TIMEOUT, "kube-apiserver is ready", is_ready).await??;
+    servers
+        .until_within(5 * TIMEOUT, "kube-apiserver is ready", is_ready)
+        .await??;
     let version = api.json("GET", "/version", &Value::Null).await?;
-    println!("kube-apiserver {} is ready on {endpoints}", version["gitVersion"].as_str().unwrap_or_default());
+    println!(
+        "kube-apiserver {} is ready on {endpoints}",
+        version["gitVersion"].as_str().unwrap_or_default()
+    );
     Ok((process, api))
 }
 
 /// Creates `object` in `collection` unless an earlier attempt has done so, and returns the stored object.
-async fn create(servers: &mut Servers, api: &HttpClient, collection: &str, object: &Value) -> Result<Value> {
+async fn create(
+    servers: &mut Servers,
+    api: &HttpClient,
+    collection: &str,
+    object: &Value,
+) -> Result<Value> {
     let path = format!("{collection}/{}", check::name(object));
     let attempt = async || match api.json("POST", collection, object).await {
         Ok(created) => Ok(created),
-        Err(error) => api.json("GET", &path, &Value::Null).await.map_err(|_| error),
+        Err(error) => api
+            .json("GET", &path, &Value::Null)
+            .await
+            .map_err(|_| error),
     };
     servers.until(&format!("{path} is created"), attempt).await
 }
@@ -129,7 +169,8 @@ async fn create(servers: &mut Servers, api: &HttpClient, collection: &str, objec
 /// Creates a secret with 400 KiB of random bytes, and returns it as it was sent.
 async fn create_large_secret(servers: &mut Servers, api: &HttpClient, name: &str) -> Result<Value> {
     let bytes = Vec::from_iter(std::iter::repeat_with(|| fastrand::u8(..)).take(400 << 10));
-    let secret = json!({"metadata": {"name": name}, "data": {"bytes": BASE64_STANDARD.encode(bytes)}});
+    let secret =
+        json!({"metadata": {"name": name}, "data": {"bytes": BASE64_STANDARD.encode(bytes)}});
     create(servers, api, LARGE_SECRETS, &secret).await?;
     Ok(secret)
 }
@@ -137,10 +178,15 @@ async fn create_large_secret(servers: &mut Servers, api: &HttpClient, name: &str
 /// Prints the state of the features that the API server enables only if the store's version has reliable progress
 /// notifications.
 async fn report_features(servers: &mut Servers, api: &HttpClient) -> Result<()> {
-    let metrics =
-        servers.until("the metrics are read", async || api.text("GET", "/metrics", &Value::Null).await).await?;
+    let metrics = servers
+        .until("the metrics are read", async || {
+            api.text("GET", "/metrics", &Value::Null).await
+        })
+        .await?;
     let reads = |label: &str| -> u64 {
-        let series = metrics.lines().filter(|line| line.starts_with("apiserver_watch_cache_consistent_read_total{"));
+        let series = metrics
+            .lines()
+            .filter(|line| line.starts_with("apiserver_watch_cache_consistent_read_total{"));
         series
             .filter(|line| line.contains(label))
             .filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok())
@@ -152,12 +198,19 @@ async fn report_features(servers: &mut Servers, api: &HttpClient) -> Result<()> 
             println!("consistent reads from cache: active ({cached} reads, {fallbacks} fallbacks)")
         }
     }
-    let path = "/api/v1/namespaces?watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan\
+    let path =
+        "/api/v1/namespaces?watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan\
                 &allowWatchBookmarks=true&timeoutSeconds=5";
-    let events = api.text("GET", path, &Value::Null).await.unwrap_or_else(|error| error.to_string());
+    let events = api
+        .text("GET", path, &Value::Null)
+        .await
+        .unwrap_or_else(|error| error.to_string());
     match events.contains("k8s.io/initial-events-end") {
         true => println!("streaming lists: active"),
-        false => println!("streaming lists: not active ({:.300})", events.lines().last().unwrap_or_default()),
+        false => println!(
+            "streaming lists: not active ({:.300})",
+            events.lines().last().unwrap_or_default()
+        ),
     }
     Ok(())
 }

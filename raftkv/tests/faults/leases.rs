@@ -8,8 +8,8 @@ use futures_util::{stream, StreamExt};
 use raftkv::etcd::api::kv_client::KvClient;
 use raftkv::etcd::api::lease_client::LeaseClient;
 use raftkv::etcd::api::{
-    LeaseGrantRequest, LeaseKeepAliveRequest, LeaseLeasesRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest,
-    PutRequest, RangeRequest,
+    LeaseGrantRequest, LeaseKeepAliveRequest, LeaseLeasesRequest, LeaseRevokeRequest,
+    LeaseTimeToLiveRequest, PutRequest, RangeRequest,
 };
 use tokio::time::sleep;
 use tonic::{Response, Status};
@@ -47,7 +47,13 @@ pub struct LeaseHolder {
 
 impl LeaseHolder {
     pub fn new(context: Context, checks_list: bool) -> Self {
-        Self { lease: (context.id as i64 + 1) << 32, context, checks_list, key: String::new(), history: Vec::new() }
+        Self {
+            lease: (context.id as i64 + 1) << 32,
+            context,
+            checks_list,
+            key: String::new(),
+            history: Vec::new(),
+        }
     }
 
     /// Holds leases until the client is stopped and its last lease is gone. Returns the observations in order.
@@ -97,42 +103,99 @@ impl LeaseHolder {
     /// Sends a request to a random server, and records its outcome. Returns `None` if the outcome is unknown.
     async fn call(&mut self, call: Call) -> Option<Outcome> {
         // The first request after a revocation is the most likely one to find a server that lags.
-        if self.history.last().is_none_or(|last| last.outcome != Outcome::Revoked) {
+        if self
+            .history
+            .last()
+            .is_none_or(|last| last.outcome != Outcome::Revoked)
+        {
             sleep(THINK_TIME).await;
         }
-        let ((server, channel), sent) = (self.context.random_server(), self.context.start.elapsed());
+        let ((server, channel), sent) =
+            (self.context.random_server(), self.context.start.elapsed());
         let outcome = match respond(self.send(call, channel)).await {
             Ok(outcome) => outcome,
-            Err(status) if status.message() != "etcdserver: requested lease not found" => return None,
+            Err(status) if status.message() != "etcdserver: requested lease not found" => {
+                return None
+            }
             Err(_) => Outcome::Gone,
         };
-        let (source, returned) = (format!("{call:?} on server-{}", server + 1), self.context.start.elapsed());
-        self.history.push(Observation { lease: self.lease, outcome, source, sent, returned });
+        let (source, returned) = (
+            format!("{call:?} on server-{}", server + 1),
+            self.context.start.elapsed(),
+        );
+        self.history.push(Observation {
+            lease: self.lease,
+            outcome,
+            source,
+            sent,
+            returned,
+        });
         Some(outcome)
     }
 
-    async fn send(&mut self, call: Call, channel: tonic::transport::Channel) -> Result<Response<Outcome>, Status> {
-        let (mut leases, mut kv, id) = (LeaseClient::new(channel.clone()), KvClient::new(channel), self.lease);
+    async fn send(
+        &mut self,
+        call: Call,
+        channel: tonic::transport::Channel,
+    ) -> Result<Response<Outcome>, Status> {
+        let (mut leases, mut kv, id) = (
+            LeaseClient::new(channel.clone()),
+            KvClient::new(channel),
+            self.lease,
+        );
         let seconds = |ttl: i64| Duration::from_secs(ttl.unsigned_abs());
-        let alive_if = |is_alive| if is_alive { Outcome::Alive } else { Outcome::Gone };
+        let alive_if = |is_alive| {
+            if is_alive {
+                Outcome::Alive
+            } else {
+                Outcome::Gone
+            }
+        };
         Ok(match call {
             Call::Grant => {
-                let grant = LeaseGrantRequest { id, ttl: self.context.rng.i64(1..=2) };
-                leases.lease_grant(grant).await?.map(|granted| Outcome::Granted(seconds(granted.ttl)))
+                let grant = LeaseGrantRequest {
+                    id,
+                    ttl: self.context.rng.i64(1..=2),
+                };
+                leases
+                    .lease_grant(grant)
+                    .await?
+                    .map(|granted| Outcome::Granted(seconds(granted.ttl)))
             }
             Call::Attach => {
-                let put = PutRequest { key: self.key.clone().into(), lease: id, ..PutRequest::default() };
+                let put = PutRequest {
+                    key: self.key.clone().into(),
+                    lease: id,
+                    ..PutRequest::default()
+                };
                 kv.put(put).await?.map(|_| Outcome::Alive)
             }
             Call::KeepAlive => {
-                let requests = stream::iter([LeaseKeepAliveRequest { id }]).chain(stream::pending());
-                let response = leases.lease_keep_alive(requests).await?.into_inner().message().await?;
-                let ttl = response.ok_or_else(|| Status::unavailable("the stream has ended"))?.ttl;
-                Response::new(if ttl > 0 { Outcome::Renewed(seconds(ttl)) } else { Outcome::Gone })
+                let requests =
+                    stream::iter([LeaseKeepAliveRequest { id }]).chain(stream::pending());
+                let response = leases
+                    .lease_keep_alive(requests)
+                    .await?
+                    .into_inner()
+                    .message()
+                    .await?;
+                let ttl = response
+                    .ok_or_else(|| Status::unavailable("the stream has ended"))?
+                    .ttl;
+                Response::new(if ttl > 0 {
+                    Outcome::Renewed(seconds(ttl))
+                } else {
+                    Outcome::Gone
+                })
             }
-            Call::Revoke => leases.lease_revoke(LeaseRevokeRequest { id }).await?.map(|_| Outcome::Revoked),
+            Call::Revoke => leases
+                .lease_revoke(LeaseRevokeRequest { id })
+                .await?
+                .map(|_| Outcome::Revoked),
             Call::TimeToLive => {
-                let response = leases.lease_time_to_live(LeaseTimeToLiveRequest { id, keys: false }).await?;
+                let response = leases
+                    .lease_time_to_live(LeaseTimeToLiveRequest { id, keys: false })
+                    .await?;
                 response.map(|lease| alive_if(lease.granted_ttl > 0))
             }
             Call::Leases => {
@@ -140,8 +203,13 @@ impl LeaseHolder {
                 response.map(|all| alive_if(all.leases.iter().any(|lease| lease.id == id)))
             }
             Call::ReadKey => {
-                let range = RangeRequest { key: self.key.clone().into(), ..RangeRequest::default() };
-                kv.range(range).await?.map(|found| alive_if(!found.kvs.is_empty()))
+                let range = RangeRequest {
+                    key: self.key.clone().into(),
+                    ..RangeRequest::default()
+                };
+                kv.range(range)
+                    .await?
+                    .map(|found| alive_if(!found.kvs.is_empty()))
             }
         })
     }

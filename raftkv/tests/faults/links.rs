@@ -33,7 +33,11 @@ impl Links {
         let (port, links) = (listener.local_addr()?.port(), self.clone());
         tokio::spawn(async move {
             while let Ok((near, source)) = listener.accept().await {
-                tokio::spawn(links.clone().connect(near, [source.port(), port, target], server));
+                tokio::spawn(
+                    links
+                        .clone()
+                        .connect(near, [source.port(), port, target], server),
+                );
             }
         });
         Ok(port)
@@ -53,8 +57,15 @@ impl Links {
     }
 
     /// Carries a connection to the server `to`. Closes it if that server is down, or if its sender is not a server.
-    async fn connect(self, near: TcpStream, [source, proxy, target]: [u16; 3], to: usize) -> Option<()> {
-        let far = TcpStream::connect((Ipv4Addr::LOCALHOST, target)).await.ok()?;
+    async fn connect(
+        self,
+        near: TcpStream,
+        [source, proxy, target]: [u16; 3],
+        to: usize,
+    ) -> Option<()> {
+        let far = TcpStream::connect((Ipv4Addr::LOCALHOST, target))
+            .await
+            .ok()?;
         let processes = self.processes.lock().clone();
         // The kernel's table can omit a socket while other sockets are opened or closed.
         let find = move || (0..3).find_map(|_| owner(source, proxy, &processes));
@@ -68,11 +79,19 @@ impl Links {
     }
 
     /// Copies one direction of a connection until it closes. A blocked direction does not pass on the closing either.
-    async fn forward(&self, mut from: OwnedReadHalf, mut to: OwnedWriteHalf, direction: Direction) -> Option<()> {
+    async fn forward(
+        &self,
+        mut from: OwnedReadHalf,
+        mut to: OwnedWriteHalf,
+        direction: Direction,
+    ) -> Option<()> {
         let (mut buffer, mut blocked) = (vec![0; 1 << 16], self.blocked.subscribe());
         loop {
             let count = from.read(&mut buffer).await.unwrap_or(0);
-            blocked.wait_for(|blocked| !blocked.contains(&direction)).await.ok()?;
+            blocked
+                .wait_for(|blocked| !blocked.contains(&direction))
+                .await
+                .ok()?;
             if count == 0 {
                 return Some(());
             }
@@ -83,15 +102,28 @@ impl Links {
 
 /// Returns the server that owns the TCP socket from the local port `source` to the local port `target`.
 fn owner(source: u16, target: u16, processes: &BTreeMap<usize, u32>) -> Option<usize> {
-    let (table, ports) =
-        (fs::read_to_string("/proc/net/tcp").ok()?, [source, target].map(|port| format!(":{port:04X}")));
-    let mut rows =
-        table.lines().filter(|row| row.contains(&ports[0])).map(|row| Vec::from_iter(row.split_whitespace()));
-    let row = rows.find(|row| row[1].ends_with(&ports[0]) && row[2].ends_with(&ports[1]) && row[9] != "0")?;
+    let (table, ports) = (
+        fs::read_to_string("/proc/net/tcp").ok()?,
+        [source, target].map(|port| format!(":{port:04X}")),
+    );
+    let mut rows = table
+        .lines()
+        .filter(|row| row.contains(&ports[0]))
+        .map(|row| Vec::from_iter(row.split_whitespace()));
+    let row = rows
+        .find(|row| row[1].ends_with(&ports[0]) && row[2].ends_with(&ports[1]) && row[9] != "0")?;
     let socket = format!("socket:[{}]", row[9]);
     let owns_socket = |process: u32| {
-        let mut files = fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
-        files.any(|file| fs::read_link(file.path()).is_ok_and(|name| name.as_os_str() == socket.as_str()))
+        let mut files = fs::read_dir(format!("/proc/{process}/fd"))
+            .into_iter()
+            .flatten()
+            .flatten();
+        files.any(|file| {
+            fs::read_link(file.path()).is_ok_and(|name| name.as_os_str() == socket.as_str())
+        })
     };
-    processes.iter().find(|(_, process)| owns_socket(**process)).map(|(server, _)| *server)
+    processes
+        .iter()
+        .find(|(_, process)| owns_socket(**process))
+        .map(|(server, _)| *server)
 }

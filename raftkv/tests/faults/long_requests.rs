@@ -18,18 +18,38 @@ const ATTEMPTS: usize = 5;
 const OPERATIONS: usize = 100;
 
 fn transaction(requests: impl Iterator<Item = Request>) -> TxnRequest {
-    TxnRequest { success: requests.map(|request| RequestOp { request: Some(request) }).collect(), ..Default::default() }
+    TxnRequest {
+        success: requests
+            .map(|request| RequestOp {
+                request: Some(request),
+            })
+            .collect(),
+        ..Default::default()
+    }
 }
 
 fn put(key: usize) -> Request {
-    Request::RequestPut(PutRequest { key: key.to_string().into(), ..PutRequest::default() })
+    Request::RequestPut(PutRequest {
+        key: key.to_string().into(),
+        ..PutRequest::default()
+    })
 }
 
 /// Returns the term of a leader that has confirmed its leadership.
 async fn term(servers: &mut Servers) -> Result<u64> {
     let mut client = KvClient::new(servers.endpoints.channels[0].clone());
-    let range = RangeRequest { key: "term".into(), ..RangeRequest::default() };
-    let read = async || client.range(range.clone()).await?.into_inner().header.context("there is no header");
+    let range = RangeRequest {
+        key: "term".into(),
+        ..RangeRequest::default()
+    };
+    let read = async || {
+        client
+            .range(range.clone())
+            .await?
+            .into_inner()
+            .header
+            .context("there is no header")
+    };
     Ok(servers.until("the term is read", read).await?.raft_term)
 }
 
@@ -38,9 +58,15 @@ async fn term(servers: &mut Servers) -> Result<u64> {
 fn a_long_request_causes_no_election() {
     in_directory(async |directory| {
         let mut servers = Servers::start(System::Raftkv, Profile::Quick, directory).await?;
-        let all =
-            RangeRequest { key: "\0".into(), range_end: "\0".into(), count_only: true, ..RangeRequest::default() };
-        let long = transaction(std::iter::repeat_n(Request::RequestRange(all), OPERATIONS).chain([put(0)]));
+        let all = RangeRequest {
+            key: "\0".into(),
+            range_end: "\0".into(),
+            count_only: true,
+            ..RangeRequest::default()
+        };
+        let long = transaction(
+            std::iter::repeat_n(Request::RequestRange(all), OPERATIONS).chain([put(0)]),
+        );
         let (mut keys, mut wanted, mut elections) = (0, OPERATIONS, 0);
         loop {
             servers.wait_until_healthy().await?;
@@ -48,7 +74,11 @@ fn a_long_request_causes_no_election() {
             let mut client = KvClient::new(servers.endpoints.channels[leader].clone());
             while keys < wanted {
                 let puts = transaction((keys..keys + OPERATIONS).map(put));
-                servers.until("keys are written", async || Ok(client.txn(puts.clone()).await?)).await?;
+                servers
+                    .until("keys are written", async || {
+                        Ok(client.txn(puts.clone()).await?)
+                    })
+                    .await?;
                 keys += OPERATIONS;
             }
             let (before, start) = (term(&mut servers).await?, Instant::now());
@@ -56,14 +86,19 @@ fn a_long_request_causes_no_election() {
             let time = start.elapsed();
             servers.wait_until_healthy().await?;
             let has_elected = term(&mut servers).await? != before;
-            println!("{OPERATIONS} ranges over {keys} keys took {time:.1?}; election: {has_elected}");
+            println!(
+                "{OPERATIONS} ranges over {keys} keys took {time:.1?}; election: {has_elected}"
+            );
             if time < LONG {
                 wanted = (keys as f64 * (1.3 * LONG.div_duration_f64(time)).min(4.0)) as usize;
             } else if is_answered && !has_elected {
                 return Ok(());
             } else {
                 elections += 1;
-                ensure!(elections < ATTEMPTS, "each of {ATTEMPTS} long requests has failed or caused an election");
+                ensure!(
+                    elections < ATTEMPTS,
+                    "each of {ATTEMPTS} long requests has failed or caused an election"
+                );
             }
         }
     });

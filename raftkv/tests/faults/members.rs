@@ -9,8 +9,8 @@ use futures_util::future::select_ok;
 use raftkv::etcd::api::cluster_client::ClusterClient;
 use raftkv::etcd::api::maintenance_client::MaintenanceClient;
 use raftkv::etcd::api::{
-    Member, MemberAddRequest, MemberListRequest, MemberPromoteRequest, MemberRemoveRequest, MoveLeaderRequest,
-    StatusRequest,
+    Member, MemberAddRequest, MemberListRequest, MemberPromoteRequest, MemberRemoveRequest,
+    MoveLeaderRequest, StatusRequest,
 };
 use tokio::time::timeout;
 use tonic::transport::Channel;
@@ -22,8 +22,14 @@ const BEST_EFFORT: Duration = Duration::from_millis(500);
 
 /// Returns the member with the peer URL `url`, as the server behind `client` knows it.
 async fn find(client: &mut ClusterClient<Channel>, url: &str) -> Result<Option<Member>> {
-    let members = client.member_list(MemberListRequest { linearizable: true }).await?.into_inner().members;
-    Ok(members.into_iter().find(|member| member.peer_ur_ls.iter().any(|own| own == url)))
+    let members = client
+        .member_list(MemberListRequest { linearizable: true })
+        .await?
+        .into_inner()
+        .members;
+    Ok(members
+        .into_iter()
+        .find(|member| member.peer_ur_ls.iter().any(|own| own == url)))
 }
 
 impl Servers {
@@ -33,7 +39,12 @@ impl Servers {
             let mut client = MaintenanceClient::new(self.endpoints.channels[server].clone());
             Box::pin(async move {
                 let status = client.status(StatusRequest {}).await?.into_inner();
-                ensure!(status.header.is_some_and(|header| header.member_id == status.leader), "not the leader");
+                ensure!(
+                    status
+                        .header
+                        .is_some_and(|header| header.member_id == status.leader),
+                    "not the leader"
+                );
                 Ok(server)
             })
         });
@@ -42,7 +53,10 @@ impl Servers {
 
     /// Returns a client of a server other than `server`, and the peer URL of `server`.
     fn operator(&self, server: usize) -> (ClusterClient<Channel>, String) {
-        (ClusterClient::new(self.endpoints.channels[others(server)[0]].clone()), self.peer_url(server))
+        (
+            ClusterClient::new(self.endpoints.channels[others(server)[0]].clone()),
+            self.peer_url(server),
+        )
     }
 
     /// Asks the leader to hand over to `server`. Returns `true` if it has done so promptly.
@@ -50,8 +64,12 @@ impl Servers {
         let transfer = async {
             let (mut client, url) = self.operator(server);
             let target_id = find(&mut client, &url).await.ok()??.id;
-            let mut leader = MaintenanceClient::new(self.endpoints.channels[self.leader().await?].clone());
-            leader.move_leader(MoveLeaderRequest { target_id }).await.ok()
+            let mut leader =
+                MaintenanceClient::new(self.endpoints.channels[self.leader().await?].clone());
+            leader
+                .move_leader(MoveLeaderRequest { target_id })
+                .await
+                .ok()
         };
         matches!(timeout(2 * BEST_EFFORT, transfer).await, Ok(Some(_)))
     }
@@ -66,7 +84,8 @@ impl Servers {
             }
             Ok(())
         };
-        self.until(&format!("{} is removed", name(server)), remove).await
+        self.until(&format!("{} is removed", name(server)), remove)
+            .await
     }
 
     /// Adds `server` to the cluster, and starts it. Its data directory must be empty.
@@ -74,11 +93,17 @@ impl Servers {
         let (mut client, url) = self.operator(server);
         let add = async || {
             if find(&mut client, &url).await?.is_none() {
-                client.member_add(MemberAddRequest { peer_ur_ls: vec![url.clone()], is_learner }).await?;
+                client
+                    .member_add(MemberAddRequest {
+                        peer_ur_ls: vec![url.clone()],
+                        is_learner,
+                    })
+                    .await?;
             }
             Ok(())
         };
-        self.until(&format!("{} is added", name(server)), add).await?;
+        self.until(&format!("{} is added", name(server)), add)
+            .await?;
         self.all[server].joins = Some([others(server), vec![server]].concat());
         self.spawn(server)
     }
@@ -87,13 +112,18 @@ impl Servers {
     pub async fn promote(&mut self, server: usize) -> Result<()> {
         let (mut client, url) = self.operator(server);
         let promote = async || {
-            let member = find(&mut client, &url).await?.context("it is not a member")?;
+            let member = find(&mut client, &url)
+                .await?
+                .context("it is not a member")?;
             if member.is_learner {
-                client.member_promote(MemberPromoteRequest { id: member.id }).await?;
+                client
+                    .member_promote(MemberPromoteRequest { id: member.id })
+                    .await?;
             }
             Ok(())
         };
-        self.until(&format!("{} is promoted", name(server)), promote).await?;
+        self.until(&format!("{} is promoted", name(server)), promote)
+            .await?;
         self.wait_until_serving(server).await
     }
 }

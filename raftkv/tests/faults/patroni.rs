@@ -46,23 +46,36 @@ async fn run(system: System, directory: &Path) -> Result<()> {
 
     let leader = servers.leader().await.unwrap_or(0);
     servers.kill(leader);
-    let (request, survivor) = (json!({"leader": "first", "candidate": "second"}), others(leader)[0]);
+    let (request, survivor) = (
+        json!({"leader": "first", "candidate": "second"}),
+        others(leader)[0],
+    );
     let switch_over = async || {
         // An earlier attempt may have succeeded without a response.
-        if second.api.text("GET", "/primary", &Value::Null).await.is_err() {
+        if second
+            .api
+            .text("GET", "/primary", &Value::Null)
+            .await
+            .is_err()
+        {
             first.api.text("POST", "/switchover", &request).await?;
         }
         Ok(())
     };
     servers.until("Patroni switches over", switch_over).await?;
     second.wait_until_primary(&mut servers, survivor).await?;
-    println!("the first node has handed the key over to the second, after {} was killed", name(leader));
+    println!(
+        "the first node has handed the key over to the second, after {} was killed",
+        name(leader)
+    );
 
     servers.spawn(leader)?;
     first.wait_for(&mut servers, "/replica").await?;
     second.process.signal("STOP")?;
     first.wait_until_primary(&mut servers, leader).await?;
-    println!("the first node has taken the key back, after the lease of the paused second node expired");
+    println!(
+        "the first node has taken the key back, after the lease of the paused second node expired"
+    );
     Ok(())
 }
 
@@ -74,10 +87,19 @@ struct Node {
 }
 
 impl Node {
-    fn start(name: &'static str, password: &str, servers: &Servers, directory: &Path) -> Result<Self> {
+    fn start(
+        name: &'static str,
+        password: &str,
+        servers: &Servers,
+        directory: &Path,
+    ) -> Result<Self> {
         let (home, api_port) = (directory.join(name), free_port());
         let [api, postgres] = [api_port, free_port()].map(|port| format!("127.0.0.1:{port}"));
-        let hosts = Vec::from_iter(servers.all[..SERVERS].iter().map(|server| format!("127.0.0.1:{}", server.client)));
+        let hosts = Vec::from_iter(
+            servers.all[..SERVERS]
+                .iter()
+                .map(|server| format!("127.0.0.1:{}", server.client)),
+        );
         let user = |name: &str| json!({"username": name, "password": password});
         // JSON is valid YAML. The TTL is the shortest that Patroni accepts.
         let configuration = json!({
@@ -101,24 +123,39 @@ impl Node {
         fs::create_dir(&home)?;
         fs::write(home.join("patroni.yml"), configuration.to_string())?;
         let mut command = Command::new("patroni");
-        command.arg("patroni.yml").current_dir(&home).env("HOME", &home);
+        command
+            .arg("patroni.yml")
+            .current_dir(&home)
+            .env("HOME", &home);
         let is_root = fs::metadata(&home)?.uid() == 0;
         if is_root {
             fs::set_permissions(directory, Permissions::from_mode(0o711))?;
             chown(&home, Some(NOBODY), Some(NOBODY))?;
             command.uid(NOBODY).gid(NOBODY);
         }
-        let hint =
-            if is_root { "Patroni and its Python must be readable by the user `nobody`" } else { "Patroni is needed" };
-        let process = Process::spawn(&mut command, directory.join(format!("patroni-{name}.log"))).context(hint)?;
-        Ok(Self { name, process, api: HttpClient::plain(api_port) })
+        let hint = if is_root {
+            "Patroni and its Python must be readable by the user `nobody`"
+        } else {
+            "Patroni is needed"
+        };
+        let process = Process::spawn(&mut command, directory.join(format!("patroni-{name}.log")))
+            .context(hint)?;
+        Ok(Self {
+            name,
+            process,
+            api: HttpClient::plain(api_port),
+        })
     }
 
     /// Waits until one of Patroni's health checks succeeds.
     async fn wait_for(&mut self, servers: &mut Servers, check: &str) -> Result<()> {
         let goal = format!("{check} succeeds on Patroni's {} node", self.name);
         let attempt = async || match self.process.ensure_running() {
-            Ok(()) => self.api.text("GET", check, &Value::Null).await.map(|_| Ok(())),
+            Ok(()) => self
+                .api
+                .text("GET", check, &Value::Null)
+                .await
+                .map(|_| Ok(())),
             Err(exit) => Ok(Err(exit)),
         };
         servers.until(&goal, attempt).await?
@@ -128,8 +165,19 @@ impl Node {
     async fn wait_until_primary(&mut self, servers: &mut Servers, server: usize) -> Result<()> {
         self.wait_for(servers, "/primary").await?;
         let mut client = KvClient::new(servers.endpoints.channels[server].clone());
-        let range = RangeRequest { key: LEADER_KEY.into(), ..RangeRequest::default() };
-        let read = async || client.range(range.clone()).await?.into_inner().kvs.pop().context("it does not exist");
+        let range = RangeRequest {
+            key: LEADER_KEY.into(),
+            ..RangeRequest::default()
+        };
+        let read = async || {
+            client
+                .range(range.clone())
+                .await?
+                .into_inner()
+                .kvs
+                .pop()
+                .context("it does not exist")
+        };
         let key = servers.until("the leader key is read", read).await?;
         ensure!(
             key.value == self.name && key.lease != 0,
@@ -142,7 +190,10 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        let _ = self.process.signal("CONT").and_then(|()| self.process.signal("TERM"));
+        let _ = self
+            .process
+            .signal("CONT")
+            .and_then(|()| self.process.signal("TERM"));
         let start = Instant::now();
         while self.process.status().is_none() && start.elapsed() < TIMEOUT {
             std::thread::sleep(Duration::from_millis(50));

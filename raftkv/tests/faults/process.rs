@@ -22,14 +22,21 @@ impl Process {
     pub fn spawn(command: &mut Command, log: PathBuf) -> Result<Self> {
         for (name, _) in std::env::vars_os() {
             let upper = name.to_string_lossy().to_uppercase();
-            let is_setting = ["ETCD_", "RAFTKV_", "PATRONI", "PG", "KUBE"].iter().any(|start| upper.starts_with(start));
+            let is_setting = ["ETCD_", "RAFTKV_", "PATRONI", "PG", "KUBE"]
+                .iter()
+                .any(|start| upper.starts_with(start));
             if is_setting || upper.ends_with("_PROXY") {
                 command.env_remove(name);
             }
         }
         let output = File::options().create(true).append(true).open(&log)?;
-        command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
-        let child = command.spawn().with_context(|| format!("cannot run {}", command.get_program().display()))?;
+        command
+            .stdin(Stdio::null())
+            .stdout(output.try_clone()?)
+            .stderr(output);
+        let child = command
+            .spawn()
+            .with_context(|| format!("cannot run {}", command.get_program().display()))?;
         Ok(Self { child, log })
     }
 
@@ -44,25 +51,39 @@ impl Process {
 
     /// Returns an error that quotes the log if the process has exited.
     pub fn ensure_running(&mut self) -> Result<()> {
-        let Some(status) = self.status() else { return Ok(()) };
+        let Some(status) = self.status() else {
+            return Ok(());
+        };
         let log = String::from_utf8_lossy(&fs::read(&self.log)?).into_owned();
         let lines: Vec<_> = log.lines().collect();
         let end = lines[lines.len().saturating_sub(QUOTED_LINES)..].join("\n");
-        anyhow::bail!("a process has ended ({status}); the end of {} is:\n{end}", self.log.display())
+        anyhow::bail!(
+            "a process has ended ({status}); the end of {} is:\n{end}",
+            self.log.display()
+        )
     }
 
     /// Sends a signal, such as `STOP`, unless the process has exited.
     pub fn signal(&mut self, signal: &str) -> Result<()> {
         if self.status().is_none() {
-            let sent = Command::new("kill").args(["-s", signal, &self.id().to_string()]).status();
-            ensure!(sent.context("cannot run `kill`")?.success(), "cannot send SIG{signal}");
+            let sent = Command::new("kill")
+                .args(["-s", signal, &self.id().to_string()])
+                .status();
+            ensure!(
+                sent.context("cannot run `kill`")?.success(),
+                "cannot send SIG{signal}"
+            );
         }
         Ok(())
     }
 
     /// Allows or blocks writes to files by changing the file size limit. Returns `true` on success.
     pub fn set_writable(&mut self, is_writable: bool) -> bool {
-        let limit = if is_writable { "--fsize=unlimited" } else { "--fsize=0:unlimited" };
+        let limit = if is_writable {
+            "--fsize=unlimited"
+        } else {
+            "--fsize=0:unlimited"
+        };
         let mut prlimit = Command::new("prlimit");
         prlimit.args(["--pid", &self.id().to_string(), limit]);
         self.status().is_none() && prlimit.output().is_ok_and(|output| output.status.success())
@@ -85,9 +106,21 @@ impl Drop for Process {
 /// # Panics
 /// If the test returns an error.
 pub fn in_directory(test: impl AsyncFnOnce(&Path) -> Result<()>) {
-    let directory = tempfile::Builder::new().prefix("raftkv-faults-").tempdir().expect("a directory can be made");
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
-    if let Err(error) = runtime.expect("the runtime starts").block_on(test(directory.path())) {
-        panic!("{error:#}\nthe logs and data are in {}", directory.keep().display());
+    let directory = tempfile::Builder::new()
+        .prefix("raftkv-faults-")
+        .tempdir()
+        .expect("a directory can be made");
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build();
+    if let Err(error) = runtime
+        .expect("the runtime starts")
+        .block_on(test(directory.path()))
+    {
+        panic!(
+            "{error:#}\nthe logs and data are in {}",
+            directory.keep().display()
+        );
     }
 }

@@ -116,14 +116,34 @@ impl Servers {
         for server in 0..=SPARE {
             let [client, second_client, peer] = [(); 3].map(|()| free_port());
             let proxy = links.proxy(server, peer).await?;
-            all.push(Server { process: None, on_exit: OnExit::Fail, joins: None, client, second_client, peer, proxy });
+            all.push(Server {
+                process: None,
+                on_exit: OnExit::Fail,
+                joins: None,
+                client,
+                second_client,
+                peer,
+                proxy,
+            });
         }
         // etcd reads the clock in a way that libfaketime does not intercept, and certificates need the true time.
-        let has_clock = system != System::Etcd && profile == Profile::Quick && Path::new(LIBFAKETIME).exists();
+        let has_clock =
+            system != System::Etcd && profile == Profile::Quick && Path::new(LIBFAKETIME).exists();
         let clock = has_clock.then(|| directory.join("clock"));
         clock.iter().try_for_each(|clock| fs::write(clock, "+0"))?;
-        let endpoints = Endpoints { channels: Vec::new(), starts: Arc::default() };
-        let mut servers = Self { system, links, all, endpoints, clock, profile, directory: directory.to_owned() };
+        let endpoints = Endpoints {
+            channels: Vec::new(),
+            starts: Arc::default(),
+        };
+        let mut servers = Self {
+            system,
+            links,
+            all,
+            endpoints,
+            clock,
+            profile,
+            directory: directory.to_owned(),
+        };
         servers.endpoints = servers.connect();
         (0..SERVERS).try_for_each(|server| servers.spawn(server))?;
         servers.wait_until_healthy().await?;
@@ -132,8 +152,15 @@ impl Servers {
 
     /// Returns new connections to all servers, which reconnect as needed.
     pub fn connect(&self) -> Endpoints {
-        let channel = |server| Channel::from_shared(self.client_url(server)).expect("the URL is valid").connect_lazy();
-        Endpoints { channels: (0..=SPARE).map(channel).collect(), starts: self.endpoints.starts.clone() }
+        let channel = |server| {
+            Channel::from_shared(self.client_url(server))
+                .expect("the URL is valid")
+                .connect_lazy()
+        };
+        Endpoints {
+            channels: (0..=SPARE).map(channel).collect(),
+            starts: self.endpoints.starts.clone(),
+        }
     }
 
     pub fn client_url(&self, server: usize) -> String {
@@ -150,7 +177,14 @@ impl Servers {
     }
 
     fn url(&self, port: u16) -> String {
-        format!("{}://127.0.0.1:{port}", if self.profile == Profile::MutualTls { "https" } else { "http" })
+        format!(
+            "{}://127.0.0.1:{port}",
+            if self.profile == Profile::MutualTls {
+                "https"
+            } else {
+                "http"
+            }
+        )
     }
 
     /// Returns the path of the secret of a cluster file.
@@ -159,15 +193,27 @@ impl Servers {
     }
 
     fn flags(&self, server: usize) -> Vec<String> {
-        let members = self.all[server].joins.clone().unwrap_or((0..SERVERS).collect());
-        let members: Vec<_> =
-            members.iter().map(|other| format!("{}={}", name(*other), self.peer_url(*other))).collect();
+        let members = self.all[server]
+            .joins
+            .clone()
+            .unwrap_or((0..SERVERS).collect());
+        let members: Vec<_> = members
+            .iter()
+            .map(|other| format!("{}={}", name(*other), self.peer_url(*other)))
+            .collect();
         let plain = self.client_url(server);
         let mut flags = vec![
             format!("--name={}", name(server)),
             format!("--data-dir=data/{}", name(server)),
             format!("--initial-cluster={}", members.join(",")),
-            format!("--initial-cluster-state={}", if self.all[server].joins.is_some() { "existing" } else { "new" }),
+            format!(
+                "--initial-cluster-state={}",
+                if self.all[server].joins.is_some() {
+                    "existing"
+                } else {
+                    "new"
+                }
+            ),
             format!("--listen-peer-urls={}", self.url(self.all[server].peer)),
             format!("--initial-advertise-peer-urls={}", self.peer_url(server)),
         ];
@@ -187,10 +233,14 @@ impl Servers {
         flags.extend(more.split(' ').map(str::to_owned));
         match self.system {
             // Without these flags, etcd 3.4 has no pre-votes, and delays each change of its members by five seconds.
-            System::Etcd => flags.extend(["--pre-vote", "--strict-reconfig-check=false"].map(str::to_owned)),
+            System::Etcd => {
+                flags.extend(["--pre-vote", "--strict-reconfig-check=false"].map(str::to_owned))
+            }
             // A short log forces restarted servers to catch up from a snapshot.
             System::Raftkv | System::ClusterFile => {
-                flags.extend(["--snapshot-count=50", "--max-txn-range-keys=1000000000"].map(str::to_owned));
+                flags.extend(
+                    ["--snapshot-count=50", "--max-txn-range-keys=1000000000"].map(str::to_owned),
+                );
             }
         }
         flags
@@ -198,16 +248,35 @@ impl Servers {
 
     /// Writes the cluster file of `server`, in which the other servers have the addresses of their proxies.
     fn write_cluster_file(&self, server: usize) -> Result<String> {
-        let tables = self.all[..SERVERS].iter().enumerate().map(|(index, other)| {
-            let peers = if index == server { other.peer } else { other.proxy };
-            let ports = [("peers", peers), ("clients", other.second_client), ("etcd", other.client)];
-            format!("[[server]]\n{}", ports.map(|(key, port)| format!("{key} = '127.0.0.1:{port}'\n")).concat())
-        });
+        let tables = self.all[..SERVERS]
+            .iter()
+            .enumerate()
+            .map(|(index, other)| {
+                let peers = if index == server {
+                    other.peer
+                } else {
+                    other.proxy
+                };
+                let ports = [
+                    ("peers", peers),
+                    ("clients", other.second_client),
+                    ("etcd", other.client),
+                ];
+                format!(
+                    "[[server]]\n{}",
+                    ports
+                        .map(|(key, port)| format!("{key} = '127.0.0.1:{port}'\n"))
+                        .concat()
+                )
+            });
         let (file, settings) = (
             format!("{}.toml", name(server)),
             "data = 'data'\nsecret_file = 'secret'\nkeep = 50\n[options]\nallow-anonymous = true\n",
         );
-        fs::write(self.directory.join(&file), settings.to_owned() + &tables.collect::<String>())?;
+        fs::write(
+            self.directory.join(&file),
+            settings.to_owned() + &tables.collect::<String>(),
+        )?;
         if !self.secret().exists() {
             fs::write(self.secret(), "known to servers and clients")?;
         }
@@ -219,25 +288,48 @@ impl Servers {
         self.kill(server);
         // Ignore SIGXFSZ, so that exceeding the file size limit fails the write instead of killing the server.
         let mut command = Command::new("sh");
-        command.args(["-c", "trap '' XFSZ; exec \"$0\" \"$@\""]).current_dir(&self.directory);
+        command
+            .args(["-c", "trap '' XFSZ; exec \"$0\" \"$@\""])
+            .current_dir(&self.directory);
         match self.system {
-            System::Raftkv => command.arg(fs::canonicalize(raftkv())?).arg("server").args(self.flags(server)),
+            System::Raftkv => command
+                .arg(fs::canonicalize(raftkv())?)
+                .arg("server")
+                .args(self.flags(server)),
             System::ClusterFile => {
-                command.arg(fs::canonicalize(raftkv())?).args(["server", "--id", &(server + 1).to_string()]);
-                command.arg("--config").arg(self.write_cluster_file(server)?)
+                command.arg(fs::canonicalize(raftkv())?).args([
+                    "server",
+                    "--id",
+                    &(server + 1).to_string(),
+                ]);
+                command
+                    .arg("--config")
+                    .arg(self.write_cluster_file(server)?)
             }
             System::Etcd => command.arg("etcd").args(self.flags(server)),
         };
         if let Some(clock) = &self.clock {
-            command.env("LD_PRELOAD", LIBFAKETIME).env("FAKETIME_TIMESTAMP_FILE", clock);
-            command.envs([("FAKETIME_NO_CACHE", "1"), ("FAKETIME_DONT_FAKE_MONOTONIC", "1")]);
+            command
+                .env("LD_PRELOAD", LIBFAKETIME)
+                .env("FAKETIME_TIMESTAMP_FILE", clock);
+            command.envs([
+                ("FAKETIME_NO_CACHE", "1"),
+                ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
+            ]);
         }
         self.endpoints.starts[server].fetch_add(1, Ordering::SeqCst);
-        let process = Process::spawn(&mut command, self.directory.join(format!("{}.log", name(server))))?;
+        let process = Process::spawn(
+            &mut command,
+            self.directory.join(format!("{}.log", name(server))),
+        )?;
         self.links.register(server, Some(process.id()));
         // etcd exits if it tries to join through a member that has not yet applied the change.
         let may_exit = self.system == System::Etcd && self.all[server].joins.is_some();
-        self.all[server].on_exit = if may_exit { OnExit::Restart } else { OnExit::Fail };
+        self.all[server].on_exit = if may_exit {
+            OnExit::Restart
+        } else {
+            OnExit::Fail
+        };
         self.all[server].process = Some(process);
         Ok(())
     }
@@ -262,13 +354,22 @@ impl Servers {
 
     /// Returns the process of `server`, which must have been started.
     pub fn process(&mut self, server: usize) -> &mut Process {
-        self.all[server].process.as_mut().expect("the server has been started")
+        self.all[server]
+            .process
+            .as_mut()
+            .expect("the server has been started")
     }
 
     /// Restarts the servers that had a reason to exit. Returns an error if another server has exited.
     pub fn supervise(&mut self) -> Result<()> {
         for server in 0..=SPARE {
-            let Some(Err(exit)) = self.all[server].process.as_mut().map(Process::ensure_running) else { continue };
+            let Some(Err(exit)) = self.all[server]
+                .process
+                .as_mut()
+                .map(Process::ensure_running)
+            else {
+                continue;
+            };
             match self.all[server].on_exit {
                 OnExit::Fail => return Err(exit),
                 OnExit::Restart => self.spawn(server)?,
@@ -280,7 +381,11 @@ impl Servers {
 
     /// Repeats `attempt` until it succeeds, while supervising the servers. Each attempt gets more time than the last.
     /// `goal` completes the sentence "timed out waiting until".
-    pub async fn until<T>(&mut self, goal: &str, attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+    pub async fn until<T>(
+        &mut self,
+        goal: &str,
+        attempt: impl AsyncFnMut() -> Result<T>,
+    ) -> Result<T> {
         self.until_within(TIMEOUT, goal, attempt).await
     }
 
@@ -294,11 +399,12 @@ impl Servers {
         let start = Instant::now();
         loop {
             self.supervise()?;
-            let error = match timeout(Duration::from_millis(500) + start.elapsed() / 2, attempt()).await {
-                Ok(Ok(value)) => return Ok(value),
-                Ok(Err(error)) => format!("{error:#}"),
-                Err(_) => "no response".to_owned(),
-            };
+            let error =
+                match timeout(Duration::from_millis(500) + start.elapsed() / 2, attempt()).await {
+                    Ok(Ok(value)) => return Ok(value),
+                    Ok(Err(error)) => format!("{error:#}"),
+                    Err(_) => "no response".to_owned(),
+                };
             if start.elapsed() > limit {
                 bail!("timed out waiting until {goal}: {error}");
             }
@@ -309,9 +415,15 @@ impl Servers {
     /// Waits until `server` serves a linearizable read.
     pub async fn wait_until_serving(&mut self, server: usize) -> Result<()> {
         let mut client = KvClient::new(self.endpoints.channels[server].clone());
-        let range = RangeRequest { key: "health".into(), ..RangeRequest::default() };
+        let range = RangeRequest {
+            key: "health".into(),
+            ..RangeRequest::default()
+        };
         let goal = format!("{} serves a read", name(server));
-        self.until(&goal, async || Ok(client.range(range.clone()).await.map(drop)?)).await
+        self.until(&goal, async || {
+            Ok(client.range(range.clone()).await.map(drop)?)
+        })
+        .await
     }
 
     /// Waits until each of the three servers has served a linearizable read.

@@ -35,7 +35,10 @@ impl Violation {
     /// Returns `true` if etcd 3.4.23 is known to violate the guarantee: its progress notifications can overtake events,
     /// and a leader that lags or has been deposed answers requests about leases from its local state.
     pub fn is_known_in_etcd(&self) -> bool {
-        matches!(self.0, Guarantee::Bookmarkable | Guarantee::LeaseLasts | Guarantee::LeaseStaysGone)
+        matches!(
+            self.0,
+            Guarantee::Bookmarkable | Guarantee::LeaseLasts | Guarantee::LeaseStaysGone
+        )
     }
 }
 

@@ -10,7 +10,9 @@ use futures_util::{stream, Stream, StreamExt};
 use raftkv::etcd::api::event::EventType;
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::watch_request::RequestUnion;
-use raftkv::etcd::api::{self, WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse};
+use raftkv::etcd::api::{
+    self, WatchCreateRequest, WatchProgressRequest, WatchRequest, WatchResponse,
+};
 use tokio::time::{sleep, timeout};
 
 use self::check::{Event, Response, Session};
@@ -47,7 +49,11 @@ pub fn text(bytes: &[u8]) -> String {
 fn event(event: &api::Event) -> Event {
     let kv = event.kv.clone().unwrap_or_default();
     let value = (event.r#type() == EventType::Put).then(|| text(&kv.value));
-    Event { revision: kv.mod_revision, key: text(&kv.key), value }
+    Event {
+        revision: kv.mod_revision,
+        key: text(&kv.key),
+        value,
+    }
 }
 
 /// Returns the requests of a stream: `create`, and then requests for progress. The first of those follows at once, while
@@ -55,9 +61,16 @@ fn event(event: &api::Event) -> Event {
 fn requests(create: RequestUnion) -> impl Stream<Item = WatchRequest> + Send + 'static {
     let progress = stream::unfold(Duration::ZERO, |delay| async move {
         sleep(delay).await;
-        Some((RequestUnion::ProgressRequest(WatchProgressRequest {}), PROGRESS_INTERVAL))
+        Some((
+            RequestUnion::ProgressRequest(WatchProgressRequest {}),
+            PROGRESS_INTERVAL,
+        ))
     });
-    stream::iter([create]).chain(progress).map(|request| WatchRequest { request_union: Some(request) })
+    stream::iter([create])
+        .chain(progress)
+        .map(|request| WatchRequest {
+            request_union: Some(request),
+        })
 }
 
 impl Watcher {
@@ -69,12 +82,25 @@ impl Watcher {
             let (server, start, length) = match self.server {
                 Some(server) => (server, next, Duration::MAX),
                 None => {
-                    let back = if context.rng.bool() { context.rng.i64(1..20) } else { 0 };
-                    (context.random_server().0, next - back, Duration::from_millis(context.rng.u64(100..1500)))
+                    let back = if context.rng.bool() {
+                        context.rng.i64(1..20)
+                    } else {
+                        0
+                    };
+                    (
+                        context.random_server().0,
+                        next - back,
+                        Duration::from_millis(context.rng.u64(100..1500)),
+                    )
                 }
             };
             let (prefix, start) = (self.prefix.clone(), start.max(self.first));
-            let mut session = Session { server, prefix, start, responses: Vec::new() };
+            let mut session = Session {
+                server,
+                prefix,
+                start,
+                responses: Vec::new(),
+            };
             self.record(&context, &mut session, length).await;
             sessions.push(session);
             sleep(Duration::from_millis(50)).await;
@@ -93,14 +119,28 @@ impl Watcher {
             ..WatchCreateRequest::default()
         });
         let mut client = WatchClient::new(context.endpoints.channels[session.server].clone());
-        let Ok(mut responses) = respond(client.watch(requests(create))).await else { return };
+        let Ok(mut responses) = respond(client.watch(requests(create))).await else {
+            return;
+        };
         while !context.is_stopped() && start.elapsed() < length {
-            let Ok(response) = timeout(PROGRESS_INTERVAL, responses.message()).await else { continue };
-            let Ok(Some(WatchResponse { header, created, canceled, compact_revision, events, .. })) = response else {
+            let Ok(response) = timeout(PROGRESS_INTERVAL, responses.message()).await else {
+                continue;
+            };
+            let Ok(Some(WatchResponse {
+                header,
+                created,
+                canceled,
+                compact_revision,
+                events,
+                ..
+            })) = response
+            else {
                 return;
             };
             if canceled {
-                session.responses.extend((compact_revision > 0).then_some(Response::Compacted(compact_revision)));
+                session.responses.extend(
+                    (compact_revision > 0).then_some(Response::Compacted(compact_revision)),
+                );
                 return;
             }
             let events: Vec<_> = events.iter().map(event).collect();
@@ -110,7 +150,9 @@ impl Watcher {
                     session.responses.push(Response::Events(events));
                 }
                 None if created => {}
-                None => session.responses.push(Response::Progress(header.unwrap_or_default().revision)),
+                None => session
+                    .responses
+                    .push(Response::Progress(header.unwrap_or_default().revision)),
             }
         }
     }

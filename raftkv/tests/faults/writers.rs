@@ -31,22 +31,57 @@ pub async fn run(mut context: Context, server: usize) -> (Vec<Vec<Event>>, Vec<V
         }
         let mut keys = ["a", "b", "c"].map(|key| prefix(server) + key);
         context.rng.shuffle(&mut keys);
-        let (keys, value) = (&keys[context.rng.usize(..keys.len())..], format!("{}/{number}", context.id));
-        let put =
-            |key: &String| PutRequest { key: key.clone().into(), value: value.clone().into(), ..Default::default() };
-        let success = keys.iter().map(|key| RequestOp { request: Some(Request::RequestPut(put(key))) }).collect();
+        let (keys, value) = (
+            &keys[context.rng.usize(..keys.len())..],
+            format!("{}/{number}", context.id),
+        );
+        let put = |key: &String| PutRequest {
+            key: key.clone().into(),
+            value: value.clone().into(),
+            ..Default::default()
+        };
+        let success = keys
+            .iter()
+            .map(|key| RequestOp {
+                request: Some(Request::RequestPut(put(key))),
+            })
+            .collect();
         let incarnation = context.endpoints.incarnation(server);
-        let Ok(written) = respond(client.txn(TxnRequest { success, ..TxnRequest::default() })).await else { continue };
+        let Ok(written) = respond(client.txn(TxnRequest {
+            success,
+            ..TxnRequest::default()
+        }))
+        .await
+        else {
+            continue;
+        };
         let revision = written.header.unwrap_or_default().revision;
-        writes.push(keys.iter().map(|key| Event { revision, key: key.clone(), value: Some(value.clone()) }).collect());
+        writes.push(
+            keys.iter()
+                .map(|key| Event {
+                    revision,
+                    key: key.clone(),
+                    value: Some(value.clone()),
+                })
+                .collect(),
+        );
 
-        let range = RangeRequest { key: keys[0].clone().into(), serializable: true, ..RangeRequest::default() };
-        let Ok(read) = respond(client.range(range)).await else { continue };
+        let range = RangeRequest {
+            key: keys[0].clone().into(),
+            serializable: true,
+            ..RangeRequest::default()
+        };
+        let Ok(read) = respond(client.range(range)).await else {
+            continue;
+        };
         let found = read.kvs.first().map_or(0, |kv| kv.mod_revision);
         // A restarted server may lag behind its earlier self.
         if found < revision && context.endpoints.incarnation(server) == incarnation {
-            let detail =
-                format!("{} wrote {} at revision {revision}, then read revision {found}", name(server), keys[0]);
+            let detail = format!(
+                "{} wrote {} at revision {revision}, then read revision {found}",
+                name(server),
+                keys[0]
+            );
             violations.push(Violation(Guarantee::ReadYourWrites, detail));
         }
     }

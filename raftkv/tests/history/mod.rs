@@ -36,9 +36,12 @@ impl KeyCommand {
     /// Runs the command with `client`, and returns the output to record in the history.
     pub async fn call(&self, client: &Client) -> Result<Option<Entry>, Error> {
         match self {
-            Self::Put(key, value) => {
-                client.put(key, value).await.map(|version| Some(Entry { value: value.clone(), version }))
-            }
+            Self::Put(key, value) => client.put(key, value).await.map(|version| {
+                Some(Entry {
+                    value: value.clone(),
+                    version,
+                })
+            }),
             Self::Get(key) => client.get(key).await,
             Self::Delete(key) => client.delete(key).await,
         }
@@ -57,17 +60,27 @@ impl Object for Key {
         None
     }
 
-    fn apply(&self, state: &Self::State, input: &KeyCommand, output: Option<&Self::Output>) -> Option<Self::State> {
+    fn apply(
+        &self,
+        state: &Self::State,
+        input: &KeyCommand,
+        output: Option<&Self::Output>,
+    ) -> Option<Self::State> {
         let version = state.as_ref().map_or(0, |entry| entry.version) + 1;
         let (next, expected) = match input {
             KeyCommand::Get(_) => (state.clone(), state.clone()),
             KeyCommand::Delete(_) => (None, state.clone()),
             KeyCommand::Put(_, value) => {
-                let next = Some(Entry { value: value.clone(), version });
+                let next = Some(Entry {
+                    value: value.clone(),
+                    version,
+                });
                 (next.clone(), next)
             }
         };
-        output.is_none_or(|output| *output == expected).then_some(next)
+        output
+            .is_none_or(|output| *output == expected)
+            .then_some(next)
     }
 }
 

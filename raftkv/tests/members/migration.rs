@@ -18,23 +18,62 @@ use super::operator::{file_settings, has, put, scenario, until};
 async fn write_released(length: usize, compacted: usize) -> Result<()> {
     let constants = config::constants(3, 0);
     let entry = |(number, key, members): (i64, &str, &[i64])| {
-        let then = Seq::from([Action::Put { key: key.into(), value: "value".into(), lease: 0 }]);
-        let command = Command { reads: false, conditions: Seq::new(), then, otherwise: Seq::new() };
+        let then = Seq::from([Action::Put {
+            key: key.into(),
+            value: "value".into(),
+            lease: 0,
+        }]);
+        let command = Command {
+            reads: false,
+            conditions: Seq::new(),
+            then,
+            otherwise: Seq::new(),
+        };
         Entry {
             term: 1,
             members: members.iter().copied().collect(),
-            request: Request { client: 9, number, seen: 0, command },
+            request: Request {
+                client: 9,
+                number,
+                seen: 0,
+                command,
+            },
         }
     };
-    let entries = [(1, "a", &[1, 2, 3][..]), (2, "b", &[1, 2, 3]), (3, "c", &[1, 2])].map(entry);
-    let (applied, log): (Seq<_>, Seq<_>) =
-        (entries[..compacted].iter().cloned().collect(), entries[compacted..length].iter().cloned().collect());
-    let (machine, index) = (constants.carry_out_all(constants.new_machine()?, 1, &applied)?, compacted as i64);
-    let taken = Snapshot { index, from: index, term: 1, machine, ..constants.no_snapshot()? };
+    let entries = [
+        (1, "a", &[1, 2, 3][..]),
+        (2, "b", &[1, 2, 3]),
+        (3, "c", &[1, 2]),
+    ]
+    .map(entry);
+    let (applied, log): (Seq<_>, Seq<_>) = (
+        entries[..compacted].iter().cloned().collect(),
+        entries[compacted..length].iter().cloned().collect(),
+    );
+    let (machine, index) = (
+        constants.carry_out_all(constants.new_machine()?, 1, &applied)?,
+        compacted as i64,
+    );
+    let taken = Snapshot {
+        index,
+        from: index,
+        term: 1,
+        machine,
+        ..constants.no_snapshot()?
+    };
 
     host::disk().create_directory(Path::new("data"))?;
-    let wal = Wal::open("data/log", &WalConfig { schema: 2, ..WalConfig::default() })?;
-    let (mut term, mut stored) = (Durable::new(&wal, "term", 0_i64)?, DurableLog::new(&wal, "log")?);
+    let wal = Wal::open(
+        "data/log",
+        &WalConfig {
+            schema: 2,
+            ..WalConfig::default()
+        },
+    )?;
+    let (mut term, mut stored) = (
+        Durable::new(&wal, "term", 0_i64)?,
+        DurableLog::new(&wal, "log")?,
+    );
     let mut snapshot = Durable::new(&wal, "snapshot", constants.no_snapshot()?)?;
     let written = commit(|section| {
         if compacted > 0 {
@@ -51,7 +90,9 @@ async fn write_released(length: usize, compacted: usize) -> Result<()> {
 fn servers_with_different_snapshots_migrate_to_the_same_state() {
     scenario(|operator| async move {
         for (node, length, compacted) in [(1, 3, 0), (2, 3, 2), (3, 2, 1)] {
-            operator.execute(node, write_released(length, compacted)).await;
+            operator
+                .execute(node, write_released(length, compacted))
+                .await;
         }
         for restart in 0..2 {
             for node in 1..=3 {
@@ -62,10 +103,19 @@ fn servers_with_different_snapshots_migrate_to_the_same_state() {
             until(|| first.state_machine().load().store.quota > 0).await;
             first.run(put(["d", "e"][restart])).await?;
             second.read_barrier().await?;
-            assert!(["a", "b", "c", "d"].into_iter().all(|key| has(&second, key)));
-            assert_eq!(first.state_machine().load().store, second.state_machine().load().store);
+            assert!(["a", "b", "c", "d"]
+                .into_iter()
+                .all(|key| has(&second, key)));
+            assert_eq!(
+                first.state_machine().load().store,
+                second.state_machine().load().store
+            );
             assert!(first.cluster_id() != 0 && first.cluster_id() == second.cluster_id());
-            assert_eq!(operator.exit(3).await, Ok(()), "server 3 learns that it was removed");
+            assert_eq!(
+                operator.exit(3).await,
+                Ok(()),
+                "server 3 learns that it was removed"
+            );
         }
         Ok(())
     });

@@ -44,7 +44,9 @@ fn a_request_for_a_dead_leader_is_resent_as_soon_as_there_is_another() {
             until(|| server.leader().is_some_and(|new| new != old)).await;
             host::now()
         };
-        let (elected, answered) = tokio::join!(elected, async { server.run(put("second")).await.map(|_| host::now()) });
+        let (elected, answered) = tokio::join!(elected, async {
+            server.run(put("second")).await.map(|_| host::now())
+        });
         assert!(answered?.saturating_duration_since(elected) < SECOND / 10);
         Ok(())
     });
@@ -76,7 +78,10 @@ fn a_wiped_member_exits_and_rejoins_as_a_learner() {
         operator.stop(leader).await;
         operator.start(lagging, settings(lagging, 3, "data")).await;
         operator.start(wiped, settings(wiped, 3, "empty")).await;
-        let explanation = operator.exit(wiped).await.expect_err("the server must not run");
+        let explanation = operator
+            .exit(wiped)
+            .await
+            .expect_err("the server must not run");
         assert!(explanation.contains("wiped or replaced"), "{explanation}");
         assert_eq!(operator.handle(lagging).leader(), None);
 
@@ -84,17 +89,28 @@ fn a_wiped_member_exits_and_rejoins_as_a_learner() {
         let mut joining = settings(wiped, 3, "new");
         joining.consensus.joins = true;
         operator.start(wiped, joining.clone()).await;
-        let explanation = operator.exit(wiped).await.expect_err("the member has not been added again");
+        let explanation = operator
+            .exit(wiped)
+            .await
+            .expect_err("the member has not been added again");
         assert!(explanation.contains("has run before"), "{explanation}");
 
         let server = operator.handle(lagging);
         server.remove_member(old).await?;
         let new = server.add_member(&peer_url(wiped), true).await?;
-        assert_eq!(server.promote_member(new).await, Err(ChangeError::NotCaughtUp));
+        assert_eq!(
+            server.promote_member(new).await,
+            Err(ChangeError::NotCaughtUp)
+        );
         operator.start(wiped, joining).await;
         let rejoined = operator.handle(wiped);
         rejoined.read_barrier().await?;
-        assert!(rejoined.id == new && new != old && rejoined.is_learner() && has(&rejoined, "acknowledged"));
+        assert!(
+            rejoined.id == new
+                && new != old
+                && rejoined.is_learner()
+                && has(&rejoined, "acknowledged")
+        );
         server.promote_member(new).await?;
         operator.stop(leader).await;
         rejoined.run(put("with the new voter")).await?;
@@ -126,7 +142,9 @@ fn a_snapshot_from_before_the_leader_joined_does_not_hide_the_leader() {
             operator.start(node, short_log(node, "new")).await;
             operator.handle(node).read_barrier().await?;
             host::sleep(SECOND).await;
-            let leader = (1..=3).map(|node| operator.handle(node)).find(|handle| Some(handle.id) == server.leader());
+            let leader = (1..=3)
+                .map(|node| operator.handle(node))
+                .find(|handle| Some(handle.id) == server.leader());
             leader.expect("there is a leader").move_leader(id).await?;
         }
         Ok(())
@@ -138,15 +156,25 @@ fn an_old_copy_is_recognized_after_all_servers_have_restarted() {
     scenario(|operator| async move {
         let (leader, restored, _) = operator.found().await;
         operator.copy(restored, "data", "backup").await;
-        operator.start(restored, settings(restored, 3, "data")).await;
-        operator.handle(restored).run(put("after the backup")).await?;
+        operator
+            .start(restored, settings(restored, 3, "data"))
+            .await;
+        operator
+            .handle(restored)
+            .run(put("after the backup"))
+            .await?;
         host::sleep(SECOND).await;
         for node in 1..=3 {
             operator.stop(node).await;
         }
         operator.start(leader, settings(leader, 3, "data")).await;
-        operator.start(restored, settings(restored, 3, "backup")).await;
-        let explanation = operator.exit(restored).await.expect_err("the server must not run");
+        operator
+            .start(restored, settings(restored, 3, "backup"))
+            .await;
+        let explanation = operator
+            .exit(restored)
+            .await
+            .expect_err("the server must not run");
         assert!(explanation.contains("is an old copy"), "{explanation}");
         Ok(())
     });
@@ -161,14 +189,24 @@ fn a_backup_that_is_restored_on_one_server_is_refused_and_kept() {
         let restore = |node| {
             let (store, mut settings) = (store.clone(), settings(node, 3, "restored").consensus);
             settings.token += " checksum";
-            operator.execute(node, async move { cluster::create_data_directory(&settings, store).await })
+            operator.execute(node, async move {
+                cluster::create_data_directory(&settings, store).await
+            })
         };
         restore(restored).await;
         let first_cluster = operator.handle(leader).cluster_id();
         operator.handle(leader).run(put("new")).await?;
-        operator.start(restored, settings(restored, 3, "restored")).await;
-        let explanation = operator.exit(restored).await.expect_err("the server must not run");
-        assert!(explanation.contains("belongs to another cluster"), "{explanation}");
+        operator
+            .start(restored, settings(restored, 3, "restored"))
+            .await;
+        let explanation = operator
+            .exit(restored)
+            .await
+            .expect_err("the server must not run");
+        assert!(
+            explanation.contains("belongs to another cluster"),
+            "{explanation}"
+        );
 
         for node in (1..=3).filter(|node| *node != restored) {
             restore(node).await;
@@ -178,7 +216,9 @@ fn a_backup_that_is_restored_on_one_server_is_refused_and_kept() {
         }
         let server = operator.handle(restored);
         server.run(put("restored")).await?;
-        assert!(has(&server, "old") && !has(&server, "new") && server.cluster_id() != first_cluster);
+        assert!(
+            has(&server, "old") && !has(&server, "new") && server.cluster_id() != first_cluster
+        );
         Ok(())
     });
 }
@@ -204,7 +244,10 @@ fn a_cluster_grows_from_one_member_and_shrinks_to_one() {
         operator.start(1, settings(1, 1, "data")).await;
         operator.handle(1).run(put("key")).await?;
         for node in 2..=3 {
-            let id = operator.handle(node - 1).add_member(&peer_url(node), false).await?;
+            let id = operator
+                .handle(node - 1)
+                .add_member(&peer_url(node), false)
+                .await?;
             let mut joining = settings(node, node, "data");
             joining.consensus.joins = true;
             operator.start(node, joining).await;
@@ -220,11 +263,31 @@ fn a_cluster_grows_from_one_member_and_shrinks_to_one() {
             .await;
         }
         let [first, second, third] = [1, 2, 3].map(|node| operator.handle(node));
-        until(|| third.members().iter().filter(|member| !member.client_urls.is_empty()).count() == 3).await;
-        assert!(third.members().iter().any(|member| member.id == second.id && member.name == "node2"));
-        assert_eq!(first.add_member(&peer_url(2), true).await, Err(ChangeError::UrlInUse));
-        assert_eq!(first.add_member(&["node4".to_owned()], true).await, Err(ChangeError::InvalidUrl));
-        assert_eq!(first.promote_member(second.id).await, Err(ChangeError::NotLearner));
+        until(|| {
+            third
+                .members()
+                .iter()
+                .filter(|member| !member.client_urls.is_empty())
+                .count()
+                == 3
+        })
+        .await;
+        assert!(third
+            .members()
+            .iter()
+            .any(|member| member.id == second.id && member.name == "node2"));
+        assert_eq!(
+            first.add_member(&peer_url(2), true).await,
+            Err(ChangeError::UrlInUse)
+        );
+        assert_eq!(
+            first.add_member(&["node4".to_owned()], true).await,
+            Err(ChangeError::InvalidUrl)
+        );
+        assert_eq!(
+            first.promote_member(second.id).await,
+            Err(ChangeError::NotLearner)
+        );
         assert_eq!(first.remove_member(7).await, Err(ChangeError::NotFound));
 
         first.move_leader(third.id).await?;
@@ -234,7 +297,10 @@ fn a_cluster_grows_from_one_member_and_shrinks_to_one() {
         first.move_leader(second.id).await?;
         first.remove_member(first.id).await?;
         assert_eq!(operator.exit(1).await, Ok(()));
-        assert_eq!(second.remove_member(second.id).await, Err(ChangeError::TooFewVoters));
+        assert_eq!(
+            second.remove_member(second.id).await,
+            Err(ChangeError::TooFewVoters)
+        );
 
         operator.start(2, settings(2, 2, "data")).await;
         operator.handle(2).run(put("alone")).await?;
@@ -252,9 +318,20 @@ fn servers_that_are_new_in_a_cluster_file_wait_to_be_added() {
             operator.start(node, file_settings(node, 3)).await;
         }
         host::sleep(2 * SECOND).await;
-        assert_eq!(operator.handle(2).leader(), None, "the two must not found a cluster of their own");
+        assert_eq!(
+            operator.handle(2).leader(),
+            None,
+            "the two must not found a cluster of their own"
+        );
         for server in 2..=3 {
-            operator.handle(1).change.send(Wish { server, decides: true }).await;
+            operator
+                .handle(1)
+                .change
+                .send(Wish {
+                    server,
+                    decides: true,
+                })
+                .await;
             host::sleep(SECOND).await;
         }
         operator.stop(1).await;
@@ -273,7 +350,10 @@ fn the_directory_of_another_member_is_refused() {
         other.consensus.listen_peers = "10.0.0.1:2380".parse()?;
         operator.start(1, other).await;
         let explanation = operator.exit(1).await.expect_err("the server must not run");
-        assert!(explanation.contains("holds the data of the member `node1`"), "{explanation}");
+        assert!(
+            explanation.contains("holds the data of the member `node1`"),
+            "{explanation}"
+        );
         Ok(())
     });
 }
@@ -283,7 +363,10 @@ fn a_member_is_reached_at_its_updated_address() {
     scenario(|operator| async move {
         let (leader, moved, other) = operator.found().await;
         let (id, address) = (operator.handle(moved).id, format!("10.0.0.{moved}:2381"));
-        operator.handle(other).update_member(id, &[format!("http://{address}")]).await?;
+        operator
+            .handle(other)
+            .update_member(id, &[format!("http://{address}")])
+            .await?;
         let mut changed = settings(moved, 3, "data");
         changed.consensus.listen_peers = address.parse()?;
         operator.start(moved, changed).await;
@@ -299,7 +382,10 @@ fn a_voter_is_not_removed_if_the_rest_would_have_no_quorum() {
         let (leader, dead, alive) = operator.found().await;
         operator.stop(dead).await;
         host::sleep(SECOND).await;
-        let removal = operator.handle(leader).remove_member(operator.handle(alive).id).await;
+        let removal = operator
+            .handle(leader)
+            .remove_member(operator.handle(alive).id)
+            .await;
         assert_eq!(removal, Err(ChangeError::TooFewVoters));
         Ok(())
     });
@@ -310,7 +396,13 @@ fn the_log_is_compacted_by_its_size() {
     scenario(|operator| async move {
         operator.start(1, settings(1, 1, "data")).await;
         for _ in 0..30 {
-            operator.handle(1).run(Command { size: 1 << 20, ..put("key") }).await?;
+            operator
+                .handle(1)
+                .run(Command {
+                    size: 1 << 20,
+                    ..put("key")
+                })
+                .await?;
         }
         let retained = operator.handle(1).entries().1.len();
         assert!((16..=20).contains(&retained), "{retained} entries of 1 MiB");

@@ -36,15 +36,29 @@ pub fn scenario<F: Future<Output = Result<()>>>(workload: impl FnOnce(Operator) 
     let (mut simulation, operator) = (Simulation::new(1), Operator::default());
     for node in 1..=3 {
         let operator = operator.clone();
-        simulation.node(format!("node {node}"), move || operator.clone().run_programs(node));
+        simulation.node(format!("node {node}"), move || {
+            operator.clone().run_programs(node)
+        });
     }
-    simulation.faults(Faults::none()).run(|_| workload(operator)).outcome.expect("the scenario succeeds");
+    simulation
+        .faults(Faults::none())
+        .run(|_| workload(operator))
+        .outcome
+        .expect("the scenario succeeds");
 }
 
 /// Returns the settings of `node` in a cluster of the first `count` nodes.
 pub fn settings(node: usize, count: usize, data: &str) -> Settings {
-    let address = |node| format!("10.0.0.{node}:2380").parse().expect("the address is valid");
-    let mut settings = Settings::new(ConsensusSettings::single(format!("node{node}"), data.into(), address(node)));
+    let address = |node| {
+        format!("10.0.0.{node}:2380")
+            .parse()
+            .expect("the address is valid")
+    };
+    let mut settings = Settings::new(ConsensusSettings::single(
+        format!("node{node}"),
+        data.into(),
+        address(node),
+    ));
     let members = (1..=count).map(|node| InitialMember::new(format!("node{node}"), address(node)));
     settings.consensus.initial_cluster = members.collect();
     settings.api.advertised_urls = vec![format!("http://10.0.0.{node}:2379")];
@@ -54,7 +68,12 @@ pub fn settings(node: usize, count: usize, data: &str) -> Settings {
 /// Returns the settings of `node` in a cluster file with the first `count` nodes.
 pub fn file_settings(node: usize, count: usize) -> Settings {
     let mut settings = settings(node, count, "data");
-    settings.consensus.initial_cluster.iter_mut().zip(1..).for_each(|(member, id)| member.id = Some(id));
+    settings
+        .consensus
+        .initial_cluster
+        .iter_mut()
+        .zip(1..)
+        .for_each(|(member, id)| member.id = Some(id));
     settings
 }
 
@@ -63,12 +82,22 @@ pub fn peer_url(node: usize) -> [String; 1] {
 }
 
 pub fn put(key: &'static str) -> Command {
-    store::single(store::put(Blob::new(key.into()), Blob::new("value".into()), 0))
+    store::single(store::put(
+        Blob::new(key.into()),
+        Blob::new("value".into()),
+        0,
+    ))
 }
 
 /// Returns `true` if the server's own copy of the store has `key`.
 pub fn has(server: &Handle, key: &'static str) -> bool {
-    server.state_machine().load().store.keys.get(&Blob::new(key.into())).is_some()
+    server
+        .state_machine()
+        .load()
+        .store
+        .keys
+        .get(&Blob::new(key.into()))
+        .is_some()
 }
 
 pub async fn until(mut condition: impl FnMut() -> bool) {
@@ -85,16 +114,30 @@ impl Operator {
     async fn run_programs(self, node: usize) -> Result<()> {
         loop {
             until(|| self.with(node, |state| state.next.is_some())).await;
-            let program = self.with(node, |state| state.next.take()).expect("only this task takes it");
+            let program = self
+                .with(node, |state| state.next.take())
+                .expect("only this task takes it");
             let exit = program.await.map_err(|error| format!("{error:#}"));
-            self.with(node, |state| (state.is_running, state.exit, state.handle) = (false, Some(exit), None));
+            self.with(node, |state| {
+                (state.is_running, state.exit, state.handle) = (false, Some(exit), None)
+            });
         }
     }
 
-    async fn launch(&self, node: usize, program: impl Future<Output = Result<()>> + Send + 'static) {
+    async fn launch(
+        &self,
+        node: usize,
+        program: impl Future<Output = Result<()>> + Send + 'static,
+    ) {
         self.stop(node).await;
         let next: Option<Program> = Some(Box::pin(program));
-        self.with(node, |state| *state = NodeState { next, is_running: true, ..NodeState::default() });
+        self.with(node, |state| {
+            *state = NodeState {
+                next,
+                is_running: true,
+                ..NodeState::default()
+            }
+        });
     }
 
     /// Stops the server on `node`, if one is running.
@@ -109,7 +152,10 @@ impl Operator {
         let program = async move {
             let mut server = Server::start(&settings).await?;
             this.with(node, |state| state.handle = Some(server.handle.clone()));
-            server.node().run_until(until(|| this.with(node, |state| state.must_stop))).await?;
+            server
+                .node()
+                .run_until(until(|| this.with(node, |state| state.must_stop)))
+                .await?;
             Ok(())
         };
         self.launch(node, program).await;
@@ -117,7 +163,11 @@ impl Operator {
     }
 
     /// Replaces the program on `node` with one that must succeed.
-    pub async fn execute(&self, node: usize, program: impl Future<Output = Result<()>> + Send + 'static) {
+    pub async fn execute(
+        &self,
+        node: usize,
+        program: impl Future<Output = Result<()>> + Send + 'static,
+    ) {
         self.launch(node, program).await;
         self.exit(node).await.expect("the program succeeds");
     }
@@ -139,7 +189,8 @@ impl Operator {
     /// Waits until the program on `node` has ended, and returns its result.
     pub async fn exit(&self, node: usize) -> Result<(), String> {
         until(|| !self.with(node, |state| state.is_running)).await;
-        self.with(node, |state| state.exit.clone()).expect("a program has run")
+        self.with(node, |state| state.exit.clone())
+            .expect("a program has run")
     }
 
     pub fn is_running(&self, node: usize) -> bool {
@@ -147,7 +198,12 @@ impl Operator {
     }
 
     pub fn handle(&self, node: usize) -> Handle {
-        self.with(node, |state| state.handle.clone().unwrap_or_else(|| panic!("node {node} ended: {:?}", state.exit)))
+        self.with(node, |state| {
+            state
+                .handle
+                .clone()
+                .unwrap_or_else(|| panic!("node {node} ended: {:?}", state.exit))
+        })
     }
 
     /// Starts a cluster of three, and returns the nodes of its leader and its two followers.
@@ -157,11 +213,17 @@ impl Operator {
         }
         let is_complete = |node| {
             let members = self.handle(node).members();
-            members.iter().filter(|member| !member.client_urls.is_empty()).count() == 3
+            members
+                .iter()
+                .filter(|member| !member.client_urls.is_empty())
+                .count()
+                == 3
         };
         until(|| (1..=3).all(is_complete)).await;
         let leads = |node: &usize| self.handle(*node).leader() == Some(self.handle(*node).id);
-        let leader = (1..=3).find(leads).expect("a leader has committed the members' URLs");
+        let leader = (1..=3)
+            .find(leads)
+            .expect("a leader has committed the members' URLs");
         (leader, leader % 3 + 1, (leader + 1) % 3 + 1)
     }
 }

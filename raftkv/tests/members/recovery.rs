@@ -19,7 +19,9 @@ const DATA: &str = "data";
 const NO_LOGIN: &str = "user name is empty";
 
 fn client_address(node: usize) -> Address {
-    format!("10.0.0.{node}:2379").parse().expect("the address is valid")
+    format!("10.0.0.{node}:2379")
+        .parse()
+        .expect("the address is valid")
 }
 
 fn settings(node: usize, count: usize) -> Settings {
@@ -37,7 +39,15 @@ fn forced(node: usize) -> Settings {
 /// Sends an HTTP request without credentials, and returns the whole response.
 async fn request(node: usize, line: &str, body: &str) -> Result<String> {
     let mut stream = client_address(node).connect().await?;
-    stream.write_all(format!("{line} HTTP/1.0\r\nContent-Length: {}\r\n\r\n{body}", body.len()).as_bytes()).await?;
+    stream
+        .write_all(
+            format!(
+                "{line} HTTP/1.0\r\nContent-Length: {}\r\n\r\n{body}",
+                body.len()
+            )
+            .as_bytes(),
+        )
+        .await?;
 
     let mut response = String::new();
     stream.read_to_string(&mut response).await?;
@@ -53,28 +63,48 @@ async fn post(node: usize, route: &str, body: &str) -> Result<()> {
 /// Returns the server's reason for serving nothing, or `None` if it is healthy and has all writes.
 async fn refusal(operator: &Operator, node: usize) -> Result<Option<String>> {
     if !operator.is_running(node) {
-        return operator.exit(node).await.err().context("the server has exited without an error").map(Some);
+        return operator
+            .exit(node)
+            .await
+            .err()
+            .context("the server has exited without an error")
+            .map(Some);
     }
 
     let calls = [
         request(node, "GET /health?serializable=true", ""),
         request(node, "GET /livez", ""),
-        request(node, "POST /v3/kv/range", r#"{"key": "b2xk", "serializable": true}"#),
+        request(
+            node,
+            "POST /v3/kv/range",
+            r#"{"key": "b2xk", "serializable": true}"#,
+        ),
         request(node, "POST /v3/maintenance/snapshot", "{}"),
         request(node, "POST /v3/maintenance/status", "{}"),
     ];
     let responses = try_join_all(calls).await?;
 
     // A backup gets a status that clients do not retry.
-    let statuses = responses.iter().filter_map(|response| response.split(' ').nth(1));
+    let statuses = responses
+        .iter()
+        .filter_map(|response| response.split(' ').nth(1));
     if statuses.eq(["503", "503", "503", "400", "503"]) {
         return Ok(responses.last().cloned());
     }
 
     let (health, guarded) = responses.split_at(2);
-    ensure!(health.iter().all(|response| response.contains("200 OK")), "{responses:?}");
-    ensure!(guarded.iter().all(|response| response.contains(NO_LOGIN)), "{responses:?}");
-    ensure!(has(&operator.handle(node), "old") && has(&operator.handle(node), "new"), "a key is lost");
+    ensure!(
+        health.iter().all(|response| response.contains("200 OK")),
+        "{responses:?}"
+    );
+    ensure!(
+        guarded.iter().all(|response| response.contains(NO_LOGIN)),
+        "{responses:?}"
+    );
+    ensure!(
+        has(&operator.handle(node), "old") && has(&operator.handle(node), "new"),
+        "a key is lost"
+    );
     Ok(None)
 }
 
@@ -90,7 +120,12 @@ async fn read_files(operator: &Operator, node: usize) -> Result<Files> {
 }
 
 async fn write_files(operator: &Operator, node: usize, files: Files) {
-    operator.execute(node, async move { Ok(damage::write(Path::new(DATA), &files)?) }).await;
+    operator
+        .execute(
+            node,
+            async move { Ok(damage::write(Path::new(DATA), &files)?) },
+        )
+        .await;
 }
 
 /// The files of a stopped server, which is a follower if it has peers.
@@ -102,7 +137,11 @@ struct History {
 
 impl History {
     async fn record(operator: &Operator, count: usize, is_compacted: bool) -> Result<Self> {
-        let node = if count == 1 { 1 } else { operator.found().await.1 };
+        let node = if count == 1 {
+            1
+        } else {
+            operator.found().await.1
+        };
         operator.start(node, settings(node, count)).await;
         operator.handle(node).run(put("old")).await?;
         if is_compacted {
@@ -112,10 +151,24 @@ impl History {
 
         operator.start(node, settings(node, count)).await;
         operator.handle(node).run(put("new")).await?;
-        post(node, "auth/user/add", r#"{"name": "root", "options": {"no_password": true}}"#).await?;
-        post(node, "auth/user/grant", r#"{"user": "root", "role": "root"}"#).await?;
+        post(
+            node,
+            "auth/user/add",
+            r#"{"name": "root", "options": {"no_password": true}}"#,
+        )
+        .await?;
+        post(
+            node,
+            "auth/user/grant",
+            r#"{"user": "root", "role": "root"}"#,
+        )
+        .await?;
         post(node, "auth/enable", "{}").await?;
-        Ok(Self { node, older, intact: read_files(operator, node).await? })
+        Ok(Self {
+            node,
+            older,
+            intact: read_files(operator, node).await?,
+        })
     }
 }
 
@@ -129,7 +182,11 @@ async fn stop_all(operator: &Operator) {
 fn sweep(count: usize, has_quorum: bool) {
     for is_compacted in [false, true] {
         scenario(|operator| async move {
-            let History { node, older, intact } = History::record(&operator, count, is_compacted).await?;
+            let History {
+                node,
+                older,
+                intact,
+            } = History::record(&operator, count, is_compacted).await?;
             assert_eq!(intact.contains_key("log.segment1"), is_compacted);
             if !has_quorum {
                 stop_all(&operator).await;
@@ -141,10 +198,12 @@ fn sweep(count: usize, has_quorum: bool) {
                     operator.start(node, settings(node, count)).await;
 
                     let case = format!("{name} {damage:?}");
-                    let Some(reason) = refusal(&operator, node).await.context(case.clone())? else { continue };
+                    let Some(reason) = refusal(&operator, node).await.context(case.clone())? else {
+                        continue;
+                    };
                     let must_recover = name == "log.flushed" || (name == "applied" && has_quorum);
-                    let is_explained =
-                        reason.contains(&format!("{DATA}/{name}")) && reason.contains("--force-new-cluster");
+                    let is_explained = reason.contains(&format!("{DATA}/{name}"))
+                        && reason.contains("--force-new-cluster");
                     ensure!(is_explained && !must_recover, "{case}: {reason}");
                 }
             }
@@ -172,7 +231,11 @@ fn a_damaged_member_with_peers_recovers_or_refuses() {
 #[test]
 fn the_applied_index_reveals_a_shortened_log() {
     scenario(|operator| async move {
-        let History { node, older, mut intact } = History::record(&operator, 1, false).await?;
+        let History {
+            node,
+            older,
+            mut intact,
+        } = History::record(&operator, 1, false).await?;
         intact.remove("log.flushed");
 
         for damage in [Damage::Deleted, Damage::Halved, Damage::Outdated] {
@@ -191,15 +254,23 @@ fn an_old_or_empty_directory_serves_nothing() {
         let History { node, older, .. } = History::record(&operator, 3, false).await?;
         write_files(&operator, node, older).await;
         operator.start(node, settings(node, 3)).await;
-        assert!(post(node, "kv/range", r#"{"key": "b2xk", "serializable": true}"#).await.is_err());
+        assert!(
+            post(node, "kv/range", r#"{"key": "b2xk", "serializable": true}"#)
+                .await
+                .is_err()
+        );
 
         stop_all(&operator).await;
         write_files(&operator, node, Files::new()).await;
         operator.start(node, settings(node, 3)).await;
-        assert!(refusal(&operator, node).await?.is_some_and(|reason| reason.contains("has no data")));
+        assert!(refusal(&operator, node)
+            .await?
+            .is_some_and(|reason| reason.contains("has no data")));
 
         operator.start(node, forced(node)).await;
-        assert!(refusal(&operator, node).await?.is_some_and(|reason| reason.contains("needs a member's data")));
+        assert!(refusal(&operator, node)
+            .await?
+            .is_some_and(|reason| reason.contains("needs a member's data")));
         Ok(())
     });
 }
@@ -216,7 +287,9 @@ fn a_forced_cluster_keeps_the_whole_log_and_refuses_its_old_members() {
         }
 
         operator.start(node, settings(node, 3)).await;
-        assert!(refusal(&operator, node).await?.is_some_and(|reason| reason.contains("Its log ends in term")));
+        assert!(refusal(&operator, node)
+            .await?
+            .is_some_and(|reason| reason.contains("Its log ends in term")));
 
         // A second start with the flag must not forget the disk that the old members know.
         for _ in 0..2 {
@@ -255,7 +328,10 @@ fn a_flag_that_is_left_on_does_not_split_a_forced_cluster() {
         stop_all(&operator).await;
         operator.start(1, forced(1)).await;
         for node in [2, 3] {
-            operator.handle(1).add_member(&peer_url(node), false).await?;
+            operator
+                .handle(1)
+                .add_member(&peer_url(node), false)
+                .await?;
             let mut joining = operator::settings(node, 3, "empty");
             joining.consensus.joins = true;
             operator.start(node, joining).await;
@@ -263,7 +339,9 @@ fn a_flag_that_is_left_on_does_not_split_a_forced_cluster() {
         }
 
         operator.start(1, forced(1)).await;
-        assert!(refusal(&operator, 1).await?.is_some_and(|reason| reason.contains("remove the flag")));
+        assert!(refusal(&operator, 1)
+            .await?
+            .is_some_and(|reason| reason.contains("remove the flag")));
         operator.start(1, settings(1, 3)).await;
         operator.handle(1).run(put("kept")).await?;
         assert_eq!(operator.handle(1).members().len(), 3);

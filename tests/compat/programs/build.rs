@@ -9,9 +9,14 @@ fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> {
 }
 
 fn main() {
-    for example in entries("../b166118/examples".as_ref()).filter(|example| !example.ends_with("raftkv")) {
+    for example in
+        entries("../b166118/examples".as_ref()).filter(|example| !example.ends_with("raftkv"))
+    {
         let script = fs::read_to_string(example.join("build.rs")).unwrap_or_default();
-        for file in script.split('"').filter(|literal| literal.ends_with(".tla")) {
+        for file in script
+            .split('"')
+            .filter(|literal| literal.ends_with(".tla"))
+        {
             mpcal_build::build(example.join(file));
         }
     }

@@ -3,15 +3,19 @@
 //! The tests run the writers' own modules against today's crates. The expected values are those that the release printed
 //! after 7 rounds, which the logs hold, and after 10.
 
+#[rustfmt::skip]
 #[path = "../b166118/writer/src/network.rs"]
 mod network;
 #[allow(clippy::all, reason = "it is frozen")]
+#[rustfmt::skip]
 #[path = "../13e1d832/writer/src/programs.rs"]
 mod programs;
 #[allow(dead_code, reason = "only the writer records a step log")]
+#[rustfmt::skip]
 #[path = "../b166118/writer/src/store.rs"]
 mod store;
 #[allow(deprecated, reason = "it was written against 8b4ce3d")]
+#[rustfmt::skip]
 #[path = "../8b4ce3d/writer/src/store.rs"]
 mod store_8b4ce3d;
 
@@ -33,16 +37,25 @@ use crate::network::{letter, receive, send, Post};
 const OPENINGS: [RangeInclusive<i64>; 3] = [8..=7, 8..=10, 11..=10];
 
 /// The logs that the writer of b166118 wrote when it was built against each release.
-const LOGS: [(&str, &str); 4] =
-    [("b166118", "log"), ("b166118", "compacted"), ("13e1d832", "log"), ("13e1d832", "compacted")];
+const LOGS: [(&str, &str); 4] = [
+    ("b166118", "log"),
+    ("b166118", "compacted"),
+    ("13e1d832", "log"),
+    ("13e1d832", "compacted"),
+];
 
 fn files(release: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join(release).join("files")
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join(release)
+        .join("files")
 }
 
 fn copy(release: &str, name: &str) -> TempDir {
     let copy = tempfile::tempdir().unwrap();
-    for file in fs::read_dir(files(release).join(name)).unwrap().map(Result::unwrap) {
+    for file in fs::read_dir(files(release).join(name))
+        .unwrap()
+        .map(Result::unwrap)
+    {
         fs::copy(file.path(), copy.path().join(file.file_name())).unwrap();
     }
     copy
@@ -56,7 +69,10 @@ fn open(directory: &TempDir, name: &str) -> Wal {
 
 fn assert_values(values: &str, release: &str, rounds: i64) {
     let expected = fs::read_to_string(files(release).join(format!("values-{rounds}.txt"))).unwrap();
-    values.lines().zip(expected.lines()).for_each(|(value, expected)| assert_eq!(value, expected, "round {rounds}"));
+    values
+        .lines()
+        .zip(expected.lines())
+        .for_each(|(value, expected)| assert_eq!(value, expected, "round {rounds}"));
     assert_eq!(values.lines().count(), expected.lines().count());
 }
 
@@ -101,21 +117,45 @@ async fn a_recursive_value_of_format_2_gets_its_type() {
     rt::record!(Node { inner = "inner", items = "items" });
 
     let directory = copy("8b4ce3d", "log");
-    let initial = Node { inner: Value::DEFAULT_INIT, items: (0, false, "".into()) };
-    let node = Durable::new(&open(&directory, "node.wal"), "dynamic", initial).unwrap().load();
+    let initial = Node {
+        inner: Value::DEFAULT_INIT,
+        items: (0, false, "".into()),
+    };
+    let node = Durable::new(&open(&directory, "node.wal"), "dynamic", initial)
+        .unwrap()
+        .load();
     let expected = fs::read_to_string(files("8b4ce3d").join("values-7.txt")).unwrap();
-    assert!(expected.contains(&format!("dynamic = {}\n", node.to_value())), "{node}");
+    assert!(
+        expected.contains(&format!("dynamic = {}\n", node.to_value())),
+        "{node}"
+    );
     let backup = fs::read(directory.path().join("node.wal.format2")).unwrap();
     assert!(backup == fs::read(files("8b4ce3d").join("log/node.wal")).unwrap());
 }
 
 /// Returns the variable `finished` and the replicated variable `sum` of a log of b166118, which are integers.
 async fn integers<T: Data>(directory: &TempDir, initial: T) -> [Value; 2] {
-    let (wal, listener) = (open(directory, "node.wal"), tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap());
+    let (wal, listener) = (
+        open(directory, "node.wal"),
+        tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap(),
+    );
     let addresses = BTreeMap::from([(0, listener.local_addr().unwrap())]);
-    let set =
-        ReplicatedSet::durable(0, listener, &addresses, &ReplicatedConfig::default(), &wal, "agreed").await.unwrap();
-    let values = [Durable::new(&wal, "finished", initial.clone()).unwrap().load(), set.variable("sum", initial).load()];
+    let set = ReplicatedSet::durable(
+        0,
+        listener,
+        &addresses,
+        &ReplicatedConfig::default(),
+        &wal,
+        "agreed",
+    )
+    .await
+    .unwrap();
+    let values = [
+        Durable::new(&wal, "finished", initial.clone())
+            .unwrap()
+            .load(),
+        set.variable("sum", initial).load(),
+    ];
     drop(set);
     wal.close().await.unwrap();
     values.map(|value| value.to_value())
@@ -124,8 +164,14 @@ async fn integers<T: Data>(directory: &TempDir, initial: T) -> [Value; 2] {
 #[tokio::test]
 async fn values_of_format_4_get_a_schema_without_being_written() {
     let directory = copy("b166118", "log");
-    assert_eq!(integers(&directory, 0).await, [Value::Int(7), Value::Int(28)]);
-    assert_eq!(integers(&directory, Slot::<i64>::Uninit).await, [Value::Int(7), Value::Int(28)]);
+    assert_eq!(
+        integers(&directory, 0).await,
+        [Value::Int(7), Value::Int(28)]
+    );
+    assert_eq!(
+        integers(&directory, Slot::<i64>::Uninit).await,
+        [Value::Int(7), Value::Int(28)]
+    );
 }
 
 #[tokio::test]
@@ -142,20 +188,32 @@ async fn a_refused_log_of_format_4_is_unchanged_and_can_be_migrated() {
     assert!(!directory.path().join("node.wal.segment1").exists());
 
     let wal = open(&directory, "node.wal");
-    wal.migrate("finished", 1, |rounds: i64| Ok(Str::from(format!("{rounds} rounds")))).unwrap();
-    assert_eq!(Durable::new(&wal, "finished", Str::from("")).unwrap().load(), Str::from("7 rounds"));
+    wal.migrate("finished", 1, |rounds: i64| {
+        Ok(Str::from(format!("{rounds} rounds")))
+    })
+    .unwrap();
+    assert_eq!(
+        Durable::new(&wal, "finished", Str::from(""))
+            .unwrap()
+            .load(),
+        Str::from("7 rounds")
+    );
 }
 
 #[tokio::test]
 async fn generated_nodes_resume_from_their_released_logs() {
-    programs::finish_handover(copy("13e1d832", "nodes").path()).await.unwrap();
+    programs::finish_handover(copy("13e1d832", "nodes").path())
+        .await
+        .unwrap();
 }
 
 #[tokio::test]
 async fn released_deployments_and_cluster_files_work() {
     programs::load_clusters(&files("13e1d832").join("clusters")).unwrap();
     programs::place_peers().unwrap();
-    programs::collect_levels(tempfile::tempdir().unwrap().path()).await.unwrap();
+    programs::collect_levels(tempfile::tempdir().unwrap().path())
+        .await
+        .unwrap();
 }
 
 #[tokio::test]
@@ -167,8 +225,15 @@ async fn a_released_program_stops_with_an_undelivered_message_and_resumes() {
 
 #[test]
 fn models_with_standard_macros_keep_their_hashes() {
-    let hashes = [programs::locks::MODEL_HASH, programs::standard_macros::MODEL_HASH, programs::survey::MODEL_HASH];
-    assert_eq!(format!("{hashes:x?}\n"), fs::read_to_string(files("13e1d832").join("hashes.txt")).unwrap());
+    let hashes = [
+        programs::locks::MODEL_HASH,
+        programs::standard_macros::MODEL_HASH,
+        programs::survey::MODEL_HASH,
+    ];
+    assert_eq!(
+        format!("{hashes:x?}\n"),
+        fs::read_to_string(files("13e1d832").join("hashes.txt")).unwrap()
+    );
 }
 
 async fn assert_receives(post: &Post, at: i64, numbers: &[i64]) {
@@ -182,8 +247,10 @@ async fn assert_receives(post: &Post, at: i64, numbers: &[i64]) {
 #[tokio::test]
 async fn undelivered_messages_of_formats_4_and_5_arrive_once_and_in_order() {
     // For the mailboxes 1, 0 and 2: the message to send, then the messages to receive.
-    let openings: [[(i64, &[i64]); 3]; 2] =
-        [[(5, &[2, 3]), (15, &[13]), (25, &[22, 23, 24])], [(6, &[4, 5, 6]), (16, &[14, 15, 16]), (26, &[25, 26])]];
+    let openings: [[(i64, &[i64]); 3]; 2] = [
+        [(5, &[2, 3]), (15, &[13]), (25, &[22, 23, 24])],
+        [(6, &[4, 5, 6]), (16, &[14, 15, 16]), (26, &[25, 26])],
+    ];
     for (release, name) in LOGS {
         let directory = copy(release, name);
         for opening in openings {

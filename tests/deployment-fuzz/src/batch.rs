@@ -22,17 +22,28 @@ pub(crate) struct BatchRunner {
 
 impl BatchRunner {
     pub(crate) fn new() -> Result<Self> {
-        let profile = env::current_exe()?.parent().context("the executable has no directory")?.to_owned();
+        let profile = env::current_exe()?
+            .parent()
+            .context("the executable has no directory")?
+            .to_owned();
         let reports = profile.with_file_name("fuzz").join("deployments");
         let scratch = reports.join(format!("build-{}", std::process::id()));
 
-        fs::create_dir_all(&scratch).with_context(|| format!("cannot create {}", scratch.display()))?;
-        Ok(Self { profile, scratch, reports, has_first: false })
+        fs::create_dir_all(&scratch)
+            .with_context(|| format!("cannot create {}", scratch.display()))?;
+        Ok(Self {
+            profile,
+            scratch,
+            reports,
+            has_first: false,
+        })
     }
 
     /// Compiles the `modules`, each given by its seed and its Rust. Returns the path of the program.
     pub(crate) fn compile(&mut self, modules: &[(u64, String)]) -> Result<PathBuf> {
-        let mut text = format!("extern crate self as mpcal_runtime;\nuse {LIBRARY}::{{generated, run_batch, wire}};\n");
+        let mut text = format!(
+            "extern crate self as mpcal_runtime;\nuse {LIBRARY}::{{generated, run_batch, wire}};\n"
+        );
         if self.has_first {
             text += "extern crate first;\n";
         }
@@ -43,14 +54,20 @@ impl BatchRunner {
             text += &format!("mod m{seed};\n");
             entries += &format!("({seed}, wire::<m{seed}::Variables>), ");
         }
-        text += &format!("pub fn main() {{ run_batch(&[{entries}], {:?}) }}\n", self.reports);
+        text += &format!(
+            "pub fn main() {{ run_batch(&[{entries}], {:?}) }}\n",
+            self.reports
+        );
 
         if !std::mem::replace(&mut self.has_first, true) {
             self.rustc("first", "rlib", &text)?;
             text = "extern crate first;\nfn main() { first::main() }\n".to_owned();
         }
         self.rustc("batch", "bin", &text)?;
-        Ok(self.scratch.join("batch").with_extension(env::consts::EXE_EXTENSION))
+        Ok(self
+            .scratch
+            .join("batch")
+            .with_extension(env::consts::EXE_EXTENSION))
     }
 
     fn rustc(&self, name: &str, crate_type: &str, text: &str) -> Result<()> {
@@ -59,20 +76,48 @@ impl BatchRunner {
 
         let library = self.profile.join(format!("lib{LIBRARY}.rlib"));
         let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or("rustc".into()));
-        rustc.args(["--edition=2021", "--cap-lints=allow", "-Cstrip=symbols", "-Cembed-bitcode=no"]);
-        rustc.args(["--crate-type", crate_type, "--extern", &format!("{LIBRARY}={}", library.display())]);
-        rustc.arg(format!("-Ldependency={}", self.profile.join("deps").display()));
-        rustc.arg("-L").arg(&self.scratch).arg("--out-dir").arg(&self.scratch).arg(source);
+        rustc.args([
+            "--edition=2021",
+            "--cap-lints=allow",
+            "-Cstrip=symbols",
+            "-Cembed-bitcode=no",
+        ]);
+        rustc.args([
+            "--crate-type",
+            crate_type,
+            "--extern",
+            &format!("{LIBRARY}={}", library.display()),
+        ]);
+        rustc.arg(format!(
+            "-Ldependency={}",
+            self.profile.join("deps").display()
+        ));
+        rustc
+            .arg("-L")
+            .arg(&self.scratch)
+            .arg("--out-dir")
+            .arg(&self.scratch)
+            .arg(source);
 
-        ensure!(rustc.status().context("cannot run rustc")?.success(), "the generated Rust does not compile");
+        ensure!(
+            rustc.status().context("cannot run rustc")?.success(),
+            "the generated Rust does not compile"
+        );
         Ok(())
     }
 }
 
 /// Runs the program of a batch, and returns its output.
 pub(crate) fn run(program: &Path) -> Result<String> {
-    let output = Command::new(program).stderr(Stdio::inherit()).output().context("cannot run the batch")?;
-    ensure!(output.status.success(), "the batch failed: {}", output.status);
+    let output = Command::new(program)
+        .stderr(Stdio::inherit())
+        .output()
+        .context("cannot run the batch")?;
+    ensure!(
+        output.status.success(),
+        "the batch failed: {}",
+        output.status
+    );
     Ok(String::from_utf8(output.stdout)?)
 }
 

@@ -7,7 +7,9 @@ use anyhow::{ensure, Context, Result};
 
 use crate::batch::{self, BatchRunner};
 use crate::generate::generate;
-use crate::tally::{Record, Tally, DEPLOYMENTS, DIFFERENCES, ERRORS, MACROS, MODELS, REPORTED, RUNS, WARNINGS};
+use crate::tally::{
+    Record, Tally, DEPLOYMENTS, DIFFERENCES, ERRORS, MACROS, MODELS, REPORTED, RUNS, WARNINGS,
+};
 
 const MODELS_PER_BATCH: usize = 10;
 
@@ -43,23 +45,35 @@ pub fn fuzz(campaign: &Campaign) -> Result<u64> {
     let started = Instant::now();
     let mut runner = BatchRunner::new()?;
     let mut tally = Tally::default();
-    println!("deployments from seed {}; reports go to {}", campaign.first_seed, runner.reports.display());
+    println!(
+        "deployments from seed {}; reports go to {}",
+        campaign.first_seed,
+        runner.reports.display()
+    );
 
     let end = campaign.first_seed.saturating_add(campaign.model_count);
-    let mut remaining = (campaign.first_seed..end).filter(|seed| campaign.selects(*seed)).peekable();
+    let mut remaining = (campaign.first_seed..end)
+        .filter(|seed| campaign.selects(*seed))
+        .peekable();
     while remaining.peek().is_some() {
         let seeds: Vec<_> = remaining.by_ref().take(MODELS_PER_BATCH).collect();
         test_batch(&seeds, &mut runner, &mut tally).with_context(|| format!("seeds {seeds:?}"))?;
 
-        let totals = [MODELS, DEPLOYMENTS, RUNS, DIFFERENCES].map(|group| format!("{} {group}", tally.total(group)));
+        let totals = [MODELS, DEPLOYMENTS, RUNS, DIFFERENCES]
+            .map(|group| format!("{} {group}", tally.total(group)));
         println!("{:5} s  {}", started.elapsed().as_secs(), totals.join(", "));
-        if started.elapsed() >= campaign.time_limit || !campaign.selections.is_empty() && tally.total(DIFFERENCES) > 0 {
+        if started.elapsed() >= campaign.time_limit
+            || !campaign.selections.is_empty() && tally.total(DIFFERENCES) > 0
+        {
             break;
         }
     }
 
     print!("\n{tally}");
-    ensure!(tally.total(DIFFERENCES) > 0 || tally.total(ERRORS) == 0, "some models could not be judged");
+    ensure!(
+        tally.total(DIFFERENCES) > 0 || tally.total(ERRORS) == 0,
+        "some models could not be judged"
+    );
     Ok(tally.total(DIFFERENCES))
 }
 
@@ -72,26 +86,48 @@ fn test_batch(seeds: &[u64], runner: &mut BatchRunner, tally: &mut Tally) -> Res
         let model = generate(seed);
         let compilation = model.compile(1);
         let Some(rust) = compilation.rust() else {
-            println!("seed {seed} does not compile:\n{}", compilation.report(false));
+            println!(
+                "seed {seed} does not compile:\n{}",
+                compilation.report(false)
+            );
             tally.add(ERRORS, "not compiled");
             continue;
         };
         modules.push((seed, rust.to_owned()));
 
-        let codes: BTreeSet<_> = compilation.diagnostics().iter().map(|diagnostic| diagnostic.code).collect();
+        let codes: BTreeSet<_> = compilation
+            .diagnostics()
+            .iter()
+            .map(|diagnostic| diagnostic.code)
+            .collect();
         warned.extend((!codes.is_empty()).then_some(seed));
-        reported.extend(REPORTS.iter().any(|code| codes.contains(code)).then_some(seed));
+        reported.extend(
+            REPORTS
+                .iter()
+                .any(|code| codes.contains(code))
+                .then_some(seed),
+        );
 
         tally.add(MODELS, warning_status(!codes.is_empty()));
         codes.iter().for_each(|code| tally.add(WARNINGS, code));
-        model.macros().iter().for_each(|name| tally.add(MACROS, name));
+        model
+            .macros()
+            .iter()
+            .for_each(|name| tally.add(MACROS, name));
     }
 
     for line in batch::run(&runner.compile(&modules)?)?.lines() {
-        let Record { seed, group, name, detail } =
-            Record::parse(line).with_context(|| format!("unexpected output `{line}`"))?;
+        let Record {
+            seed,
+            group,
+            name,
+            detail,
+        } = Record::parse(line).with_context(|| format!("unexpected output `{line}`"))?;
         match group {
-            DEPLOYMENTS => tally.add(group, &format!("{name}, {}", warning_status(warned.contains(&seed)))),
+            DEPLOYMENTS => tally.add(
+                group,
+                &format!("{name}, {}", warning_status(warned.contains(&seed))),
+            ),
             DIFFERENCES if reported.contains(&seed) => tally.add(REPORTED, name),
             DIFFERENCES | ERRORS => {
                 println!("seed {seed}: {name}: {detail}");

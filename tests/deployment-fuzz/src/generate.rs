@@ -44,17 +44,39 @@ impl Generator {
         // The first two links get a warning if nodes crash, which would excuse every difference.
         let links = [
             "ReliableLink",
-            if rng.bool() { "BoundedLink(1)" } else { "BoundedLink(2)" },
+            if rng.bool() {
+                "BoundedLink(1)"
+            } else {
+                "BoundedLink(2)"
+            },
             "DurableLink",
             "DurableLink",
             "LossyLink(ref faults)",
             "ReorderingLink(ref faults)",
         ];
-        let first = if crash_count > 0 && rng.u8(..8) > 0 { 2 } else { 0 };
-        let link = if crash_count == 0 && rng.u8(..3) == 0 { links[0] } else { links[rng.usize(first..links.len())] };
+        let first = if crash_count > 0 && rng.u8(..8) > 0 {
+            2
+        } else {
+            0
+        };
+        let link = if crash_count == 0 && rng.u8(..3) == 0 {
+            links[0]
+        } else {
+            links[rng.usize(first..links.len())]
+        };
 
         let send_counts = vec![0; processes.len()];
-        Self { rng, link, send_counts, model: Model { seed, processes, crash_count, ..Model::default() } }
+        Self {
+            rng,
+            link,
+            send_counts,
+            model: Model {
+                seed,
+                processes,
+                crash_count,
+                ..Model::default()
+            },
+        }
     }
 
     fn one_in(&mut self, count: u8) -> bool {
@@ -80,12 +102,18 @@ impl Generator {
         initial: &str,
         mapping: Option<&str>,
     ) -> Parameter {
-        let initial = domain.map_or(initial.to_owned(), |domain| format!("[i \\in {domain} |-> {initial}]"));
+        let initial = domain.map_or(initial.to_owned(), |domain| {
+            format!("[i \\in {domain} |-> {initial}]")
+        });
         self.model.globals.insert(variable, initial);
         if mapping.is_some_and(|mapping| mapping.contains(BUDGET)) {
             self.model.globals.insert(BUDGET, "1000".to_owned());
         }
-        Parameter { variable, is_indexed: domain.is_some(), mapping: mapping.map(str::to_owned) }
+        Parameter {
+            variable,
+            is_indexed: domain.is_some(),
+            mapping: mapping.map(str::to_owned),
+        }
     }
 
     /// Returns the set of the process ids.
@@ -109,14 +137,20 @@ impl Generator {
 
     /// Passes `parameter` to a process under `name`, and returns the name.
     fn pass_as(&mut self, process: usize, parameter: &Parameter, name: &str) -> String {
-        self.model.processes[process].parameters.insert(name.to_owned(), parameter.clone());
+        self.model.processes[process]
+            .parameters
+            .insert(name.to_owned(), parameter.clone());
         name.to_owned()
     }
 
     /// Passes `parameter` to a process under one of two names, so that some processes get it twice.
     fn pass(&mut self, process: usize, parameter: &Parameter) -> String {
         let suffix = if self.one_in(4) { "alias" } else { "" };
-        self.pass_as(process, parameter, &format!("{}{suffix}", parameter.variable))
+        self.pass_as(
+            process,
+            parameter,
+            &format!("{}{suffix}", parameter.variable),
+        )
     }
 
     fn step(&mut self, process: usize, statements: String) {
@@ -129,10 +163,23 @@ impl Generator {
     }
 
     /// Adds a step that reads `v`, awaits one of the `guards` unless that is empty, and remembers the integer `digest`.
-    fn read(&mut self, process: usize, parameter: &Parameter, index: &str, guards: &[&str], digest: &str) {
+    fn read(
+        &mut self,
+        process: usize,
+        parameter: &Parameter,
+        index: &str,
+        guards: &[&str],
+        digest: &str,
+    ) {
         let name = self.pass(process, parameter);
         let guard = self.guard(guards);
-        self.step(process, format!("with (v = {name}{index}) {{ {guard}{} }};", remember(digest)));
+        self.step(
+            process,
+            format!(
+                "with (v = {name}{index}) {{ {guard}{} }};",
+                remember(digest)
+            ),
+        );
     }
 
     fn read_flag(&mut self, process: usize, parameter: &Parameter, index: &str, guards: &[&str]) {
@@ -179,10 +226,20 @@ impl Generator {
                     steps[at] = format!("either {{ {} }} or {{ {next} }};", steps[at]);
                 }
                 3 if is_free(at) => {
-                    steps[at] =
-                        format!("either {{ {} }} or {{ {} {} }};", steps[at], self.await_tick(process), remember("9"));
+                    steps[at] = format!(
+                        "either {{ {} }} or {{ {} {} }};",
+                        steps[at],
+                        self.await_tick(process),
+                        remember("9")
+                    );
                 }
-                4 => steps[at] = format!("either {{ {} }} or {{ {} }};", steps[at], self.crash_branch(process)),
+                4 => {
+                    steps[at] = format!(
+                        "either {{ {} }} or {{ {} }};",
+                        steps[at],
+                        self.crash_branch(process)
+                    )
+                }
                 _ => {}
             }
             at += 1;
@@ -191,8 +248,16 @@ impl Generator {
     }
 
     fn crash_branch(&mut self, process: usize) -> String {
-        let crash = self.declare("down", Some(&self.ids()), "FALSE", Some("Crash(ref faults)"));
-        format!("await {}[self]; goto Done;", self.pass_as(process, &crash, "crash"))
+        let crash = self.declare(
+            "down",
+            Some(&self.ids()),
+            "FALSE",
+            Some("Crash(ref faults)"),
+        );
+        format!(
+            "await {}[self]; goto Done;",
+            self.pass_as(process, &crash, "crash")
+        )
     }
 
     fn choose_durability(&mut self, process: usize) {

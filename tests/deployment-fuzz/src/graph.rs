@@ -41,7 +41,10 @@ impl<W: Worker> Graph<W> {
             initial: Vec::new(),
         };
 
-        graph.initial = initial.chunks(system.width()).map(|vector| graph.intern(vector)).collect();
+        graph.initial = initial
+            .chunks(system.width())
+            .map(|vector| graph.intern(vector))
+            .collect();
         Ok(graph)
     }
 
@@ -61,10 +64,15 @@ impl<W: Worker> Graph<W> {
 
         let mut successors = Vec::new();
         self.worker
-            .steps(&self.vertices[state].vector, &mut |action, next| successors.push((action, next.to_vec())))
+            .steps(&self.vertices[state].vector, &mut |action, next| {
+                successors.push((action, next.to_vec()))
+            })
             .map_err(|failure| anyhow!("the checker cannot take a step: {failure}"))?;
 
-        let edges: Edges = successors.iter().map(|(action, next)| (*action, self.intern(next))).collect();
+        let edges: Edges = successors
+            .iter()
+            .map(|(action, next)| (*action, self.intern(next)))
+            .collect();
         self.vertices[state].edges = Some(edges.clone());
         Ok(edges)
     }
@@ -76,15 +84,29 @@ impl<W: Worker> Graph<W> {
         }
 
         let mut variables = Variables::new();
-        for component in self.worker.variables(vector).into_iter().filter(|component| component.name != BUDGET) {
-            let ComponentValue::Value(value) = component.value else { unreachable!("TLC's layout has only values") };
+        for component in self
+            .worker
+            .variables(vector)
+            .into_iter()
+            .filter(|component| component.name != BUDGET)
+        {
+            let ComponentValue::Value(value) = component.value else {
+                unreachable!("TLC's layout has only values")
+            };
             variables.insert(component.name, value);
         }
 
-        let id = *self.by_variables.entry(Rc::new(variables)).or_insert_with_key(|variables| {
-            self.vertices.push(Vertex { vector: vector.to_vec(), variables: variables.clone(), edges: None });
-            self.vertices.len() - 1
-        });
+        let id = *self
+            .by_variables
+            .entry(Rc::new(variables))
+            .or_insert_with_key(|variables| {
+                self.vertices.push(Vertex {
+                    vector: vector.to_vec(),
+                    variables: variables.clone(),
+                    edges: None,
+                });
+                self.vertices.len() - 1
+            });
         self.by_vector.insert(vector.to_vec(), id);
         id
     }

@@ -38,17 +38,34 @@ pub(crate) struct Recorder {
 
 impl Recorder {
     pub(crate) fn new(nodes: &[NodeSpec]) -> Self {
-        let entry = |node: &NodeSpec| (node.name.clone(), Value::Set(node.processes.iter().cloned().collect()));
-        Self { nodes: nodes.iter().map(entry).collect(), entries: Arc::default(), unflushed: Vec::new() }
+        let entry = |node: &NodeSpec| {
+            (
+                node.name.clone(),
+                Value::Set(node.processes.iter().cloned().collect()),
+            )
+        };
+        Self {
+            nodes: nodes.iter().map(entry).collect(),
+            entries: Arc::default(),
+            unflushed: Vec::new(),
+        }
     }
 
     pub(crate) fn events(&self) -> Vec<Event> {
-        self.entries.lock().iter().map(|entry| entry.event.clone()).collect()
+        self.entries
+            .lock()
+            .iter()
+            .map(|entry| entry.event.clone())
+            .collect()
     }
 
     fn record(&mut self, node: &str, event: Event) {
         let unflushed = std::mem::take(&mut self.unflushed);
-        self.entries.lock().push(Entry { node: node.to_owned(), event, unflushed });
+        self.entries.lock().push(Entry {
+            node: node.to_owned(),
+            event,
+            unflushed,
+        });
     }
 }
 
@@ -80,12 +97,15 @@ impl Observe for Recorder {
     }
 
     fn recover(&mut self, node: &str, last: LogPosition) {
-        let is_lost = |position: &LogPosition| position.log != last.log || position.record > last.record;
+        let is_lost =
+            |position: &LogPosition| position.log != last.log || position.record > last.record;
 
         // A process that loses a step also loses all its later ones.
         let mut undone = BTreeSet::new();
         self.entries.lock().retain_mut(|entry| {
-            let Event::Step(state) = &entry.event else { return true };
+            let Event::Step(state) = &entry.event else {
+                return true;
+            };
             if entry.node == node && std::mem::take(&mut entry.unflushed).iter().any(is_lost) {
                 undone.insert(state.name);
             }
@@ -114,6 +134,9 @@ impl fmt::Display for Event {
         };
 
         write!(f, "p{} {verb} {}", state.process, state.label)?;
-        state.variables.iter().try_for_each(|(name, value)| write!(f, ", {name} = {value}"))
+        state
+            .variables
+            .iter()
+            .try_for_each(|(name, value)| write!(f, ", {name} = {value}"))
     }
 }

@@ -34,10 +34,25 @@ pub(crate) struct Difference {
 }
 
 pub(crate) fn judge(graph: &mut Graph<impl Worker>, events: &[Event]) -> Result<Verdict> {
-    let crash_count = Value::Int(events.iter().filter(|event| matches!(event, Event::Crash(_))).count() as i64);
-    let has_crashes =
-        |state: &StateId| graph.variables(*state).get(CRASHES_LEFT).is_none_or(|left| *left == crash_count);
-    let mut pending: Vec<_> = graph.initial.iter().copied().filter(has_crashes).map(|state| (0, state)).collect();
+    let crash_count = Value::Int(
+        events
+            .iter()
+            .filter(|event| matches!(event, Event::Crash(_)))
+            .count() as i64,
+    );
+    let has_crashes = |state: &StateId| {
+        graph
+            .variables(*state)
+            .get(CRASHES_LEFT)
+            .is_none_or(|left| *left == crash_count)
+    };
+    let mut pending: Vec<_> = graph
+        .initial
+        .iter()
+        .copied()
+        .filter(has_crashes)
+        .map(|state| (0, state))
+        .collect();
 
     let mut visited = HashSet::new();
     let mut furthest = 0;
@@ -53,7 +68,12 @@ pub(crate) fn judge(graph: &mut Graph<impl Worker>, events: &[Event]) -> Result<
 
         // The macros list their faults last, and most steps have none.
         if let Some(event) = events.get(position) {
-            pending.extend(follow(graph, state, event)?.into_iter().rev().map(|next| (position + 1, next)));
+            pending.extend(
+                follow(graph, state, event)?
+                    .into_iter()
+                    .rev()
+                    .map(|next| (position + 1, next)),
+            );
             continue;
         }
 
@@ -69,19 +89,31 @@ pub(crate) fn judge(graph: &mut Graph<impl Worker>, events: &[Event]) -> Result<
         let mut enabled = BTreeSet::new();
         for (_, next) in edges.iter() {
             let after = labels(graph.variables(*next));
-            match before.iter().find(|(id, label)| after.get(id) != Some(label)) {
+            match before
+                .iter()
+                .find(|(id, label)| after.get(id) != Some(label))
+            {
                 Some((_, label)) => _ = enabled.insert(label.to_string()),
                 None => pending.push((position, *next)),
             }
         }
-        fewest_enabled = fewest_enabled.into_iter().chain([enabled]).min_by_key(BTreeSet::len);
+        fewest_enabled = fewest_enabled
+            .into_iter()
+            .chain([enabled])
+            .min_by_key(BTreeSet::len);
     }
 
     Ok(Verdict::Different(match events.get(furthest) {
-        Some(event) => Difference { kind: "forbidden event", detail: format!("number {}: {event}", furthest + 1) },
+        Some(event) => Difference {
+            kind: "forbidden event",
+            detail: format!("number {}: {event}", furthest + 1),
+        },
         None => {
             let enabled = Vec::from_iter(fewest_enabled.unwrap_or_default()).join(", ");
-            Difference { kind: "hang", detail: format!("the model goes on at {enabled}") }
+            Difference {
+                kind: "hang",
+                detail: format!("the model goes on at {enabled}"),
+            }
         }
     }))
 }
@@ -90,19 +122,22 @@ pub(crate) fn judge(graph: &mut Graph<impl Worker>, events: &[Event]) -> Result<
 fn follow(graph: &mut Graph<impl Worker>, state: StateId, event: &Event) -> Result<Vec<StateId>> {
     let edges = graph.edges(state)?;
     let before = graph.variables(state);
-    let (crashes, steps): (Vec<_>, Vec<_>) = edges
-        .iter()
-        .copied()
-        .partition(|(_, next)| graph.variables(*next).get(CRASHES_LEFT) != before.get(CRASHES_LEFT));
+    let (crashes, steps): (Vec<_>, Vec<_>) = edges.iter().copied().partition(|(_, next)| {
+        graph.variables(*next).get(CRASHES_LEFT) != before.get(CRASHES_LEFT)
+    });
 
     Ok(match event {
         Event::Start(process) => Vec::from_iter(agrees(before, process).then_some(state)),
-        Event::Step(process) => {
-            steps.into_iter().map(|(_, next)| next).filter(|next| agrees(graph.variables(*next), process)).collect()
-        }
+        Event::Step(process) => steps
+            .into_iter()
+            .map(|(_, next)| next)
+            .filter(|next| agrees(graph.variables(*next), process))
+            .collect(),
         Event::Crash(node) => {
             let name = format!("NodeCrash({node})");
-            let own = crashes.into_iter().filter(|(action, _)| graph.describe(state, *action) == name);
+            let own = crashes
+                .into_iter()
+                .filter(|(action, _)| graph.describe(state, *action) == name);
             own.map(|(_, next)| next).collect()
         }
     })
@@ -110,8 +145,13 @@ fn follow(graph: &mut Graph<impl Worker>, state: StateId, event: &Event) -> Resu
 
 /// Returns `true` if a running process has the label and the local variables that it has in the model.
 fn agrees(variables: &Variables, process: &Inspection) -> bool {
-    process.variables.iter().all(|(name, value)| variables.get(*name) == Some(value))
-        && labels(variables).get(&process.process).is_some_and(|label| is_label(label, process.label))
+    process
+        .variables
+        .iter()
+        .all(|(name, value)| variables.get(*name) == Some(value))
+        && labels(variables)
+            .get(&process.process)
+            .is_some_and(|label| is_label(label, process.label))
 }
 
 fn labels(variables: &Variables) -> Function<Value, Value> {

@@ -51,8 +51,13 @@ pub(crate) struct Parameter {
 impl Model {
     /// Returns the names of the standard macros that the model uses.
     pub(crate) fn macros(&self) -> BTreeSet<&str> {
-        let parameters = self.processes.iter().flat_map(|process| process.parameters.values());
-        parameters.filter_map(|parameter| parameter.mapping.as_ref()?.split('(').next()).collect()
+        let parameters = self
+            .processes
+            .iter()
+            .flat_map(|process| process.parameters.values());
+        parameters
+            .filter_map(|parameter| parameter.mapping.as_ref()?.split('(').next())
+            .collect()
     }
 
     pub(crate) fn source(&self) -> Source {
@@ -61,25 +66,39 @@ impl Model {
 
     pub(crate) fn compile(&self, job_count: usize) -> Compilation {
         let configuration = Source::new("model.cfg", configuration(job_count));
-        let options = Options { configuration: Some(configuration), ..Options::default() };
+        let options = Options {
+            configuration: Some(configuration),
+            ..Options::default()
+        };
         Compilation::new(self.source(), &|_| None, options).with_deployment(true)
     }
 
     pub(crate) fn text(&self) -> String {
-        let mut text = format!("---- MODULE m{} ----\n\\* @crashes: {};\n", self.seed, self.crash_count);
+        let mut text = format!(
+            "---- MODULE m{} ----\n\\* @crashes: {};\n",
+            self.seed, self.crash_count
+        );
         text += "EXTENDS Naturals, Sequences, TLC\nCONSTANT MaxJobs\n(*\n--mpcal Fuzzed {\n";
 
         let imports = Vec::from_iter(self.macros());
         if !imports.is_empty() {
             text += &format!("  import {};\n", imports.join(", "));
         }
-        text.extend((1..).zip(&self.processes).map(|(id, process)| process.archetype(id)));
+        text.extend(
+            (1..)
+                .zip(&self.processes)
+                .map(|(id, process)| process.archetype(id)),
+        );
 
         text += "  variables\n";
         for (name, initial) in &self.globals {
             text += &declaration(name, initial, self.durable_globals.contains(name));
         }
-        text.extend((1..).zip(&self.processes).map(|(id, process)| process.instance(id)));
+        text.extend(
+            (1..)
+                .zip(&self.processes)
+                .map(|(id, process)| process.instance(id)),
+        );
         text + "}\n*)\n====\n"
     }
 }
@@ -90,33 +109,59 @@ impl Process {
     }
 
     fn archetype(&self, id: usize) -> String {
-        let parameters: Vec<_> =
-            self.parameters.iter().map(|(name, own)| format!("ref {name}{}", own.index())).collect();
-        let mut text = String::from(if self.is_durable { "  \\* @durable\n" } else { "" });
+        let parameters: Vec<_> = self
+            .parameters
+            .iter()
+            .map(|(name, own)| format!("ref {name}{}", own.index()))
+            .collect();
+        let mut text = String::from(if self.is_durable {
+            "  \\* @durable\n"
+        } else {
+            ""
+        });
         text += &format!("  archetype A{id}({})\n", parameters.join(", "));
 
-        let locals: Vec<_> = LOCALS.into_iter().filter(|name| self.mentions(&format!("${name}"))).collect();
+        let locals: Vec<_> = LOCALS
+            .into_iter()
+            .filter(|name| self.mentions(&format!("${name}")))
+            .collect();
         if !locals.is_empty() {
             text += "  variables\n";
         }
         for name in locals {
-            text += &declaration(&format!("${name}"), "1", self.durable_locals.contains(&name));
+            text += &declaration(
+                &format!("${name}"),
+                "1",
+                self.durable_locals.contains(&name),
+            );
         }
 
         text += "  {\n";
-        text.extend((1..).zip(&self.steps).map(|(number, step)| format!("    p{id}s{number}: {step}\n")));
+        text.extend(
+            (1..)
+                .zip(&self.steps)
+                .map(|(number, step)| format!("    p{id}s{number}: {step}\n")),
+        );
         text += "  }\n";
-        LOCALS.iter().fold(text, |text, name| text.replace(&format!("${name}"), &format!("{name}{id}")))
+        LOCALS.iter().fold(text, |text, name| {
+            text.replace(&format!("${name}"), &format!("{name}{id}"))
+        })
     }
 
     fn instance(&self, id: usize) -> String {
         let argument = |own: &Parameter| format!("ref {}{}", own.variable, own.index());
         let arguments: Vec<_> = self.parameters.values().map(argument).collect();
-        let mut text = format!("  fair process (p{id} = {id}) == instance A{id}({})", arguments.join(", "));
+        let mut text = format!(
+            "  fair process (p{id} = {id}) == instance A{id}({})",
+            arguments.join(", ")
+        );
 
         for (position, parameter) in (1..).zip(self.parameters.values()) {
             if let Some(mapping) = &parameter.mapping {
-                text += &format!("\n    mapping @{position}{} via {mapping}", parameter.index());
+                text += &format!(
+                    "\n    mapping @{position}{} via {mapping}",
+                    parameter.index()
+                );
             }
         }
         text + ";\n"

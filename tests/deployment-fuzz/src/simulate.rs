@@ -38,7 +38,10 @@ pub(crate) fn layouts(model: &Model, wire: Wire) -> Result<Vec<Cluster<Wire>>> {
     for (name, capacity) in &model.capacities {
         cluster = cluster.resource(name, |settings| settings.capacity = Some(*capacity));
     }
-    for name in ["tick", "timer", "lease"].into_iter().filter(|name| model.globals.contains_key(name)) {
+    for name in ["tick", "timer", "lease"]
+        .into_iter()
+        .filter(|name| model.globals.contains_key(name))
+    {
         // A pause usually outlasts the other timers, so that a guard finds them fired.
         let milliseconds = if name == "tick" { 900..2000 } else { 200..1200 };
         cluster = cluster.timer(name, Duration::from_millis(rng.u64(milliseconds)));
@@ -47,9 +50,15 @@ pub(crate) fn layouts(model: &Model, wire: Wire) -> Result<Vec<Cluster<Wire>>> {
         cluster = cluster.resource("service", |settings| settings.timeout = Some(2 * SECOND));
     }
 
-    let mut ids: Vec<_> = cluster.nodes.iter().map(|node| node.processes[0].clone()).collect();
+    let mut ids: Vec<_> = cluster
+        .nodes
+        .iter()
+        .map(|node| node.processes[0].clone())
+        .collect();
     rng.shuffle(&mut ids);
-    let shared = ids.get(..2).map(|pair| cluster.clone().colocate("shared", pair.to_vec()));
+    let shared = ids
+        .get(..2)
+        .map(|pair| cluster.clone().colocate("shared", pair.to_vec()));
     Ok([cluster].into_iter().chain(shared).collect())
 }
 
@@ -61,12 +70,18 @@ impl Schedule {
         let seed = Rng::with_seed(model.seed).u64(..) ^ number;
         let mut rng = Rng::with_seed(seed);
         let crash_count = rng.u8(model.crash_count.min(1)..=model.crash_count);
-        let fault_count = if number == 0 { 0 } else { crash_count + rng.u8(1..=2) };
+        let fault_count = if number == 0 {
+            0
+        } else {
+            crash_count + rng.u8(1..=2)
+        };
 
         let mut faults = Vec::new();
         for position in 0..fault_count {
             let node = cluster.nodes[rng.usize(..cluster.nodes.len())].name.clone();
-            let duration = rng.choice([SECOND / 20, SECOND, 2 * SECOND, 9 * SECOND]).expect("there are choices");
+            let duration = rng
+                .choice([SECOND / 20, SECOND, 2 * SECOND, 9 * SECOND])
+                .expect("there are choices");
             let fault = match rng.u8(..6) {
                 0..3 if position < crash_count => Fault::Kill(node, duration),
                 _ if position < crash_count => Fault::PowerLoss(node, duration),
@@ -90,17 +105,30 @@ impl Schedule {
         }
 
         faults.sort_by_key(|(at, _)| *at);
-        Self { seed, faults: Plan(faults), quiet_seconds: 5 }
+        Self {
+            seed,
+            faults: Plan(faults),
+            quiet_seconds: 5,
+        }
     }
 }
 
 /// Runs the nodes until all faults have ended, and all processes have terminated or are stuck.
-pub(crate) fn simulate(model: &Model, cluster: &Cluster<Wire>, schedule: &Schedule) -> (Vec<Event>, Option<Failure>) {
+pub(crate) fn simulate(
+    model: &Model,
+    cluster: &Cluster<Wire>,
+    schedule: &Schedule,
+) -> (Vec<Event>, Option<Failure>) {
     let deployment = deployment(model, *cluster.constants, schedule.seed);
     let recorder = Recorder::new(&cluster.nodes);
     let mut simulation = Simulation::new(schedule.seed);
-    simulation.faults(Faults { during: Duration::ZERO, ..Faults::none() });
-    simulation.recovery_timeout(3600 * SECOND).observe(recorder.clone());
+    simulation.faults(Faults {
+        during: Duration::ZERO,
+        ..Faults::none()
+    });
+    simulation
+        .recovery_timeout(3600 * SECOND)
+        .observe(recorder.clone());
 
     for (at, fault) in &schedule.faults.0 {
         simulation.fault(*at, fault.clone());
@@ -108,7 +136,9 @@ pub(crate) fn simulate(model: &Model, cluster: &Cluster<Wire>, schedule: &Schedu
     for name in cluster.names().map(str::to_owned) {
         let deployment = deployment.clone();
         let cluster = cluster.clone();
-        simulation.node(name.clone(), move || run_node(deployment.clone(), cluster.clone(), name.clone()));
+        simulation.node(name.clone(), move || {
+            run_node(deployment.clone(), cluster.clone(), name.clone())
+        });
     }
 
     let recorder = &recorder;
@@ -121,8 +151,17 @@ pub(crate) fn simulate(model: &Model, cluster: &Cluster<Wire>, schedule: &Schedu
 }
 
 /// Runs a node as its `main` does, so that it exits when its processes have terminated.
-async fn run_node(deployment: Deployment<AnyModel>, cluster: Cluster<Wire>, name: String) -> Result<()> {
-    match deployment.start(&cluster, &name).await?.run_until(pending()).await {
+async fn run_node(
+    deployment: Deployment<AnyModel>,
+    cluster: Cluster<Wire>,
+    name: String,
+) -> Result<()> {
+    match deployment
+        .start(&cluster, &name)
+        .await?
+        .run_until(pending())
+        .await
+    {
         // The model may leave messages unread too. If it does not, the judge finds that their receiver hangs.
         Err(error) if !error.to_string().contains("undelivered") => Err(error.into()),
         _ => Ok(()),
@@ -139,7 +178,11 @@ async fn wait_until_quiet(recorder: &Recorder, limit: u32) {
             return;
         }
 
-        quiet_seconds = if events.len() == event_count { quiet_seconds + 1 } else { 0 };
+        quiet_seconds = if events.len() == event_count {
+            quiet_seconds + 1
+        } else {
+            0
+        };
         event_count = events.len();
     }
 }
@@ -150,10 +193,13 @@ fn deployment(model: &Model, wire: Wire, seed: u64) -> Deployment<AnyModel> {
 
     for binding in ["service", "servicealias"] {
         let rng = rng.clone();
-        deployment = deployment.call(binding, move |argument| answer_call(argument, rng.lock().fork()));
+        deployment = deployment.call(binding, move |argument| {
+            answer_call(argument, rng.lock().fork())
+        });
     }
     if model.globals.contains_key("requests") {
-        deployment = deployment.serve_process(move |process| submit_requests(process, rng.lock().fork()));
+        deployment =
+            deployment.serve_process(move |process| submit_requests(process, rng.lock().fork()));
     }
     deployment
 }
@@ -168,11 +214,19 @@ async fn answer_call(argument: i64, mut rng: Rng) -> Result<i64, BoxError> {
 }
 
 /// Submits requests, and fails the node if a reply is not the echo of its request.
-async fn submit_requests(FirstProcess(process): FirstProcess, mut rng: Rng) -> Result<(), BoxError> {
+async fn submit_requests(
+    FirstProcess(process): FirstProcess,
+    mut rng: Rng,
+) -> Result<(), BoxError> {
     let client: ClientHandle<i64, i64> = process.handle("requests")?;
     for _ in 0..REQUEST_COUNT {
         let request = rng.i64(1..=3);
-        if let Some(reply) = client.call(request, SECOND).await.ok().filter(|reply| *reply != request) {
+        if let Some(reply) = client
+            .call(request, SECOND)
+            .await
+            .ok()
+            .filter(|reply| *reply != request)
+        {
             return Err(format!("the caller that sent {request} got the reply to {reply}").into());
         }
     }

@@ -34,7 +34,14 @@ impl<'a> Record<'a> {
 
 impl fmt::Display for Record<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}\t{}\t{}\t{}", self.seed, self.group, self.name, self.detail.replace('\n', " "))
+        write!(
+            f,
+            "{}\t{}\t{}\t{}",
+            self.seed,
+            self.group,
+            self.name,
+            self.detail.replace('\n', " ")
+        )
     }
 }
 
@@ -44,7 +51,12 @@ pub(crate) struct Tally(BTreeMap<String, BTreeMap<String, u64>>);
 
 impl Tally {
     pub(crate) fn add(&mut self, group: &str, name: &str) {
-        *self.0.entry(group.to_owned()).or_default().entry(name.to_owned()).or_default() += 1;
+        *self
+            .0
+            .entry(group.to_owned())
+            .or_default()
+            .entry(name.to_owned())
+            .or_default() += 1;
     }
 
     pub(crate) fn total(&self, group: &str) -> u64 {
@@ -54,7 +66,16 @@ impl Tally {
 
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for group in [MACROS, WARNINGS, MODELS, DEPLOYMENTS, RUNS, REPORTED, DIFFERENCES, ERRORS] {
+        for group in [
+            MACROS,
+            WARNINGS,
+            MODELS,
+            DEPLOYMENTS,
+            RUNS,
+            REPORTED,
+            DIFFERENCES,
+            ERRORS,
+        ] {
             writeln!(f, "{group}: {}", self.total(group))?;
             for (name, count) in self.0.get(group).into_iter().flatten() {
                 writeln!(f, "{count:8}  {name}")?;

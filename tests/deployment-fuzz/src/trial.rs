@@ -31,20 +31,36 @@ struct Trial<'a> {
 /// Tests the `models`, each given by its seed and its wiring. Writes a report of each difference to `directory`.
 pub fn run_batch(models: &[(u64, Wire)], directory: &str) {
     for &(seed, wire) in models {
-        if let Err(error) = mpcal_compiler::with_stack(|| test_model(&generate(seed), wire, Path::new(directory))) {
-            println!("{}", Record { seed, group: ERRORS, name: "not judged", detail: &format!("{error:#}") });
+        if let Err(error) =
+            mpcal_compiler::with_stack(|| test_model(&generate(seed), wire, Path::new(directory)))
+        {
+            println!(
+                "{}",
+                Record {
+                    seed,
+                    group: ERRORS,
+                    name: "not judged",
+                    detail: &format!("{error:#}")
+                }
+            );
         }
     }
 }
 
 fn test_model(model: &Model, wire: Wire, directory: &Path) -> Result<()> {
     for (cluster, layout) in layouts(model, wire)?.iter().zip(["default", "merged"]) {
-        let trial = Trial { model, cluster, report: directory.join(format!("m{}-{layout}.txt", model.seed)) };
+        let trial = Trial {
+            model,
+            cluster,
+            report: directory.join(format!("m{}-{layout}.txt", model.seed)),
+        };
 
         // As in `verify`, the archetype engine checks a model that has neither crashes nor a cluster file.
         let is_default = layout == "default";
         if is_default && model.crash_count == 0 {
-            trial.run(&Interpreted::new(&model.compile(JOB_COUNT)).map_err(|error| anyhow!(error))?)?;
+            trial.run(
+                &Interpreted::new(&model.compile(JOB_COUNT)).map_err(|error| anyhow!(error))?,
+            )?;
         } else {
             trial.run(&trial.translation(is_default)?)?;
         }
@@ -55,11 +71,23 @@ fn test_model(model: &Model, wire: Wire, directory: &Path) -> Result<()> {
 
 impl Trial<'_> {
     fn record(&self, group: &str, name: &str, detail: &str) {
-        println!("{}", Record { seed: self.model.seed, group, name, detail });
+        println!(
+            "{}",
+            Record {
+                seed: self.model.seed,
+                group,
+                name,
+                detail
+            }
+        );
     }
 
     fn nodes(&self) -> Vec<Vec<String>> {
-        self.cluster.nodes.iter().map(|node| node.processes.iter().map(ToString::to_string).collect()).collect()
+        self.cluster
+            .nodes
+            .iter()
+            .map(|node| node.processes.iter().map(ToString::to_string).collect())
+            .collect()
     }
 
     fn translation(&self, is_default: bool) -> Result<Specification> {
@@ -69,7 +97,10 @@ impl Trial<'_> {
 
         let compilation = SpecCompilation::new(self.model.source(), &|_| Ok(None), options);
         ensure!(!compilation.has_errors(), "{}", compilation.report(false));
-        Ok(Specification::new(&compilation, SpecificationOptions::default())?)
+        Ok(Specification::new(
+            &compilation,
+            SpecificationOptions::default(),
+        )?)
     }
 
     /// Judges runs until one differs from `system`.
@@ -96,10 +127,17 @@ impl Trial<'_> {
         Ok(())
     }
 
-    fn attempt(&self, graph: &mut Graph<impl Worker>, schedule: &Schedule) -> Result<(Verdict, Vec<Event>)> {
+    fn attempt(
+        &self,
+        graph: &mut Graph<impl Worker>,
+        schedule: &Schedule,
+    ) -> Result<(Verdict, Vec<Event>)> {
         let (events, failure) = simulate(self.model, self.cluster, schedule);
         let verdict = match failure {
-            Some(failure) => Verdict::Different(Difference { kind: "node failure", detail: failure.to_string() }),
+            Some(failure) => Verdict::Different(Difference {
+                kind: "node failure",
+                detail: failure.to_string(),
+            }),
             None => judge(graph, &events)?,
         };
         Ok((verdict, events))
@@ -117,7 +155,9 @@ impl Trial<'_> {
             let mut smaller = schedule.clone();
             smaller.faults.0.remove(position);
 
-            let (Verdict::Different(found), history) = self.attempt(graph, &smaller)? else { continue };
+            let (Verdict::Different(found), history) = self.attempt(graph, &smaller)? else {
+                continue;
+            };
             if found.kind == difference.kind {
                 schedule = smaller;
                 difference = found;
@@ -127,11 +167,19 @@ impl Trial<'_> {
 
         let Difference { kind, detail } = difference;
         let mut text = format!("{kind}: {detail}\n\nnodes: {:?}\n", self.nodes());
-        text += &format!("capacities: {:?}\nfaults:\n{}\nhistory:\n", self.model.capacities, schedule.faults);
-        text.extend((1..).zip(&events).map(|(number, event)| format!("{number:4}  {event}\n")));
+        text += &format!(
+            "capacities: {:?}\nfaults:\n{}\nhistory:\n",
+            self.model.capacities, schedule.faults
+        );
+        text.extend(
+            (1..)
+                .zip(&events)
+                .map(|(number, event)| format!("{number:4}  {event}\n")),
+        );
         text += &format!("\n{}\n{}", self.model.text(), configuration(JOB_COUNT));
 
         self.record(DIFFERENCES, kind, &detail);
-        std::fs::write(&self.report, text).with_context(|| format!("cannot write {}", self.report.display()))
+        std::fs::write(&self.report, text)
+            .with_context(|| format!("cannot write {}", self.report.display()))
     }
 }

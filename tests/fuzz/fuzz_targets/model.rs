@@ -11,7 +11,8 @@ use mpcal_build::Config;
 fuzz_target!(|text: &str| {
     let _ = mpcal_build::parse("model.tla", text);
     if let Ok(once) = mpcal_build::format("model.tla", text) {
-        let twice = mpcal_build::format("model.tla", &once).expect("the formatter accepts its own output");
+        let twice =
+            mpcal_build::format("model.tla", &once).expect("the formatter accepts its own output");
         assert_eq!(once, twice);
     }
     if let Ok(once) = Config::new().translate_text("model.tla", text, None) {

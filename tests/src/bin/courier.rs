@@ -12,9 +12,13 @@ use mpcal_tests::courier::Courier;
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [id, file, last, first, second] = &arguments[..] else { return usage() };
+    let [id, file, last, first, second] = &arguments[..] else {
+        return usage();
+    };
     let addresses = [first, second].map(|address| address.parse::<SocketAddr>());
-    let (Ok(id), Ok(last), [Ok(first), Ok(second)]) = (id.parse(), last.parse(), addresses) else { return usage() };
+    let (Ok(id), Ok(last), [Ok(first), Ok(second)]) = (id.parse(), last.parse(), addresses) else {
+        return usage();
+    };
     let mut courier = match Courier::start(id, Path::new(file), last, &[first, second]).await {
         Ok(courier) => courier,
         Err(error) => {

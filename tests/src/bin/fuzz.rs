@@ -14,8 +14,12 @@ use mpcal_tests::{root, Tools};
 fn main() -> ExitCode {
     let arguments: Vec<String> = args().skip(1).collect();
     let number = |at: usize| arguments.get(at).and_then(|text| text.parse::<u64>().ok());
-    let kind = InputKind::ALL.into_iter().find(|kind| arguments.first() == Some(&kind.to_string()));
-    let (Some(kind), Some(seed), Some(count), Some(seconds)) = (kind, number(1), number(2), number(3)) else {
+    let kind = InputKind::ALL
+        .into_iter()
+        .find(|kind| arguments.first() == Some(&kind.to_string()));
+    let (Some(kind), Some(seed), Some(count), Some(seconds)) =
+        (kind, number(1), number(2), number(3))
+    else {
         eprintln!("usage: fuzz KIND SEED COUNT SECONDS");
         return ExitCode::from(2);
     };
@@ -30,14 +34,19 @@ fn main() -> ExitCode {
             let path = root().join(format!("target/fuzz/{kind}-{}.tla", difference.input.seed));
             let text = format!("{}\n{}", smallest.input.text, smallest.how);
             println!("seed {}:\n{text}\n", difference.input.seed);
-            let written = fs::create_dir_all(root().join("target/fuzz")).and_then(|()| fs::write(&path, text));
+            let written = fs::create_dir_all(root().join("target/fuzz"))
+                .and_then(|()| fs::write(&path, text));
             if let Err(error) = written {
                 eprintln!("{}: {error}", path.display());
             }
         }
         total.add(report);
         next = last;
-        println!("{kind}, seeds {seed} to {}, {:.0?}: {total}", next - 1, start.elapsed());
+        println!(
+            "{kind}, seeds {seed} to {}, {:.0?}: {total}",
+            next - 1,
+            start.elapsed()
+        );
     }
     if total.different.is_empty() {
         ExitCode::SUCCESS

@@ -15,8 +15,14 @@ async fn main() -> ExitCode {
         eprintln!("usage: ledger FILE");
         return ExitCode::from(2);
     };
-    let started = Wal::open(&path, &WalConfig { compact_at: 2048, ..WalConfig::default() })
-        .and_then(|wal| Ledger::start(&wal, "ledger"));
+    let started = Wal::open(
+        &path,
+        &WalConfig {
+            compact_at: 2048,
+            ..WalConfig::default()
+        },
+    )
+    .and_then(|wal| Ledger::start(&wal, "ledger"));
     let ledger = match started {
         Ok(ledger) => ledger,
         Err(error) => {
@@ -25,7 +31,12 @@ async fn main() -> ExitCode {
         }
     };
     let items = ledger.log.load();
-    println!("found {} in {} items, which add up to {}", ledger.total.load(), items.len(), items.iter().sum::<i64>());
+    println!(
+        "found {} in {} items, which add up to {}",
+        ledger.total.load(),
+        items.len(),
+        items.iter().sum::<i64>()
+    );
     let requests = ledger.requests.clone();
     tokio::spawn(async move {
         let mut lines = BufReader::new(tokio::io::stdin()).lines();

@@ -30,20 +30,47 @@ impl Counts {
             counts.push(count.read(section, &())?);
         }
         let sum = self.sum.read(section, &())?;
-        section.assert(counts.iter().sum::<i64>() == sum, "the counts add up", "here")?;
+        section.assert(
+            counts.iter().sum::<i64>() == sum,
+            "the counts add up",
+            "here",
+        )?;
         self.each[id].write(section, &(), counts[id] + 1)?;
         self.sum.write(section, &(), sum + 1)?;
         Ok(counts[id])
     }
 }
 
-async fn run(id: usize, file: &str, addresses: &BTreeMap<i64, SocketAddr>) -> Result<(), Box<dyn Error>> {
+async fn run(
+    id: usize,
+    file: &str,
+    addresses: &BTreeMap<i64, SocketAddr>,
+) -> Result<(), Box<dyn Error>> {
     let me = id as i64;
-    let address = addresses.get(&me).ok_or("no ADDRESS argument for this ID")?;
-    let (listener, wal) = (TcpListener::bind(address).await?, Wal::open(file, &WalConfig::default())?);
-    let set = ReplicatedSet::durable(me, listener, addresses, &ReplicatedConfig::default(), &wal, "counts").await?;
-    let each = addresses.keys().map(|k| set.variable(&format!("count {k}"), 0)).collect();
-    let mut counts = Counts { each, sum: set.variable("sum", 0) };
+    let address = addresses
+        .get(&me)
+        .ok_or("no ADDRESS argument for this ID")?;
+    let (listener, wal) = (
+        TcpListener::bind(address).await?,
+        Wal::open(file, &WalConfig::default())?,
+    );
+    let set = ReplicatedSet::durable(
+        me,
+        listener,
+        addresses,
+        &ReplicatedConfig::default(),
+        &wal,
+        "counts",
+    )
+    .await?;
+    let each = addresses
+        .keys()
+        .map(|k| set.variable(&format!("count {k}"), 0))
+        .collect();
+    let mut counts = Counts {
+        each,
+        sum: set.variable("sum", 0),
+    };
     let mut total = Durable::new(&wal, "total", 0)?;
     let (mut printer, answers) = output(1);
     println!("{}", total.load());
@@ -60,7 +87,9 @@ async fn run(id: usize, file: &str, addresses: &BTreeMap<i64, SocketAddr>) -> Re
         });
         match added.await {
             Ok(()) => println!("{}", answers.receive().await),
-            Err(Abort::Retry | Abort::Conflict) => tokio::time::sleep(Duration::from_millis(1)).await,
+            Err(Abort::Retry | Abort::Conflict) => {
+                tokio::time::sleep(Duration::from_millis(1)).await
+            }
             Err(Abort::Fatal(error)) => return Err(error.into()),
         }
     }
@@ -69,9 +98,16 @@ async fn run(id: usize, file: &str, addresses: &BTreeMap<i64, SocketAddr>) -> Re
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let addresses = arguments.iter().skip(2).map(|a| a.parse::<SocketAddr>()).collect::<Result<Vec<_>, _>>();
-    let (Some(Ok(id)), Some(file), Ok(addresses)) = (arguments.first().map(|a| a.parse()), arguments.get(1), addresses)
-    else {
+    let addresses = arguments
+        .iter()
+        .skip(2)
+        .map(|a| a.parse::<SocketAddr>())
+        .collect::<Result<Vec<_>, _>>();
+    let (Some(Ok(id)), Some(file), Ok(addresses)) = (
+        arguments.first().map(|a| a.parse()),
+        arguments.get(1),
+        addresses,
+    ) else {
         eprintln!("usage: member ID FILE ADDRESS…");
         return ExitCode::from(2);
     };

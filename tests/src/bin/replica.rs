@@ -13,9 +13,16 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let addresses = arguments.iter().skip(2).map(|a| a.parse::<SocketAddr>()).collect::<Result<Vec<_>, _>>();
-    let (Some(Ok(id)), Some(file), Ok(addresses)) = (arguments.first().map(|a| a.parse()), arguments.get(1), addresses)
-    else {
+    let addresses = arguments
+        .iter()
+        .skip(2)
+        .map(|a| a.parse::<SocketAddr>())
+        .collect::<Result<Vec<_>, _>>();
+    let (Some(Ok(id)), Some(file), Ok(addresses)) = (
+        arguments.first().map(|a| a.parse()),
+        arguments.get(1),
+        addresses,
+    ) else {
         eprintln!("usage: replica ID FILE ADDRESS…");
         return ExitCode::from(2);
     };

@@ -54,9 +54,14 @@ pub fn evaluate(modules: &[&str], texts: &[String]) -> Vec<Result<String, String
              out);\n}}\n*)\n====\n"
         );
         // Compile twice: with the default options, and either untyped or unoptimized.
-        for (kind, untyped, unoptimized) in [("", false, false), ("_other", n % 2 == 0, n % 2 == 1)] {
+        for (kind, untyped, unoptimized) in [("", false, false), ("_other", n % 2 == 0, n % 2 == 1)]
+        {
             let name = format!("e{n}{kind}");
-            match Config::new().untyped(untyped).unoptimized(unoptimized).compile_text("m.tla", &model, None) {
+            match Config::new()
+                .untyped(untyped)
+                .unoptimized(unoptimized)
+                .compile_text("m.tla", &model, None)
+            {
                 Ok(compiled) => drop(rust.insert(name, compiled.rust)),
                 Err(report) if report.to_string().contains("internal-error") => {
                     drop(results.insert(name, Ok(report.to_string())));
@@ -66,7 +71,10 @@ pub fn evaluate(modules: &[&str], texts: &[String]) -> Vec<Result<String, String
             }
         }
     }
-    let scratch = Scratch::new(&root().join("target/tmp").display().to_string(), "expressions");
+    let scratch = Scratch::new(
+        &root().join("target/tmp").display().to_string(),
+        "expressions",
+    );
     while !rust.is_empty() {
         let (mut main, mut runs) = (RUN.to_owned(), String::new());
         for (name, text) in &rust {
@@ -74,10 +82,17 @@ pub fn evaluate(modules: &[&str], texts: &[String]) -> Vec<Result<String, String
             let _ = writeln!(main, "mod {name};");
             let _ = writeln!(runs, "    run!({name});");
         }
-        scratch.write("src/main.rs", &format!("{main}#[tokio::main]\nasync fn main() {{\n{runs}}}\n"));
+        scratch.write(
+            "src/main.rs",
+            &format!("{main}#[tokio::main]\nasync fn main() {{\n{runs}}}\n"),
+        );
         let built = scratch.build();
         if built.status.success() {
-            let output = text(&Command::new(scratch.program()).output().expect("the program runs"));
+            let output = text(
+                &Command::new(scratch.program())
+                    .output()
+                    .expect("the program runs"),
+            );
             for (name, value) in output.lines().filter_map(|line| line.split_once(' ')) {
                 let value = match value.split_at_checked(2) {
                     Some(("= ", value)) => Ok(value.to_owned()),
@@ -90,25 +105,46 @@ pub fn evaluate(modules: &[&str], texts: &[String]) -> Vec<Result<String, String
             break;
         }
         let output = text(&built);
-        let at_fault = |line: &str| Some(line.trim().strip_prefix("--> src/")?.split_once(".rs:")?.0.to_owned());
-        let rejected: BTreeSet<_> =
-            output.lines().filter_map(at_fault).filter(|name| rust.contains_key(name)).collect();
+        let at_fault = |line: &str| {
+            Some(
+                line.trim()
+                    .strip_prefix("--> src/")?
+                    .split_once(".rs:")?
+                    .0
+                    .to_owned(),
+            )
+        };
+        let rejected: BTreeSet<_> = output
+            .lines()
+            .filter_map(at_fault)
+            .filter(|name| rust.contains_key(name))
+            .collect();
         assert!(!rejected.is_empty(), "{output}");
         for name in rejected {
             rust.remove(&name);
             let location = format!("src/{name}.rs:");
-            let report = output.split("\n\n").find(|report| report.contains(&location)).unwrap_or_default();
-            results.insert(name, Ok(format!("the generated code does not compile: {report}")));
+            let report = output
+                .split("\n\n")
+                .find(|report| report.contains(&location))
+                .unwrap_or_default();
+            results.insert(
+                name,
+                Ok(format!("the generated code does not compile: {report}")),
+            );
         }
     }
     let mut value = |name: String| {
-        results.remove(&name).unwrap_or_else(|| Ok("the program exited before it evaluated this expression".to_owned()))
+        results.remove(&name).unwrap_or_else(|| {
+            Ok("the program exited before it evaluated this expression".to_owned())
+        })
     };
     let both = (0..texts.len()).map(|n| (value(format!("e{n}")), value(format!("e{n}_other"))));
     let one = |(default, other)| match (default, other) {
         (Err(why), Err(_)) => Err(why),
         (default, other) if default == other => default,
-        (default, other) => Ok(format!("{default:?}, but with other compiler options {other:?}")),
+        (default, other) => Ok(format!(
+            "{default:?}, but with other compiler options {other:?}"
+        )),
     };
     both.map(one).collect()
 }

@@ -38,18 +38,27 @@ macro_rules! run {
 ///
 /// Of every eight models, one is compiled untyped and one unoptimized.
 pub(super) fn models(texts: &[String]) -> Vec<FuzzOutcome> {
-    let scratch = Scratch::new(&root().join("target/tmp").display().to_string(), "generated");
+    let scratch = Scratch::new(
+        &root().join("target/tmp").display().to_string(),
+        "generated",
+    );
     scratch.write("src/tier.rs", include_str!("../tier.rs"));
     scratch.write("src/world.rs", include_str!("../world.rs"));
     let (mut main, mut runs, mut rejected) = (RUN.to_owned(), String::new(), HashMap::new());
     for (n, model) in texts.iter().enumerate() {
-        match Config::new().untyped(n % 8 == 6).unoptimized(n % 8 == 7).compile_text("model.tla", model, None) {
+        match Config::new()
+            .untyped(n % 8 == 6)
+            .unoptimized(n % 8 == 7)
+            .compile_text("model.tla", model, None)
+        {
             Ok(compiled) => {
                 scratch.write(&format!("src/m{n}.rs"), &compiled.rust);
                 let _ = writeln!(main, "mod m{n};");
                 let _ = writeln!(runs, "    run!(m{n});");
             }
-            Err(report) => drop(rejected.insert(n, format!("the compiler rejects the input: {report}"))),
+            Err(report) => {
+                drop(rejected.insert(n, format!("the compiler rejects the input: {report}")))
+            }
         }
     }
     scratch.write("src/main.rs", &format!("{main}fn main() {{\n{runs}}}\n"));
@@ -57,16 +66,31 @@ pub(super) fn models(texts: &[String]) -> Vec<FuzzOutcome> {
     if !built.status.success() {
         // Bisect, to find the models that rustc rejects and to compare the others.
         return match texts.split_at(texts.len() / 2) {
-            ([], _) => vec![FuzzOutcome::Different(format!("the generated code does not compile: {}", text(&built)))],
+            ([], _) => vec![FuzzOutcome::Different(format!(
+                "the generated code does not compile: {}",
+                text(&built)
+            ))],
             (left, right) => models(left).into_iter().chain(models(right)).collect(),
         };
     }
-    let output = text(&Command::new(scratch.program()).output().expect("the program runs"));
-    let summaries: HashMap<_, _> = output.lines().filter_map(|line| line.split_once(' ')).collect();
-    let outcome = |(n, model): (usize, &String)| match (rejected.remove(&n), summaries.get(format!("m{n}").as_str())) {
+    let output = text(
+        &Command::new(scratch.program())
+            .output()
+            .expect("the program runs"),
+    );
+    let summaries: HashMap<_, _> = output
+        .lines()
+        .filter_map(|line| line.split_once(' '))
+        .collect();
+    let outcome = |(n, model): (usize, &String)| match (
+        rejected.remove(&n),
+        summaries.get(format!("m{n}").as_str()),
+    ) {
         (Some(report), _) => FuzzOutcome::Different(report),
         (None, Some(summary)) => compare(model, summary),
-        (None, None) => FuzzOutcome::Different("the program exited before it explored this model".to_owned()),
+        (None, None) => {
+            FuzzOutcome::Different("the program exited before it explored this model".to_owned())
+        }
     };
     texts.iter().enumerate().map(outcome).collect()
 }
@@ -80,7 +104,10 @@ fn compare(model: &str, summary: &str) -> FuzzOutcome {
         Ok(expected) => {
             let end = |end: &Vec<_>| end.iter().map(ToString::to_string).collect::<Vec<_>>();
             let ends: BTreeSet<_> = expected.ends.iter().map(end).collect();
-            format!("{} states, {} deadlocks, final states {ends:?}", expected.states, expected.stuck)
+            format!(
+                "{} states, {} deadlocks, final states {ends:?}",
+                expected.states, expected.stuck
+            )
         }
         Err(_) if summary == "a step fails" => return FuzzOutcome::Errors,
         Err(error) => error.to_string(),
@@ -88,6 +115,8 @@ fn compare(model: &str, summary: &str) -> FuzzOutcome {
     if summary == expected {
         FuzzOutcome::Equal
     } else {
-        FuzzOutcome::Different(format!("the generated code: {summary}\nthe interpreter: {expected}"))
+        FuzzOutcome::Different(format!(
+            "the generated code: {summary}\nthe interpreter: {expected}"
+        ))
     }
 }

@@ -32,8 +32,14 @@ pub fn interpreted(modules: &[&str], text: &str) -> Result<String, String> {
          A(ref out) {{ start: skip; }}\n  variables out = {text};\n  process (p = 1) == instance A(ref \
          out);\n}}\n*)\n====\n"
     );
-    let explored = Config::new().explore(&model, &HashMap::new(), 10).map_err(|e| e.to_string())?;
-    let end = explored.ends.iter().next().ok_or("the model does not terminate")?;
+    let explored = Config::new()
+        .explore(&model, &HashMap::new(), 10)
+        .map_err(|e| e.to_string())?;
+    let end = explored
+        .ends
+        .iter()
+        .next()
+        .ok_or("the model does not terminate")?;
     Ok(end[0].to_string())
 }
 
@@ -50,16 +56,27 @@ pub fn expressions(
 ) -> Vec<FuzzOutcome> {
     let names = modules.map_or(&[][..], |(_, names)| names);
     let theirs = tools.evaluate(definitions, modules, texts);
-    values(texts, theirs, texts.iter().map(|text| interpreted(names, text)))
+    values(
+        texts,
+        theirs,
+        texts.iter().map(|text| interpreted(names, text)),
+    )
 }
 
 /// Evaluates each expression with TLC and as generated Rust, and compares the values.
 #[must_use]
 pub fn compiled(tools: &Tools, definitions: &str, texts: &[String]) -> Vec<FuzzOutcome> {
-    let outcomes = values(texts, tools.evaluate(definitions, None, texts), super::compiled::evaluate(&[], texts));
+    let outcomes = values(
+        texts,
+        tools.evaluate(definitions, None, texts),
+        super::compiled::evaluate(&[], texts),
+    );
     // Skip the known differences in `EXCEPT` that `docs/differences.md` documents.
     let is_known = |text: &String, how: &String| {
-        text.contains("EXCEPT") && ["is outside 1..", "is not in the domain"].iter().any(|why| how.contains(why))
+        text.contains("EXCEPT")
+            && ["is outside 1..", "is not in the domain"]
+                .iter()
+                .any(|why| how.contains(why))
     };
     let skip_known = |(outcome, text)| match outcome {
         FuzzOutcome::Different(how) if is_known(text, &how) => FuzzOutcome::Skipped,
@@ -78,12 +95,16 @@ fn values(
     let compare = |((text, theirs), ours): ((&String, _), _)| match (theirs, ours) {
         // Skip TLC's own limitations: its integers have 32 bits, and it treats a `LAMBDA` whose body is a literal as
         // that literal.
-        (Err::<String, String>(why), _) if why.contains("verflow") || why.contains("should be an operator") => {
+        (Err::<String, String>(why), _)
+            if why.contains("verflow") || why.contains("should be an operator") =>
+        {
             FuzzOutcome::Skipped
         }
         (Ok(theirs), Ok(ours)) if theirs == ours => FuzzOutcome::Equal,
         (Err(_), Err(_)) => FuzzOutcome::Errors,
-        (theirs, ours) => FuzzOutcome::Different(format!("{text}\n  TLC:  {theirs:?}\n  ours: {ours:?}")),
+        (theirs, ours) => {
+            FuzzOutcome::Different(format!("{text}\n  TLC:  {theirs:?}\n  ours: {ours:?}"))
+        }
     };
     texts.iter().zip(theirs).zip(ours).map(compare).collect()
 }
@@ -95,15 +116,28 @@ fn values(
 #[must_use]
 pub fn models(tools: &Tools, texts: &[String], plain: bool) -> Vec<FuzzOutcome> {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let write = |name: &str, text: &str| fs::write(directory.path().join(name), text).expect("a file can be written");
-    write("all.cfg", "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n");
+    let write = |name: &str, text: &str| {
+        fs::write(directory.path().join(name), text).expect("a file can be written")
+    };
+    write(
+        "all.cfg",
+        "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n",
+    );
     let translate = |(n, text): (usize, &String)| {
-        let translated = Config::new().translate_text("model.tla", text, None).map_err(|e| e.to_string());
+        let translated = Config::new()
+            .translate_text("model.tla", text, None)
+            .map_err(|e| e.to_string());
         if let Ok(translated) = &translated {
-            write(&format!("ours{n}.tla"), &renamed(translated, &format!("ours{n}")));
+            write(
+                &format!("ours{n}.tla"),
+                &renamed(translated, &format!("ours{n}")),
+            );
         }
         if plain {
-            write(&format!("theirs{n}.tla"), &renamed(&unmarked(text), &format!("theirs{n}")));
+            write(
+                &format!("theirs{n}.tla"),
+                &renamed(&unmarked(text), &format!("theirs{n}")),
+            );
         }
         translated
     };
@@ -113,7 +147,9 @@ pub fn models(tools: &Tools, texts: &[String], plain: bool) -> Vec<FuzzOutcome> 
         let theirs = plain.then(|| summaries.get(&format!("theirs{n}")));
         match (translated, summaries.get(&format!("ours{n}")), theirs) {
             (_, _, Some(Some(Err(why)))) if why.starts_with("pcal.trans") => FuzzOutcome::Skipped,
-            (Err(report), ..) => FuzzOutcome::Different(format!("the compiler rejects the input: {report}")),
+            (Err(report), ..) => {
+                FuzzOutcome::Different(format!("the compiler rejects the input: {report}"))
+            }
             (Ok(_), Some(ours), theirs) => compare_states(&texts[n], ours, theirs.flatten()),
             (Ok(_), None, _) => FuzzOutcome::Different("TLC printed no result".to_owned()),
         }
@@ -126,29 +162,42 @@ fn compare_states(
     ours: &Result<StateSummary, String>,
     theirs: Option<&Result<StateSummary, String>>,
 ) -> FuzzOutcome {
-    let is_limit = |result: &Result<StateSummary, String>| result.as_ref().is_err_and(|why| why == "limit");
+    let is_limit =
+        |result: &Result<StateSummary, String>| result.as_ref().is_err_and(|why| why == "limit");
     if is_limit(ours) || theirs.is_some_and(is_limit) {
         return FuzzOutcome::Skipped;
     }
-    let explore = |limit| Config::new().explore(text, &HashMap::new(), limit).map(|explored| explored.states);
+    let explore = |limit| {
+        Config::new()
+            .explore(text, &HashMap::new(), limit)
+            .map(|explored| explored.states)
+    };
     match (ours, theirs) {
-        (Ok(ours), Some(Ok(theirs))) if ours != theirs => {
-            FuzzOutcome::Different(format!("the original has {theirs:?}, but its translation has {ours:?}"))
+        (Ok(ours), Some(Ok(theirs))) if ours != theirs => FuzzOutcome::Different(format!(
+            "the original has {theirs:?}, but its translation has {ours:?}"
+        )),
+        (Ok(_), Some(Err(why))) => {
+            FuzzOutcome::Different(format!("only the original fails: {why}"))
         }
-        (Ok(_), Some(Err(why))) => FuzzOutcome::Different(format!("only the original fails: {why}")),
-        (Err(why), Some(Ok(_))) => FuzzOutcome::Different(format!("only the translation fails: {why}")),
+        (Err(why), Some(Ok(_))) => {
+            FuzzOutcome::Different(format!("only the translation fails: {why}"))
+        }
         (Ok(ours), _) => match explore(ours.states + 1) {
             Ok(states) if states == ours.states => FuzzOutcome::Equal,
-            Ok(states) => FuzzOutcome::Different(format!("the interpreter finds {states} states, TLC {}", ours.states)),
-            Err(why) => {
-                FuzzOutcome::Different(format!("TLC finds {} states, but the interpreter fails: {why}", ours.states))
-            }
+            Ok(states) => FuzzOutcome::Different(format!(
+                "the interpreter finds {states} states, TLC {}",
+                ours.states
+            )),
+            Err(why) => FuzzOutcome::Different(format!(
+                "TLC finds {} states, but the interpreter fails: {why}",
+                ours.states
+            )),
         },
         (Err(why), _) if why.starts_with("pcal.trans") => FuzzOutcome::Different(why.clone()),
         (Err(why), _) => match explore(100_000) {
-            Ok(states) => {
-                FuzzOutcome::Different(format!("the interpreter finds {states} states, but TLC fails: {why}"))
-            }
+            Ok(states) => FuzzOutcome::Different(format!(
+                "the interpreter finds {states} states, but TLC fails: {why}"
+            )),
             Err(_) => FuzzOutcome::Errors,
         },
     }
@@ -162,7 +211,10 @@ fn renamed(text: &str, name: &str) -> String {
 
 /// Converts an `--mpcal` block of plain PlusCal into an `--algorithm` that `pcal.trans` accepts.
 fn unmarked(text: &str) -> String {
-    let lines = text.lines().filter(|line| !line.contains("PLUSCAL TRANSLATION"));
+    let lines = text
+        .lines()
+        .filter(|line| !line.contains("PLUSCAL TRANSLATION"));
     let text: String = lines.map(|line| format!("{line}\n")).collect();
-    text.replace("--mpcal fair", "--fair algorithm").replace("--mpcal", "--algorithm")
+    text.replace("--mpcal fair", "--fair algorithm")
+        .replace("--mpcal", "--algorithm")
 }

@@ -24,24 +24,56 @@ fn validate(block: &str, records: &[Record], open: &[String], most: usize) -> Va
     let directory = tempfile::tempdir().expect("a directory can be made");
     let path = directory.path().join("1.steps");
     write(&path, records);
-    let recording = Recording::read(&[(String::new(), fs::read(path).expect("the log can be read"))]).unwrap();
-    let model = format!("---- MODULE m ----\nEXTENDS Integers, Sequences\n(* --mpcal m {{\n{block}\n}} *)\n====\n");
-    let configuration = Source::new("m.cfg", "SPECIFICATION Spec CONSTANTS defaultInitValue = defaultInitValue");
-    let options = Options { configuration: Some(configuration), ..Options::default() };
+    let recording =
+        Recording::read(&[(String::new(), fs::read(path).expect("the log can be read"))]).unwrap();
+    let model = format!(
+        "---- MODULE m ----\nEXTENDS Integers, Sequences\n(* --mpcal m {{\n{block}\n}} *)\n====\n"
+    );
+    let configuration = Source::new(
+        "m.cfg",
+        "SPECIFICATION Spec CONSTANTS defaultInitValue = defaultInitValue",
+    );
+    let options = Options {
+        configuration: Some(configuration),
+        ..Options::default()
+    };
     mpcal_compiler::with_stack(|| {
-        let model = Interpreted::new(&Compilation::new(Source::new("m.tla", &model), &|_| None, options)).unwrap();
-        validate_run(&model, &recording, &ValidationOptions { open, most, behaviour: true }, &mut |_| {}).unwrap()
+        let model = Interpreted::new(&Compilation::new(
+            Source::new("m.tla", &model),
+            &|_| None,
+            options,
+        ))
+        .unwrap();
+        validate_run(
+            &model,
+            &recording,
+            &ValidationOptions {
+                open,
+                most,
+                behaviour: true,
+            },
+            &mut |_| {},
+        )
+        .unwrap()
     })
 }
 
 /// Returns a step with the label `go`, whose accesses have no index.
 fn step(archetype: &'static str, id: i64, accesses: &[(&'static str, bool, i64)]) -> StepSpec {
-    let access = |&(name, is_write, value): &(_, _, i64)| (name, is_write, Value::Seq(Seq::new()), Value::Int(value));
+    let access = |&(name, is_write, value): &(_, _, i64)| {
+        (name, is_write, Value::Seq(Seq::new()), Value::Int(value))
+    };
     (archetype, id, "go", accesses.iter().map(access).collect())
 }
 
 fn steps_of(records: &mut [Record]) -> impl Iterator<Item = &mut LoggedStep> {
-    records.iter_mut().filter_map(|record| if let Record::Step(step) = record { Some(step) } else { None })
+    records.iter_mut().filter_map(|record| {
+        if let Record::Step(step) = record {
+            Some(step)
+        } else {
+            None
+        }
+    })
 }
 
 fn is_valid(validation: &Validation) -> bool {
@@ -52,20 +84,48 @@ fn is_valid(validation: &Validation) -> bool {
 #[test]
 fn a_mismatch_in_stored_logs_of_version_4_is_found() {
     let logs = files(&fixtures("traces").join("steps"), "steps");
-    assert!(logs.len() == 8 && logs.iter().all(|log| fs::read(log).unwrap().starts_with(HEAD_4)));
+    assert!(
+        logs.len() == 8
+            && logs
+                .iter()
+                .all(|log| fs::read(log).unwrap().starts_with(HEAD_4))
+    );
     // Without `--open`, the search is stuck at the first request, long before the restart.
     for (open, matched, end) in [
-        ("--open wishes", "matched 57 of 73", "the model has no step that resets `chain`"),
-        ("", "matched 1 of 73", "(this step comes later, but it matches in no interleaving)"),
+        (
+            "--open wishes",
+            "matched 57 of 73",
+            "the model has no step that resets `chain`",
+        ),
+        (
+            "",
+            "matched 1 of 73",
+            "(this step comes later, but it matches in no interleaving)",
+        ),
     ] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
         command.args(
-            format!("trace check --max-states 2000 --config trace.cfg {open} chain.tla steps").split_whitespace(),
+            format!("trace check --max-states 2000 --config trace.cfg {open} chain.tla steps")
+                .split_whitespace(),
         );
-        let printed = text(&command.current_dir(fixtures("traces")).output().expect("the command runs"));
-        let lines: Vec<_> = printed.lines().skip_while(|line| !line.starts_with("trace validation failed")).collect();
-        assert!(lines.len() > 2 && lines[1].starts_with(matched), "{printed}");
-        assert!(lines[2].contains("of Client(11), send: chain.tla:172") && lines[2].ends_with(end), "{printed}");
+        let printed = text(
+            &command
+                .current_dir(fixtures("traces"))
+                .output()
+                .expect("the command runs"),
+        );
+        let lines: Vec<_> = printed
+            .lines()
+            .skip_while(|line| !line.starts_with("trace validation failed"))
+            .collect();
+        assert!(
+            lines.len() > 2 && lines[1].starts_with(matched),
+            "{printed}"
+        );
+        assert!(
+            lines[2].contains("of Client(11), send: chain.tla:172") && lines[2].ends_with(end),
+            "{printed}"
+        );
     }
 }
 
@@ -73,12 +133,24 @@ fn a_mismatch_in_stored_logs_of_version_4_is_found() {
 /// on. In the second, a node is killed before its last changes have reached the disk.
 #[test]
 fn stored_logs_with_merges_partitions_and_crashes_are_valid() {
-    for (logs, expected) in [(".", "the model matches all 183 steps"), ("undone", "crashes rolled back 1 of")] {
+    for (logs, expected) in [
+        (".", "the model matches all 183 steps"),
+        ("undone", "crashes rolled back 1 of"),
+    ] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
         command.args("trace check --max-states 500 --config trace.cfg --open wishes".split(' '));
-        command.arg(example_directory("shopcart").join("shopcart.tla")).arg(logs);
-        let output = command.current_dir(fixtures("traces").join("shopcart")).output().expect("the command runs");
-        assert!(output.status.success() && text(&output).contains(expected), "{}", text(&output));
+        command
+            .arg(example_directory("shopcart").join("shopcart.tla"))
+            .arg(logs);
+        let output = command
+            .current_dir(fixtures("traces").join("shopcart"))
+            .output()
+            .expect("the command runs");
+        assert!(
+            output.status.success() && text(&output).contains(expected),
+            "{}",
+            text(&output)
+        );
     }
 }
 
@@ -93,7 +165,10 @@ fn a_mismatch_names_the_read_or_guard_and_its_line() {
           or { await x > 0; x := 0; }; }; }
         variables net = <<>>, x = 0;
         process (a = 1) == instance A(ref net, ref x) mapping net via Link;";
-    let (send, receive) = (|n| step("A", 1, &[("net", true, n)]), |n| step("A", 1, &[("net", false, n)]));
+    let (send, receive) = (
+        |n| step("A", 1, &[("net", true, n)]),
+        |n| step("A", 1, &[("net", false, n)]),
+    );
     let reset = step("A", 1, &[("x", false, 3), ("x", true, 0)]);
     for (steps, expected) in [
         (vec![send(1), send(2), send(3)], "m.tla:8: the guard `n < 2` is false"),
@@ -110,17 +185,31 @@ fn a_mismatch_names_the_read_or_guard_and_its_line() {
             other => panic!("{expected}: {other:?}"),
         }
     }
-    assert!(is_valid(&validate(block, &log_of(&[reset]), &["x".to_owned()], 1_000)));
+    assert!(is_valid(&validate(
+        block,
+        &log_of(&[reset]),
+        &["x".to_owned()],
+        1_000
+    )));
 }
 
 #[test]
 fn a_write_to_another_element_is_a_mismatch() {
     let block =
         "archetype A(ref f[_]) { go: f[2] := 5; } variables f = <<0, 0>>; process (a = 1) == instance A(ref f[_]);";
-    let log = |index, value| log_of(&[("A", 1, "go", vec![("f", true, Value::Int(index), Value::Int(value))])]);
+    let log = |index, value| {
+        log_of(&[(
+            "A",
+            1,
+            "go",
+            vec![("f", true, Value::Int(index), Value::Int(value))],
+        )])
+    };
     assert!(is_valid(&validate(block, &log(2, 5), &[], 100)));
     match validate(block, &log(1, 0), &[], 100).verdict {
-        Verdict::Unexplained(divergence) => assert!(divergence.next[0].why.contains("the model writes f[2], but")),
+        Verdict::Unexplained(divergence) => assert!(divergence.next[0]
+            .why
+            .contains("the model writes f[2], but")),
         other => panic!("{other:?}"),
     }
 }
@@ -139,11 +228,27 @@ fn only_the_macros_of_a_step_may_change_its_unmapped_variables() {
         process (c = 3) == instance Aliased(ref g, ref g) mapping @1 via Plain;
         process (d = 4) == instance Both(ref h, ref n) mapping h via Counted(ref n);";
     let is_accepted = |step| is_valid(&validate(block, &log_of(&[step]), &[], 100));
-    assert!(is_accepted(step("A", 1, &[("y", false, 0), ("x", true, 5)])));
-    assert!(!is_accepted(step("A", 1, &[("y", false, 99), ("x", true, 5)])));
+    assert!(is_accepted(step(
+        "A",
+        1,
+        &[("y", false, 0), ("x", true, 5)]
+    )));
+    assert!(!is_accepted(step(
+        "A",
+        1,
+        &[("y", false, 99), ("x", true, 5)]
+    )));
     assert!(is_accepted(step("Aliased", 3, &[("x", true, 5)])));
-    assert!(is_accepted(step("Both", 4, &[("y", true, 7), ("z", false, 0), ("y", false, 8)])));
-    assert!(!is_accepted(step("Both", 4, &[("y", true, 99), ("z", false, 0), ("y", false, 100)])));
+    assert!(is_accepted(step(
+        "Both",
+        4,
+        &[("y", true, 7), ("z", false, 0), ("y", false, 8)]
+    )));
+    assert!(!is_accepted(step(
+        "Both",
+        4,
+        &[("y", true, 99), ("z", false, 0), ("y", false, 100)]
+    )));
 }
 
 #[test]
@@ -154,7 +259,11 @@ fn an_open_variable_excuses_only_what_its_own_macro_can_assign() {
         variables wishes = 0, h = 0, n = 0;
         process (a = 1) == instance A(ref wishes, ref h, ref n) mapping wishes via Plain mapping h via Counted(ref n);";
     let is_accepted = |open: &str, wish, count| {
-        let step = step("A", 1, &[("wish", false, wish), ("z", false, 0), ("y", false, count)]);
+        let step = step(
+            "A",
+            1,
+            &[("wish", false, wish), ("z", false, 0), ("y", false, count)],
+        );
         is_valid(&validate(block, &log_of(&[step]), &[open.to_owned()], 100))
     };
     assert!(is_accepted("wishes", 5, 1));
@@ -170,7 +279,11 @@ fn a_macro_that_uses_the_result_of_an_open_macro_is_excused_too() {
         variables h = 0, g = 0, count = 0, n = 0;
         process (p = 1) == instance A(ref h, ref g, ref n)
           mapping h via Counted(ref count) mapping g via Copy(ref count, ref n);";
-    let log = log_of(&[step("A", 1, &[("z", false, 0), ("w", false, 0), ("y", false, 1)])]);
+    let log = log_of(&[step(
+        "A",
+        1,
+        &[("z", false, 0), ("w", false, 0), ("y", false, 1)],
+    )]);
     assert!(is_valid(&validate(block, &log, &["h".to_owned()], 100)));
 }
 
@@ -183,11 +296,35 @@ fn a_read_determines_the_function_that_a_macro_chooses() {
         archetype A(ref x) variables t; { go: t := x; }
         variables x = 0;
         process (a = 1) == instance A(ref x) mapping x via Lies;";
-    let record =
-        |n| Value::function(["a", "b"].map(|field| (Value::Str(field.into()), Value::Int(n))).into_iter().collect());
-    for (heard, expected) in [([0, 7, 9_999], true), ([1, 7, 9_999], false), ([0, 7, 10_001], false)] {
-        let read = ("x", false, Value::Seq(Seq::new()), Value::Seq(heard.into_iter().map(record).collect()));
-        assert_eq!(is_valid(&validate(block, &log_of(&[("A", 1, "go", vec![read])]), &[], 100)), expected, "{heard:?}");
+    let record = |n| {
+        Value::function(
+            ["a", "b"]
+                .map(|field| (Value::Str(field.into()), Value::Int(n)))
+                .into_iter()
+                .collect(),
+        )
+    };
+    for (heard, expected) in [
+        ([0, 7, 9_999], true),
+        ([1, 7, 9_999], false),
+        ([0, 7, 10_001], false),
+    ] {
+        let read = (
+            "x",
+            false,
+            Value::Seq(Seq::new()),
+            Value::Seq(heard.into_iter().map(record).collect()),
+        );
+        assert_eq!(
+            is_valid(&validate(
+                block,
+                &log_of(&[("A", 1, "go", vec![read])]),
+                &[],
+                100
+            )),
+            expected,
+            "{heard:?}"
+        );
     }
 }
 
@@ -200,8 +337,22 @@ fn a_subset_of_a_filter_is_checked_element_by_element() {
         variables x = 0;
         process (a = 1) == instance A(ref x) mapping x via Evens;";
     for (heard, expected) in [([2, 1_000_000], true), ([2, 7], false), ([0, 2], false)] {
-        let read = ("x", false, Value::Seq(Seq::new()), Value::Set(heard.map(Value::Int).into()));
-        assert_eq!(is_valid(&validate(block, &log_of(&[("A", 1, "go", vec![read])]), &[], 100)), expected, "{heard:?}");
+        let read = (
+            "x",
+            false,
+            Value::Seq(Seq::new()),
+            Value::Set(heard.map(Value::Int).into()),
+        );
+        assert_eq!(
+            is_valid(&validate(
+                block,
+                &log_of(&[("A", 1, "go", vec![read])]),
+                &[],
+                100
+            )),
+            expected,
+            "{heard:?}"
+        );
     }
 }
 
@@ -215,9 +366,14 @@ fn each_of_many_processes_can_take_a_step() {
         process (b \\in -20..0) == instance B(ref x);";
     for (jump, expected) in [(0, 0), (100, 1)] {
         let add = |n: i64, x: i64| step("A", 200 - n, &[("x", false, x), ("x", true, x + 1)]);
-        let steps: Vec<_> = (0..200).map(|n| add(n, if n < 150 { n } else { n + jump })).collect();
+        let steps: Vec<_> = (0..200)
+            .map(|n| add(n, if n < 150 { n } else { n + jump }))
+            .collect();
         let verdict = validate(block, &log_of(&steps), &[], 5_000).verdict;
-        assert!(matches!(verdict, Verdict::Explained { steps: 200, others, .. } if others == expected), "{verdict:?}");
+        assert!(
+            matches!(verdict, Verdict::Explained { steps: 200, others, .. } if others == expected),
+            "{verdict:?}"
+        );
     }
 }
 
@@ -231,15 +387,25 @@ fn a_message_that_was_never_sent_is_a_mismatch() {
         process (sender = 1) == instance Sender(ref net[_]) mapping net[_] via ReliableLink;
         process (receiver = 0) == instance Receiver(ref net[_]) mapping net[_] via ReliableLink;";
     let access = |is_write, value| vec![("net", is_write, Value::Int(0), Value::Int(value))];
-    let mut records = log_of(&[("Sender", 1, "go", access(true, 1)), ("Receiver", 0, "go", access(false, 3))]);
-    let Verdict::Unexplained(divergence) = validate(block, &records, &[], 300).verdict else { panic!("no mismatch") };
+    let mut records = log_of(&[
+        ("Sender", 1, "go", access(true, 1)),
+        ("Receiver", 0, "go", access(false, 3)),
+    ]);
+    let Verdict::Unexplained(divergence) = validate(block, &records, &[], 300).verdict else {
+        panic!("no mismatch")
+    };
     assert_eq!(
         divergence.next[0].why,
         "m.tla:6: a read of net[0] = 3 was recorded, but the mapping macro ReliableLink yields 1; the step reads a \
          message that no recorded step sends"
     );
-    records.retain(|record| !matches!(record, Record::Ended((archetype, ..)) if &**archetype == "Sender"));
-    assert!(matches!(validate(block, &records, &[], 300).verdict, Verdict::Open(_)));
+    records.retain(
+        |record| !matches!(record, Record::Ended((archetype, ..)) if &**archetype == "Sender"),
+    );
+    assert!(matches!(
+        validate(block, &records, &[], 300).verdict,
+        Verdict::Open(_)
+    ));
 }
 
 /// The arm before the crash has more paths than the search tries when it guesses a step.
@@ -250,11 +416,23 @@ fn the_crash_step_is_found_behind_a_wide_choice() {
         variables x = 0;
         process (a = 1) == instance A(ref x);";
     // The second incarnation reads the first one's write, so the crash cannot have undone that.
-    let mut records = log_of(&[(0, 5), (5, 3)].map(|(old, new)| step("A", 1, &[("x", false, old), ("x", true, new)])));
+    let mut records = log_of(
+        &[(0, 5), (5, 3)].map(|(old, new)| step("A", 1, &[("x", false, old), ("x", true, new)])),
+    );
     records.retain(|record| matches!(record, Record::Step(_)));
     steps_of(&mut records).last().unwrap().process.2 = 1;
     let verdict = validate(block, &records, &[], 100).verdict;
-    assert!(matches!(verdict, Verdict::Explained { others: 1, undone: 0, .. }), "{verdict:?}");
+    assert!(
+        matches!(
+            verdict,
+            Verdict::Explained {
+                others: 1,
+                undone: 0,
+                ..
+            }
+        ),
+        "{verdict:?}"
+    );
 }
 
 /// An archetype that appends the number of its remaining steps to a sequence.
@@ -305,26 +483,50 @@ async fn large_values_behind_a_mapping_macro_are_validated() {
     let directory = tempfile::tempdir().expect("a directory can be made");
     let (path, mut node) = (directory.path().join("1.steps"), Node::new());
     node.record(&StepLog::create(&path).unwrap());
-    node.spawn(Appender(100, Resource::mapped("log", Shared::new(Seq::<i64>::new()))));
+    node.spawn(Appender(
+        100,
+        Resource::mapped("log", Shared::new(Seq::<i64>::new())),
+    ));
     node.join().await.unwrap();
     let block = "mapping macro Cell { read { yield $variable; } write { yield $value; } }
         archetype A(ref log) variables n = 100; { go: while (n > 0) { log := Append(log, n); n := n - 1; }; }
         variables log = <<>>;
         process (a = 1) == instance A(ref log) mapping log via Cell;";
     let verdict = validate(block, &read(&path), &[], 200).verdict;
-    assert!(matches!(verdict, Verdict::Explained { steps: 100, undone: 0, .. }), "{verdict:?}");
+    assert!(
+        matches!(
+            verdict,
+            Verdict::Explained {
+                steps: 100,
+                undone: 0,
+                ..
+            }
+        ),
+        "{verdict:?}"
+    );
 }
 
 /// Both ends of a connection give a message the same identity.
 #[test]
 fn each_received_message_has_the_id_of_a_sent_one() {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let mut run = command("dqueue", &format!("--consumers 3 --items 60 --base-port {}", base_port()));
+    let mut run = command(
+        "dqueue",
+        &format!("--consumers 3 --items 60 --base-port {}", base_port()),
+    );
     let output = run.env("MPCAL_STEP_LOG", directory.path()).output();
     assert!(output.expect("the example runs").status.success());
     let (mut sent, mut received) = (HashMap::new(), HashMap::new());
-    for record in files(directory.path(), "steps").iter().flat_map(|log| read(log)) {
-        let Record::Step(LoggedStep { accesses, causes, .. }) = record else { continue };
+    for record in files(directory.path(), "steps")
+        .iter()
+        .flat_map(|log| read(log))
+    {
+        let Record::Step(LoggedStep {
+            accesses, causes, ..
+        }) = record
+        else {
+            continue;
+        };
         for cause in causes {
             let (all, at, id) = match cause {
                 Cause::Sent(at, id) => (&mut sent, at, id),
@@ -350,12 +552,23 @@ const LOSSY: &str = "mapping macro Link {
 /// Three senders send equal messages, which are lost and overtake each other, and the receiver's clock is far behind.
 #[test]
 fn message_ids_spare_the_search_all_backtracking() {
-    let (mut random, mut steps, mut ids, mut pairs) = (fastrand::Rng::with_seed(1), Vec::new(), Vec::new(), Vec::new());
+    let (mut random, mut steps, mut ids, mut pairs) = (
+        fastrand::Rng::with_seed(1),
+        Vec::new(),
+        Vec::new(),
+        Vec::new(),
+    );
     let (mut queues, mut counts) = ([const { Vec::new() }; 4], [0; 4]);
     while steps.len() < 300 {
         let sender = random.usize(1..=3);
         if random.bool() {
-            let (value, id) = (random.i64(1..=2), MessageId { stream: sender as u32, number: counts[sender] });
+            let (value, id) = (
+                random.i64(1..=2),
+                MessageId {
+                    stream: sender as u32,
+                    number: counts[sender],
+                },
+            );
             steps.push(step("Sender", sender as i64, &[("net", true, value)]));
             ids.push(Cause::Sent(0, id));
             queues[sender].extend((random.u8(..4) > 0).then_some((value, id)));
@@ -369,25 +582,51 @@ fn message_ids_spare_the_search_all_backtracking() {
     }
     let mut records = log_of(&steps);
     for (step, id) in steps_of(&mut records).zip(ids) {
-        step.time -= if &*step.process.0 == "Receiver" { 10_000 } else { 0 };
+        step.time -= if &*step.process.0 == "Receiver" {
+            10_000
+        } else {
+            0
+        };
         step.causes.push(id);
     }
     let validation = validate(LOSSY, &records, &[], 301);
-    assert!(matches!(validation.verdict, Verdict::Explained { others: 0, .. }), "{:?}", validation.verdict);
-    let sends = validation.messages.iter().map(|(StepId { step, .. }, _)| *step);
-    assert_eq!((sends.collect::<Vec<_>>(), validation.origins.iter().flatten().count()), (pairs, 300));
+    assert!(
+        matches!(validation.verdict, Verdict::Explained { others: 0, .. }),
+        "{:?}",
+        validation.verdict
+    );
+    let sends = validation
+        .messages
+        .iter()
+        .map(|(StepId { step, .. }, _)| *step);
+    assert_eq!(
+        (
+            sends.collect::<Vec<_>>(),
+            validation.origins.iter().flatten().count()
+        ),
+        (pairs, 300)
+    );
 }
 
 #[test]
 fn wrong_message_ids_change_no_verdict() {
     let steps = |last| {
         let sends = [1, 2, 1].map(|value| step("Sender", 1, &[("net", true, value)]));
-        let mut records =
-            log_of(&[&sends[..], &[2, last].map(|value| step("Receiver", 0, &[("net", false, value)]))].concat());
+        let mut records = log_of(
+            &[
+                &sends[..],
+                &[2, last].map(|value| step("Receiver", 0, &[("net", false, value)])),
+            ]
+            .concat(),
+        );
         // Both reads claim to have taken the first message.
         for (number, step) in (0..).zip(steps_of(&mut records)) {
             let id = |number| MessageId { stream: 0, number };
-            step.causes.push(if number < 3 { Cause::Sent(0, id(number)) } else { Cause::Received(0, id(0)) });
+            step.causes.push(if number < 3 {
+                Cause::Sent(0, id(number))
+            } else {
+                Cause::Received(0, id(0))
+            });
         }
         records
     };
@@ -420,40 +659,75 @@ struct Incarnation {
 
 impl Incarnation {
     fn version(&self, version: usize) -> ReplicaVersion {
-        ReplicaVersion { incarnation: self.id as u32, version: version as u64 }
+        ReplicaVersion {
+            incarnation: self.id as u32,
+            version: version as u64,
+        }
     }
 
     /// Moves to `state`, and returns the digest for the log.
     fn push(&mut self, state: [i64; 2], is_step: bool) -> Record {
         self.history.push((state, is_step));
-        Record::Digest(Digest { state: self.version(self.history.len()), hash: (state[0] << 32 | state[1]) as u64 })
+        Record::Digest(Digest {
+            state: self.version(self.history.len()),
+            hash: (state[0] << 32 | state[1]) as u64,
+        })
     }
 }
 
 /// Returns the log of a random run of [`COUNTER`], and the number of its steps that crashes have undone.
 fn counter_run(seed: u64, has_crashes: bool) -> (Vec<Record>, usize) {
     let (mut random, mut undone) = (fastrand::Rng::with_seed(seed), 0);
-    let mut replicas = [0, 1].map(|id| Incarnation { id, history: Vec::new(), sent: 1 });
-    let mut records: Vec<_> = replicas.iter_mut().map(|own| own.push([0, 0], false)).collect();
+    let mut replicas = [0, 1].map(|id| Incarnation {
+        id,
+        history: Vec::new(),
+        sent: 1,
+    });
+    let mut records: Vec<_> = replicas
+        .iter_mut()
+        .map(|own| own.push([0, 0], false))
+        .collect();
     for time in 0..300 {
-        let n = if (2..298).contains(&time) { random.usize(..2) } else { time as usize % 2 };
+        let n = if (2..298).contains(&time) {
+            random.usize(..2)
+        } else {
+            time as usize % 2
+        };
         let [own, peer] = replicas.get_disjoint_mut([n, 1 - n]).unwrap();
         let (len, mut state) = (own.history.len(), own.history.last().unwrap().0);
-        if has_crashes && time < 290 && own.history.iter().any(|(_, is_step)| *is_step) && random.u8(..8) == 0 {
+        if has_crashes
+            && time < 290
+            && own.history.iter().any(|(_, is_step)| *is_step)
+            && random.u8(..8) == 0
+        {
             let surviving = random.usize(own.sent..=len);
-            undone += own.history[surviving..].iter().filter(|(_, is_step)| *is_step).count();
+            undone += own.history[surviving..]
+                .iter()
+                .filter(|(_, is_step)| *is_step)
+                .count();
             state = own.history[surviving - 1].0;
-            *own = Incarnation { id: own.id + 2, history: Vec::new(), sent: 1 };
+            *own = Incarnation {
+                id: own.id + 2,
+                history: Vec::new(),
+                sent: 1,
+            };
             records.push(own.push(state, false));
         } else if !(2..298).contains(&time) || random.bool() {
             let (id, sum) = (n as i64 + 1, state[0] + state[1]);
             let access = |is_write, value| ("count", is_write, Value::Int(id), Value::Int(value));
-            let mut new = log_of(&[("A", id, "go", vec![access(false, sum), access(true, sum + 1)])]);
+            let mut new = log_of(&[(
+                "A",
+                id,
+                "go",
+                vec![access(false, sum), access(true, sum + 1)],
+            )]);
             for record in &mut new {
                 match record {
                     Record::Step(step) => {
                         (step.time, step.process.2) = (time, own.id);
-                        step.causes = [0, 1].map(|access| Cause::Replica(access, own.version(len))).into();
+                        step.causes = [0, 1]
+                            .map(|access| Cause::Replica(access, own.version(len)))
+                            .into();
                     }
                     Record::Ended(process) => process.2 = own.id,
                     _ => {}
@@ -468,7 +742,11 @@ fn counter_run(seed: u64, has_crashes: bool) -> (Vec<Record>, usize) {
             if merged != state {
                 peer.sent = peer.sent.max(at);
                 records.push(own.push(merged, false));
-                records.push(Record::Merge(Merge { after: time, from: peer.version(at), to: own.version(len + 1) }));
+                records.push(Record::Merge(Merge {
+                    after: time,
+                    from: peer.version(at),
+                    to: own.version(len + 1),
+                }));
             }
         }
     }
@@ -482,7 +760,8 @@ fn recorded_merges_guide_the_users_gossip_process() {
     assert!(is_valid(&validate(COUNTER, &records, &[], step_count + 1)));
     // No merge can supply more increments than there were.
     let last = steps_of(&mut records).last().unwrap();
-    (last.accesses[0].value, last.accesses[1].value) = (Some(Value::Int(1_000)), Some(Value::Int(1_001)));
+    (last.accesses[0].value, last.accesses[1].value) =
+        (Some(Value::Int(1_000)), Some(Value::Int(1_001)));
     assert!(!is_valid(&validate(COUNTER, &records, &[], 300)));
 }
 
@@ -493,7 +772,9 @@ fn digests_show_what_a_crash_of_a_replica_has_undone() {
         let (mut records, expected) = counter_run(seed, true);
         let most = steps_of(&mut records).count() * 2;
         match validate(COUNTER, &records, &[], most).verdict {
-            Verdict::Explained { undone, .. } => assert!(undone == expected && undone > 0, "seed {seed}: {undone}"),
+            Verdict::Explained { undone, .. } => {
+                assert!(undone == expected && undone > 0, "seed {seed}: {undone}")
+            }
             Verdict::Open(divergence) => panic!("seed {seed}: {:?}", divergence.next),
             other => panic!("seed {seed}: {other:?}"),
         }
@@ -510,26 +791,43 @@ fn the_shortcut_agrees_with_the_evaluator() {
         if path.to_string_lossy().ends_with("_twin.tla") || model.contains("import ") {
             continue;
         }
-        let configuration = fs::read_to_string(path.with_extension("cfg")).unwrap_or("SPECIFICATION Spec".to_owned());
-        let options = Options { configuration: Some(Source::new("m.cfg", &configuration)), ..Options::default() };
+        let configuration = fs::read_to_string(path.with_extension("cfg"))
+            .unwrap_or("SPECIFICATION Spec".to_owned());
+        let options = Options {
+            configuration: Some(Source::new("m.cfg", &configuration)),
+            ..Options::default()
+        };
         mpcal_compiler::with_stack(|| {
             let compilation = Compilation::new(Source::new("m.tla", &model), &|_| None, options);
-            let Ok(program) = Program::of(&compilation) else { return };
+            let Ok(program) = Program::of(&compilation) else {
+                return;
+            };
             let mut state = program.initial().unwrap().remove(0);
             for _ in 0..40 {
                 let n = random.usize(..state.processes.len());
                 let expected = program.run(&state.globals, &state.processes[n]);
-                let (mut found, is_all) = program.successful_transitions(&state.globals, &state.processes[n], 200);
+                let (mut found, is_all) =
+                    program.successful_transitions(&state.globals, &state.processes[n], 200);
                 if expected.fault.is_some() || !is_all {
                     return;
                 }
                 let set = |all: &[Transition]| -> BTreeSet<_> {
-                    all.iter().map(|own| (own.globals.clone(), own.process.clone())).collect()
+                    all.iter()
+                        .map(|own| (own.globals.clone(), own.process.clone()))
+                        .collect()
                 };
-                assert_eq!(set(&found), set(&expected.ways), "{}: {state:?}", path.display());
+                assert_eq!(
+                    set(&found),
+                    set(&expected.ways),
+                    "{}: {state:?}",
+                    path.display()
+                );
                 if !found.is_empty() {
-                    let Transition { globals, process } = found.swap_remove(random.usize(..found.len()));
-                    globals.into_iter().for_each(|(at, value)| state.globals[usize::from(at)] = value);
+                    let Transition { globals, process } =
+                        found.swap_remove(random.usize(..found.len()));
+                    globals
+                        .into_iter()
+                        .for_each(|(at, value)| state.globals[usize::from(at)] = value);
                     state.processes[n] = process;
                     compared += 1;
                 }
@@ -558,7 +856,10 @@ fn the_shortcut_agrees_on_updates_of_one_entry() {
                 "{yy \\in DOMAIN ff : yy # KEY \\/ yy > 5}",
                 "{yy \\in DOMAIN ff : yy # 3 \\/ yy > 5}",
             ] {
-                for body in ["IF xx = KEY THEN -xx ELSE ff[xx]", "IF xx # KEY THEN ff[xx] ELSE ff[xx] + 1"] {
+                for body in [
+                    "IF xx = KEY THEN -xx ELSE ff[xx]",
+                    "IF xx # KEY THEN ff[xx] ELSE ff[xx] + 1",
+                ] {
                     let update = format!("[xx \\in {domain} |-> {body}]").replace("KEY", key);
                     texts.push(format!("{{{update} : ff \\in {{{function}}}}}"));
                 }
@@ -586,12 +887,17 @@ fn the_shortcut_evaluates_every_operand() {
     ];
     let sets = ["{}", "{result}", "<<{1}>>[result]"];
 
-    let texts: Vec<_> = forms.iter().flat_map(|form| sets.map(|set| form.replace("OPERAND", set))).collect();
+    let texts: Vec<_> = forms
+        .iter()
+        .flat_map(|form| sets.map(|set| form.replace("OPERAND", set)))
+        .collect();
     assert_shortcut_agrees(&texts);
 }
 
 fn assert_shortcut_agrees(texts: &[String]) {
-    let process = |(n, text): (usize, &String)| format!("process (p{n} = {n}) {{ step{n}: result := {text}; }}\n");
+    let process = |(n, text): (usize, &String)| {
+        format!("process (p{n} = {n}) {{ step{n}: result := {text}; }}\n")
+    };
     let (mut value_count, mut error_count) = (0, 0);
     for batch in texts.chunks(50) {
         let block: String = batch.iter().enumerate().map(process).collect();
@@ -599,17 +905,36 @@ fn assert_shortcut_agrees(texts: &[String]) {
         let model = format!(
             "---- MODULE m ----\nEXTENDS {modules}\n{NAMES}(* --mpcal m {{ variables result = 0;\n{block}}} *)\n===="
         );
-        let options = Options { configuration: Some(Source::new("m.cfg", "SPECIFICATION Spec")), ..Options::default() };
+        let options = Options {
+            configuration: Some(Source::new("m.cfg", "SPECIFICATION Spec")),
+            ..Options::default()
+        };
         mpcal_compiler::with_stack(|| {
-            let program = Program::of(&Compilation::new(Source::new("m.tla", &model), &|_| None, options)).unwrap();
+            let program = Program::of(&Compilation::new(
+                Source::new("m.tla", &model),
+                &|_| None,
+                options,
+            ))
+            .unwrap();
             let state = program.initial().unwrap().remove(0);
             for (process, text) in state.processes.iter().zip(batch) {
                 let result = |all: Vec<Transition>| all.into_iter().next().map(|own| own.globals);
                 let expected = result(program.run(&state.globals, process).ways);
-                assert_eq!(result(program.successful_transitions(&state.globals, process, 9).0), expected, "{text}");
-                *(if expected.is_some() { &mut value_count } else { &mut error_count }) += 1;
+                assert_eq!(
+                    result(program.successful_transitions(&state.globals, process, 9).0),
+                    expected,
+                    "{text}"
+                );
+                *(if expected.is_some() {
+                    &mut value_count
+                } else {
+                    &mut error_count
+                }) += 1;
             }
         });
     }
-    assert!(value_count > texts.len() / 2, "{value_count} values and {error_count} errors");
+    assert!(
+        value_count > texts.len() / 2,
+        "{value_count} values and {error_count} errors"
+    );
 }

@@ -12,7 +12,9 @@ struct Module(tempfile::TempDir);
 impl Module {
     fn new(body: &str) -> Self {
         let directory = tempfile::tempdir().unwrap();
-        let module = format!("---- MODULE m ----\nEXTENDS Integers, Sequences, FiniteSets, TLC\n{body}\n====\n");
+        let module = format!(
+            "---- MODULE m ----\nEXTENDS Integers, Sequences, FiniteSets, TLC\n{body}\n====\n"
+        );
         fs::write(directory.path().join("m.tla"), module).unwrap();
         Self(directory)
     }
@@ -20,30 +22,57 @@ impl Module {
     fn run(&self, configuration: &str, arguments: &str) -> std::process::Output {
         fs::write(self.0.path().join("m.cfg"), configuration).unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        command.args(arguments.split_whitespace()).arg("m.tla").current_dir(self.0.path()).output().unwrap()
+        command
+            .args(arguments.split_whitespace())
+            .arg("m.tla")
+            .current_dir(self.0.path())
+            .output()
+            .unwrap()
     }
 
     fn json(&self, configuration: &str, flags: &str) -> Value {
-        let output = self.run(configuration, &format!("verify --allow-deadlock --message-format json {flags}"));
-        let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", text(&output)));
-        assert_eq!(output.status.success(), report["error"].is_null(), "{report}");
+        let output = self.run(
+            configuration,
+            &format!("verify --allow-deadlock --message-format json {flags}"),
+        );
+        let report: Value =
+            serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", text(&output)));
+        assert_eq!(
+            output.status.success(),
+            report["error"].is_null(),
+            "{report}"
+        );
         report
     }
 
     /// Returns the lines of the explanation, without their indentation.
     fn explanation(&self, configuration: &str, flags: &str) -> Vec<String> {
         let output = text(&self.run(configuration, &format!("verify {flags}")));
-        let (_, lines) = output.split_once("violates it here:\n").unwrap_or_else(|| panic!("{output}"));
-        lines.lines().take_while(|line| line.starts_with(' ')).map(|line| line.trim().to_owned()).collect()
+        let (_, lines) = output
+            .split_once("violates it here:\n")
+            .unwrap_or_else(|| panic!("{output}"));
+        lines
+            .lines()
+            .take_while(|line| line.starts_with(' '))
+            .map(|line| line.trim().to_owned())
+            .collect()
     }
 
     /// Returns the kind, the name and the source text of each vacuity finding.
     fn findings(&self, configuration: &str, flags: &str) -> Vec<String> {
         let report = self.json(configuration, flags);
         assert_eq!(report["vacuity"]["undecided"], json!([]), "{report}");
-        let describe =
-            |own: &Value| [&own["kind"], &own["name"], &own["source"]["text"]].map(|v| v.as_str().unwrap()).join(" ");
-        report["vacuity"]["findings"].as_array().unwrap().iter().map(describe).collect()
+        let describe = |own: &Value| {
+            [&own["kind"], &own["name"], &own["source"]["text"]]
+                .map(|v| v.as_str().unwrap())
+                .join(" ")
+        };
+        report["vacuity"]["findings"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(describe)
+            .collect()
     }
 }
 
@@ -66,9 +95,16 @@ fn both_engines_name_the_failing_conjunct_and_its_bound_values() {
             "m.tla:4:58: v <= top is FALSE",
             "top = 2",
         ];
-        assert_eq!(module.explanation("INVARIANT Safe", flags), expected, "{flags}");
+        assert_eq!(
+            module.explanation("INVARIANT Safe", flags),
+            expected,
+            "{flags}"
+        );
         let lines = module.explanation("PROPERTY Always", flags);
-        assert!(lines[0].ends_with("for i = 2") && lines.last().unwrap() == "x[i] = 3", "{lines:?}");
+        assert!(
+            lines[0].ends_with("for i = 2") && lines.last().unwrap() == "x[i] = 3",
+            "{lines:?}"
+        );
     }
 }
 
@@ -82,16 +118,24 @@ One == \A a, b \in 1..2 : a < b /\ role[b] = Leader /\ term[a] = term[b] => role
     );
     for flags in ["", "--as-tla"] {
         let lines = module.explanation("INVARIANT One", flags);
-        assert_eq!(lines[3..6], [r#"role[b] = "leader""#, "term[a] = 4", "term[b] = 4"], "{lines:?}");
+        assert_eq!(
+            lines[3..6],
+            [r#"role[b] = "leader""#, "term[a] = 4", "term[b] = 4"],
+            "{lines:?}"
+        );
     }
 }
 
 #[test]
 fn an_algorithm_that_never_terminates_has_no_finding_for_that() {
-    let module =
-        Module::new(r"(* --mpcal M { variables x = 0; process (p = 1) { a: while (x < 5) { x := 1 - x; } } } *)");
+    let module = Module::new(
+        r"(* --mpcal M { variables x = 0; process (p = 1) { a: while (x < 5) { x := 1 - x; } } } *)",
+    );
     let findings = module.findings("", "--as-tla");
-    assert!(matches!(&findings[..], [only] if only.starts_with("branch a ")), "{findings:?}");
+    assert!(
+        matches!(&findings[..], [only] if only.starts_with("branch a ")),
+        "{findings:?}"
+    );
 }
 
 #[test]
@@ -114,7 +158,10 @@ Random == RandomElement({1}) = 2
 Alias == [other |-> 1]",
     );
     let end = |name: &str, count: usize| {
-        let lines = module.explanation(&format!("INIT Init NEXT Next ALIAS Alias INVARIANT {name}"), "");
+        let lines = module.explanation(
+            &format!("INIT Init NEXT Next ALIAS Alias INVARIANT {name}"),
+            "",
+        );
         lines[lines.len() - count..].join("; ")
     };
     assert_eq!(end("Typed", 1), "r[21].term = -1");
@@ -129,10 +176,15 @@ Alias == [other |-> 1]",
     );
     // An operand without a value is left out.
     assert!(end("Neither", 2).ends_with("is FALSE; r[1].term = 19"));
-    assert!(end("Deep", 3).contains("with n = 21; m.tla:14:12: in conjunct 1, r[n].term >= 0 is FALSE; r[n].term = -1"));
+    assert!(end("Deep", 3).contains(
+        "with n = 21; m.tla:14:12: in conjunct 1, r[n].term >= 0 is FALSE; r[n].term = -1"
+    ));
     for name in ["Either", "Random"] {
         let report = module.json(&format!("INIT Init NEXT Next INVARIANT {name}"), "");
-        assert!(report["error"].is_string() && report["explanation"].is_null(), "{report}");
+        assert!(
+            report["error"].is_string() && report["explanation"].is_null(),
+            "{report}"
+        );
     }
 }
 
@@ -174,22 +226,39 @@ const MODEL: &str = r"(* --mpcal M {
 } *)
 Inv == (x = 1 => y = 1) /\ (y = 2 => x < 0)";
 
-const MODEL_FINDINGS: [&str; 4] = ["implication Inv y = 2", "action c c", "branch b x + 2", "branch b x < 0"];
+const MODEL_FINDINGS: [&str; 4] = [
+    "implication Inv y = 2",
+    "action c c",
+    "branch b x + 2",
+    "branch b x < 0",
+];
 
 #[test]
 fn findings_are_the_same_for_every_exhaustive_search() {
-    for (body, configuration, expected) in
-        [(PLAIN, PLAIN_CONFIGURATION, PLAIN_FINDINGS), (MODEL, "INVARIANT Inv", MODEL_FINDINGS)]
-    {
+    for (body, configuration, expected) in [
+        (PLAIN, PLAIN_CONFIGURATION, PLAIN_FINDINGS),
+        (MODEL, "INVARIANT Inv", MODEL_FINDINGS),
+    ] {
         let module = Module::new(body);
         for flags in ["--threads 1", "--threads 4", "--depth-first 99"] {
             assert_eq!(module.findings(configuration, flags), expected, "{flags}");
         }
-        for flags in ["--simulate --walks 2", "--depth-first 3", "--checkpoint kept --max-states 10"] {
-            assert_eq!(module.json(configuration, flags)["vacuity"], Value::Null, "{flags}");
+        for flags in [
+            "--simulate --walks 2",
+            "--depth-first 3",
+            "--checkpoint kept --max-states 10",
+        ] {
+            assert_eq!(
+                module.json(configuration, flags)["vacuity"],
+                Value::Null,
+                "{flags}"
+            );
         }
         // Only the steps before the checkpoint have `x = 1`.
-        assert_eq!(module.findings(configuration, "--checkpoint kept --resume"), expected);
+        assert_eq!(
+            module.findings(configuration, "--checkpoint kept --resume"),
+            expected
+        );
     }
 }
 
@@ -202,7 +271,10 @@ Init == x = 0
 Shared == x = 2 => x < 0
 Inv == (x = 3 => Shared) /\ Shared",
     );
-    assert_eq!(module.findings(PLAIN_CONFIGURATION, ""), ["implication Inv x = 2", "implication Inv x = 3"]);
+    assert_eq!(
+        module.findings(PLAIN_CONFIGURATION, ""),
+        ["implication Inv x = 2", "implication Inv x = 3"]
+    );
 }
 
 #[test]
@@ -240,7 +312,10 @@ Inv == \A q \in P : owner = {q} => pc[q] = "Done"
 Symmetry == Permutations(P)"#,
     );
     for flags in ["", "--as-tla"] {
-        assert_eq!(module.findings("CONSTANT P = {a, b} INVARIANT Inv SYMMETRY Symmetry", flags), [""; 0]);
+        assert_eq!(
+            module.findings("CONSTANT P = {a, b} INVARIANT Inv SYMMETRY Symmetry", flags),
+            [""; 0]
+        );
     }
 }
 
@@ -263,34 +338,64 @@ Blinks == []<>on
 View == vars",
     );
     for (configuration, expected) in [
-        ("Alone CONSTRAINT Small PROPERTY Impossible Reached", &["liveness Impossible Impossible"][..]),
-        ("Alone ACTION_CONSTRAINT Slow PROPERTY Impossible", &["liveness Impossible Impossible"]),
-        ("Both CONSTRAINT Small PROPERTY Impossible Blinks Reached", &["liveness Impossible Impossible"]),
+        (
+            "Alone CONSTRAINT Small PROPERTY Impossible Reached",
+            &["liveness Impossible Impossible"][..],
+        ),
+        (
+            "Alone ACTION_CONSTRAINT Slow PROPERTY Impossible",
+            &["liveness Impossible Impossible"],
+        ),
+        (
+            "Both CONSTRAINT Small PROPERTY Impossible Blinks Reached",
+            &["liveness Impossible Impossible"],
+        ),
         ("Cyclic CONSTRAINT Small PROPERTY Reached", &[]),
     ] {
-        assert_eq!(module.findings(&format!("SPECIFICATION {configuration}"), ""), expected, "{configuration}");
+        assert_eq!(
+            module.findings(&format!("SPECIFICATION {configuration}"), ""),
+            expected,
+            "{configuration}"
+        );
     }
     let configuration = "SPECIFICATION Alone CONSTRAINT Small PROPERTY Impossible";
     let output = text(&module.run(configuration, "verify"));
-    assert!(output.contains("the constraint Small cuts behaviours off: one is stuck after 3 steps"), "{output}");
+    assert!(
+        output.contains("the constraint Small cuts behaviours off: one is stuck after 3 steps"),
+        "{output}"
+    );
     let vacuity = &module.json(&format!("{configuration} VIEW View"), "")["vacuity"];
-    assert!(vacuity["findings"] == json!([]) && vacuity["undecided"][0].is_string(), "{vacuity}");
+    assert!(
+        vacuity["findings"] == json!([]) && vacuity["undecided"][0].is_string(),
+        "{vacuity}"
+    );
 }
 
 #[test]
 fn the_output_of_as_tlc_has_no_findings() {
     let output = Module::new(PLAIN).run(PLAIN_CONFIGURATION, "as-tlc");
-    assert!(output.status.success() && !text(&output).contains("never"), "{}", text(&output));
+    assert!(
+        output.status.success() && !text(&output).contains("never"),
+        "{}",
+        text(&output)
+    );
 }
 
 #[test]
 fn every_field_of_the_json_report_is_documented() {
     fn check(value: &Value, manual: &str) {
         for (key, field) in value.as_object().into_iter().flatten() {
-            assert!(manual.contains(&format!("`{key}`")), "the manual does not describe `{key}`");
+            assert!(
+                manual.contains(&format!("`{key}`")),
+                "the manual does not describe `{key}`"
+            );
             check(field, manual);
         }
-        value.as_array().into_iter().flatten().for_each(|item| check(item, manual));
+        value
+            .as_array()
+            .into_iter()
+            .flatten()
+            .for_each(|item| check(item, manual));
     }
     let manual = fs::read_to_string(root().join("docs/json-report.md")).unwrap();
     check(&Module::new(COUNTERS).json("INVARIANT Safe", ""), &manual);

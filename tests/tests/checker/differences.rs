@@ -10,12 +10,21 @@ mod late {
 
 #[test]
 fn generated_code_warns_where_the_interpreter_does() {
-    let compilation = Config::new().compilation(&fixtures("differences").join("late.tla")).unwrap();
+    let compilation = Config::new()
+        .compilation(&fixtures("differences").join("late.tla"))
+        .unwrap();
     let code = Code::of::<late::Variables>(late::Constants::checked()).unwrap();
     for code in [None, Some(code)] {
         let system = Interpreted::with_warnings(&compilation, code).unwrap();
-        system.check(&SearchOptions::default(), &|_| {}).unwrap().expect_no_violation();
-        let snippets: Vec<_> = system.warnings().iter().map(|d| compilation.sources().slice(d.primary.span)).collect();
+        system
+            .check(&SearchOptions::default(), &|_| {})
+            .unwrap()
+            .expect_no_violation();
+        let snippets: Vec<_> = system
+            .warnings()
+            .iter()
+            .map(|d| compilation.sources().slice(d.primary.span))
+            .collect();
         let expected = [
             r#"CHOOSE word \in {"zeta", "alpha"} : TRUE"#,
             "ToString(1..count)",
@@ -29,11 +38,20 @@ fn generated_code_warns_where_the_interpreter_does() {
 
 #[test]
 fn generated_code_never_has_a_rare_branch_reported_as_untaken() {
-    let compilation = Config::new().compilation(&fixtures("differences").join("late.tla")).unwrap();
+    let compilation = Config::new()
+        .compilation(&fixtures("differences").join("late.tla"))
+        .unwrap();
     let code = Code::of::<late::Variables>(late::Constants::checked()).unwrap();
     // Without warnings no step is repeated for other reasons, so the allowance runs out before `count` reaches 301.
-    let system = Interpreted::with_code(&compilation, code).unwrap().find_vacuity();
-    let vacuity = system.vacuity(&system.check(&SearchOptions::default(), &|_| {}).unwrap()).unwrap();
+    let system = Interpreted::with_code(&compilation, code)
+        .unwrap()
+        .find_vacuity();
+    let vacuity = system
+        .vacuity(&system.check(&SearchOptions::default(), &|_| {}).unwrap())
+        .unwrap();
     assert_eq!(vacuity.findings, []);
-    assert!(vacuity.undecided[0].contains("choose, show, mix, multiply"), "{vacuity:?}");
+    assert!(
+        vacuity.undecided[0].contains("choose, show, mix, multiply"),
+        "{vacuity:?}"
+    );
 }

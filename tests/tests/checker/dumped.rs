@@ -11,7 +11,8 @@ use mpcal_tests::checkers::Checkers;
 use mpcal_tests::tier::sample;
 use mpcal_tests::twice::Verdict;
 use mpcal_tests::{
-    copy_of_models, corpus_seconds, examples, files, fixtures, models, name, required_path, root, text, Tools,
+    copy_of_models, corpus_seconds, examples, files, fixtures, models, name, required_path, root,
+    text, Tools,
 };
 
 /// The models that are compared if `ALL_STATES` is not set. CI compares a sample of them.
@@ -28,8 +29,15 @@ const SMALLER_CONSTANTS: [(&str, &str); 4] = [
 #[test]
 #[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
 fn state_sets_match_tlc() {
-    let seconds = env::var("ALL_STATES").ok().map(|seconds| seconds.parse().expect("ALL_STATES is a number"));
-    let mut all = [models(&fixtures("models")), models(&fixtures("checked")), examples()].concat();
+    let seconds = env::var("ALL_STATES")
+        .ok()
+        .map(|seconds| seconds.parse().expect("ALL_STATES is a number"));
+    let mut all = [
+        models(&fixtures("models")),
+        models(&fixtures("checked")),
+        examples(),
+    ]
+    .concat();
     let chosen = sample(DEFAULT_MODELS, 2);
     all.retain(|model| seconds.is_some() || chosen.contains(&name(model)));
     compare(&all, seconds.unwrap_or(120), chosen.len());
@@ -39,14 +47,19 @@ fn state_sets_match_tlc() {
 #[ignore = "needs PGO_CHECKOUT: cargo xtask corpus"]
 fn state_sets_of_pgo_systems_match_tlc() {
     let systems = required_path("PGO_CHECKOUT").join("systems");
-    let all = ["locksvc", "dqueue", "pbkvs", "raftkvs"].map(|name| systems.join(format!("{name}/{name}.tla")));
+    let all = ["locksvc", "dqueue", "pbkvs", "raftkvs"]
+        .map(|name| systems.join(format!("{name}/{name}.tla")));
     compare(&all, corpus_seconds().max(20), 1);
 }
 
 /// Asserts that the state sets are equal for every model that TLC finishes within `seconds`, and that TLC finishes at
 /// least `min_count` models.
 fn compare(all: &[PathBuf], seconds: u32, min_count: usize) {
-    let checkers = Checkers { tools: &Tools::get(), command: env!("CARGO_BIN_EXE_mpcal"), seconds };
+    let checkers = Checkers {
+        tools: &Tools::get(),
+        command: env!("CARGO_BIN_EXE_mpcal"),
+        seconds,
+    };
     let (mut equal, mut large) = (0, 0);
     for model in all {
         let directory = prepare(model);
@@ -64,17 +77,34 @@ fn compare(all: &[PathBuf], seconds: u32, min_count: usize) {
 /// `run.cfg`.
 fn prepare(model: &Path) -> tempfile::TempDir {
     let directory = copy_of_models(&model.with_file_name(""));
-    let modules =
-        [files(&fixtures("models/modules"), "tla"), files(&root().join("mpcal-compiler/src/front/community"), "tla")];
+    let modules = [
+        files(&fixtures("models/modules"), "tla"),
+        files(&root().join("mpcal-compiler/src/front/community"), "tla"),
+    ];
     // Later versions of TLC need their own `TLCExt`.
-    for module in modules.concat().into_iter().filter(|module| name(module) != "TLCExt") {
-        fs::copy(&module, directory.path().join(format!("{}.tla", name(&module)))).expect("the file can be copied");
+    for module in modules
+        .concat()
+        .into_iter()
+        .filter(|module| name(module) != "TLCExt")
+    {
+        fs::copy(
+            &module,
+            directory.path().join(format!("{}.tla", name(&module))),
+        )
+        .expect("the file can be copied");
     }
-    let config =
-        if name(model) == "raftkv" { model.with_file_name("snapshots.cfg") } else { model.with_extension("cfg") };
+    let config = if name(model) == "raftkv" {
+        model.with_file_name("snapshots.cfg")
+    } else {
+        model.with_extension("cfg")
+    };
     let plain = |_| "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n".to_owned();
     let config = fs::read_to_string(config).unwrap_or_else(plain);
-    let config = SMALLER_CONSTANTS.iter().fold(config, |config, (usual, smaller)| config.replace(usual, smaller));
+    let config = SMALLER_CONSTANTS
+        .iter()
+        .fold(config, |config, (usual, smaller)| {
+            config.replace(usual, smaller)
+        });
     // Under `VIEW` and `SYMMETRY`, each checker may pick a different representative of equivalent states.
     let config: String = config
         .split_inclusive('\n')
@@ -82,7 +112,10 @@ fn prepare(model: &Path) -> tempfile::TempDir {
         .collect();
     fs::write(directory.path().join("run.cfg"), config).expect("the file can be written");
     let mut translate = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = translate.args(["tla", &format!("{}.tla", name(model))]).current_dir(directory.path()).output();
+    let output = translate
+        .args(["tla", &format!("{}.tla", name(model))])
+        .current_dir(directory.path())
+        .output();
     let output = output.expect("the command runs");
     assert!(output.status.success(), "{}", text(&output));
     directory

@@ -15,7 +15,11 @@ use tempfile::TempDir;
 fn workspace() -> TempDir {
     let directory = copy_of_models(&fixtures("environment"));
     fs::write(directory.path().join("states.cfg"), "SPECIFICATION Spec\n").unwrap();
-    fs::write(directory.path().join("finishes.cfg"), "SPECIFICATION Spec\nPROPERTY Finishes\n").unwrap();
+    fs::write(
+        directory.path().join("finishes.cfg"),
+        "SPECIFICATION Spec\nPROPERTY Finishes\n",
+    )
+    .unwrap();
     directory
 }
 
@@ -28,8 +32,12 @@ fn mpcal(directory: &Path, arguments: &str) -> std::process::Output {
 }
 
 fn verify(directory: &Path, arguments: &str) -> Value {
-    let output = mpcal(directory, &format!("verify --threads 1 --message-format json {arguments}"));
-    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{arguments}: {}", text(&output)))
+    let output = mpcal(
+        directory,
+        &format!("verify --threads 1 --message-format json {arguments}"),
+    );
+    serde_json::from_slice(&output.stdout)
+        .unwrap_or_else(|_| panic!("{arguments}: {}", text(&output)))
 }
 
 /// Writes `m.tla` and `m.cfg`.
@@ -50,18 +58,31 @@ fn both_engines_find_the_expected_verdicts_and_states() {
     let directory = workspace();
     for fixture in Fixture::all("environment") {
         for engine in ["", "--as-tla"] {
-            let verify = |flags| verify(directory.path(), &format!("{engine} {flags} {}.tla", fixture.name));
+            let verify = |flags| {
+                verify(
+                    directory.path(),
+                    &format!("{engine} {flags} {}.tla", fixture.name),
+                )
+            };
             let expected = fixture.required("verdict");
             let case = format!("{} {engine}", fixture.name);
 
             let deadlock = verify("--config states.cfg");
-            assert_eq!(deadlock["error"].as_str(), (expected == "deadlock").then_some("deadlock"), "{case}");
+            assert_eq!(
+                deadlock["error"].as_str(),
+                (expected == "deadlock").then_some("deadlock"),
+                "{case}"
+            );
 
             let liveness = verify("--config finishes.cfg --allow-deadlock");
             let violation = (expected != "success").then_some("property Finishes is violated");
             assert_eq!(liveness["error"].as_str(), violation, "{case}");
 
-            assert_eq!(verify("--config states.cfg --allow-deadlock")["distinct"], fixture.states(), "{case}");
+            assert_eq!(
+                verify("--config states.cfg --allow-deadlock")["distinct"],
+                fixture.states(),
+                "{case}"
+            );
         }
     }
 }
@@ -74,7 +95,9 @@ fn tlc_confirms_the_expectations_on_both_translations() {
         for command in ["pluscal", "tla"] {
             let directory = workspace();
             let file = format!("{}.tla", fixture.name);
-            assert!(mpcal(directory.path(), &format!("{command} {file}")).status.success());
+            assert!(mpcal(directory.path(), &format!("{command} {file}"))
+                .status
+                .success());
             if command == "pluscal" {
                 tools.translate(directory.path(), &file);
             }
@@ -86,10 +109,21 @@ fn tlc_confirms_the_expectations_on_both_translations() {
                 Some(13) => "liveness",
                 _ => "error",
             };
-            assert_eq!(verdict, fixture.required("verdict"), "{command} {file}: {output}");
+            assert_eq!(
+                verdict,
+                fixture.required("verdict"),
+                "{command} {file}: {output}"
+            );
 
-            let (_, output) = tools.tlc(directory.path(), &["-config", "states.cfg", "-deadlock", &file]);
-            assert_eq!(distinct_states(&output), Some(fixture.states() as u64), "{command} {file}: {output}");
+            let (_, output) = tools.tlc(
+                directory.path(),
+                &["-config", "states.cfg", "-deadlock", &file],
+            );
+            assert_eq!(
+                distinct_states(&output),
+                Some(fixture.states() as u64),
+                "{command} {file}: {output}"
+            );
         }
     }
 }
@@ -101,15 +135,26 @@ const EARLY_TIMEOUTS: &str = "import Timeout;
 
 #[test]
 fn the_end_of_faults_leaves_the_budget_alone() {
-    let directory = model(EARLY_TIMEOUTS, "Counted == count + faults = 30", "INVARIANT Counted");
-    assert_eq!(verify(directory.path(), "--allow-deadlock m.tla")["error"], Value::Null);
+    let directory = model(
+        EARLY_TIMEOUTS,
+        "Counted == count + faults = 30",
+        "INVARIANT Counted",
+    );
+    assert_eq!(
+        verify(directory.path(), "--allow-deadlock m.tla")["error"],
+        Value::Null
+    );
 }
 
 #[test]
 fn a_view_does_not_hide_the_environment() {
     let directory = model(EARLY_TIMEOUTS, "Own == <<count, faults, pc>>", "VIEW Own");
     for engine in ["", "--as-tla"] {
-        assert_eq!(verify(directory.path(), &format!("{engine} m.tla"))["error"], "deadlock", "{engine}");
+        assert_eq!(
+            verify(directory.path(), &format!("{engine} m.tla"))["error"],
+            "deadlock",
+            "{engine}"
+        );
     }
 }
 
@@ -117,7 +162,10 @@ fn a_view_does_not_hide_the_environment() {
 fn random_walks_spend_the_whole_budget() {
     let directory = model(EARLY_TIMEOUTS, "Few == count < 30", "INVARIANT Few");
     for engine in ["", "--as-tla"] {
-        let report = verify(directory.path(), &format!("{engine} --simulate --walks 1 m.tla"));
+        let report = verify(
+            directory.path(),
+            &format!("{engine} --simulate --walks 1 m.tla"),
+        );
         assert_eq!(report["error"], "invariant Few is violated", "{engine}");
     }
 }
@@ -127,18 +175,34 @@ fn a_regression_test_has_no_environment_steps() {
     let directory = model(EARLY_TIMEOUTS, "Few == count < 2", "INVARIANT Few");
 
     let hang = text(&mpcal(directory.path(), "verify --test found.rs m.tla"));
-    assert!(hang.contains("cannot replay") && !directory.path().join("found.rs").exists(), "{hang}");
+    assert!(
+        hang.contains("cannot replay") && !directory.path().join("found.rs").exists(),
+        "{hang}"
+    );
 
-    mpcal(directory.path(), "verify --allow-deadlock --test found.rs m.tla");
+    mpcal(
+        directory.path(),
+        "verify --allow-deadlock --test found.rs m.tla",
+    );
     let test = fs::read_to_string(directory.path().join("found.rs")).unwrap();
-    assert!(test.contains("faults = 28") && !test.contains("faultsEnded"), "{test}");
+    assert!(
+        test.contains("faults = 28") && !test.contains("faultsEnded"),
+        "{test}"
+    );
 }
 
 #[test]
 fn a_label_with_only_environment_steps_is_never_enabled() {
-    let directory = model(&EARLY_TIMEOUTS.replace("await timeout;", "await timeout; await count > 0;"), "", "");
+    let directory = model(
+        &EARLY_TIMEOUTS.replace("await timeout;", "await timeout; await count > 0;"),
+        "",
+        "",
+    );
     let report = verify(directory.path(), "--allow-deadlock m.tla");
-    assert_eq!(report["vacuity"]["findings"][0]["message"], "the label wait of A is never enabled");
+    assert_eq!(
+        report["vacuity"]["findings"][0]["message"],
+        "the label wait of A is never enabled"
+    );
 }
 
 #[test]
@@ -162,11 +226,23 @@ fn a_passing_result_lists_its_assumptions() {
     ];
 
     let report = verify(directory.path(), "--allow-deadlock m.tla");
-    let messages: Vec<_> = report["assumptions"].as_array().unwrap().iter().map(|own| &own["message"]).collect();
+    let messages: Vec<_> = report["assumptions"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|own| &own["message"])
+        .collect();
     assert_eq!(messages, expected);
 
-    let output = String::from_utf8(mpcal(directory.path(), "verify --allow-deadlock m.tla").stdout).unwrap();
-    assert!(output.ends_with(&format!("production:\n    {}\n", expected.join("\n    "))), "{output}");
+    let output =
+        String::from_utf8(mpcal(directory.path(), "verify --allow-deadlock m.tla").stdout).unwrap();
+    assert!(
+        output.ends_with(&format!("production:\n    {}\n", expected.join("\n    "))),
+        "{output}"
+    );
 
-    assert_eq!(verify(directory.path(), "m.tla")["assumptions"], Value::Array(Vec::new()));
+    assert_eq!(
+        verify(directory.path(), "m.tla")["assumptions"],
+        Value::Array(Vec::new())
+    );
 }

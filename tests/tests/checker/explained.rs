@@ -104,15 +104,22 @@ fn hard_logs_are_validated_correctly() {
         let check = |steps: &[StepSpec]| {
             write(&directory.path().join("1.steps"), &log_of(steps));
             let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-            let output = command.args(["trace", "check", "m.tla", "1.steps"]).current_dir(directory.path()).output();
+            let output = command
+                .args(["trace", "check", "m.tla", "1.steps"])
+                .current_dir(directory.path())
+                .output();
             let output = output.expect("the command runs");
             (output.status.code(), text(&output))
         };
         let (code, printed) = check(&steps);
-        let is_explained =
-            code == Some(0) && printed.starts_with("the trace is valid") && !printed.contains("rolled back");
+        let is_explained = code == Some(0)
+            && printed.starts_with("the trace is valid")
+            && !printed.contains("rolled back");
         let mut wrong = steps;
-        let last = wrong.last_mut().and_then(|step| step.3.last_mut()).expect("the last step has an access");
+        let last = wrong
+            .last_mut()
+            .and_then(|step| step.3.last_mut())
+            .expect("the last step has an access");
         last.3 = int(90);
         let (code, wrong_output) = check(&wrong);
         if !is_explained || code != Some(1) {
@@ -132,14 +139,21 @@ fn check(block: &str, logs: &[(&str, &str)], extra_arguments: &[&str]) -> (Optio
         fs::write(directory.path().join(file), text).expect("the file can be written");
     }
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command.args(["trace", "check", "m.tla"]).args(extra_arguments).args(logs.iter().map(|(file, _)| file));
-    let output = command.current_dir(directory.path()).output().expect("the command runs");
+    command
+        .args(["trace", "check", "m.tla"])
+        .args(extra_arguments)
+        .args(logs.iter().map(|(file, _)| file));
+    let output = command
+        .current_dir(directory.path())
+        .output()
+        .expect("the command runs");
     (output.status.code(), text(&output))
 }
 
 /// Formats a step of process `A(1)` as one line of a JSON step log.
 fn line(time: u32, accesses: &str) -> String {
-    format!(r#"{{"archetype":"A","id":1,"label":"go","time":{time},"accesses":[{accesses}]}}"#) + "\n"
+    format!(r#"{{"archetype":"A","id":1,"label":"go","time":{time},"accesses":[{accesses}]}}"#)
+        + "\n"
 }
 
 /// A mapping macro is validated even if it maps a value that is local to the process instead of a global variable.
@@ -151,7 +165,10 @@ fn macros_over_local_values_are_validated() {
         process (a = 1) == instance A(0, ref out) mapping @1 via Count;";
     let log = |values: [u32; 2]| {
         let steps = values.iter().zip(1..).map(|(value, time)| {
-            line(time, &format!(r#"{{"read":"c","value":{value}}},{{"write":"out","value":{value}}}"#))
+            line(
+                time,
+                &format!(r#"{{"read":"c","value":{value}}},{{"write":"out","value":{value}}}"#),
+            )
         });
         steps.collect::<String>()
     };
@@ -170,8 +187,14 @@ fn a_read_value_must_be_in_the_set_of_choices() {
         variables all = 0;
         process (a = 1) == instance A(ref all) mapping all via Some;";
     for (value, expected) in [("[1, 100, 7]", 0), ("[1, 101, 7]", 1), ("[1, 7]", 1)] {
-        let (code, output) =
-            check(block, &[("log.jsonl", &line(1, &format!(r#"{{"read":"c","value":{value}}}"#)))], &[]);
+        let (code, output) = check(
+            block,
+            &[(
+                "log.jsonl",
+                &line(1, &format!(r#"{{"read":"c","value":{value}}}"#)),
+            )],
+            &[],
+        );
         assert_eq!(code, Some(expected), "{value}: {output}");
     }
 }
@@ -184,7 +207,15 @@ fn a_restart_resets_local_variables() {
         let steps = adds.map(|n| {
             let (read, written) = (Value::Int(sum), Value::Int(sum + n));
             sum += n;
-            ("A", 1, "go", vec![("log", false, none.clone(), read), ("log", true, none.clone(), written)])
+            (
+                "A",
+                1,
+                "go",
+                vec![
+                    ("log", false, none.clone(), read),
+                    ("log", true, none.clone(), written),
+                ],
+            )
         });
         let mut records = log_of(&steps);
         // Put each step into its own incarnation of the process.
@@ -226,7 +257,8 @@ fn a_restart_resets_local_variables() {
 /// `--without` ignores the steps of another model's archetype. It is a usage error to ignore all steps or none.
 #[test]
 fn archetypes_of_other_models_are_left_out() {
-    let block = "archetype A(ref x) { go: x := 1; } variables x = 0; process (a = 1) == instance A(ref x);";
+    let block =
+        "archetype A(ref x) { go: x := 1; } variables x = 0; process (a = 1) == instance A(ref x);";
     let own = line(1, r#"{"write":"x","value":1}"#);
     let both = own.clone() + &own.replace(r#""A""#, r#""B""#);
     for (log, without, expected) in [
@@ -267,16 +299,29 @@ EXTENDS Integers
     // Builds the steps of one incarnation of a server. `from` is the value that it finds on disk.
     let incarnation = |id, from, steps, now| {
         let access = |is_write, value| ("disk", is_write, Value::Int(id), Value::Int(value));
-        let accesses = (from..from + steps).flat_map(|n| [vec![], vec![access(false, n), access(true, n + 1)]]);
+        let accesses = (from..from + steps)
+            .flat_map(|n| [vec![], vec![access(false, n), access(true, n + 1)]]);
         let served = accesses.map(|accesses| ("Server", id, "serve", accesses));
-        [("Server", id, "start", vec![("clock", false, none.clone(), Value::Int(now))])]
-            .into_iter()
-            .chain(served)
-            .collect::<Vec<StepSpec>>()
+        [(
+            "Server",
+            id,
+            "start",
+            vec![("clock", false, none.clone(), Value::Int(now))],
+        )]
+        .into_iter()
+        .chain(served)
+        .collect::<Vec<StepSpec>>()
     };
-    let first = [incarnation(1, 0, 30, 1), incarnation(2, 0, 90, 2), incarnation(3, 0, 90, 3)];
-    let incarnations =
-        first.into_iter().chain([incarnation(2, 90, 3, 4), incarnation(3, 90, 3, 5), incarnation(1, 0, 3, 6)]);
+    let first = [
+        incarnation(1, 0, 30, 1),
+        incarnation(2, 0, 90, 2),
+        incarnation(3, 0, 90, 3),
+    ];
+    let incarnations = first.into_iter().chain([
+        incarnation(2, 90, 3, 4),
+        incarnation(3, 90, 3, 5),
+        incarnation(1, 0, 3, 6),
+    ]);
     for (at, steps) in incarnations.enumerate() {
         let mut records = log_of(&steps);
         records.retain(|record| !matches!(record, Record::Ended(..)));
@@ -288,10 +333,15 @@ EXTENDS Integers
         write(&directory.path().join(format!("{at}.steps")), &records);
     }
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output =
-        command.args(["trace", "check", "--max-states", "5000", "m.tla", "."]).current_dir(&directory).output();
+    let output = command
+        .args(["trace", "check", "--max-states", "5000", "m.tla", "."])
+        .current_dir(&directory)
+        .output();
     let printed = text(&output.expect("the command runs"));
-    assert!(printed.contains("crashes rolled back 59 of the recorded steps"), "{printed}");
+    assert!(
+        printed.contains("crashes rolled back 59 of the recorded steps"),
+        "{printed}"
+    );
 }
 
 /// A message that was received by a step that a crash undid is lost: after the restart, the process receives the
@@ -322,10 +372,20 @@ EXTENDS Integers, Sequences
 ";
     fs::write(directory.path().join("m.tla"), model).expect("the file can be written");
     let none = Value::Seq([].into_iter().collect());
-    let sent = (1..=400).map(|n| ("Writer", 1, "send", vec![("out", true, none.clone(), Value::Int(n))]));
+    let sent = (1..=400).map(|n| {
+        (
+            "Writer",
+            1,
+            "send",
+            vec![("out", true, none.clone(), Value::Int(n))],
+        )
+    });
     let start = || ("Reader", 2, "start", vec![]);
     let served = |n| {
-        let accesses = vec![("inbox", false, none.clone(), Value::Int(n)), ("log", true, none.clone(), none.clone())];
+        let accesses = vec![
+            ("inbox", false, none.clone(), Value::Int(n)),
+            ("log", true, none.clone(), none.clone()),
+        ];
         ("Reader", 2, "serve", accesses)
     };
     // The reader's first incarnation has appended the messages up to 200, but only those up to 180 reached the disk.
@@ -335,7 +395,10 @@ EXTENDS Integers, Sequences
     let incarnations = [
         sent.collect(),
         [start()].into_iter().chain((1..=200).map(served)).collect(),
-        second.into_iter().chain((202..=400).map(served)).collect::<Vec<StepSpec>>(),
+        second
+            .into_iter()
+            .chain((202..=400).map(served))
+            .collect::<Vec<StepSpec>>(),
     ];
     for (at, steps) in incarnations.iter().enumerate() {
         let mut records = log_of(steps);
@@ -353,10 +416,15 @@ EXTENDS Integers, Sequences
         write(&directory.path().join(format!("{at}.steps")), &records);
     }
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output =
-        command.args(["trace", "check", "--max-states", "3000", "m.tla", "."]).current_dir(&directory).output();
+    let output = command
+        .args(["trace", "check", "--max-states", "3000", "m.tla", "."])
+        .current_dir(&directory)
+        .output();
     let printed = text(&output.expect("the command runs"));
-    assert!(printed.contains("crashes rolled back 20 of the recorded steps"), "{printed}");
+    assert!(
+        printed.contains("crashes rolled back 20 of the recorded steps"),
+        "{printed}"
+    );
 }
 
 /// The sequential specification of a read/write register. The input is `Some(value)` for a write and `None` for a read.
@@ -384,9 +452,12 @@ impl Object for Register {
 #[test]
 fn black_box_histories_are_valid_exactly_if_linearizable() {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let write = |name: &str, text: &str| fs::write(directory.path().join(name), text).expect("the file can be written");
+    let write = |name: &str, text: &str| {
+        fs::write(directory.path().join(name), text).expect("the file can be written")
+    };
     for file in ["register.tla", "register.cfg"] {
-        fs::copy(fixtures("book").join(file), directory.path().join(file)).expect("the file can be copied");
+        fs::copy(fixtures("book").join(file), directory.path().join(file))
+            .expect("the file can be copied");
     }
     let (mut random, mut counts) = (fastrand::Rng::with_seed(7), [0, 0]);
     for _ in 0..60 {
@@ -401,8 +472,11 @@ fn black_box_histories_are_valid_exactly_if_linearizable() {
                 let time = returned.map_or(String::new(), |time| format!("\"time\": {time}, "));
                 let access = if is_write { "write" } else { "read" };
                 // A read that never returned has no value.
-                let value_field =
-                    if is_write || returned.is_some() { format!(", \"value\": {value}") } else { String::new() };
+                let value_field = if is_write || returned.is_some() {
+                    format!(", \"value\": {value}")
+                } else {
+                    String::new()
+                };
                 lines += &format!(
                     "{{\"archetype\": \"Client\", \"id\": {client}, \"label\": \"operation\", \"called\": {called}, {time}\
                      \"accesses\": [{{\"{access}\": \"register\"{value_field}}}]}}\n"
@@ -419,10 +493,20 @@ fn black_box_histories_are_valid_exactly_if_linearizable() {
         }
         write("history.jsonl", &lines);
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        command.args(["trace", "check", "register.tla", "history.jsonl"]).current_dir(directory.path());
+        command
+            .args(["trace", "check", "register.tla", "history.jsonl"])
+            .current_dir(directory.path());
         let output = command.output().expect("the command runs");
-        let is_linearizable = matches!(linearize(&Register, &history, Duration::MAX), Verdict::Linearizable(_));
-        assert_eq!(output.status.code(), Some(i32::from(!is_linearizable)), "{lines}{}", text(&output));
+        let is_linearizable = matches!(
+            linearize(&Register, &history, Duration::MAX),
+            Verdict::Linearizable(_)
+        );
+        assert_eq!(
+            output.status.code(),
+            Some(i32::from(!is_linearizable)),
+            "{lines}{}",
+            text(&output)
+        );
         counts[usize::from(is_linearizable)] += 1;
     }
     assert!(counts.iter().all(|count| *count > 10), "{counts:?}");
@@ -440,17 +524,41 @@ fn a_message_overtaken_by_many_others_is_accepted() {
         variables net = [p \\in 0..3 |-> <<>>];
         process (a \\in 1..3) == instance A(ref net[_]) mapping net[_] via Link;
         process (b = 0) == instance B(ref net[_]) mapping net[_] via Link;";
-    let access = |kind: &str, index: u32, value: u32| format!(r#"{{"{kind}":"net","index":{index},"value":{value}}}"#);
-    let send = |id| ("A", id, "go", access("write", 0, id));
-    let answer = |id| ("B", 0, "go", format!("{},{}", access("read", 0, id), access("write", id, id)));
-    let round = |id| [send(id), answer(id), ("A", id, "hear", access("read", id, id))];
-    let others = (0..300).flat_map(|n| round(2 + n % 2));
-    let steps = [send(1)].into_iter().chain(others).chain([answer(1)]).enumerate();
-    let line = |(time, (archetype, id, label, accesses))| {
-        format!(r#"{{"archetype":"{archetype}","id":{id},"label":"{label}","time":{time},"accesses":[{accesses}]}}"#)
-            + "\n"
+    let access = |kind: &str, index: u32, value: u32| {
+        format!(r#"{{"{kind}":"net","index":{index},"value":{value}}}"#)
     };
-    let (code, output) = check(block, &[("log.jsonl", &steps.map(line).collect::<String>())], &[]);
+    let send = |id| ("A", id, "go", access("write", 0, id));
+    let answer = |id| {
+        (
+            "B",
+            0,
+            "go",
+            format!("{},{}", access("read", 0, id), access("write", id, id)),
+        )
+    };
+    let round = |id| {
+        [
+            send(id),
+            answer(id),
+            ("A", id, "hear", access("read", id, id)),
+        ]
+    };
+    let others = (0..300).flat_map(|n| round(2 + n % 2));
+    let steps = [send(1)]
+        .into_iter()
+        .chain(others)
+        .chain([answer(1)])
+        .enumerate();
+    let line = |(time, (archetype, id, label, accesses))| {
+        format!(
+            r#"{{"archetype":"{archetype}","id":{id},"label":"{label}","time":{time},"accesses":[{accesses}]}}"#
+        ) + "\n"
+    };
+    let (code, output) = check(
+        block,
+        &[("log.jsonl", &steps.map(line).collect::<String>())],
+        &[],
+    );
     assert_eq!(code, Some(0), "{output}");
 }
 
@@ -469,9 +577,18 @@ fn only_the_budgets_of_standard_macros_are_never_spent() {
     };
     for (budget, values, expected) in [(1, [1, 2, 3], 0), (1, [1, 1, 1], 1), (0, [1, 2, 3], 1)] {
         let steps = values.iter().zip(1..).map(|(value, time)| {
-            line(time, &format!(r#"{{"read":"down","index":1,"value":true}},{{"read":"next","value":{value}}}"#))
+            line(
+                time,
+                &format!(
+                    r#"{{"read":"down","index":1,"value":true}},{{"read":"next","value":{value}}}"#
+                ),
+            )
         });
-        let (code, output) = check(&block(budget), &[("log.jsonl", &steps.collect::<String>())], &[]);
+        let (code, output) = check(
+            &block(budget),
+            &[("log.jsonl", &steps.collect::<String>())],
+            &[],
+        );
         assert_eq!(code, Some(expected), "{budget}, {values:?}: {output}");
     }
 }

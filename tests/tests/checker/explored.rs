@@ -18,21 +18,42 @@ use mpcal_tests::world::{self, MAX_STATES};
 macro_rules! run {
     ($model:ident, $text:expr) => {{
         let text: &str = $text;
-        let found = world::explore::<$model::Variables>($model::Constants {}).expect("the model has initial states");
-        let expected = found.as_ref().and_then(|_| Config::new().explore(text, &HashMap::new(), MAX_STATES).ok());
+        let found = world::explore::<$model::Variables>($model::Constants {})
+            .expect("the model has initial states");
+        let expected = found.as_ref().and_then(|_| {
+            Config::new()
+                .explore(text, &HashMap::new(), MAX_STATES)
+                .ok()
+        });
         if let (Some(expected), Some(found)) = (&expected, &found) {
             let name = stringify!($model);
-            assert!(found.failures.is_empty(), "{name}: {:?}\n{text}", found.failures);
+            assert!(
+                found.failures.is_empty(),
+                "{name}: {:?}\n{text}",
+                found.failures
+            );
             assert_eq!(found.states, expected.states, "{name}: states\n{text}");
             assert_eq!(found.stuck, expected.stuck, "{name}: deadlocks\n{text}");
             for threads in [1, 2] {
-                let checked =
-                    checker::<$model::Variables>($model::Constants {}).threads(threads).allow_deadlock().run();
+                let checked = checker::<$model::Variables>($model::Constants {})
+                    .threads(threads)
+                    .allow_deadlock()
+                    .run();
                 let checked = checked.expect("the model has initial states");
-                assert!(matches!(checked.verdict, Verdict::Holds), "{name}: {checked}\n{text}");
-                assert_eq!(checked.distinct, expected.states as u64, "{name}: states on {threads} threads\n{text}");
+                assert!(
+                    matches!(checked.verdict, Verdict::Holds),
+                    "{name}: {checked}\n{text}"
+                );
+                assert_eq!(
+                    checked.distinct, expected.states as u64,
+                    "{name}: states on {threads} threads\n{text}"
+                );
             }
-            assert_eq!(found.ends, expected.ends.iter().cloned().collect(), "{name}: final states\n{text}");
+            assert_eq!(
+                found.ends,
+                expected.ends.iter().cloned().collect(),
+                "{name}: final states\n{text}"
+            );
         }
         expected.is_some()
     }};

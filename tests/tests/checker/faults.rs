@@ -30,13 +30,18 @@ fn n() -> String {
 }
 
 /// Builds a simulation with one node, in which the given faults all start after one second.
-fn single_node<F>(faults: impl IntoIterator<Item = Fault>, node: impl FnMut() -> F + Send + 'static) -> Simulation
+fn single_node<F>(
+    faults: impl IntoIterator<Item = Fault>,
+    node: impl FnMut() -> F + Send + 'static,
+) -> Simulation
 where
     F: Future<Output = io::Result<()>> + Send + 'static,
 {
     let mut simulation = Simulation::new(1);
     simulation.node(n(), node).faults(Faults::none());
-    faults.into_iter().for_each(|fault| _ = simulation.fault(SECOND, fault));
+    faults
+        .into_iter()
+        .for_each(|fault| _ = simulation.fault(SECOND, fault));
     simulation
 }
 
@@ -75,19 +80,34 @@ fn process_link_and_clock_faults_take_effect() {
     for (faults, expected) in [
         (vec![], (1, Some(1))),
         (vec![Fault::Pause(n(), three)], (4, Some(4))),
-        (vec![Fault::Pause(n(), three), Fault::Pause(n(), five)], (6, Some(6))),
+        (
+            vec![Fault::Pause(n(), three), Fault::Pause(n(), five)],
+            (6, Some(6)),
+        ),
         (vec![Fault::Partition(vec![n()], three)], (4, Some(4))),
         (vec![Fault::Split(vec![n()], three)], (1, Some(1))),
         (vec![Fault::Deaf(n(), three)], (4, Some(4))),
         (vec![Fault::Slow(n(), 2 * SECOND, three)], (3, Some(1))),
-        (vec![Fault::Slow(n(), 2 * SECOND, three), Fault::Slow(n(), SECOND, SECOND / 4)], (3, Some(1))),
+        (
+            vec![
+                Fault::Slow(n(), 2 * SECOND, three),
+                Fault::Slow(n(), SECOND, SECOND / 4),
+            ],
+            (3, Some(1)),
+        ),
         (vec![Fault::ClockJump(n(), 60 * SECOND)], (1, Some(61))),
         (vec![Fault::Cut(n())], (1, None)),
         (vec![Fault::Kill(n(), three)], (1, None)),
         // The client sees the connection break only when the machine is back.
         (vec![Fault::PowerLoss(n(), three)], (4, None)),
     ] {
-        assert_eq!(single_node(faults.clone(), clock_server).run(query_clock).outcome, Ok(expected), "{faults:?}");
+        assert_eq!(
+            single_node(faults.clone(), clock_server)
+                .run(query_clock)
+                .outcome,
+            Ok(expected),
+            "{faults:?}"
+        );
     }
 }
 
@@ -97,7 +117,10 @@ fn clocks_drift_up_to_the_configured_bound() {
         let mut simulation = Simulation::new(seed);
         simulation
             .node(n(), clock_server)
-            .faults(Faults { drift: 100_000, ..Faults::none() })
+            .faults(Faults {
+                drift: 100_000,
+                ..Faults::none()
+            })
             .recovery_timeout(200 * SECOND);
         let run = simulation.run(|_| async {
             sleep(100 * SECOND).await;
@@ -108,11 +131,17 @@ fn clocks_drift_up_to_the_configured_bound() {
     };
     let all: Vec<_> = (1..=30).map(reading).collect();
     let (min, max) = (all.iter().min(), all.iter().max());
-    assert!(matches!((min, max), (Some(90..95), Some(106..=110))), "{all:?}");
+    assert!(
+        matches!((min, max), (Some(90..95), Some(106..=110))),
+        "{all:?}"
+    );
 }
 
 /// Creates a write-ahead log half a second after the faults start, and appends the outcome and its time to `outcomes`.
-async fn create_log(start: Arc<Mutex<Option<Instant>>>, outcomes: Arc<Mutex<Vec<String>>>) -> io::Result<()> {
+async fn create_log(
+    start: Arc<Mutex<Option<Instant>>>,
+    outcomes: Arc<Mutex<Vec<String>>>,
+) -> io::Result<()> {
     let start = *start.lock().get_or_insert_with(Instant::now);
     tokio::time::sleep_until(start + SECOND + SECOND / 2).await;
     let written = async {
@@ -121,22 +150,32 @@ async fn create_log(start: Arc<Mutex<Option<Instant>>>, outcomes: Arc<Mutex<Vec<
         wal.close().await.map_err(io::Error::other)
     };
     let written = written.await;
-    let outcome = written.as_ref().map_or_else(|error| format!("{:?}", error.kind()), |()| "done".to_owned());
-    outcomes.lock().push(format!("{outcome} at {}", start.elapsed().as_secs()));
+    let outcome = written.as_ref().map_or_else(
+        |error| format!("{:?}", error.kind()),
+        |()| "done".to_owned(),
+    );
+    outcomes
+        .lock()
+        .push(format!("{outcome} at {}", start.elapsed().as_secs()));
     written
 }
 
 #[test]
 fn disk_faults_take_effect_and_the_process_restarts() {
     for (fault, expected) in [
-        (Fault::FullDisk(n(), 2 * SECOND), &["StorageFull at 1", "StorageFull at 2", "done at 3"][..]),
+        (
+            Fault::FullDisk(n(), 2 * SECOND),
+            &["StorageFull at 1", "StorageFull at 2", "done at 3"][..],
+        ),
         (Fault::FailedFlush(n()), &["Other at 1", "done at 2"]),
         (Fault::SlowDisk(n(), 3 * SECOND, SECOND), &["done at 4"]),
     ] {
         let (start, outcomes) = (Arc::default(), Arc::<Mutex<Vec<String>>>::default());
         let node_outcomes = outcomes.clone();
-        let run = single_node([fault.clone()], move || create_log(Arc::clone(&start), node_outcomes.clone()))
-            .run(idle_workload);
+        let run = single_node([fault.clone()], move || {
+            create_log(Arc::clone(&start), node_outcomes.clone())
+        })
+        .run(idle_workload);
         assert_eq!(run.outcome, Ok(()), "{fault}");
         assert_eq!(*outcomes.lock(), expected, "{fault}");
     }
@@ -148,8 +187,15 @@ fn disk_faults_do_not_mask_other_errors() {
         sleep(2 * SECOND).await;
         Err(io::Error::other("number 7 was issued twice"))
     };
-    let run = single_node([Fault::FullDisk(n(), 3 * SECOND), Fault::FailedFlush(n())], node).run(idle_workload);
-    assert_eq!(run.outcome, Err(Failure::Node(n(), "number 7 was issued twice".to_owned())));
+    let run = single_node(
+        [Fault::FullDisk(n(), 3 * SECOND), Fault::FailedFlush(n())],
+        node,
+    )
+    .run(idle_workload);
+    assert_eq!(
+        run.outcome,
+        Err(Failure::Node(n(), "number 7 was issued twice".to_owned()))
+    );
 }
 
 #[test]
@@ -164,18 +210,28 @@ fn datagrams_are_lost_duplicated_and_reordered() {
     };
     let arrivals = |faults: Vec<Fault>| {
         let run = single_node(faults, sends).run(|_| async {
-            let (socket, mut buffer, mut all) = (DatagramSocket::bind(address(2)).await?, [0], Vec::new());
-            while let Ok(received) = host::timeout(5 * SECOND, socket.receive_from(&mut buffer)).await {
+            let (socket, mut buffer, mut all) =
+                (DatagramSocket::bind(address(2)).await?, [0], Vec::new());
+            while let Ok(received) =
+                host::timeout(5 * SECOND, socket.receive_from(&mut buffer)).await
+            {
                 all.push(received.map(|_| buffer[0])?);
             }
             io::Result::Ok(all)
         });
         let all = run.outcome.expect("the workload finishes");
-        let times = |times| (0..100).filter(|number| all.iter().filter(|n| *n == number).count() == times).count();
+        let times = |times| {
+            (0..100)
+                .filter(|number| all.iter().filter(|n| *n == number).count() == times)
+                .count()
+        };
         ([0, 1, 2].map(times), all.is_sorted())
     };
     assert_eq!(arrivals(vec![]), ([0, 100, 0], false));
-    assert_eq!(arrivals(vec![Fault::Partition(vec![n()], 3 * SECOND)]).0, [100, 0, 0]);
+    assert_eq!(
+        arrivals(vec![Fault::Partition(vec![n()], 3 * SECOND)]).0,
+        [100, 0, 0]
+    );
     let (flaky, _) = arrivals(vec![Fault::Flaky(n(), 3 * SECOND)]);
     assert!(matches!(flaky, [10..40, 30..70, 10..40]), "{flaky:?}");
 }
@@ -192,33 +248,48 @@ fn swim_detects_the_missing_member_for_every_seed() {
                 let (addresses, detectors) = (addresses.clone(), detectors.clone());
                 async move {
                     let socket = DatagramSocket::bind(addresses[&id]).await?;
-                    detectors.lock().insert(id, FailureDetector::swim(socket, &id, &addresses, &SwimConfig::default()));
+                    detectors.lock().insert(
+                        id,
+                        FailureDetector::swim(socket, &id, &addresses, &SwimConfig::default()),
+                    );
                     pending::<io::Result<()>>().await
                 }
             });
         }
-        simulation.faults(Faults { flakiness: 10.0, ..Faults::default() }).run(|world| async move {
-            world.healed().await;
-            let is_right = |detector: &FailureDetector<i64>| (1..=4).all(|id| detector.is_suspected(&id) == (id == 4));
-            while !detectors.lock().values().all(is_right) {
-                sleep(SECOND).await;
-            }
-            io::Result::Ok(())
-        })
+        simulation
+            .faults(Faults {
+                flakiness: 10.0,
+                ..Faults::default()
+            })
+            .run(|world| async move {
+                world.healed().await;
+                let is_right = |detector: &FailureDetector<i64>| {
+                    (1..=4).all(|id| detector.is_suspected(&id) == (id == 4))
+                };
+                while !detectors.lock().values().all(is_right) {
+                    sleep(SECOND).await;
+                }
+                io::Result::Ok(())
+            })
     });
     println!("{checked}");
 }
 
 /// Returns the panic message of `simulation::check` for a simulation that must fail.
 pub fn report<T>(run: impl Fn(Simulation) -> Run<T>) -> String {
-    let panic = catch_unwind(AssertUnwindSafe(|| simulation::check(3, run))).expect_err("a seed fails");
+    let panic =
+        catch_unwind(AssertUnwindSafe(|| simulation::check(3, run))).expect_err("a seed fails");
     *panic.downcast().expect("the panic payload is a string")
 }
 
 /// Returns the lines of a failure report that list the faults of the shrunk plan.
 pub fn plan(report: &str) -> Vec<&str> {
-    let (_, plan) = report.split_once("fault plan after shrinking:\n").expect("the report contains a fault plan");
-    plan.lines().take_while(|line| line.starts_with(' ')).collect()
+    let (_, plan) = report
+        .split_once("fault plan after shrinking:\n")
+        .expect("the report contains a fault plan");
+    plan.lines()
+        .take_while(|line| line.starts_with(' '))
+        .collect()
 }
 
 #[test]
@@ -230,21 +301,45 @@ fn a_plan_is_shrunk_to_what_causes_the_same_failure() {
             started.fetch_add(1, Ordering::Relaxed);
             pending::<io::Result<()>>()
         });
-        simulation.invariant("two lives at most", move || match seen.load(Ordering::Relaxed) {
-            ..=2 => Ok(()),
-            _ => Err("this is the third".to_owned()),
+        simulation.invariant("two lives at most", move || {
+            match seen.load(Ordering::Relaxed) {
+                ..=2 => Ok(()),
+                _ => Err("this is the third".to_owned()),
+            }
         });
-        simulation.faults(Faults { power_losses: 0.0, kills: 10.0, pauses: 30.0, ..Faults::default() });
+        simulation.faults(Faults {
+            power_losses: 0.0,
+            kills: 10.0,
+            pauses: 30.0,
+            ..Faults::default()
+        });
         // With fewer faults the run fails differently, because the workload never finishes. Shrinking must not accept
         // that failure.
-        simulation.partition(Duration::ZERO, ["n"], SECOND).run(|_| pending::<io::Result<()>>())
+        simulation
+            .partition(Duration::ZERO, ["n"], SECOND)
+            .run(|_| pending::<io::Result<()>>())
     });
-    let (kills, others): (Vec<_>, Vec<_>) = plan(&report).into_iter().partition(|fault| fault.contains("is killed"));
-    assert_eq!((kills.len(), others), (2, vec!["    0.000s  n partitioned from the others for 1.0s"]), "{report}");
-    assert!(report.contains("invariant two lives at most is violated: this is the third"), "{report}");
+    let (kills, others): (Vec<_>, Vec<_>) = plan(&report)
+        .into_iter()
+        .partition(|fault| fault.contains("is killed"));
+    assert_eq!(
+        (kills.len(), others),
+        (
+            2,
+            vec!["    0.000s  n partitioned from the others for 1.0s"]
+        ),
+        "{report}"
+    );
+    assert!(
+        report.contains("invariant two lives at most is violated: this is the third"),
+        "{report}"
+    );
     let command = "cargo test -p mpcal-tests -- --exact faults::a_plan_is_shrunk_to_what_causes_the_same_failure";
     // With `--test-threads 1`, the test runs on the main thread, so the report cannot know the test's name.
-    assert!(report.ends_with(command) || std::thread::current().name() == Some("main"), "{report}");
+    assert!(
+        report.ends_with(command) || std::thread::current().name() == Some("main"),
+        "{report}"
+    );
 }
 
 #[test]
@@ -252,17 +347,24 @@ fn a_workload_that_hangs_after_the_last_fault_fails() {
     let run = single_node([Fault::Deaf(n(), 9 * SECOND)], clock_server)
         .recovery_timeout(5 * SECOND)
         .run(|_| pending::<io::Result<()>>());
-    assert_eq!((run.outcome, run.simulated.as_secs()), (Err(Failure::NoProgress(5 * SECOND)), 15));
+    assert_eq!(
+        (run.outcome, run.simulated.as_secs()),
+        (Err(Failure::NoProgress(5 * SECOND)), 15)
+    );
 }
 
 #[test]
 fn every_node_is_up_after_the_last_fault() {
-    let run = single_node([Fault::Kill(n(), SECOND), Fault::PowerLoss(n(), 3 * SECOND)], clock_server).run(
-        |world| async move {
-            world.healed().await;
-            Stream::connect(address(1)).await.map(|_| world.elapsed().as_secs())
-        },
-    );
+    let run = single_node(
+        [Fault::Kill(n(), SECOND), Fault::PowerLoss(n(), 3 * SECOND)],
+        clock_server,
+    )
+    .run(|world| async move {
+        world.healed().await;
+        Stream::connect(address(1))
+            .await
+            .map(|_| world.elapsed().as_secs())
+    });
     assert_eq!(run.outcome, Ok(4));
 }
 
@@ -274,10 +376,20 @@ fn faults_after_the_end_are_not_counted() {
 
 #[test]
 fn a_panic_is_reported_with_its_seed() {
-    let in_workload = report(|mut simulation| simulation.run(|_| async { panic!("too late") as io::Result<()> }));
-    assert!(in_workload.contains("seed 1 fails after 0.000s: the workload failed: panicked with message: too late"));
-    let in_invariant = report(|mut simulation| simulation.invariant("sound", || panic!("no")).run(idle_workload));
-    assert!(in_invariant.contains("invariant sound is violated: panicked with message: no"), "{in_invariant}");
+    let in_workload =
+        report(|mut simulation| simulation.run(|_| async { panic!("too late") as io::Result<()> }));
+    assert!(in_workload.contains(
+        "seed 1 fails after 0.000s: the workload failed: panicked with message: too late"
+    ));
+    let in_invariant = report(|mut simulation| {
+        simulation
+            .invariant("sound", || panic!("no"))
+            .run(idle_workload)
+    });
+    assert!(
+        in_invariant.contains("invariant sound is violated: panicked with message: no"),
+        "{in_invariant}"
+    );
 }
 
 /// The two runs differ in one byte of a message, and in nothing else.
@@ -286,16 +398,24 @@ fn nondeterminism_is_detected() {
     let runs = AtomicU8::new(0);
     let report = report(|mut simulation| {
         let byte = runs.fetch_add(1, Ordering::Relaxed);
-        simulation.node(n(), clock_server).faults(Faults::none()).run(|_| async move {
-            let mut stream = Stream::connect(address(1)).await?;
-            stream.write_u8(byte).await.and(stream.read_u8().await)
-        })
+        simulation
+            .node(n(), clock_server)
+            .faults(Faults::none())
+            .run(|_| async move {
+                let mut stream = Stream::connect(address(1)).await?;
+                stream.write_u8(byte).await.and(stream.read_u8().await)
+            })
     });
-    assert!(report.contains("seed 1 is not deterministic") && report.contains("1 bytes from the workload to n"));
+    assert!(
+        report.contains("seed 1 is not deterministic")
+            && report.contains("1 bytes from the workload to n")
+    );
 }
 
 #[test]
 #[should_panic(expected = "a fault is planned for `m`, but the nodes are [\"n\"]")]
 fn a_fault_for_an_unknown_node_is_rejected() {
-    single_node([], clock_server).partition(SECOND, ["m"], SECOND).run(idle_workload);
+    single_node([], clock_server)
+        .partition(SECOND, ["m"], SECOND)
+        .run(idle_workload);
 }

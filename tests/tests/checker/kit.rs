@@ -11,8 +11,8 @@ use std::time::Duration;
 use mpcal_check::kit::{RefinementSummary, RefinementTest};
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{
-    input, output, AddWinsSet, CrdtConfig, Delivery, Dummy, FailureDetector, FailureDetectorConfig, Family, Input,
-    MailboxConfig, Mailboxes, Monitor, Output, Replica,
+    input, output, AddWinsSet, CrdtConfig, Delivery, Dummy, FailureDetector, FailureDetectorConfig,
+    Family, Input, MailboxConfig, Mailboxes, Monitor, Output, Replica,
 };
 use mpcal_runtime::value::{Data, Str};
 use mpcal_runtime::wal::{Wal, WalConfig};
@@ -45,14 +45,23 @@ async fn mailboxes<M>(
 where
     M: Clone + Serialize + DeserializeOwned + Send + Sync + 'static,
 {
-    let config = MailboxConfig { delivery, ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        delivery,
+        ..MailboxConfig::default()
+    };
     Mailboxes::open(Some(listen(own[0]).await?), own, &all, &config)
 }
 
 /// Asserts that a refinement test failed with a message that contains `expected`.
 #[track_caller]
-fn assert_fails(outcome: Result<RefinementSummary, mpcal_check::kit::RefinementViolation>, expected: &str) {
-    let message = outcome.map_or_else(|violation| violation.to_string(), |outcome| outcome.to_string());
+fn assert_fails(
+    outcome: Result<RefinementSummary, mpcal_check::kit::RefinementViolation>,
+    expected: &str,
+) {
+    let message = outcome.map_or_else(
+        |violation| violation.to_string(),
+        |outcome| outcome.to_string(),
+    );
     println!("{message}\n");
     assert!(message.contains(expected), "{message}");
 }
@@ -73,7 +82,9 @@ fn inboxes() -> RefinementTest<locksvc::Variables, locksvc::InboxOverNetwork> {
 #[test]
 fn mailboxes_refine_the_inboxes_of_locksvc() {
     assert_passes(
-        inboxes().never_full().check_nodes(|id: i64| mailboxes(Delivery::Reliable, address_book(0..=3), vec![id])),
+        inboxes()
+            .never_full()
+            .check_nodes(|id: i64| mailboxes(Delivery::Reliable, address_book(0..=3), vec![id])),
     );
 }
 
@@ -93,7 +104,9 @@ fn links() -> RefinementTest<dqueue::Variables, dqueue::LinkOverNetwork> {
 #[test]
 fn mailboxes_refine_the_links_of_dqueue() {
     let kit = links().sequentially_consistent();
-    assert_passes(kit.check_nodes(|id: i64| mailboxes(Delivery::Reliable, address_book(0..=3), vec![id])));
+    assert_passes(
+        kit.check_nodes(|id: i64| mailboxes(Delivery::Reliable, address_book(0..=3), vec![id])),
+    );
     // Local mailboxes pass without being weakened to sequential consistency.
     assert_passes(links().check(|| Mailboxes::local(0..=3, &MailboxConfig::default())));
 }
@@ -101,10 +114,18 @@ fn mailboxes_refine_the_links_of_dqueue() {
 /// The proxy process owns two inboxes, 0 and 1.
 #[test]
 fn mailboxes_refine_the_links_of_proxy() {
-    let kit = RefinementTest::<proxy::Variables, proxy::LinkOverNetwork>::new(proxy::Constants::checked());
+    let kit = RefinementTest::<proxy::Variables, proxy::LinkOverNetwork>::new(
+        proxy::Constants::checked(),
+    );
     let open = |id: i64| {
-        let all = BTreeMap::from([(1, address(0))]).into_iter().chain(address_book([0, 2, 3, 4].into_iter()));
-        mailboxes(Delivery::Reliable, all.collect(), if id == 0 { vec![0, 1] } else { vec![id] })
+        let all = BTreeMap::from([(1, address(0))])
+            .into_iter()
+            .chain(address_book([0, 2, 3, 4].into_iter()));
+        mailboxes(
+            Delivery::Reliable,
+            all.collect(),
+            if id == 0 { vec![0, 1] } else { vec![id] },
+        )
     };
     assert_passes(kit.sequentially_consistent().check_nodes(open));
 }
@@ -122,7 +143,9 @@ fn lossy_mailboxes_are_rejected() {
 #[test]
 fn reordering_across_senders_is_detected() {
     assert_fails(
-        links().cases(3000).try_nodes(|id: i64| mailboxes(Delivery::Reliable, address_book(0..=3), vec![id])),
+        links()
+            .cases(3000)
+            .try_nodes(|id: i64| mailboxes(Delivery::Reliable, address_book(0..=3), vec![id])),
         "LinkOverNetwork",
     );
 }
@@ -130,13 +153,21 @@ fn reordering_across_senders_is_detected() {
 /// Opens durable mailboxes, backed by a write-ahead log.
 async fn durable(id: i64) -> io::Result<Mailboxes<i64, transfers::Message>> {
     let wal = Wal::open("branch.wal", &WalConfig::default())?;
-    Mailboxes::durable(Some(listen(id).await?), [id], &address_book(1..=3), &MailboxConfig::default(), &wal, "network")
+    Mailboxes::durable(
+        Some(listen(id).await?),
+        [id],
+        &address_book(1..=3),
+        &MailboxConfig::default(),
+        &wal,
+        "network",
+    )
 }
 
 #[test]
 fn durable_mailboxes_survive_crashes() {
-    let kit =
-        RefinementTest::<transfers::Variables, transfers::DurableLinkOverNetwork>::new(transfers::Constants::checked());
+    let kit = RefinementTest::<transfers::Variables, transfers::DurableLinkOverNetwork>::new(
+        transfers::Constants::checked(),
+    );
     assert_passes(kit.with_crashes().cases(scale(15, 30)).check_nodes(durable));
 }
 
@@ -163,23 +194,37 @@ async fn drained_output<T: Data>() -> io::Result<Output<T>> {
 
 #[test]
 fn channels_refine_the_input_and_output_macros() {
-    let payments =
-        RefinementTest::<transfers::Variables, transfers::WishOverWishes>::new(transfers::Constants::checked());
-    assert_passes(
-        payments.optional().check_nodes(|id: i64| delayed_input(transfers::Payment { to: 1 + id % 3, amount: 2 })),
+    let payments = RefinementTest::<transfers::Variables, transfers::WishOverWishes>::new(
+        transfers::Constants::checked(),
     );
-    let changes = RefinementTest::<shopcart::Variables, shopcart::WishOverWishes>::new(shopcart::Constants::checked());
-    let change = |_: i64| delayed_input(shopcart::Change { kind: shopcart::ChangeKind::Put, item: "apple".into() });
+    assert_passes(payments.optional().check_nodes(|id: i64| {
+        delayed_input(transfers::Payment {
+            to: 1 + id % 3,
+            amount: 2,
+        })
+    }));
+    let changes = RefinementTest::<shopcart::Variables, shopcart::WishOverWishes>::new(
+        shopcart::Constants::checked(),
+    );
+    let change = |_: i64| {
+        delayed_input(shopcart::Change {
+            kind: shopcart::ChangeKind::Put,
+            item: "apple".into(),
+        })
+    };
     assert_passes(changes.optional().check_nodes(change));
-    let outputs = RefinementTest::<proxy::Variables, proxy::ToldOverLog>::new(proxy::Constants::checked());
+    let outputs =
+        RefinementTest::<proxy::Variables, proxy::ToldOverLog>::new(proxy::Constants::checked());
     assert_passes(outputs.check_nodes(|_: i64| drained_output()));
 }
 
 #[test]
 fn an_optional_input_may_stay_empty() {
     let crashes = || {
-        RefinementTest::<transfers::Variables, transfers::SometimesOverCrashes>::new(transfers::Constants::checked())
-            .optional()
+        RefinementTest::<transfers::Variables, transfers::SometimesOverCrashes>::new(
+            transfers::Constants::checked(),
+        )
+        .optional()
     };
     assert_passes(crashes().check(|| input::<bool>(1).1));
     // The macro either yields `TRUE` or blocks. It never yields `FALSE`.
@@ -192,8 +237,12 @@ fn an_optional_input_may_stay_empty() {
 #[test]
 fn a_crdt_replica_refines_the_shopping_cart() {
     // With more than two nodes, there are too many orders in which they can merge each other's state.
-    let constants = shopcart::Constants { num_nodes: 2, ..shopcart::Constants::checked() };
-    let kit = RefinementTest::<shopcart::Variables, shopcart::AddWinsOverCarts>::new(constants).cases(50);
+    let constants = shopcart::Constants {
+        num_nodes: 2,
+        ..shopcart::Constants::checked()
+    };
+    let kit =
+        RefinementTest::<shopcart::Variables, shopcart::AddWinsOverCarts>::new(constants).cases(50);
     let open = |id: i64| async move {
         let config = CrdtConfig::default();
         let replica: Replica<AddWinsSet<Str>> =
@@ -232,15 +281,24 @@ fn test_failure_detector<
         });
     }
     kit.try_nodes(move |_: i64| async move {
-        Ok::<_, io::Error>(FailureDetector::watch(&address_book([2, 3].into_iter()), config()))
+        Ok::<_, io::Error>(FailureDetector::watch(
+            &address_book([2, 3].into_iter()),
+            config(),
+        ))
     })
 }
 
 #[test]
 fn a_failure_detector_may_be_wrong() {
-    let kit = RefinementTest::<proxy::Variables, proxy::DetectorOverCrashed>::new(proxy::Constants::checked());
+    let kit = RefinementTest::<proxy::Variables, proxy::DetectorOverCrashed>::new(
+        proxy::Constants::checked(),
+    );
     // The full 400 cases are enough for a false suspicion, which a perfect failure detector would forbid.
     assert_passes(test_failure_detector(kit.cases(scale(100, 400))).unwrap());
-    let perfect = RefinementTest::<perfect::Variables, perfect::PerfectOverDead>::new(perfect::Constants {});
-    assert_fails(test_failure_detector(perfect.cases(3000)), "PerfectOverDead");
+    let perfect =
+        RefinementTest::<perfect::Variables, perfect::PerfectOverDead>::new(perfect::Constants {});
+    assert_fails(
+        test_failure_detector(perfect.cases(3000)),
+        "PerfectOverDead",
+    );
 }

@@ -34,9 +34,16 @@ impl Object for Register {
         0
     }
 
-    fn apply(&self, state: &u64, input: &RegisterRequest, output: Option<&RegisterResponse>) -> Option<u64> {
+    fn apply(
+        &self,
+        state: &u64,
+        input: &RegisterRequest,
+        output: Option<&RegisterResponse>,
+    ) -> Option<u64> {
         let (state, answer) = execute(*state, *input);
-        output.is_none_or(|output| *output == answer).then_some(state)
+        output
+            .is_none_or(|output| *output == answer)
+            .then_some(state)
     }
 }
 
@@ -74,7 +81,11 @@ const MINUTE: Duration = Duration::from_secs(60);
 /// Generates a history of up to `max_operations` operations by four clients, in which most responses are plausible.
 ///
 /// Unless `all_return` is set, some operations never return.
-fn history(numbers: &mut RandomSource, max_operations: usize, all_return: bool) -> Vec<RegisterOperation> {
+fn history(
+    numbers: &mut RandomSource,
+    max_operations: usize,
+    all_return: bool,
+) -> Vec<RegisterOperation> {
     let (mut operations, mut state) = (Vec::new(), 0);
     let mut free_at = [0_u64; 4];
     for _ in 0..1 + numbers.below(max_operations) {
@@ -90,25 +101,45 @@ fn history(numbers: &mut RandomSource, max_operations: usize, all_return: bool) 
         };
         let correct = execute(state, input);
         state = correct.0;
-        let output = if numbers.below(4) == 0 { numbers.below(3) as u64 } else { correct.1 };
+        let output = if numbers.below(4) == 0 {
+            numbers.below(3) as u64
+        } else {
+            correct.1
+        };
         let time = |at: u64| Duration::from_millis(at);
         let has_returned = all_return || numbers.below(5) > 0;
         let returned = has_returned.then(|| (output, time(returned)));
-        operations.push(Operation { client: client as u64, input, called: time(called), returned });
+        operations.push(Operation {
+            client: client as u64,
+            input,
+            called: time(called),
+            returned,
+        });
     }
     operations
 }
 
 /// Returns `true` if the `remaining` operations can be linearized from `state`. Tries every order by brute force.
-fn is_linearizable_by_brute_force(history: &[RegisterOperation], remaining: &[usize], state: u64) -> bool {
+fn is_linearizable_by_brute_force(
+    history: &[RegisterOperation],
+    remaining: &[usize],
+    state: u64,
+) -> bool {
     if remaining.iter().all(|n| history[*n].returned.is_none()) {
         return true;
     }
     remaining.iter().any(|n| {
         let comes_later = |other: &usize| {
-            history[*other].returned.as_ref().is_some_and(|(_, returned)| *returned < history[*n].called)
+            history[*other]
+                .returned
+                .as_ref()
+                .is_some_and(|(_, returned)| *returned < history[*n].called)
         };
-        let rest: Vec<usize> = remaining.iter().copied().filter(|other| other != n).collect();
+        let rest: Vec<usize> = remaining
+            .iter()
+            .copied()
+            .filter(|other| other != n)
+            .collect();
         let output = history[*n].returned.as_ref().map(|(output, _)| output);
         let next = Register.apply(&state, &history[*n].input, output);
         !remaining.iter().any(comes_later)
@@ -123,7 +154,9 @@ fn assert_linearization(history: &[RegisterOperation], order: &[usize]) {
     for (position, n) in order.iter().enumerate() {
         let operation = &history[*n];
         let output = operation.returned.as_ref().map(|(output, _)| output);
-        state = Register.apply(&state, &operation.input, output).expect("the order produces the recorded output");
+        state = Register
+            .apply(&state, &operation.input, output)
+            .expect("the order produces the recorded output");
         for later in &order[position + 1..] {
             let returned = history[*later].returned.as_ref();
             assert!(
@@ -133,7 +166,10 @@ fn assert_linearization(history: &[RegisterOperation], order: &[usize]) {
         }
     }
     for (n, operation) in history.iter().enumerate() {
-        assert!(operation.returned.is_none() || order.contains(&n), "operation {n} is missing from the order");
+        assert!(
+            operation.returned.is_none() || order.contains(&n),
+            "operation {n} is missing from the order"
+        );
     }
 }
 
@@ -142,7 +178,8 @@ fn small_histories_match_brute_force() {
     let (mut numbers, mut linearizable) = (RandomSource::new(1), 0);
     for round in 0..4_000 {
         let history = history(&mut numbers, 7, false);
-        let expected = is_linearizable_by_brute_force(&history, &(0..history.len()).collect::<Vec<_>>(), 0);
+        let expected =
+            is_linearizable_by_brute_force(&history, &(0..history.len()).collect::<Vec<_>>(), 0);
         match linearize(&Register, &history, MINUTE) {
             Verdict::Linearizable(order) => {
                 assert!(expected, "round {round}: {history:?}");
@@ -153,7 +190,10 @@ fn small_histories_match_brute_force() {
             Verdict::Unknown => panic!("the checker timed out"),
         }
     }
-    assert!((1_000..3_000).contains(&linearizable), "{linearizable} of 4,000 are linearizable");
+    assert!(
+        (1_000..3_000).contains(&linearizable),
+        "{linearizable} of 4,000 are linearizable"
+    );
 }
 
 #[test]
@@ -171,13 +211,27 @@ fn verdicts_match_todc_utils() {
         for (n, operation) in history.iter().enumerate() {
             let (output, returned) = operation.returned.expect("every operation returns");
             // At equal times, calls sort before returns.
-            events.push((operation.called, false, n, Action::Call((operation.input, None))));
-            events.push((returned, true, n, Action::Response((operation.input, Some(output)))));
+            events.push((
+                operation.called,
+                false,
+                n,
+                Action::Call((operation.input, None)),
+            ));
+            events.push((
+                returned,
+                true,
+                n,
+                Action::Response((operation.input, Some(output))),
+            ));
         }
         events.sort_by_key(|(at, returns, n, _)| (*at, *returns, *n));
         let client = |n: usize| history[n].client as usize;
-        let todc_history =
-            History::from_actions(events.into_iter().map(|(_, _, n, action)| (client(n), action)).collect());
+        let todc_history = History::from_actions(
+            events
+                .into_iter()
+                .map(|(_, _, n, action)| (client(n), action))
+                .collect(),
+        );
         assert_eq!(
             is_linearizable,
             WGLChecker::<TodcRegister>::is_linearizable(todc_history),
@@ -220,7 +274,8 @@ one of these operations had to come next:
 /// Returns the source of Porcupine's tests, which contains the expected verdicts, and the directory of its histories.
 fn porcupine() -> (String, PathBuf) {
     let checkout = mpcal_tests::required_path("PORCUPINE_CHECKOUT");
-    let expected = fs::read_to_string(checkout.join("porcupine_test.go")).expect("Porcupine's tests can be read");
+    let expected = fs::read_to_string(checkout.join("porcupine_test.go"))
+        .expect("Porcupine's tests can be read");
     (expected, checkout.join("test_data"))
 }
 
@@ -236,14 +291,21 @@ impl Object for JepsenRegister {
         -1
     }
 
-    fn apply(&self, state: &i64, (function, values): &Self::Input, output: Option<&Self::Output>) -> Option<i64> {
+    fn apply(
+        &self,
+        state: &i64,
+        (function, values): &Self::Input,
+        output: Option<&Self::Output>,
+    ) -> Option<i64> {
         let (next, answer) = match (function.as_str(), values.as_slice()) {
             ("read", _) => (*state, Ok(*state)),
             ("write", [value]) => (*value, Ok(*value)),
             ("cas", [from, to]) if from == state => (*to, Ok(0)),
             _ => (*state, Err(())),
         };
-        output.is_none_or(|output| *output == answer).then_some(next)
+        output
+            .is_none_or(|output| *output == answer)
+            .then_some(next)
     }
 }
 
@@ -254,16 +316,29 @@ type JepsenOperation = Operation<(String, Vec<i64>), Result<i64, ()>>;
 fn jepsen(text: &str) -> Vec<JepsenOperation> {
     let (mut operations, mut open) = (Vec::new(), BTreeMap::new());
     for (at, line) in (0..).map(Duration::from_nanos).zip(text.lines()) {
-        let Some(event) = line.split(" - ").nth(1) else { continue };
-        let [client, kind, function, value] = event.split('\t').collect::<Vec<_>>()[..] else { continue };
+        let Some(event) = line.split(" - ").nth(1) else {
+            continue;
+        };
+        let [client, kind, function, value] = event.split('\t').collect::<Vec<_>>()[..] else {
+            continue;
+        };
         let client: u64 = client.trim().parse().expect("clients are numbers");
         let number = |text: &str| text.parse().unwrap_or(-1);
-        let values = value.trim_matches(['[', ']']).split(' ').map(number).collect::<Vec<i64>>();
+        let values = value
+            .trim_matches(['[', ']'])
+            .split(' ')
+            .map(number)
+            .collect::<Vec<i64>>();
         let function = function.trim_start_matches(':');
         match (kind, value) {
             (":invoke", _) => {
                 open.insert(client, operations.len());
-                operations.push(Operation { client, input: (function.to_owned(), values), called: at, returned: None });
+                operations.push(Operation {
+                    client,
+                    input: (function.to_owned(), values),
+                    called: at,
+                    returned: None,
+                });
             }
             (_, ":timed-out") => {}
             (":ok" | ":fail", _) => {
@@ -286,19 +361,33 @@ fn jepsen_register_verdicts_match_porcupine() {
     let (expected, data) = porcupine();
     let (start, mut count, mut operations) = (Instant::now(), 0, 0);
     for test in expected.split("checkJepsen(t, ").skip(1) {
-        let Some((number, expected_verdict)) = test.split(')').next().and_then(|test| test.split_once(", ")) else {
+        let Some((number, expected_verdict)) = test
+            .split(')')
+            .next()
+            .and_then(|test| test.split_once(", "))
+        else {
             continue;
         };
-        let Ok(number) = number.parse::<u32>() else { continue };
-        let text = fs::read_to_string(data.join(format!("jepsen/etcd_{number:03}.log"))).expect("the file can be read");
+        let Ok(number) = number.parse::<u32>() else {
+            continue;
+        };
+        let text = fs::read_to_string(data.join(format!("jepsen/etcd_{number:03}.log")))
+            .expect("the file can be read");
         let history = jepsen(&text);
         operations += history.len();
         let verdict = linearize(&JepsenRegister, &history, MINUTE);
         let agrees = matches!(verdict, Verdict::Linearizable(_)) == (expected_verdict == "true");
-        assert!(agrees, "history {number}: expected {expected_verdict}: {}", Explained(&history, &verdict));
+        assert!(
+            agrees,
+            "history {number}: expected {expected_verdict}: {}",
+            Explained(&history, &verdict)
+        );
         count += 1;
     }
-    assert!(count > 90 && operations > 90 * 50, "{count} histories of {operations} operations");
+    assert!(
+        count > 90 && operations > 90 * 50,
+        "{count} histories of {operations} operations"
+    );
     println!("{count} histories in {:?}", start.elapsed());
 }
 
@@ -314,9 +403,16 @@ impl Object for Text {
         String::new()
     }
 
-    fn apply(&self, state: &String, (function, _, value): &Self::Input, output: Option<&String>) -> Option<String> {
+    fn apply(
+        &self,
+        state: &String,
+        (function, _, value): &Self::Input,
+        output: Option<&String>,
+    ) -> Option<String> {
         match function.as_str() {
-            "get" => output.is_none_or(|output| output == state).then(|| state.clone()),
+            "get" => output
+                .is_none_or(|output| output == state)
+                .then(|| state.clone()),
             "put" => Some(value.clone()),
             _ => Some(format!("{state}{value}")),
         }
@@ -328,7 +424,11 @@ fn field<'t>(line: &'t str, key: &str) -> &'t str {
     let rest = line.split(&format!(":{key} ")).nth(1).unwrap_or_default();
     match rest.strip_prefix('"') {
         Some(text) => text.split('"').next().unwrap_or_default(),
-        None => rest.split([',', '}']).next().unwrap_or_default().trim_start_matches(':'),
+        None => rest
+            .split([',', '}'])
+            .next()
+            .unwrap_or_default()
+            .trim_start_matches(':'),
     }
 }
 
@@ -339,28 +439,47 @@ fn key_value_verdicts_match_porcupine() {
     let (start, mut count) = (Instant::now(), 0);
     for test in expected.split("checkKv(t, \"").skip(1) {
         let mut words = test.split(')').next().unwrap_or_default().split(", ");
-        let (Some(name), Some(expected_verdict), Some("true")) = (words.next(), words.next(), words.next()) else {
+        let (Some(name), Some(expected_verdict), Some("true")) =
+            (words.next(), words.next(), words.next())
+        else {
             continue;
         };
         let name = name.trim_end_matches('"');
-        let text = fs::read_to_string(data.join(format!("kv/{name}.txt"))).expect("the file can be read");
+        let text =
+            fs::read_to_string(data.join(format!("kv/{name}.txt"))).expect("the file can be read");
         let (mut history, mut open) = (Vec::new(), BTreeMap::new());
         for (at, line) in (0..).map(Duration::from_nanos).zip(text.lines()) {
             let client: u64 = field(line, "process").parse().expect("clients are numbers");
             if field(line, "type") == "invoke" {
-                let [function, key, value] = ["f", "key", "value"].map(|key| field(line, key).to_owned());
+                let [function, key, value] =
+                    ["f", "key", "value"].map(|key| field(line, key).to_owned());
                 open.insert(client, history.len());
-                history.push(Operation { client, input: (function, key, value), called: at, returned: None });
+                history.push(Operation {
+                    client,
+                    input: (function, key, value),
+                    called: at,
+                    returned: None,
+                });
             } else {
                 history[open[&client]].returned = Some((field(line, "value").to_owned(), at));
             }
         }
         let parts = partition(history, |(_, key, _)| key.clone());
         assert!(parts.len() > 1, "{name} has several keys");
-        let verdicts = || parts.values().map(|part| linearize(&Text, part, Duration::from_secs(60)));
+        let verdicts = || {
+            parts
+                .values()
+                .map(|part| linearize(&Text, part, Duration::from_secs(60)))
+        };
         match expected_verdict {
-            "true" => assert!(verdicts().all(|verdict| matches!(verdict, Verdict::Linearizable(_))), "{name}"),
-            _ => assert!(verdicts().any(|verdict| matches!(verdict, Verdict::NotLinearizable(_))), "{name}"),
+            "true" => assert!(
+                verdicts().all(|verdict| matches!(verdict, Verdict::Linearizable(_))),
+                "{name}"
+            ),
+            _ => assert!(
+                verdicts().any(|verdict| matches!(verdict, Verdict::NotLinearizable(_))),
+                "{name}"
+            ),
         }
         count += 1;
     }

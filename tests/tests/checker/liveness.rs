@@ -6,8 +6,8 @@ use std::process::Command;
 
 use mpcal_check::liveness::{violated, Formula, Lasso, Property};
 use mpcal_check::{
-    Action, Component, ComponentValue, Failure, Fairness, Graph, Report, StateStatus, StateVector, System, Verdict,
-    Worker,
+    Action, Component, ComponentValue, Failure, Fairness, Graph, Report, StateStatus, StateVector,
+    System, Verdict, Worker,
 };
 use mpcal_runtime::value::{EvalError, Value};
 use mpcal_tests::generate::RandomSource;
@@ -48,12 +48,23 @@ impl System for ExplicitSystem {
     }
 
     fn fairness(&self) -> Vec<Fairness> {
-        self.fairness.iter().map(|is_strong| Fairness { name: String::new(), is_strong: *is_strong }).collect()
+        self.fairness
+            .iter()
+            .map(|is_strong| Fairness {
+                name: String::new(),
+                is_strong: *is_strong,
+            })
+            .collect()
     }
 
     fn worker(&self) -> Result<Self, EvalError> {
         let (initial, steps) = (self.initial.clone(), self.steps.clone());
-        Ok(Self { initial, steps, fairness: self.fairness.clone(), predicates: self.predicates.clone() })
+        Ok(Self {
+            initial,
+            steps,
+            fairness: self.fairness.clone(),
+            predicates: self.predicates.clone(),
+        })
     }
 
     fn initial(&self) -> Result<Vec<u32>, EvalError> {
@@ -88,7 +99,10 @@ impl Worker for ExplicitSystem {
     }
 
     fn components(&self, state: &StateVector) -> Vec<Component> {
-        vec![Component { name: "s".to_owned(), value: ComponentValue::Value(Value::Int(state[0].into())) }]
+        vec![Component {
+            name: "s".to_owned(),
+            value: ComponentValue::Value(Value::Int(state[0].into())),
+        }]
     }
 
     fn taken(&self) -> Vec<(String, String, u64)> {
@@ -101,23 +115,43 @@ impl ExplicitSystem {
     fn random(seed: u64) -> Self {
         let mut numbers = RandomSource::new(seed);
         let states = 3 + numbers.below(6);
-        let fairness: Vec<bool> = (0..1 + numbers.below(3)).map(|_| numbers.below(2) == 1).collect();
+        let fairness: Vec<bool> = (0..1 + numbers.below(3))
+            .map(|_| numbers.below(2) == 1)
+            .collect();
         let mut pairs: Vec<(u32, u32)> = (0..states + numbers.below(2 * states))
             .map(|_| (numbers.below(states) as u32, numbers.below(states) as u32))
             .collect();
         pairs.sort_unstable();
         pairs.dedup();
-        let fair = |numbers: &mut RandomSource| (0..fairness.len() as u16).filter(|_| numbers.below(3) == 0).collect();
-        let steps = pairs.into_iter().map(|(from, to)| (from, to, fair(&mut numbers))).collect();
-        let some = |numbers: &mut RandomSource| (0..states as u32).filter(|_| numbers.below(5) < 2).collect();
+        let fair = |numbers: &mut RandomSource| {
+            (0..fairness.len() as u16)
+                .filter(|_| numbers.below(3) == 0)
+                .collect()
+        };
+        let steps = pairs
+            .into_iter()
+            .map(|(from, to)| (from, to, fair(&mut numbers)))
+            .collect();
+        let some = |numbers: &mut RandomSource| {
+            (0..states as u32)
+                .filter(|_| numbers.below(5) < 2)
+                .collect()
+        };
         let predicates = (0..2).map(|_| some(&mut numbers)).collect();
-        Self { initial: vec![0], steps, fairness, predicates }
+        Self {
+            initial: vec![0],
+            steps,
+            fairness,
+            predicates,
+        }
     }
 
     /// Returns this system as a TLA+ module in which `F` is defined as `formula`.
     fn module(&self, formula: &str) -> String {
         let set = |steps: &mut dyn Iterator<Item = &(u32, u32, Vec<u16>)>| {
-            let pairs: Vec<_> = steps.map(|(from, to, _)| format!("<<{from}, {to}>>")).collect();
+            let pairs: Vec<_> = steps
+                .map(|(from, to, _)| format!("<<{from}, {to}>>"))
+                .collect();
             format!("{{{}}}", pairs.join(", "))
         };
         let mut text = "---- MODULE M ----\nEXTENDS Integers\nVARIABLE s\n".to_owned();
@@ -126,7 +160,10 @@ impl ExplicitSystem {
         text += "Spec == s = 0 /\\ [][Take(All)]_s";
         for (n, is_strong) in (0u16..).zip(&self.fairness) {
             let fair = set(&mut self.steps.iter().filter(|(.., fair)| fair.contains(&n)));
-            text += &format!(" /\\ {}_s(Take({fair}))", if *is_strong { "SF" } else { "WF" });
+            text += &format!(
+                " /\\ {}_s(Take({fair}))",
+                if *is_strong { "SF" } else { "WF" }
+            );
         }
         for (name, states) in ["P", "Q"].iter().zip(&self.predicates) {
             let states: Vec<_> = states.iter().map(u32::to_string).collect();
@@ -141,7 +178,11 @@ impl ExplicitSystem {
         let mut taken: Vec<&[u16]> = Vec::new();
         for (action, row) in &lasso.steps {
             let (from, to, fair) = &self.steps[action.way as usize];
-            assert_eq!((*from, *to), (states[states.len() - 1], row[0]), "{lasso:?}");
+            assert_eq!(
+                (*from, *to),
+                (states[states.len() - 1], row[0]),
+                "{lasso:?}"
+            );
             states.push(row[0]);
             taken.push(fair);
         }
@@ -150,11 +191,24 @@ impl ExplicitSystem {
         assert_eq!(states[begin], states[states.len() - 1], "{lasso:?}");
         let cycle = &states[begin..];
         for (n, is_strong) in (0u16..).zip(&self.fairness) {
-            let is_enabled =
-                |state: &u32| self.steps.iter().any(|(f, t, fair)| f == state && t != state && fair.contains(&n));
-            let is_taken = taken[begin.min(taken.len())..].iter().any(|fair| fair.contains(&n));
-            let is_exempt = if *is_strong { !cycle.iter().any(is_enabled) } else { !cycle.iter().all(is_enabled) };
-            assert!(is_taken || is_exempt, "fairness condition {n} is violated: {lasso:?} {:?}", self.steps);
+            let is_enabled = |state: &u32| {
+                self.steps
+                    .iter()
+                    .any(|(f, t, fair)| f == state && t != state && fair.contains(&n))
+            };
+            let is_taken = taken[begin.min(taken.len())..]
+                .iter()
+                .any(|fair| fair.contains(&n));
+            let is_exempt = if *is_strong {
+                !cycle.iter().any(is_enabled)
+            } else {
+                !cycle.iter().all(is_enabled)
+            };
+            assert!(
+                is_taken || is_exempt,
+                "fairness condition {n} is violated: {lasso:?} {:?}",
+                self.steps
+            );
         }
     }
 
@@ -162,9 +216,10 @@ impl ExplicitSystem {
     /// directly by its semantics.
     fn satisfies(&self, lasso: &Lasso, formula: &Formula, at: usize) -> bool {
         match formula {
-            Formula::Holds(p) => {
-                self.predicates[*p].contains(&at.checked_sub(1).map_or(lasso.first[0], |n| lasso.steps[n].1[0]))
-            }
+            Formula::Holds(p) => self.predicates[*p].contains(
+                &at.checked_sub(1)
+                    .map_or(lasso.first[0], |n| lasso.steps[n].1[0]),
+            ),
             Formula::Not(inner) => !self.satisfies(lasso, inner, at),
             Formula::All(parts) => parts.iter().all(|part| self.satisfies(lasso, part, at)),
             Formula::Always(inner) => (at.min(lasso.back_to.unwrap_or(at))..=lasso.steps.len())
@@ -211,7 +266,9 @@ fn formulas(seed: u64) -> Vec<(Formula, String)> {
 ///
 /// The verdicts for the first `LIVENESS_SYSTEMS` systems are also compared with TLC's.
 fn random_systems_have_the_verdicts_of_tlc(tools: Option<&Tools>) {
-    let requested: Option<u64> = std::env::var("LIVENESS_SYSTEMS").ok().and_then(|n| n.parse().ok());
+    let requested: Option<u64> = std::env::var("LIVENESS_SYSTEMS")
+        .ok()
+        .and_then(|n| n.parse().ok());
     let count = requested.unwrap_or(scale(1, 4));
     let systems = count.max(scale(300, 1000)) as usize;
     let (mut violations, mut stuttering, mut compared) = (0, 0, 0);
@@ -219,21 +276,42 @@ fn random_systems_have_the_verdicts_of_tlc(tools: Option<&Tools>) {
         let (system, formulas) = (ExplicitSystem::random(seed), formulas(seed));
         let graph = Graph::of(&system).expect("the system can be explored");
         let refute = |formula| {
-            violated(&system, &graph, &[Property { name: "F".into(), formula }])
-                .expect("the predicates can be evaluated")
+            violated(
+                &system,
+                &graph,
+                &[Property {
+                    name: "F".into(),
+                    formula,
+                }],
+            )
+            .expect("the predicates can be evaluated")
         };
-        let behaviours: Vec<_> =
-            formulas.iter().flat_map(|(f, _)| [f.clone(), !f.clone()]).filter_map(refute).collect();
-        behaviours.iter().for_each(|lasso| system.expect_lasso(lasso));
+        let behaviours: Vec<_> = formulas
+            .iter()
+            .flat_map(|(f, _)| [f.clone(), !f.clone()])
+            .filter_map(refute)
+            .collect();
+        behaviours
+            .iter()
+            .for_each(|lasso| system.expect_lasso(lasso));
         for (index, (formula, text)) in formulas.into_iter().enumerate() {
             let (lasso, module) = (refute(formula.clone()), system.module(&text));
             match &lasso {
-                Some(lasso) => assert!(!system.satisfies(lasso, &formula, 0), "{lasso:?}\n{module}"),
-                None => assert!(behaviours.iter().all(|lasso| system.satisfies(lasso, &formula, 0)), "{module}"),
+                Some(lasso) => {
+                    assert!(!system.satisfies(lasso, &formula, 0), "{lasso:?}\n{module}")
+                }
+                None => assert!(
+                    behaviours
+                        .iter()
+                        .all(|lasso| system.satisfies(lasso, &formula, 0)),
+                    "{module}"
+                ),
             }
             violations += usize::from(lasso.is_some());
             stuttering += usize::from(lasso.as_ref().is_some_and(|lasso| lasso.back_to.is_none()));
-            if let Some(tools) = tools.filter(|_| seed <= count && (requested.is_some() || is_sampled(index, 3))) {
+            if let Some(tools) =
+                tools.filter(|_| seed <= count && (requested.is_some() || is_sampled(index, 3)))
+            {
                 let directory = tempfile::tempdir().expect("a directory can be made");
                 fs::write(directory.path().join("M.tla"), &module).expect("a file can be written");
                 assert_eq!(
@@ -249,7 +327,8 @@ fn random_systems_have_the_verdicts_of_tlc(tools: Option<&Tools>) {
         "{violations} of {} properties are violated, {stuttering} by stuttering; TLC agrees on {compared} of the verdicts", 8 * systems
     );
     assert!(
-        (systems..7 * systems).contains(&violations) && (systems / 10..violations).contains(&stuttering),
+        (systems..7 * systems).contains(&violations)
+            && (systems / 10..violations).contains(&stuttering),
         "{violations}, {stuttering}"
     );
 }
@@ -280,13 +359,24 @@ fn turns(name: &str) -> Report {
 fn verify(property: &str) -> bool {
     let directory = tempfile::tempdir().expect("a directory can be made");
     let config = directory.path().join("one.cfg");
-    fs::write(&config, format!("SPECIFICATION Spec\nPROPERTY {property}\n")).expect("a file can be written");
+    fs::write(
+        &config,
+        format!("SPECIFICATION Spec\nPROPERTY {property}\n"),
+    )
+    .expect("a file can be written");
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command.args(["verify", "--allow-deadlock", "--config"]).arg(&config).arg(fixtures("liveness/turns.tla"));
+    command
+        .args(["verify", "--allow-deadlock", "--config"])
+        .arg(&config)
+        .arg(fixtures("liveness/turns.tla"));
     let output = command.output().expect("the command runs");
     let printed = mpcal_tests::text(&output);
     let is_violation = printed.contains(&format!("property {property} is violated"));
-    assert_eq!(output.status.code(), Some(i32::from(is_violation)), "{printed}");
+    assert_eq!(
+        output.status.code(),
+        Some(i32::from(is_violation)),
+        "{printed}"
+    );
     !is_violation
 }
 
@@ -295,7 +385,9 @@ fn fairness_annotations_are_respected(tools: Option<&Tools>) {
     let directory = tempfile::tempdir().expect("a directory can be made");
     if let Some(tools) = tools {
         let text = fs::read_to_string(fixtures("liveness/turns.tla")).expect("the fixture exists");
-        let text = mpcal_build::Config::new().translate_text("turns", &text, None).unwrap_or_else(|e| panic!("{e}"));
+        let text = mpcal_build::Config::new()
+            .translate_text("turns", &text, None)
+            .unwrap_or_else(|e| panic!("{e}"));
         fs::write(directory.path().join("turns.tla"), text).expect("a file can be written");
         tools.translate(directory.path(), "turns.tla");
     }
@@ -313,10 +405,18 @@ fn fairness_annotations_are_respected(tools: Option<&Tools>) {
     for (index, (name, holds)) in expected.into_iter().enumerate() {
         let report = turns(name);
         println!("{report}");
-        assert_eq!(matches!(report.verdict, Verdict::Holds), holds, "{name}: {report}");
+        assert_eq!(
+            matches!(report.verdict, Verdict::Holds),
+            holds,
+            "{name}: {report}"
+        );
         assert_eq!(verify(name), holds, "{name}, with the interpreter");
         if let Some(tools) = tools.filter(|_| is_nightly() || index < 2) {
-            assert_eq!(is_violated(tools, directory.path(), "turns", name), !holds, "{name}: {report}");
+            assert_eq!(
+                is_violated(tools, directory.path(), "turns", name),
+                !holds,
+                "{name}: {report}"
+            );
         }
     }
     let report = turns("MeekEnters").to_string();

@@ -23,7 +23,9 @@ use tempfile::TempDir;
 /// Creates a directory with the module `m`, which has the text `body`, and its configuration.
 pub fn module(body: &str, configuration: &str) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
-    let text = format!("---- MODULE m ----\nEXTENDS Integers, Sequences, FiniteSets, Bags, TLC\n{body}\n====\n");
+    let text = format!(
+        "---- MODULE m ----\nEXTENDS Integers, Sequences, FiniteSets, Bags, TLC\n{body}\n====\n"
+    );
     fs::write(directory.path().join("m.tla"), text).unwrap();
     fs::write(directory.path().join("m.cfg"), configuration).unwrap();
     directory
@@ -32,10 +34,26 @@ pub fn module(body: &str, configuration: &str) -> TempDir {
 /// Runs a command with `--html` and the standard input `input`, and returns its page and its output.
 fn page(directory: &TempDir, arguments: &str, input: &str) -> (Page, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command.args(arguments.split(' ')).args(["--html", "m.html"]).current_dir(directory.path());
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    child.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
-    let (output, path) = (text(&child.wait_with_output().unwrap()), directory.path().join("m.html"));
+    command
+        .args(arguments.split(' '))
+        .args(["--html", "m.html"])
+        .current_dir(directory.path());
+    let mut child = command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    child
+        .stdin
+        .take()
+        .unwrap()
+        .write_all(input.as_bytes())
+        .unwrap();
+    let (output, path) = (
+        text(&child.wait_with_output().unwrap()),
+        directory.path().join("m.html"),
+    );
     assert!(path.exists(), "{output}");
     (Page::read(&path), output)
 }
@@ -66,16 +84,30 @@ fn a_counterexample_has_lanes_arrows_branches_and_the_false_conjunct() {
         assert_eq!(page.messages(), ["Client(1) -> Server(2): ping n=1"]);
         assert_eq!(page.values("seen"), [0, 0, 1]);
         let step = &page.0["steps"][2];
-        let branches: Vec<_> = list(&step["branches"]).iter().map(|own| own["text"].clone()).collect();
+        let branches: Vec<_> = list(&step["branches"])
+            .iter()
+            .map(|own| own["text"].clone())
+            .collect();
         assert_eq!(branches, ["either: branch 2 of 2", "m.n > 0 is TRUE"]);
-        assert!(page.text(&step["branches"][0]["span"]).starts_with("if (m.n > 0)"));
-        assert!(page.text(&step["branches"][1]["span"]).starts_with("seen := m.n"));
+        assert!(page
+            .text(&step["branches"][0]["span"])
+            .starts_with("if (m.n > 0)"));
+        assert!(page
+            .text(&step["branches"][1]["span"])
+            .starts_with("seen := m.n"));
         assert_eq!(page.text(&step["branches"][1]["condition"]), "m.n > 0");
         let section = page.text(&page.0["labels"][1]["span"]);
-        assert!(section.starts_with("serve: with") && section.contains("-1") && !section.contains("rest"), "{section}");
+        assert!(
+            section.starts_with("serve: with")
+                && section.contains("-1")
+                && !section.contains("rest"),
+            "{section}"
+        );
         let reasons = list(&page.0["outcome"]["explanation"]);
         assert_eq!(page.text(&reasons.last().unwrap()["span"]), "seen # n");
-        assert!(reasons.iter().any(|reason| list(&reason["bindings"]).contains(&json!(["n", 1]))));
+        assert!(reasons
+            .iter()
+            .any(|reason| list(&reason["bindings"]).contains(&json!(["n", 1]))));
     }
     let (page, _) = page(&directory, "verify --as-tla m.tla", "");
     assert_eq!(page.messages(), ["Process 1 -> Process 2: ping n=1"]);
@@ -83,7 +115,11 @@ fn a_counterexample_has_lanes_arrows_branches_and_the_false_conjunct() {
 
 #[test]
 fn a_guard_receives_the_message_that_satisfies_it() {
-    for guard in [r"\E m \in sent : m.n = wanted", "Has(wanted)", r#"[type |-> "go", n |-> wanted] \in sent"#] {
+    for guard in [
+        r"\E m \in sent : m.n = wanted",
+        "Has(wanted)",
+        r#"[type |-> "go", n |-> wanted] \in sent"#,
+    ] {
         let model = format!(
             r#"(* --mpcal m {{
               variables sent = {{}};
@@ -96,7 +132,10 @@ fn a_guard_receives_the_message_that_satisfies_it() {
         for command in ["verify m.tla", "verify --as-tla m.tla"] {
             let mut messages = page(&directory, command, "").0.messages();
             messages.retain(|message| message.contains("->"));
-            assert!(matches!(&messages[..], [only] if only.ends_with("go n=8")), "{guard}, {command}: {messages:?}");
+            assert!(
+                matches!(&messages[..], [only] if only.ends_with("go n=8")),
+                "{guard}, {command}: {messages:?}"
+            );
         }
     }
 }
@@ -119,9 +158,16 @@ fn the_page_has_the_variables_and_no_directory_while_the_text_has_the_alias() {
     let file = directory.path().join("m.tla").display().to_string();
     for flags in ["", "--as-tla "] {
         let (page, output) = page(&directory, &format!("verify {flags}{file}"), "");
-        assert!(output.contains("twice = 14") && output.contains(&file), "{output}");
+        assert!(
+            output.contains("twice = 14") && output.contains(&file),
+            "{output}"
+        );
         assert_eq!(page.values("x")[..2], [0, 7]);
-        assert!(page.0["sources"][0]["name"] == "m.tla" && !page.0.to_string().contains(&file), "{}", page.0);
+        assert!(
+            page.0["sources"][0]["name"] == "m.tla" && !page.0.to_string().contains(&file),
+            "{}",
+            page.0
+        );
     }
 }
 
@@ -135,9 +181,15 @@ Step == /\ \/ x > 5 /\ x' = 0
         /\ IF x' < 3 THEN y' = 1 ELSE y' = IF x = 0 THEN 2 ELSE 3
 Next == Jump \/ Step
 Low == y < 2";
-    let (page, _) = page(&module(model, "INIT Init NEXT Next INVARIANT Low"), "verify m.tla", "");
+    let (page, _) = page(
+        &module(model, "INIT Init NEXT Next INVARIANT Low"),
+        "verify m.tla",
+        "",
+    );
     let branches = list(&page.0["steps"][1]["branches"]).iter();
-    let branches: Vec<_> = branches.map(|own| format!("{} @ {}", own["text"], page.text(&own["span"]))).collect();
+    let branches: Vec<_> = branches
+        .map(|own| format!("{} @ {}", own["text"], page.text(&own["span"])))
+        .collect();
     let expected = [
         r#""disjunct 2 of 2" @ \E n \in 1..3 : x' = x + n"#,
         r#""with n = 3" @ 1..3"#,
@@ -198,18 +250,34 @@ fn a_broadcast_has_an_arrow_for_each_receiver_and_a_crash_is_marked() {
       process (b \in 2..4) == instance B(ref net[_]) mapping net[_] via LossyLink(ref faults);
     } *)
     Never == ~(down /\ pc[2] = "Done" /\ net[3] # <<>> /\ net[4] = <<>> /\ pc[4] # "Done")"#;
-    let (page, _) = page(&module(model, "INVARIANT Never CHECK_DEADLOCK FALSE"), "verify m.tla", "");
+    let (page, _) = page(
+        &module(model, "INVARIANT Never CHECK_DEADLOCK FALSE"),
+        "verify m.tla",
+        "",
+    );
     let mut messages = page.messages();
     messages.sort();
-    assert_eq!(messages, ["A(1) -> B(2): hi", "A(1) -x B(4): hi", "A(1) .. B(3): hi"]);
-    assert_eq!(list(&page.0["faults"]).iter().map(|fault| &fault["text"]).collect::<Vec<_>>(), ["A(1) crashes"]);
+    assert_eq!(
+        messages,
+        ["A(1) -> B(2): hi", "A(1) -x B(4): hi", "A(1) .. B(3): hi"]
+    );
+    assert_eq!(
+        list(&page.0["faults"])
+            .iter()
+            .map(|fault| &fault["text"])
+            .collect::<Vec<_>>(),
+        ["A(1) crashes"]
+    );
 }
 
 #[test]
 fn a_failed_assertion_names_its_process() {
     let model = r"(* --mpcal m { archetype W() { check: assert self < 2; } process (w \in 1..2) == instance W(); } *)";
     let (page, output) = page(&module(model, ""), "verify m.tla", "");
-    assert!(output.contains("W(2) at check: m.tla:3: assertion failed"), "{output}");
+    assert!(
+        output.contains("W(2) at check: m.tla:3: assertion failed"),
+        "{output}"
+    );
     assert_eq!(page.steps(), ["W(2) check (failed)"]);
     assert_eq!(page.text(&page.0["outcome"]["span"]), "self < 2");
 }
@@ -223,12 +291,27 @@ Stops == <>[](hour = 0)";
 fn a_plain_specification_has_a_timeline_with_its_cycle() {
     let directory = module(CLOCK, "SPECIFICATION Spec PROPERTY Stops");
     let (cycle, _) = page(&directory, "verify m.tla", "");
-    let (hours, start) = (cycle.values("hour"), cycle.0["outcome"]["cycle"].as_u64().unwrap() as usize);
-    assert!(list(&cycle.0["lanes"]).is_empty() && hours.len() == start + 4 && hours.last() == hours.get(start));
-    assert_eq!(cycle.text(&cycle.0["outcome"]["span"]), "Stops == <>[](hour = 0)");
-    assert!(cycle.text(&cycle.0["labels"][0]["span"]).contains("hour' = (hour + 1) % 3"));
+    let (hours, start) = (
+        cycle.values("hour"),
+        cycle.0["outcome"]["cycle"].as_u64().unwrap() as usize,
+    );
+    assert!(
+        list(&cycle.0["lanes"]).is_empty()
+            && hours.len() == start + 4
+            && hours.last() == hours.get(start)
+    );
+    assert_eq!(
+        cycle.text(&cycle.0["outcome"]["span"]),
+        "Stops == <>[](hour = 0)"
+    );
+    assert!(cycle
+        .text(&cycle.0["labels"][0]["span"])
+        .contains("hour' = (hour + 1) % 3"));
     fs::write(directory.path().join("m.cfg"), "SPECIFICATION Spec").unwrap();
-    assert_eq!(page(&directory, "verify m.tla", "").0 .0["outcome"]["kind"], "ok");
+    assert_eq!(
+        page(&directory, "verify m.tla", "").0 .0["outcome"]["kind"],
+        "ok"
+    );
 }
 
 #[test]
@@ -247,8 +330,15 @@ fn tlcs_counterexample_is_shown_in_terms_of_the_model() {
     assert_eq!(followed.messages(), ["Client(1) -> Server(2): ping n=1"]);
     assert!(!list(&followed.0["outcome"]["explanation"]).is_empty());
     // The model cannot reach these states, so the page shows them as TLC has printed them.
-    let (foreign, _) = page(&directory, "explain-trace m.tla", &output.replace("seen = 1", "seen = 1..2"));
-    assert_eq!(foreign.values("seen"), [json!(0), json!(0), json!({ "set": [1, 2] })]);
+    let (foreign, _) = page(
+        &directory,
+        "explain-trace m.tla",
+        &output.replace("seen = 1", "seen = 1..2"),
+    );
+    assert_eq!(
+        foreign.values("seen"),
+        [json!(0), json!(0), json!({ "set": [1, 2] })]
+    );
 }
 
 #[test]
@@ -257,15 +347,24 @@ fn a_step_log_is_shown_with_the_step_that_the_model_rejects() {
     let message = Value::record([("type", Value::Str("ping".into())), ("n", Value::Int(1))]);
     let none = Value::Seq([].into_iter().collect());
     let steps = |seen: i64| -> Vec<StepSpec> {
-        let serve =
-            vec![("net", false, Value::Int(2), message.clone()), ("seen", true, none.clone(), Value::Int(seen))];
+        let serve = vec![
+            ("net", false, Value::Int(2), message.clone()),
+            ("seen", true, none.clone(), Value::Int(seen)),
+        ];
         let ask = vec![("net", true, Value::Int(2), message.clone())];
-        vec![("Client", 1, "ask", ask), ("Server", 2, "serve", serve), ("Server", 2, "rest", Vec::new())]
+        vec![
+            ("Client", 1, "ask", ask),
+            ("Server", 2, "serve", serve),
+            ("Server", 2, "rest", Vec::new()),
+        ]
     };
     write(&directory.path().join("1.steps"), &log_of(&steps(1)));
     // Scripts may take the existence of the file for a failure.
     let mut check = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let valid = check.args("trace check --html m.html m.tla 1.steps".split(' ')).current_dir(directory.path()).output();
+    let valid = check
+        .args("trace check --html m.html m.tla 1.steps".split(' '))
+        .current_dir(directory.path())
+        .output();
     assert!(valid.unwrap().status.success() && !directory.path().join("m.html").exists());
     let (shown, _) = page(&directory, "trace show 1.steps", "");
     fs::write(directory.path().join("m.cfg"), "INVARIANT Unseen").unwrap();
@@ -274,24 +373,52 @@ fn a_step_log_is_shown_with_the_step_that_the_model_rejects() {
         assert_eq!(page.messages(), ["Client(1) -> Server(2): ping n=1"]);
         assert_eq!(list(&page.0["steps"][2]["branches"]).len(), branch_count);
     }
-    assert!(violation.0["outcome"]["step"] == 2 && !list(&violation.0["outcome"]["explanation"]).is_empty());
+    assert!(
+        violation.0["outcome"]["step"] == 2
+            && !list(&violation.0["outcome"]["explanation"]).is_empty()
+    );
     write(&directory.path().join("1.steps"), &log_of(&steps(5)));
     let (page, _) = page(&directory, "trace check m.tla 1.steps", "");
-    assert_eq!(page.steps(), ["Client(1) ask", "Server(2) serve (rejected)", "Server(2) rest (unchecked)"]);
-    assert!(page.0["outcome"]["step"] == 2 && page.0["steps"][2]["text"].as_str().unwrap().contains("seen"));
+    assert_eq!(
+        page.steps(),
+        [
+            "Client(1) ask",
+            "Server(2) serve (rejected)",
+            "Server(2) rest (unchecked)"
+        ]
+    );
+    assert!(
+        page.0["outcome"]["step"] == 2
+            && page.0["steps"][2]["text"]
+                .as_str()
+                .unwrap()
+                .contains("seen")
+    );
 }
 
 #[test]
 fn a_page_does_not_replace_an_input() {
     let directory = module(PING, "");
     let log = log_of(&[("Server", 2, "rest", Vec::new())]);
-    ["1.steps", "2.steps"].into_iter().for_each(|file| write(&directory.path().join(file), &log));
-    for (arguments, file) in [("trace show --html 1.steps 2.steps", "1.steps"), ("verify --html m.cfg m.tla", "m.cfg")]
-    {
+    ["1.steps", "2.steps"]
+        .into_iter()
+        .for_each(|file| write(&directory.path().join(file), &log));
+    for (arguments, file) in [
+        ("trace show --html 1.steps 2.steps", "1.steps"),
+        ("verify --html m.cfg m.tla", "m.cfg"),
+    ] {
         let before = fs::read(directory.path().join(file)).unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command.args(arguments.split(' ')).current_dir(directory.path()).output().unwrap();
-        assert!(!output.status.success() && text(&output).contains("must not replace"), "{}", text(&output));
+        let output = command
+            .args(arguments.split(' '))
+            .current_dir(directory.path())
+            .output()
+            .unwrap();
+        assert!(
+            !output.status.success() && text(&output).contains("must not replace"),
+            "{}",
+            text(&output)
+        );
         assert_eq!(fs::read(directory.path().join(file)).unwrap(), before);
     }
 }
@@ -299,11 +426,15 @@ fn a_page_does_not_replace_an_input() {
 /// The browser tests open the page that this test leaves in the target directory.
 #[test]
 fn a_failed_simulation_writes_a_page() {
-    let (address, second) = (SocketAddr::from(([10, 0, 0, 1], 7000)), Duration::from_secs(1));
+    let (address, second) = (
+        SocketAddr::from(([10, 0, 0, 1], 7000)),
+        Duration::from_secs(1),
+    );
     let report = crate::faults::report(|mut simulation| {
         simulation.node("sender", move || async move {
             for number in 1..=4 {
-                let (links, mut node) = pair::sender(address, number, number, &MailboxConfig::default());
+                let (links, mut node) =
+                    pair::sender(address, number, number, &MailboxConfig::default());
                 node.join().await?;
                 links.flushed().await;
                 tokio::time::sleep(2 * second).await;
@@ -312,24 +443,45 @@ fn a_failed_simulation_writes_a_page() {
         });
         simulation.node("receiver", move || async move {
             let listener = Listener::bind(address).await.unwrap();
-            let mut receiver = pair::receiver_with(listener, &BTreeMap::new(), &MailboxConfig::default());
+            let mut receiver =
+                pair::receiver_with(listener, &BTreeMap::new(), &MailboxConfig::default());
             receiver.node.join().await.map(drop)
         });
-        simulation.faults(Faults::none()).partition(3 * second / 2, ["sender"], second);
+        simulation
+            .faults(Faults::none())
+            .partition(3 * second / 2, ["sender"], second);
         simulation.fault(10 * second, Fault::Kill("receiver".to_owned(), second));
         simulation.run(|world| async move {
             world.healed().await;
             Err::<(), _>("the receiver has forgotten its numbers")
         })
     });
-    let path = report.lines().find_map(|line| line.strip_prefix("to see the run, open ")).expect(&report);
+    let path = report
+        .lines()
+        .find_map(|line| line.strip_prefix("to see the run, open "))
+        .expect(&report);
     assert!(report.lines().count() < 20, "{report}");
-    fs::copy(path, Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulation.html")).unwrap();
+    fs::copy(
+        path,
+        Path::new(env!("CARGO_TARGET_TMPDIR")).join("simulation.html"),
+    )
+    .unwrap();
     let page = Page::read(Path::new(path));
-    assert_eq!(page.messages(), [1, 2, 3, 4].map(|number| format!("Sender(0) -> Receiver(1): {number}")));
-    let faults = list(&page.0["faults"]).iter().map(|own| json!([own["kind"], own["lanes"], own["end"].is_u64()]));
-    assert_eq!(faults.collect::<Vec<_>>(), [json!(["partition", [0], true]), json!(["crash", [1], true])]);
-    assert_eq!(page.0["outcome"]["summary"], "the receiver has forgotten its numbers");
+    assert_eq!(
+        page.messages(),
+        [1, 2, 3, 4].map(|number| format!("Sender(0) -> Receiver(1): {number}"))
+    );
+    let faults = list(&page.0["faults"])
+        .iter()
+        .map(|own| json!([own["kind"], own["lanes"], own["end"].is_u64()]));
+    assert_eq!(
+        faults.collect::<Vec<_>>(),
+        [json!(["partition", [0], true]), json!(["crash", [1], true])]
+    );
+    assert_eq!(
+        page.0["outcome"]["summary"],
+        "the receiver has forgotten its numbers"
+    );
 }
 
 fn page_of_values(title: &str, values: &[Value]) -> String {
@@ -348,18 +500,41 @@ fn text_cannot_become_markup() {
     let hostile = "</script></title><!--<script>&amp;\u{2028}\0\"";
     let html = page_of_values(hostile, &[Value::Str(hostile.into())]);
     let count = |text: &str| html.to_lowercase().matches(text).count();
-    assert_eq!([count("</script"), count("</title"), count("</style"), count("<!--"), count("\r")], [2, 1, 1, 0, 0]);
-    assert!(html.contains("content=\"default-src 'none'; script-src 'sha256-") && !html.contains("connect-src"));
+    assert_eq!(
+        [
+            count("</script"),
+            count("</title"),
+            count("</style"),
+            count("<!--"),
+            count("\r")
+        ],
+        [2, 1, 1, 0, 0]
+    );
+    assert!(
+        html.contains("content=\"default-src 'none'; script-src 'sha256-")
+            && !html.contains("connect-src")
+    );
     assert_eq!(Page::parse(&html).values("x"), [hostile]);
 }
 
 fn random_value(random: &mut fastrand::Rng, depth: u8) -> Value {
-    let (kind, length) = (if depth == 0 { 0 } else { depth % 3 + random.u8(..12) / 11 + 1 }, random.usize(..7));
+    let (kind, length) = (
+        if depth == 0 {
+            0
+        } else {
+            depth % 3 + random.u8(..12) / 11 + 1
+        },
+        random.usize(..7),
+    );
     let mut inner = || random_value(random, depth.saturating_sub(1));
     match kind {
         1 => Value::Set((0..length).map(|_| inner()).collect()),
         2 => Value::Seq((0..length).map(|_| inner()).collect()),
-        3 => Value::function((0..length as i64).map(|key| (Value::Int(key * key % 5), inner())).collect()),
+        3 => Value::function(
+            (0..length as i64)
+                .map(|key| (Value::Int(key * key % 5), inner()))
+                .collect(),
+        ),
         _ => Value::Int([0, 1, i64::MAX][random.usize(..3)]),
     }
 }
@@ -367,12 +542,19 @@ fn random_value(random: &mut fastrand::Rng, depth: u8) -> Value {
 #[test]
 fn changes_rebuild_every_state_and_grow_with_the_steps() {
     let mut random = fastrand::Rng::with_seed(1);
-    let values: Vec<_> = (0..400).map(|n| random_value(&mut random, (n / 100 + 1) as u8)).collect();
-    let expected: Vec<_> = values.iter().map(|value| json!(Json(value.clone()))).collect();
+    let values: Vec<_> = (0..400)
+        .map(|n| random_value(&mut random, (n / 100 + 1) as u8))
+        .collect();
+    let expected: Vec<_> = values
+        .iter()
+        .map(|value| json!(Json(value.clone())))
+        .collect();
     assert!(Page::parse(&page_of_values("", &values)).values("x") == expected);
 
     // A queue of 200 items gains one and loses one in each step.
-    let queues: Vec<_> = (0..200).map(|n| Value::Seq((n..n + 200).map(Value::Int).collect())).collect();
+    let queues: Vec<_> = (0..200)
+        .map(|n| Value::Seq((n..n + 200).map(Value::Int).collect()))
+        .collect();
     let growth = page_of_values("", &queues).len() - page_of_values("", &queues[..1]).len();
     assert!(growth < 200 * 60, "{growth}");
 }

@@ -212,32 +212,68 @@ fn prepare(fault: &Fault) -> tempfile::TempDir {
         changed_count += usize::from(text != broken);
         fs::write(module, broken).expect("a file can be written");
     }
-    assert_eq!(changed_count, 1, "{}: the fault no longer fits the model", fault.description);
-    let settings =
-        fs::read_to_string(example().join(format!("{}.cfg", fault.config))).expect("the configuration can be read");
+    assert_eq!(
+        changed_count, 1,
+        "{}: the fault no longer fits the model",
+        fault.description
+    );
+    let settings = fs::read_to_string(example().join(format!("{}.cfg", fault.config)))
+        .expect("the configuration can be read");
     let change_setting = |line: &str| {
-        let changed = fault.constants.iter().find(|(name, _)| line.trim().starts_with(&format!("{name} =")));
-        changed.map_or_else(|| line.to_owned(), |(name, value)| format!("  {name} = {value}")) + "\n"
+        let changed = fault
+            .constants
+            .iter()
+            .find(|(name, _)| line.trim().starts_with(&format!("{name} =")));
+        changed.map_or_else(
+            || line.to_owned(),
+            |(name, value)| format!("  {name} = {value}"),
+        ) + "\n"
     };
-    fs::write(directory.path().join("run.cfg"), settings.lines().map(change_setting).collect::<String>())
-        .expect("a file can be written");
+    fs::write(
+        directory.path().join("run.cfg"),
+        settings.lines().map(change_setting).collect::<String>(),
+    )
+    .expect("a file can be written");
     directory
 }
 
 /// Translates the model in `directory` to TLA+.
 fn translate(directory: &Path) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let translated = command.args(["tla", "raftkv.tla"]).current_dir(directory).output();
+    let translated = command
+        .args(["tla", "raftkv.tla"])
+        .current_dir(directory)
+        .output();
     let translated = translated.expect("the command runs");
-    assert!(translated.status.success(), "{}", mpcal_tests::text(&translated));
+    assert!(
+        translated.status.success(),
+        "{}",
+        mpcal_tests::text(&translated)
+    );
 }
 
 /// Runs `mpcal-build verify` on the model in `directory`, asserts that it fails, and returns its JSON report.
 fn verify(directory: &Path) -> Value {
-    let arguments = ["verify", "--allow-deadlock", "--message-format", "json", "--config", "run.cfg", "raftkv.tla"];
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal")).args(arguments).current_dir(directory).output();
+    let arguments = [
+        "verify",
+        "--allow-deadlock",
+        "--message-format",
+        "json",
+        "--config",
+        "run.cfg",
+        "raftkv.tla",
+    ];
+    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        .args(arguments)
+        .current_dir(directory)
+        .output();
     let output = output.expect("the command runs");
-    assert_eq!(output.status.code(), Some(1), "{}", mpcal_tests::text(&output));
+    assert_eq!(
+        output.status.code(),
+        Some(1),
+        "{}",
+        mpcal_tests::text(&output)
+    );
     serde_json::from_slice(&output.stdout).expect("the output is JSON")
 }
 
@@ -252,18 +288,30 @@ fn each_injected_raft_bug_is_found(tools: Option<&Tools>) {
         let report = verify(directory.path());
         let violation = format!(" {} is violated", fault.violates);
         let error = report["error"].as_str().unwrap_or_default();
-        assert!(error.ends_with(&violation), "{}: {error}", fault.description);
+        assert!(
+            error.ends_with(&violation),
+            "{}: {error}",
+            fault.description
+        );
         // TLC does not name a violated liveness property, and neither tool finds the shortest lasso.
-        let Some(tools) = tools.filter(|_| fault.config != "batching") else { continue };
+        let Some(tools) = tools.filter(|_| fault.config != "batching") else {
+            continue;
+        };
         if !checks_all && (is_long(fault) || !is_nightly() && fault.config != "sessions") {
             continue;
         }
         let start = Instant::now();
         let output = tools.check(directory.path(), "raftkv.tla", "run.cfg");
         let tlc_time = start.elapsed();
-        assert!(output.contains(&violation), "{}: TLC did not find the bug\n{output}", fault.description);
-        let (our_length, tlc_length) =
-            (report["behaviour"].as_array().map_or(0, Vec::len), output.matches("\nState ").count());
+        assert!(
+            output.contains(&violation),
+            "{}: TLC did not find the bug\n{output}",
+            fault.description
+        );
+        let (our_length, tlc_length) = (
+            report["behaviour"].as_array().map_or(0, Vec::len),
+            output.matches("\nState ").count(),
+        );
         println!(
             "{}: {our_length} states, {} s; TLC {tlc_length} states, {tlc_time:.1?}",
             fault.description, report["seconds"]
@@ -308,7 +356,11 @@ fn assert_configurations_hold(is_slow: bool) {
             .current_dir(example())
             .output()
             .expect("the command runs");
-        assert!(output.status.success(), "{name}: {}", mpcal_tests::text(&output));
+        assert!(
+            output.status.success(),
+            "{name}: {}",
+            mpcal_tests::text(&output)
+        );
         checked_count += 1;
     }
     assert!(checked_count >= SLOW_CONFIGURATIONS.len());

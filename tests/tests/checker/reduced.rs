@@ -64,7 +64,8 @@ Served == <>(\A s \in Server : served[s] = 2)
 ====
 ";
 
-const HEAD: &str = "SPECIFICATION Spec\nCONSTANTS Client = {c1, c2} defaultInitValue = defaultInitValue\n";
+const HEAD: &str =
+    "SPECIFICATION Spec\nCONSTANTS Client = {c1, c2} defaultInitValue = defaultInitValue\n";
 
 /// Writes `config` to `one.cfg` and runs `verify` on one thread. Returns `true` if it found no error, and its report.
 fn verify(directory: &Path, file: &str, config: &str) -> (bool, Value) {
@@ -81,9 +82,12 @@ fn verify(directory: &Path, file: &str, config: &str) -> (bool, Value) {
         "one.cfg",
         file,
     ]);
-    let output = command.current_dir(directory).output().expect("the command runs");
-    let report: Value =
-        serde_json::from_slice(&output.stdout).unwrap_or_else(|e| panic!("{config}: {e}: {}", text(&output)));
+    let output = command
+        .current_dir(directory)
+        .output()
+        .expect("the command runs");
+    let report: Value = serde_json::from_slice(&output.stdout)
+        .unwrap_or_else(|e| panic!("{config}: {e}: {}", text(&output)));
     (output.status.success(), report)
 }
 
@@ -103,10 +107,16 @@ fn check_with_both(tools: &Tools, directory: &Path, file: &str, config: &str) ->
         if printed.contains(" 0 states left on queue") {
             assert_eq!(ours, [distinct, depth], "{config}: {report}\n{printed}");
         } else {
-            assert!(ours[0] >= distinct && ours[1] >= depth, "{config}: {report}\n{printed}");
+            assert!(
+                ours[0] >= distinct && ours[1] >= depth,
+                "{config}: {report}\n{printed}"
+            );
         }
     } else {
-        let states = printed.lines().filter(|line| line.starts_with("State ")).count();
+        let states = printed
+            .lines()
+            .filter(|line| line.starts_with("State "))
+            .count();
         let ours = report["behaviour"].as_array().map_or(0, Vec::len);
         assert_eq!(ours, states, "{config}: {report}\n{printed}");
     }
@@ -116,7 +126,11 @@ fn check_with_both(tools: &Tools, directory: &Path, file: &str, config: &str) ->
 fn translate(directory: &Path, file: &str, model: &str) {
     fs::write(directory.join(file), model).expect("the file can be written");
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command.args(["tla", file]).current_dir(directory).output().expect("the command runs");
+    let output = command
+        .args(["tla", file])
+        .current_dir(directory)
+        .output()
+        .expect("the command runs");
     assert!(output.status.success(), "{}", text(&output));
 }
 
@@ -139,18 +153,29 @@ fn reductions_match_tlc() {
         ("ACTION_CONSTRAINT Early\nPROPERTY Forward", true),
         ("ACTION_CONSTRAINT Early\nINVARIANT Second", false),
         ("ACTION_CONSTRAINT Early\nPROPERTY Slowly", false),
-        ("ACTION_CONSTRAINTS Early NeverLong\nCONSTRAINT Few\nSYMMETRY Both", true),
+        (
+            "ACTION_CONSTRAINTS Early NeverLong\nCONSTRAINT Few\nSYMMETRY Both",
+            true,
+        ),
     ];
     for (index, (settings, holds)) in cases.into_iter().enumerate() {
         // Without symmetry reduction, three servers have too many states for a test.
-        let servers = if settings.contains("SYMMETRY") { "{s1, s2, s3}" } else { "{s1, s2}" };
+        let servers = if settings.contains("SYMMETRY") {
+            "{s1, s2, s3}"
+        } else {
+            "{s1, s2}"
+        };
         let config = format!("{HEAD}CONSTANT Server = {servers}\n{settings}\n");
         // The sample for TLC is the view and the last case, which combines the other three reductions.
         if is_sampled(index + 1, 6) {
             let verdicts = check_with_both(&tools, directory.path(), "reduced.tla", &config);
             assert_eq!(verdicts, (holds, holds), "{settings}");
         } else {
-            assert_eq!(verify(directory.path(), "reduced.tla", &config).0, holds, "{settings}");
+            assert_eq!(
+                verify(directory.path(), "reduced.tla", &config).0,
+                holds,
+                "{settings}"
+            );
         }
     }
 }
@@ -162,10 +187,14 @@ fn liveness_under_symmetry_is_rejected() {
     let config = format!("{HEAD}CONSTANT Server = {{s1, s2}}\nSYMMETRY Servers\nPROPERTY Served\n");
     fs::write(directory.path().join("reduced.cfg"), config).expect("the file can be written");
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command.args(["verify", "reduced.tla"]).current_dir(directory.path()).output();
+    let output = command
+        .args(["verify", "reduced.tla"])
+        .current_dir(directory.path())
+        .output();
     let output = output.expect("the command runs");
     assert!(
-        !output.status.success() && text(&output).contains("Served cannot be checked under SYMMETRY"),
+        !output.status.success()
+            && text(&output).contains("Served cannot be checked under SYMMETRY"),
         "{}",
         text(&output)
     );
@@ -178,22 +207,40 @@ fn liveness_under_symmetry_is_rejected() {
 fn constraints_on_random_models_match_tlc() {
     let tools = Tools::get();
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let first = std::env::var("RANDOM_SEED").ok().and_then(|n| n.parse().ok()).unwrap_or(1);
-    let count: u64 = std::env::var("RANDOM_MODELS").ok().and_then(|n| n.parse().ok()).unwrap_or(scale(1, 4));
+    let first = std::env::var("RANDOM_SEED")
+        .ok()
+        .and_then(|n| n.parse().ok())
+        .unwrap_or(1);
+    let count: u64 = std::env::var("RANDOM_MODELS")
+        .ok()
+        .and_then(|n| n.parse().ok())
+        .unwrap_or(scale(1, 4));
     for seed in first..first + count {
         let mut numbers = generate::RandomSource::new(seed);
-        let (name, state) = (format!("cut{seed}"), numbers.one_of(&["x < 3", "x # y", "Len(queue) < 2", "box[1] < 2"]));
-        let step = numbers.one_of(&["x' >= x", "y' # x", "queue' = queue \\/ x' = x", "box' # box => y' = y"]);
+        let (name, state) = (
+            format!("cut{seed}"),
+            numbers.one_of(&["x < 3", "x # y", "Len(queue) < 2", "box[1] < 2"]),
+        );
+        let step = numbers.one_of(&[
+            "x' >= x",
+            "y' # x",
+            "queue' = queue \\/ x' = x",
+            "box' # box => y' = y",
+        ]);
         let model = generate::model(&name, seed);
         let end = model.rfind("====").expect("a module has an end");
-        let constrained = format!("{}C == {state}\nA == {step}\nI == x < 5\n====\n", &model[..end]);
+        let constrained = format!(
+            "{}C == {state}\nA == {step}\nI == x < 5\n====\n",
+            &model[..end]
+        );
         let file = format!("{name}.tla");
         println!("seed {seed}:\n{constrained}");
         translate(directory.path(), &file, &constrained);
         let config =
             "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\nCONSTRAINT C\nACTION_CONSTRAINT A\n";
         for more in ["", "INVARIANT I\n"] {
-            let (holds, holds_in_tlc) = check_with_both(&tools, directory.path(), &file, &format!("{config}{more}"));
+            let (holds, holds_in_tlc) =
+                check_with_both(&tools, directory.path(), &file, &format!("{config}{more}"));
             assert_eq!(holds, holds_in_tlc, "seed {seed}: {constrained}");
         }
     }

@@ -35,11 +35,22 @@ Unfinished == \E p \in 1..3 : pc[p] # "Done"
 
 fn command(directory: &Path, extra_arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command.args(["verify", "--message-format", "json", "--checkpoint", "kept", "long.tla"]);
+    command.args([
+        "verify",
+        "--message-format",
+        "json",
+        "--checkpoint",
+        "kept",
+        "long.tla",
+    ]);
     if !extra_arguments.contains(&"--threads") {
         command.args(["--threads", "2"]);
     }
-    command.args(extra_arguments).current_dir(directory).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+        .args(extra_arguments)
+        .current_dir(directory)
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
     command
 }
 
@@ -47,9 +58,18 @@ fn command(directory: &Path, extra_arguments: &[&str]) -> Command {
 /// states, the `complete` flag and the length of the counterexample.
 fn run_search(command: &mut Command) -> (Option<i32>, [Value; 4]) {
     let output = command.output().expect("the command runs");
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|e| panic!("{e}: {}", text(&output)));
+    let report: Value =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|e| panic!("{e}: {}", text(&output)));
     let length = report["behaviour"].as_array().map_or(0, Vec::len).into();
-    (output.status.code(), [report["error"].clone(), report["distinct"].clone(), report["complete"].clone(), length])
+    (
+        output.status.code(),
+        [
+            report["error"].clone(),
+            report["distinct"].clone(),
+            report["complete"].clone(),
+            length,
+        ],
+    )
 }
 
 /// Sends `signal` to a search once it has written a checkpoint, and returns its exit code.
@@ -59,18 +79,31 @@ fn interrupt(mut command: Command, checkpoint: &Path, signal: &str) -> Option<i3
     let _ = fs::remove_file(checkpoint);
     let mut child = command.spawn().expect("the command runs");
     let id = child.id().to_string();
-    let send = |signal: &str| _ = Command::new("kill").args([signal, &id]).status().expect("`kill` runs");
+    let send = |signal: &str| {
+        _ = Command::new("kill")
+            .args([signal, &id])
+            .status()
+            .expect("`kill` runs")
+    };
     while child.try_wait().expect("the child can be polled").is_none() {
         send("-STOP");
         thread::sleep(Duration::from_millis(300));
         let has_checkpoint = checkpoint.exists();
-        has_checkpoint.then_some(signal).into_iter().chain(["-CONT"]).for_each(send);
+        has_checkpoint
+            .then_some(signal)
+            .into_iter()
+            .chain(["-CONT"])
+            .for_each(send);
         if has_checkpoint {
             break;
         }
         thread::sleep(Duration::from_millis(10));
     }
-    child.wait_with_output().expect("the child exits").status.code()
+    child
+        .wait_with_output()
+        .expect("the child exits")
+        .status
+        .code()
 }
 
 #[test]
@@ -87,7 +120,8 @@ fn a_search_that_spills_to_disk_resumes() {
 
 /// Runs every checkpoint scenario with `extra_arguments` added to the command line.
 fn check_resumption(extra_arguments: &[&str]) {
-    let command = |directory: &Path, also: &[&str]| command(directory, &[extra_arguments, also].concat());
+    let command =
+        |directory: &Path, also: &[&str]| command(directory, &[extra_arguments, also].concat());
     let directory = tempfile::tempdir().expect("a directory can be made");
     let path = |name: &str| directory.path().join(name);
     fs::write(path("long.tla"), MODEL).expect("the file can be written");
@@ -98,28 +132,59 @@ fn check_resumption(extra_arguments: &[&str]) {
         run_search(&mut command)
     };
     let uninterrupted = from_scratch(self::command(directory.path(), &[]));
-    assert_eq!((uninterrupted.0, &uninterrupted.1[0]), (Some(0), &Value::Null), "{uninterrupted:?}");
-    assert_eq!(from_scratch(command(directory.path(), &["--threads", "1"])), uninterrupted);
+    assert_eq!(
+        (uninterrupted.0, &uninterrupted.1[0]),
+        (Some(0), &Value::Null),
+        "{uninterrupted:?}"
+    );
+    assert_eq!(
+        from_scratch(command(directory.path(), &["--threads", "1"])),
+        uninterrupted
+    );
 
     // An existing checkpoint file is not overwritten by accident.
     fs::write(path("kept"), "ten hours of work").expect("the file can be written");
-    let output = command(directory.path(), &[]).output().expect("the command runs");
-    assert!(output.status.code() == Some(2) && text(&output).contains("add `--resume`"), "{}", text(&output));
+    let output = command(directory.path(), &[])
+        .output()
+        .expect("the command runs");
+    assert!(
+        output.status.code() == Some(2) && text(&output).contains("add `--resume`"),
+        "{}",
+        text(&output)
+    );
     fs::remove_file(path("kept")).expect("the checkpoint exists");
 
     // Stop at a state limit twice, then run to the end.
     let limited = run_search(&mut command(directory.path(), &["--max-states", "20000"]));
-    assert_eq!((limited.0, &limited.1[2]), (Some(0), &Value::Bool(false)), "{limited:?}");
-    let further = run_search(&mut command(directory.path(), &["--max-states", "40000", "--resume"]));
+    assert_eq!(
+        (limited.0, &limited.1[2]),
+        (Some(0), &Value::Bool(false)),
+        "{limited:?}"
+    );
+    let further = run_search(&mut command(
+        directory.path(),
+        &["--max-states", "40000", "--resume"],
+    ));
     assert!(further.1[1].as_u64() > limited.1[1].as_u64(), "{further:?}");
-    assert_eq!(run_search(&mut command(directory.path(), &["--resume"])), uninterrupted);
+    assert_eq!(
+        run_search(&mut command(directory.path(), &["--resume"])),
+        uninterrupted
+    );
 
     // Ctrl-C and `kill -9`, after a checkpoint has been written.
     for (signal, code) in [("-INT", Some(130)), ("-KILL", None)] {
         // On a busy machine the signal may come too late.
-        let mut exit_codes = (0..5).map(|_| interrupt(command(directory.path(), &[]), &path("kept"), signal));
-        assert!(exit_codes.any(|exit_code| exit_code == code), "{signal} never ended the search");
-        assert_eq!(run_search(&mut command(directory.path(), &["--resume"])), uninterrupted, "{signal}");
+        let mut exit_codes =
+            (0..5).map(|_| interrupt(command(directory.path(), &[]), &path("kept"), signal));
+        assert!(
+            exit_codes.any(|exit_code| exit_code == code),
+            "{signal} never ended the search"
+        );
+        assert_eq!(
+            run_search(&mut command(directory.path(), &["--resume"])),
+            uninterrupted,
+            "{signal}"
+        );
     }
 
     // A checkpoint that is corrupt, or that belongs to another configuration, is rejected.
@@ -128,26 +193,56 @@ fn check_resumption(extra_arguments: &[&str]) {
         let mut damaged = checkpoint.clone();
         damaged[at] ^= 4;
         fs::write(path("kept"), &damaged).expect("the file can be written");
-        let output = command(directory.path(), &["--resume"]).output().expect("the command runs");
-        assert!(output.status.code() == Some(2) && text(&output).contains("cannot resume"), "{at}: {}", text(&output));
+        let output = command(directory.path(), &["--resume"])
+            .output()
+            .expect("the command runs");
+        assert!(
+            output.status.code() == Some(2) && text(&output).contains("cannot resume"),
+            "{at}: {}",
+            text(&output)
+        );
     }
     // Each block starts with its length and a hash. Drop the last block, so that the file is truncated but every
     // remaining hash is valid.
     let (mut last, mut next) = (0, 0);
     while next < checkpoint.len() {
-        let length = checkpoint[next..][..8].try_into().expect("there are 8 bytes");
+        let length = checkpoint[next..][..8]
+            .try_into()
+            .expect("there are 8 bytes");
         (last, next) = (next, next + 16 + u64::from_le_bytes(length) as usize);
     }
     fs::write(path("kept"), &checkpoint[..last]).expect("the file can be written");
-    let output = command(directory.path(), &["--resume"]).output().expect("the command runs");
-    assert!(output.status.code() == Some(2) && text(&output).contains("cannot resume"), "{}", text(&output));
+    let output = command(directory.path(), &["--resume"])
+        .output()
+        .expect("the command runs");
+    assert!(
+        output.status.code() == Some(2) && text(&output).contains("cannot resume"),
+        "{}",
+        text(&output)
+    );
     fs::write(path("kept"), &checkpoint).expect("the file can be written");
-    fs::write(path("long.cfg"), "SPECIFICATION Spec\nINVARIANT Unfinished\n").expect("the file can be written");
-    let output = command(directory.path(), &["--resume"]).output().expect("the command runs");
-    assert!(text(&output).contains("another configuration"), "{}", text(&output));
+    fs::write(
+        path("long.cfg"),
+        "SPECIFICATION Spec\nINVARIANT Unfinished\n",
+    )
+    .expect("the file can be written");
+    let output = command(directory.path(), &["--resume"])
+        .output()
+        .expect("the command runs");
+    assert!(
+        text(&output).contains("another configuration"),
+        "{}",
+        text(&output)
+    );
 
     // The counterexample has the same length whether its states are in memory or on disk.
     let (code, violation) = from_scratch(self::command(directory.path(), &[]));
-    assert!(code == Some(1) && violation[3].as_u64() > Some(40), "{violation:?}");
-    assert_eq!(from_scratch(command(directory.path(), &[])).1[3], violation[3]);
+    assert!(
+        code == Some(1) && violation[3].as_u64() > Some(40),
+        "{violation:?}"
+    );
+    assert_eq!(
+        from_scratch(command(directory.path(), &[])).1[3],
+        violation[3]
+    );
 }

@@ -24,7 +24,11 @@ fn address() -> SocketAddr {
 }
 
 fn config() -> MailboxConfig {
-    MailboxConfig { inbox_capacity: 8, outbox_capacity: 8, ..MailboxConfig::default() }
+    MailboxConfig {
+        inbox_capacity: 8,
+        outbox_capacity: 8,
+        ..MailboxConfig::default()
+    }
 }
 
 /// The workload: sends all messages in batches of ten, and waits until the receiver has acknowledged them.
@@ -33,7 +37,11 @@ async fn send(world: &World) -> Result<(), Error> {
     node.join().await?;
     for first in (11..MESSAGES).step_by(10) {
         world.wait(Duration::from_secs(4)).await;
-        let parameters = model::SenderParameters { first, last: first + 9, net: links.clone() };
+        let parameters = model::SenderParameters {
+            first,
+            last: first + 9,
+            net: links.clone(),
+        };
         let mut node = Node::new();
         node.spawn(model::Sender::new(0, &pair::constants(), parameters)?);
         node.join().await?;
@@ -44,7 +52,9 @@ async fn send(world: &World) -> Result<(), Error> {
 
 /// Runs a volatile receiver, which appends each message to `received` and loses its state when it stops.
 async fn receiver(received: Arc<Mutex<Vec<i64>>>) -> Result<(), Error> {
-    let listener = Listener::bind(address()).await.expect("the address is free");
+    let listener = Listener::bind(address())
+        .await
+        .expect("the address is free");
     let mut receiver = pair::receiver_with(listener, &BTreeMap::new(), &config());
     let listen = async {
         loop {
@@ -69,7 +79,10 @@ fn deliver_messages(mut simulation: Simulation) -> Run<Vec<i64>> {
     let all = received.clone();
     simulation.invariant("messages come once and in order", move || {
         let received = all.lock();
-        if (1..).zip(&*received).all(|(expected, number)| expected == *number) {
+        if (1..)
+            .zip(&*received)
+            .all(|(expected, number)| expected == *number)
+        {
             Ok(())
         } else {
             Err(format!("{received:?}"))
@@ -118,7 +131,11 @@ fn idle_time_is_skipped() {
     });
     assert_eq!(run.outcome, Ok(()));
     assert!(run.simulated >= Duration::from_secs(3_600));
-    assert!(run.elapsed < Duration::from_secs(20), "the run took {:?}", run.elapsed);
+    assert!(
+        run.elapsed < Duration::from_secs(20),
+        "the run took {:?}",
+        run.elapsed
+    );
 }
 
 /// A resource that appends each written message to a durable sequence.
@@ -144,14 +161,24 @@ impl model::Told for Journal {}
 
 /// Runs a receiver that stores its messages durably, and copies them to `snapshot` every 50 ms.
 async fn durable_receiver(snapshot: Arc<Mutex<Seq<i64>>>) -> io::Result<()> {
-    let wal = Wal::open("receiver.wal", &WalConfig { compact_at: 1 << 12, ..WalConfig::default() })?;
+    let wal = Wal::open(
+        "receiver.wal",
+        &WalConfig {
+            compact_at: 1 << 12,
+            ..WalConfig::default()
+        },
+    )?;
     let told = DurableLog::new(&wal, "told")?;
     let listener = Listener::bind(address()).await?;
     let net = Mailboxes::open(Some(listener), [1], &BTreeMap::new(), &config())?;
-    let parameters = model::ReceiverParameters { net, told: Journal(told.clone()) };
+    let parameters = model::ReceiverParameters {
+        net,
+        told: Journal(told.clone()),
+    };
     let mut node = Node::new();
     node.stop_with(&wal);
-    let receiver = model::Receiver::new(1, &pair::constants(), parameters).map_err(io::Error::other)?;
+    let receiver =
+        model::Receiver::new(1, &pair::constants(), parameters).map_err(io::Error::other)?;
     node.spawn_durable(receiver, &wal, "receiver")?;
     let watch = async {
         loop {
@@ -227,5 +254,8 @@ fn a_volatile_receiver_is_caught_losing_messages() {
         simulation.run(|world| async move { send_and_collect(&world, &snapshot).await })
     });
     let is_crash = |fault: &str| fault.contains("loses power") || fault.contains("is killed");
-    assert!(matches!(crate::faults::plan(&report)[..], [fault] if is_crash(fault)), "{report}");
+    assert!(
+        matches!(crate::faults::plan(&report)[..], [fault] if is_crash(fault)),
+        "{report}"
+    );
 }

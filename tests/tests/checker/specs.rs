@@ -5,7 +5,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use mpcal_check::{Failure, SearchOptions, SetupError, Specification, SpecificationOptions, Verdict};
+use mpcal_check::{
+    Failure, SearchOptions, SetupError, Specification, SpecificationOptions, Verdict,
+};
 use mpcal_compiler::{with_stack, Source, SpecCompilation, SpecOptions};
 use mpcal_tests::tier::sample;
 use mpcal_tests::{copy_of_models, distinct_states, files, fixtures, name, Tools};
@@ -21,9 +23,19 @@ struct Case {
 
 impl Case {
     fn all() -> Vec<Self> {
-        let read = |path: PathBuf| Self { configuration: fs::read_to_string(&path).unwrap(), path };
-        let cases: Vec<_> = files(&fixtures("specs"), "cfg").into_iter().map(read).collect();
-        assert!(cases.len() >= 40, "only {} configurations were found", cases.len());
+        let read = |path: PathBuf| Self {
+            configuration: fs::read_to_string(&path).unwrap(),
+            path,
+        };
+        let cases: Vec<_> = files(&fixtures("specs"), "cfg")
+            .into_iter()
+            .map(read)
+            .collect();
+        assert!(
+            cases.len() >= 40,
+            "only {} configurations were found",
+            cases.len()
+        );
         cases
     }
 
@@ -33,15 +45,24 @@ impl Case {
 
     /// Returns the value of the comment `\* key: value`.
     fn comment(&self, key: &str) -> Option<&str> {
-        self.configuration.lines().find_map(|line| line.strip_prefix("\\* ")?.strip_prefix(key)?.strip_prefix(": "))
+        self.configuration.lines().find_map(|line| {
+            line.strip_prefix("\\* ")?
+                .strip_prefix(key)?
+                .strip_prefix(": ")
+        })
     }
 
     /// Describes how an outcome differs from the expectation, or returns `None` if it does not.
     fn mismatch(&self, (verdict, states): Outcome, details: &str) -> Option<String> {
         let expected = self.comment("verdict").unwrap_or("success");
-        let count = self.comment("states").map(|count| count.parse::<u64>().unwrap());
+        let count = self
+            .comment("states")
+            .map(|count| count.parse::<u64>().unwrap());
         (verdict != expected || (count.is_some() && count != states)).then(|| {
-            format!("{}: expected {expected} {count:?}, found {verdict} {states:?}\n{details}", name(&self.path))
+            format!(
+                "{}: expected {expected} {count:?}, found {verdict} {states:?}\n{details}",
+                name(&self.path)
+            )
         })
     }
 
@@ -49,15 +70,22 @@ impl Case {
     fn check(&self) -> (Outcome, String) {
         let module = |module: &str| {
             let file = format!("{module}.tla");
-            fs::read_to_string(self.path.with_file_name(&file)).ok().map(|text| Source::new(file, text))
+            fs::read_to_string(self.path.with_file_name(&file))
+                .ok()
+                .map(|text| Source::new(file, text))
         };
         let mut options = SpecOptions::default();
         options.configuration = Some(Source::new(name(&self.path), self.configuration.as_str()));
-        let compilation = SpecCompilation::new(module(self.module()).unwrap(), &|name| Ok(module(name)), options);
+        let compilation = SpecCompilation::new(
+            module(self.module()).unwrap(),
+            &|name| Ok(module(name)),
+            options,
+        );
         if compilation.has_errors() {
             return (("rejected", None), compilation.report(false));
         }
-        let specification = match Specification::new(&compilation, SpecificationOptions::default()) {
+        let specification = match Specification::new(&compilation, SpecificationOptions::default())
+        {
             Ok(specification) => specification,
             Err(error) => {
                 let verdict = match error {
@@ -75,7 +103,9 @@ impl Case {
             Verdict::Holds if specification.check_postconditions(&report).is_err() => "assumption",
             Verdict::Holds => "success",
             Verdict::Violated(None, _) => "deadlock",
-            Verdict::Violated(Some(failure), _) if Specification::is_failed_assertion(failure) => "assertion",
+            Verdict::Violated(Some(failure), _) if Specification::is_failed_assertion(failure) => {
+                "assertion"
+            }
             // TLC counts a property that is false in an initial state among the temporal ones.
             Verdict::Violated(Some(Failure::Invariant(name)), states)
                 if states.len() == 1 && self.is_property(name) =>
@@ -86,18 +116,27 @@ impl Case {
             Verdict::Violated(Some(Failure::Property(..)), _) | Verdict::Unmet(..) => "liveness",
             Verdict::Violated(Some(Failure::Step(_) | Failure::Evaluation(..)), _) => "error",
         };
-        ((verdict, (verdict == "success").then_some(report.distinct)), report.to_string())
+        (
+            (verdict, (verdict == "success").then_some(report.distinct)),
+            report.to_string(),
+        )
     }
 
     fn is_property(&self, name: &str) -> bool {
-        self.configuration.lines().any(|line| line.starts_with("PROPERT") && line.split(' ').any(|word| word == name))
+        self.configuration
+            .lines()
+            .any(|line| line.starts_with("PROPERT") && line.split(' ').any(|word| word == name))
     }
 
     /// Checks the case with TLC in `copy`, a copy of the fixtures, and returns the outcome and TLC's output.
     fn check_with_tlc(&self, tools: &Tools, copy: &Path) -> (Outcome, String) {
         let configuration = format!("{}.cfg", name(&self.path));
         let mut arguments = vec!["-config", &configuration, self.module()];
-        arguments.extend(self.configuration.contains("CHECK_DEADLOCK FALSE").then_some("-deadlock"));
+        arguments.extend(
+            self.configuration
+                .contains("CHECK_DEADLOCK FALSE")
+                .then_some("-deadlock"),
+        );
         let (code, output) = tools.tlc(copy, &arguments);
         let verdict = match code {
             Some(0) => "success",
@@ -109,7 +148,13 @@ impl Case {
             Some(75..=77 | 255) => "error",
             _ => "rejected",
         };
-        ((verdict, distinct_states(&output).filter(|_| verdict == "success")), output)
+        (
+            (
+                verdict,
+                distinct_states(&output).filter(|_| verdict == "success"),
+            ),
+            output,
+        )
     }
 }
 

@@ -28,7 +28,15 @@ struct Run {
     steps: usize,
 }
 
-const RUN: Run = Run { example: "", model: None, arguments: "", constants: "", open: &[], without: &[], steps: 0 };
+const RUN: Run = Run {
+    example: "",
+    model: None,
+    arguments: "",
+    constants: "",
+    open: &[],
+    without: &[],
+    steps: 0,
+};
 
 const RUNS: &[Run] = &[
     Run {
@@ -184,16 +192,29 @@ impl Run {
     fn record(&self) -> tempfile::TempDir {
         let directory = tempfile::tempdir().expect("a directory can be made");
         let logs = directory.path().display().to_string();
-        let arguments = format!("{} --base-port {}", self.arguments.replace("LOGS", &logs), base_port());
+        let arguments = format!(
+            "{} --base-port {}",
+            self.arguments.replace("LOGS", &logs),
+            base_port()
+        );
         let mut command = command(self.example, &arguments);
         if !self.arguments.contains("LOGS") {
             command.env("MPCAL_STEP_LOG", logs);
         }
         let output = command.output().expect("the example runs");
-        assert!(output.status.success(), "{}: {}", self.example, text(&output));
+        assert!(
+            output.status.success(),
+            "{}: {}",
+            self.example,
+            text(&output)
+        );
         let own = fs::read_to_string(example_directory(self.example).join("trace.cfg"));
         let config = own.unwrap_or_else(|_| {
-            let invariant = if self.example == "locksvc" { "INVARIANT MutualExclusion\n" } else { "" };
+            let invariant = if self.example == "locksvc" {
+                "INVARIANT MutualExclusion\n"
+            } else {
+                ""
+            };
             let constants = format!("{} defaultInitValue = defaultInitValue", self.constants);
             format!("SPECIFICATION Spec\nCONSTANTS {constants}\n{invariant}")
         });
@@ -207,21 +228,41 @@ impl Run {
     }
 
     /// Runs `trace check` on the step logs in `directory`, and returns its exit code and JSON report.
-    fn check(&self, directory: &Path, extra_arguments: &[&str]) -> (Option<i32>, serde_json::Value) {
+    fn check(
+        &self,
+        directory: &Path,
+        extra_arguments: &[&str],
+    ) -> (Option<i32>, serde_json::Value) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        command.args(["trace", "check", "--message-format", "json", "--config"]).arg(directory.join("trace.cfg"));
+        command
+            .args(["trace", "check", "--message-format", "json", "--config"])
+            .arg(directory.join("trace.cfg"));
         let open = self.open.iter().flat_map(|variable| ["--open", variable]);
-        let without = self.without.iter().flat_map(|archetype| ["--without", archetype]);
-        command.args(open).args(without).args(extra_arguments).arg(self.module()).arg(directory);
+        let without = self
+            .without
+            .iter()
+            .flat_map(|archetype| ["--without", archetype]);
+        command
+            .args(open)
+            .args(without)
+            .args(extra_arguments)
+            .arg(self.module())
+            .arg(directory);
         let output = command.output().expect("the command runs");
         let report = serde_json::from_slice(&output.stdout);
-        (output.status.code(), report.unwrap_or_else(|e| panic!("{}: {e}: {}", self.example, text(&output))))
+        (
+            output.status.code(),
+            report.unwrap_or_else(|e| panic!("{}: {e}: {}", self.example, text(&output))),
+        )
     }
 }
 
 #[test]
 fn step_logs_of_the_examples_are_valid() {
-    for run in RUNS.iter().filter(|run| executables().contains_key(run.example)) {
+    for run in RUNS
+        .iter()
+        .filter(|run| executables().contains_key(run.example))
+    {
         let directory = run.record();
         let (code, report) = run.check(directory.path(), &[]);
         assert_eq!(code, Some(0), "{}: {report}", run.example);
@@ -236,48 +277,81 @@ type Sabotage = (&'static str, fn(&mut Vec<Record>, &[usize]));
 
 /// Bugs that any system can have. Each function gets the log's records and the indices of the records that are steps.
 const SABOTAGES: &[Sabotage] = &[
-    ("a step is skipped", |records, steps| drop(records.remove(steps[20]))),
-    ("a step is taken twice", |records, steps| records.insert(steps[20], records[steps[20]].clone())),
+    ("a step is skipped", |records, steps| {
+        drop(records.remove(steps[20]))
+    }),
+    ("a step is taken twice", |records, steps| {
+        records.insert(steps[20], records[steps[20]].clone())
+    }),
     ("two steps of a process are swapped", |records, steps| {
         let own = |at: &usize| step(&records[*at]).process.clone();
-        let pair =
-            steps.windows(2).rev().find(|pair| own(&pair[0]) == own(&pair[1]) && records[pair[0]] != records[pair[1]]);
+        let pair = steps
+            .windows(2)
+            .rev()
+            .find(|pair| own(&pair[0]) == own(&pair[1]) && records[pair[0]] != records[pair[1]]);
         let pair = pair.expect("a process takes two steps in a row").to_vec();
         records.swap(pair[0], pair[1]);
     }),
-    ("a message is read that was never sent", |records, steps| change(records, steps, false, &|_| Value::Int(77))),
-    ("a wrong value is written", |records, steps| change(records, steps, true, &|_| Value::Int(76))),
+    ("a message is read that was never sent", |records, steps| {
+        change(records, steps, false, &|_| Value::Int(77))
+    }),
+    ("a wrong value is written", |records, steps| {
+        change(records, steps, true, &|_| Value::Int(76))
+    }),
     ("a write goes to a wrong index", |records, steps| {
         let at = find(records, steps, true);
-        step_mut(&mut records[at]).accesses.iter_mut().for_each(|access| access.index = Value::Int(99));
+        step_mut(&mut records[at])
+            .accesses
+            .iter_mut()
+            .for_each(|access| access.index = Value::Int(99));
     }),
     ("a step has an extra read", |records, steps| {
         let at = find(records, steps, false);
         let accesses = &mut step_mut(&mut records[at]).accesses;
         let more = accesses[0].clone();
-        accesses.push(Access { value: Some(Value::Int(78)), ..more });
+        accesses.push(Access {
+            value: Some(Value::Int(78)),
+            ..more
+        });
     }),
     ("a write is omitted", |records, steps| {
         let at = find(records, steps, true);
-        step_mut(&mut records[at]).accesses.retain(|access| !access.is_write);
+        step_mut(&mut records[at])
+            .accesses
+            .retain(|access| !access.is_write);
     }),
     ("a step has a wrong label", |records, steps| {
-        let labels: Vec<_> = steps.iter().map(|at| step(&records[*at]).label.clone()).collect();
+        let labels: Vec<_> = steps
+            .iter()
+            .map(|at| step(&records[*at]).label.clone())
+            .collect();
         let at = steps[steps.len() / 2];
-        let other =
-            labels.into_iter().find(|label| *label != step(&records[at]).label).expect("there are several labels");
+        let other = labels
+            .into_iter()
+            .find(|label| *label != step(&records[at]).label)
+            .expect("there are several labels");
         step_mut(&mut records[at]).label = other;
     }),
-    ("a step is attributed to a wrong process", |records, steps| {
-        // Pick a step of an archetype with several processes. Process 0 is the only one that runs its archetype.
-        let later = &steps[steps.len() / 2..];
-        let at = *later.iter().find(|at| step(&records[**at]).process.1 != Value::Int(0)).expect("a client has a step");
-        let own = step(&records[at]).clone();
-        let is_like = |other: &&usize| step(&records[**other]).process.0 == own.process.0;
-        let other =
-            steps.iter().filter(is_like).map(|at| step(&records[*at]).process.clone()).find(|p| *p != own.process);
-        step_mut(&mut records[at]).process = other.expect("another process runs the same archetype");
-    }),
+    (
+        "a step is attributed to a wrong process",
+        |records, steps| {
+            // Pick a step of an archetype with several processes. Process 0 is the only one that runs its archetype.
+            let later = &steps[steps.len() / 2..];
+            let at = *later
+                .iter()
+                .find(|at| step(&records[**at]).process.1 != Value::Int(0))
+                .expect("a client has a step");
+            let own = step(&records[at]).clone();
+            let is_like = |other: &&usize| step(&records[**other]).process.0 == own.process.0;
+            let other = steps
+                .iter()
+                .filter(is_like)
+                .map(|at| step(&records[*at]).process.clone())
+                .find(|p| *p != own.process);
+            step_mut(&mut records[at]).process =
+                other.expect("another process runs the same archetype");
+        },
+    ),
 ];
 
 fn step(record: &Record) -> &LoggedStep {
@@ -302,12 +376,28 @@ fn step_mut(record: &mut Record) -> &mut LoggedStep {
 /// `false`.
 fn find(records: &[Record], steps: &[usize], is_write: bool) -> usize {
     let mut later = steps[steps.len() / 2..].iter();
-    *later.find(|at| step(&records[**at]).accesses.iter().any(|a| a.is_write == is_write)).expect("such a step exists")
+    *later
+        .find(|at| {
+            step(&records[**at])
+                .accesses
+                .iter()
+                .any(|a| a.is_write == is_write)
+        })
+        .expect("such a step exists")
 }
 
-fn change(records: &mut [Record], steps: &[usize], is_write: bool, value: &dyn Fn(&Value) -> Value) {
+fn change(
+    records: &mut [Record],
+    steps: &[usize],
+    is_write: bool,
+    value: &dyn Fn(&Value) -> Value,
+) {
     let at = find(records, steps, is_write);
-    for access in step_mut(&mut records[at]).accesses.iter_mut().filter(|a| a.is_write == is_write) {
+    for access in step_mut(&mut records[at])
+        .accesses
+        .iter_mut()
+        .filter(|a| a.is_write == is_write)
+    {
         access.value = access.value.as_ref().map(value);
     }
 }
@@ -317,7 +407,9 @@ fn sabotaged_logs_are_rejected() {
     for run in &RUNS[..scale(1, 2)] {
         let directory = run.record();
         let logs = files(directory.path(), "steps");
-        let [log]: &[PathBuf] = &logs[..] else { panic!("{}: expected exactly one step log", run.example) };
+        let [log]: &[PathBuf] = &logs[..] else {
+            panic!("{}: expected exactly one step log", run.example)
+        };
         let original = read(log);
         write(log, &original);
         let (code, report) = run.check(directory.path(), &[]);
@@ -351,15 +443,32 @@ fn sabotaged_logs_are_rejected() {
 type ServerBug = (&'static str, fn(&mut Vec<Record>) -> bool);
 
 const SERVER_BUGS: &[ServerBug] = &[
-    ("a leader announces too high a commit index", |log| falsify(log, "send", "commit", &|n| added(n, 1))),
-    ("an entry is not sent", |log| falsify(log, "send", "entries", &|_| Value::Seq([].into_iter().collect()))),
-    ("a message has a wrong term", |log| falsify(log, "send", "term", &|n| added(n, 1))),
-    ("a follower acknowledges entries that it lacks", |log| falsify(log, "send", "index", &|n| added(n, 1))),
-    ("an answer has a stale version", |log| falsify(log, "answer", "version", &|n| added(n, -1))),
+    ("a leader announces too high a commit index", |log| {
+        falsify(log, "send", "commit", &|n| added(n, 1))
+    }),
+    ("an entry is not sent", |log| {
+        falsify(log, "send", "entries", &|_| {
+            Value::Seq([].into_iter().collect())
+        })
+    }),
+    ("a message has a wrong term", |log| {
+        falsify(log, "send", "term", &|n| added(n, 1))
+    }),
+    ("a follower acknowledges entries that it lacks", |log| {
+        falsify(log, "send", "index", &|n| added(n, 1))
+    }),
+    ("an answer has a stale version", |log| {
+        falsify(log, "answer", "version", &|n| added(n, -1))
+    }),
     ("an entry is not persisted", |log| drop_write(log, "log")),
     ("a vote is not persisted", |log| drop_write(log, "vote")),
-    ("a command is answered before a quorum has it", |log| answer_at_once(log, true)),
-    ("a read is answered before a quorum has confirmed the leader", |log| answer_at_once(log, false)),
+    ("a command is answered before a quorum has it", |log| {
+        answer_at_once(log, true)
+    }),
+    (
+        "a read is answered before a quorum has confirmed the leader",
+        |log| answer_at_once(log, false),
+    ),
     ("a command is answered twice", |log| {
         let answer = answer(log, true);
         answer.is_some_and(|at| {
@@ -370,7 +479,9 @@ const SERVER_BUGS: &[ServerBug] = &[
 ];
 
 fn added(n: &Value, amount: i64) -> Value {
-    let Value::Int(n) = n else { panic!("{n} is not a number") };
+    let Value::Int(n) = n else {
+        panic!("{n} is not a number")
+    };
     Value::Int(n + amount)
 }
 
@@ -385,9 +496,15 @@ fn steps_with(log: &[Record], name: &str, is_write: bool) -> Vec<usize> {
 /// changes the value. Returns `false` if there is no such step.
 fn falsify(log: &mut [Record], name: &str, field: &str, to: &dyn Fn(&Value) -> Value) -> bool {
     steps_with(log, name, true).into_iter().any(|at| {
-        let mut written = step_mut(&mut log[at]).accesses.iter_mut().filter(|access| access.is_write);
+        let mut written = step_mut(&mut log[at])
+            .accesses
+            .iter_mut()
+            .filter(|access| access.is_write);
         written.any(|access| {
-            let changed = access.value.as_ref().and_then(|value| with_field(value, field, to));
+            let changed = access
+                .value
+                .as_ref()
+                .and_then(|value| with_field(value, field, to));
             access.value = changed.clone().or(access.value.take());
             changed.is_some()
         })
@@ -400,8 +517,11 @@ fn with_field(value: &Value, field: &str, to: &dyn Fn(&Value) -> Value) -> Optio
     match value {
         Value::Function(function) => function.iter().find_map(|(key, inner)| {
             let is_field = key == Value::Str(field.into());
-            let inner =
-                if is_field { Some(to(inner)).filter(|new| new != inner) } else { with_field(inner, field, to) };
+            let inner = if is_field {
+                Some(to(inner)).filter(|new| new != inner)
+            } else {
+                with_field(inner, field, to)
+            };
             let mut function = function.clone();
             function.insert(key, inner?);
             Some(Value::Function(function))
@@ -418,25 +538,35 @@ fn with_field(value: &Value, field: &str, to: &dyn Fn(&Value) -> Value) -> Optio
 /// Removes the writes to `name` from the first step that writes it and has more than one access. Returns `false` if
 /// there is no such step.
 fn drop_write(log: &mut [Record], name: &str) -> bool {
-    let Some(at) = steps_with(log, name, true).into_iter().find(|at| step(&log[*at]).accesses.len() > 1) else {
+    let Some(at) = steps_with(log, name, true)
+        .into_iter()
+        .find(|at| step(&log[*at]).accesses.len() > 1)
+    else {
         return false;
     };
-    step_mut(&mut log[at]).accesses.retain(|access| !access.is_write || *access.parameter != *name);
+    step_mut(&mut log[at])
+        .accesses
+        .retain(|access| !access.is_write || *access.parameter != *name);
     true
 }
 
 /// Returns the index of the first step that answers a command, or a read if `is_command` is `false`. Steps that also
 /// receive a request are skipped.
 fn answer(log: &[Record], is_command: bool) -> Option<usize> {
-    let (receives, applies) = (steps_with(log, "requests", false), steps_with(log, "machine", true));
+    let (receives, applies) = (
+        steps_with(log, "requests", false),
+        steps_with(log, "machine", true),
+    );
     let mut answers = steps_with(log, "answer", true).into_iter();
     answers.find(|at| !receives.contains(at) && applies.contains(at) == is_command)
 }
 
 /// Moves the first answer to directly after the first request. Returns `false` if the log lacks either.
 fn answer_at_once(log: &mut Vec<Record>, is_command: bool) -> bool {
-    let (Some(answer), Some(request)) = (answer(log, is_command), steps_with(log, "requests", false).first().copied())
-    else {
+    let (Some(answer), Some(request)) = (
+        answer(log, is_command),
+        steps_with(log, "requests", false).first().copied(),
+    ) else {
         return false;
     };
     let step = log.remove(answer);
@@ -446,8 +576,14 @@ fn answer_at_once(log: &mut Vec<Record>, is_command: bool) -> bool {
 
 #[test]
 fn logs_of_faulty_raftkv_servers_are_rejected() {
-    let run = RUNS.iter().find(|run| run.example == "raftkv").expect("`RUNS` contains raftkv");
-    let run = Run { arguments: "--clients 2 --writes 10 --step-log LOGS", ..*run };
+    let run = RUNS
+        .iter()
+        .find(|run| run.example == "raftkv")
+        .expect("`RUNS` contains raftkv");
+    let run = Run {
+        arguments: "--clients 2 --writes 10 --step-log LOGS",
+        ..*run
+    };
     let directory = run.record();
     let logs = files(directory.path(), "steps");
     for (description, sabotage) in sample(SERVER_BUGS, 2) {
@@ -455,7 +591,8 @@ fn logs_of_faulty_raftkv_servers_are_rejected() {
         let sabotaged = logs.iter().filter_map(|log| {
             let original = read(log);
             let mut tampered = original.clone();
-            let at = sabotage(&mut tampered).then(|| original.iter().zip(&tampered).position(|(a, b)| a != b))??;
+            let at = sabotage(&mut tampered)
+                .then(|| original.iter().zip(&tampered).position(|(a, b)| a != b))??;
             Some((step(&original[at]).time, log, original, tampered))
         });
         let (_, log, original, tampered) = sabotaged
@@ -463,8 +600,14 @@ fn logs_of_faulty_raftkv_servers_are_rejected() {
             .unwrap_or_else(|| panic!("{description}: no log has a suitable step"));
         write(log, &tampered);
         let (code, report) = run.check(directory.path(), &["--max-states", "500"]);
-        println!("{description}: {} after {} of {} steps", report["verdict"], report["explained"], report["steps"]);
-        assert!(code == Some(1) && report["explained"].as_u64() < report["steps"].as_u64(), "{description}: {report}");
+        println!(
+            "{description}: {} after {} of {} steps",
+            report["verdict"], report["explained"], report["steps"]
+        );
+        assert!(
+            code == Some(1) && report["explained"].as_u64() < report["steps"].as_u64(),
+            "{description}: {report}"
+        );
         write(log, &original);
     }
 }
@@ -473,17 +616,33 @@ fn logs_of_faulty_raftkv_servers_are_rejected() {
 fn is_explained_by_tlc(run: &Run, tools: &Tools, directory: &Path) -> bool {
     let file = format!("{}.tla", run.example);
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command.args(["trace", "tla", "--config"]).arg(directory.join("trace.cfg"));
-    let output = command.arg("--directory").arg(directory.join("tlc")).arg(run.module()).arg(directory).output();
+    command
+        .args(["trace", "tla", "--config"])
+        .arg(directory.join("trace.cfg"));
+    let output = command
+        .arg("--directory")
+        .arg(directory.join("tlc"))
+        .arg(run.module())
+        .arg(directory)
+        .output();
     let output = output.expect("the command runs");
     assert!(output.status.success(), "{}", text(&output));
     tools.translate(&directory.join("tlc"), &file);
-    let printed = tools.check(&directory.join("tlc"), &file, &format!("{}.cfg", run.example));
-    let (is_explained, is_rejected) =
-        (printed.contains("Unexplained is violated"), printed.contains("No error has been found"));
+    let printed = tools.check(
+        &directory.join("tlc"),
+        &file,
+        &format!("{}.cfg", run.example),
+    );
+    let (is_explained, is_rejected) = (
+        printed.contains("Unexplained is violated"),
+        printed.contains("No error has been found"),
+    );
     // A sabotaged log can make TLC compare values of different types, which is an error in TLC and counts as a
     // rejection.
-    assert!(is_explained || is_rejected || printed.contains("equality"), "{printed}");
+    assert!(
+        is_explained || is_rejected || printed.contains("equality"),
+        "{printed}"
+    );
     is_explained
 }
 
@@ -492,14 +651,26 @@ fn is_explained_by_tlc(run: &Run, tools: &Tools, directory: &Path) -> bool {
 fn tlc_agrees_on_step_logs() {
     let tools = Tools::get();
     let (arguments, constants) = ("--consumers 2 --items 15", "NumConsumers = 2 NumItems = 15");
-    let run = Run { arguments, constants, ..RUNS[1] };
+    let run = Run {
+        arguments,
+        constants,
+        ..RUNS[1]
+    };
     let directory = run.record();
-    let [log]: &[PathBuf] = &files(directory.path(), "steps")[..] else { panic!("expected exactly one step log") };
+    let [log]: &[PathBuf] = &files(directory.path(), "steps")[..] else {
+        panic!("expected exactly one step log")
+    };
     assert!(is_explained_by_tlc(&run, &tools, directory.path()));
     let original = read(log);
-    let steps: Vec<usize> = (0..original.len()).filter(|at| matches!(original[*at], Record::Step(_))).collect();
+    let steps: Vec<usize> = (0..original.len())
+        .filter(|at| matches!(original[*at], Record::Step(_)))
+        .collect();
     let all = std::env::var_os("ALL_SABOTAGES").is_some();
-    for (description, sabotage) in SABOTAGES.iter().step_by(if all { 1 } else { scale(SABOTAGES.len(), 3) }) {
+    for (description, sabotage) in
+        SABOTAGES
+            .iter()
+            .step_by(if all { 1 } else { scale(SABOTAGES.len(), 3) })
+    {
         let mut records = original.clone();
         sabotage(&mut records, &steps);
         write(log, &records);
@@ -513,17 +684,36 @@ fn tlc_agrees_on_step_logs() {
 #[test]
 fn harvest_keeps_distinct_runs() {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let example = command("dqueue", &format!("--consumers 3 --items 40 --base-port {}", base_port()));
+    let example = command(
+        "dqueue",
+        &format!("--consumers 3 --items 40 --base-port {}", base_port()),
+    );
     let harvest = |program: &Command| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        command.args(["trace", "harvest", "-n", "3", "--directory"]).arg(directory.path().join("runs")).arg("--");
-        command.arg(program.get_program()).args(program.get_args()).output().expect("the command runs")
+        command
+            .args(["trace", "harvest", "-n", "3", "--directory"])
+            .arg(directory.path().join("runs"))
+            .arg("--");
+        command
+            .arg(program.get_program())
+            .args(program.get_args())
+            .output()
+            .expect("the command runs")
     };
     let output = harvest(&example);
     let printed = text(&output);
     assert!(output.status.success(), "{printed}");
-    let run_count = fs::read_dir(directory.path().join("runs")).expect("`runs` can be read").count();
-    assert_eq!(run_count, printed.lines().filter(|line| line.ends_with(" steps")).count(), "{printed}");
+    let run_count = fs::read_dir(directory.path().join("runs"))
+        .expect("`runs` can be read")
+        .count();
+    assert_eq!(
+        run_count,
+        printed
+            .lines()
+            .filter(|line| line.ends_with(" steps"))
+            .count(),
+        "{printed}"
+    );
     // A second harvest must not overwrite the saved runs.
     assert_eq!(harvest(&example).status.code(), Some(2));
 }
@@ -533,33 +723,71 @@ fn step_logs_export_to_shiviz_itf_and_html() {
     let run = &RUNS[1];
     let directory = run.record();
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command.args(["trace", "show", "--shiviz"]).arg(directory.path()).output().expect("the command runs");
+    let output = command
+        .args(["trace", "show", "--shiviz"])
+        .arg(directory.path())
+        .output()
+        .expect("the command runs");
     let printed = text(&output);
     let events: Vec<&str> = printed.lines().skip(2).collect();
-    assert!(events.len() >= 2 * run.steps && events.len().is_multiple_of(2), "{printed}");
+    assert!(
+        events.len() >= 2 * run.steps && events.len().is_multiple_of(2),
+        "{printed}"
+    );
     // A consumer that receives an item has the supplier in its vector clock.
-    let clocks = events.iter().step_by(2).filter_map(|line| line.split_once(' '));
-    let after_supplier = clocks.filter(|(host, clock)| host.starts_with("Worker") && clock.contains("Supplier"));
+    let clocks = events
+        .iter()
+        .step_by(2)
+        .filter_map(|line| line.split_once(' '));
+    let after_supplier =
+        clocks.filter(|(host, clock)| host.starts_with("Worker") && clock.contains("Supplier"));
     assert!(after_supplier.count() >= 60, "{printed}");
 
     let trace = directory.path().join("run.itf.json");
     let (code, report) = run.check(directory.path(), &["--itf", &trace.display().to_string()]);
     let trace: serde_json::Value =
-        serde_json::from_slice(&fs::read(trace).expect("the ITF file exists")).expect("the output is JSON");
-    let (steps, states) = (report["steps"].as_u64(), trace["states"].as_array().expect("the trace has states"));
-    assert!(code == Some(0) && steps == Some(states.len() as u64 - 1), "{report}");
+        serde_json::from_slice(&fs::read(trace).expect("the ITF file exists"))
+            .expect("the output is JSON");
+    let (steps, states) = (
+        report["steps"].as_u64(),
+        trace["states"].as_array().expect("the trace has states"),
+    );
+    assert!(
+        code == Some(0) && steps == Some(states.len() as u64 - 1),
+        "{report}"
+    );
     let first = states[1]["#meta"]["step"].as_str();
-    assert!(first.is_some_and(|step| step.ends_with(") takes ask")), "{first:?}");
+    assert!(
+        first.is_some_and(|step| step.ends_with(") takes ask")),
+        "{first:?}"
+    );
 
-    let [log]: &[PathBuf] = &files(directory.path(), "steps")[..] else { panic!("expected exactly one step log") };
+    let [log]: &[PathBuf] = &files(directory.path(), "steps")[..] else {
+        panic!("expected exactly one step log")
+    };
     let mut records = read(log);
-    let steps: Vec<usize> = (0..records.len()).filter(|at| matches!(records[*at], Record::Step(_))).collect();
+    let steps: Vec<usize> = (0..records.len())
+        .filter(|at| matches!(records[*at], Record::Step(_)))
+        .collect();
     records.remove(steps[20]);
     write(log, &records);
     let page = directory.path().join("why.html");
-    let (code, _) = run.check(directory.path(), &["--max-states", "20000", "--html", &page.display().to_string()]);
+    let (code, _) = run.check(
+        directory.path(),
+        &[
+            "--max-states",
+            "20000",
+            "--html",
+            &page.display().to_string(),
+        ],
+    );
     let page = fs::read_to_string(page).expect("there is a page");
-    assert!(code == Some(1) && page.contains(r#""kind":"rejected","lane""#) && page.contains("Supplier(0)"), "{page}");
+    assert!(
+        code == Some(1)
+            && page.contains(r#""kind":"rejected","lane""#)
+            && page.contains("Supplier(0)"),
+        "{page}"
+    );
 }
 
 #[test]
@@ -569,7 +797,11 @@ fn malformed_step_logs_are_rejected() {
     let check = |bytes: &[u8]| {
         fs::write(&path, bytes).expect("the file can be written");
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command.args(["trace", "show"]).arg(directory.path()).output().expect("the command runs");
+        let output = command
+            .args(["trace", "show"])
+            .arg(directory.path())
+            .output()
+            .expect("the command runs");
         (output.status.code(), text(&output))
     };
     let frame = |frame: &[u8]| log(&[&(frame.len() as u32).to_le_bytes(), frame].concat());
@@ -579,10 +811,16 @@ fn malformed_step_logs_are_rejected() {
         (&log(&u32::MAX.to_le_bytes()), "exceeds the limit"),
         (&[HEAD, &[7; 20]].concat(), "corrupt step log"),
         (&frame(&[9, 9, 9]), "corrupt step log"),
-        (&log(&[&100u32.to_le_bytes()[..], &[0; 20]].concat()), "the logs contain no steps"),
+        (
+            &log(&[&100u32.to_le_bytes()[..], &[0; 20]].concat()),
+            "the logs contain no steps",
+        ),
     ] {
         let (code, text) = check(bytes);
-        assert!(code == Some(2) && text.contains(expected), "{expected}: {text}");
+        assert!(
+            code == Some(2) && text.contains(expected),
+            "{expected}: {text}"
+        );
     }
 }
 
@@ -592,27 +830,46 @@ fn blocked_attempts_are_recorded_on_request() {
     let directory = tempfile::tempdir().expect("a directory can be made");
     let arguments = format!("--quiet --clients 2 --rounds 2 --base-port {}", base_port());
     let mut run = command("locksvc", &arguments);
-    let output = run.env("MPCAL_STEP_LOG", directory.path()).env("MPCAL_STEP_LOG_REFUSALS", "1").output();
+    let output = run
+        .env("MPCAL_STEP_LOG", directory.path())
+        .env("MPCAL_STEP_LOG_REFUSALS", "1")
+        .output();
     assert!(output.expect("the example runs").status.success());
     let show = |more: &[&str]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command.args(["trace", "show"]).args(more).arg(directory.path()).output();
+        let output = command
+            .args(["trace", "show"])
+            .args(more)
+            .arg(directory.path())
+            .output();
         text(&output.expect("the command runs"))
     };
     let printed = show(&[]);
-    assert!(printed.contains("LockClient(1) granted blocked; a read of network[1]\n"), "{printed}");
+    assert!(
+        printed.contains("LockClient(1) granted blocked; a read of network[1]\n"),
+        "{printed}"
+    );
     // The blocked attempts do not affect validation, in the binary or in the JSON format.
     let lines = show(&["--message-format", "json"]);
     let file = directory.path().join("steps.jsonl");
     fs::write(&file, &lines).expect("the file can be written");
     let mut check = Command::new(env!("CARGO_BIN_EXE_mpcal"));
     let config = directory.path().join("trace.cfg");
-    fs::write(&config, "SPECIFICATION Spec CONSTANTS NumClients = 2 defaultInitValue = defaultInitValue")
-        .expect("the file can be written");
-    check.args(["trace", "check", "--config"]).arg(config).arg(root().join("examples/locksvc/locksvc.tla"));
+    fs::write(
+        &config,
+        "SPECIFICATION Spec CONSTANTS NumClients = 2 defaultInitValue = defaultInitValue",
+    )
+    .expect("the file can be written");
+    check
+        .args(["trace", "check", "--config"])
+        .arg(config)
+        .arg(root().join("examples/locksvc/locksvc.tla"));
     for logs in [directory.path(), &file] {
-        let output =
-            Command::new(check.get_program()).args(check.get_args()).arg(logs).output().expect("the command runs");
+        let output = Command::new(check.get_program())
+            .args(check.get_args())
+            .arg(logs)
+            .output()
+            .expect("the command runs");
         assert!(output.status.success(), "{}\n{lines}", text(&output));
     }
 }

@@ -90,14 +90,23 @@ fn explain(name: &str, model: &str, tlc_output: &str) -> (Option<i32>, String) {
         .stderr(Stdio::piped())
         .spawn()
         .expect("the command runs");
-    child.stdin.take().expect("stdin is piped").write_all(tlc_output.as_bytes()).expect("the command reads stdin");
+    child
+        .stdin
+        .take()
+        .expect("stdin is piped")
+        .write_all(tlc_output.as_bytes())
+        .expect("the command reads stdin");
     let output = child.wait_with_output().expect("the command exits");
     (output.status.code(), text(&output))
 }
 
 #[test]
 fn an_evaluation_error_names_process_label_and_line() {
-    let at = OUTSIDE.lines().position(|l| l.contains("PrintT")).expect("the model contains `PrintT`") + 1;
+    let at = OUTSIDE
+        .lines()
+        .position(|l| l.contains("PrintT"))
+        .expect("the model contains `PrintT`")
+        + 1;
     let behaviour = "Error: The behavior up to this point is:\n\
         State 1: <Initial predicate>\n/\\ stack = <<<<>>, <<>>>>\n/\\ n = <<0, 0>>\n/\\ pc = <<\"add\", \"add\">>\n\n\
         State 2: <add line 1, col 1 to line 2, col 2 of module outside>\n/\\ stack = <<<<>>, <<>>>>\n\
@@ -117,12 +126,19 @@ fn an_evaluation_error_names_process_label_and_line() {
          0) line {at}, col 27 to line {at}, col 47 of module outside\n\nReason:\nAttempted to apply tuple\n"
     );
     for positions in [nested, stack] {
-        let (code, explanation) = explain("outside.tla", OUTSIDE, &format!("{thrown}{behaviour}{positions}"));
+        let (code, explanation) = explain(
+            "outside.tla",
+            OUTSIDE,
+            &format!("{thrown}{behaviour}{positions}"),
+        );
         assert_eq!(code, Some(1));
         let head = "error: Attempted to apply tuple <<1, 2>> to integer 3 which is out of domain.\n       \
                     in `<<1, 2>>[n[self] + 1]`, where Worker 2 in take is at second  (outside.tla:9)\n";
         assert!(explanation.starts_with(head), "{explanation}");
-        assert!(explanation.contains("  3  Worker 2 in take does first  (outside.tla:7)\n"), "{explanation}");
+        assert!(
+            explanation.contains("  3  Worker 2 in take does first  (outside.tla:7)\n"),
+            "{explanation}"
+        );
     }
 }
 
@@ -135,7 +151,11 @@ fn a_long_section_shows_the_branch_that_was_taken() {
              /\\ pc = (1 :> \"last\")\n\n"
         )
     };
-    let (_, explanation) = explain("long.tla", LONG, &tlc_output("/\\ total = 0\n/\\ kind = 2\n/\\ seen = 2\n"));
+    let (_, explanation) = explain(
+        "long.tla",
+        LONG,
+        &tlc_output("/\\ total = 0\n/\\ kind = 2\n/\\ seen = 2\n"),
+    );
     let expected = "\
           8 |     look:
         ... | (6 lines)
@@ -145,22 +165,43 @@ fn a_long_section_shows_the_branch_that_was_taken() {
          20 |         goto last;
         ... | (3 lines)
 ";
-    assert!(explanation.contains(expected) && !explanation.contains("do not identify the branch"), "{explanation}");
-    // A changed global variable is matched with the parameter that is bound to it.
-    let (_, explanation) = explain("long.tla", LONG, &tlc_output("/\\ total = 3\n/\\ kind = 2\n/\\ seen = 0\n"));
-    assert!(explanation.contains("         22 |         count := 3;\n"), "{explanation}");
-    // Two branches jump to the new label, and the changed variables do not distinguish them.
-    let either = LONG.replace("        count := 1;\n", "        goto last;\n");
-    let (_, explanation) = explain("long.tla", &either, &tlc_output("/\\ total = 0\n/\\ kind = 2\n/\\ seen = 0\n"));
     assert!(
-        explanation.contains("11 |         goto last;") && explanation.contains("20 |         goto last;"),
+        explanation.contains(expected) && !explanation.contains("do not identify the branch"),
         "{explanation}"
     );
-    assert!(explanation.contains("the changed variables do not identify the branch that was taken"), "{explanation}");
-    let unchanged =
-        tlc_output("/\\ total = 0\n/\\ kind = 2\n/\\ seen = 0\n").replace("(1 :> \"last\")", "(1 :> \"look\")");
+    // A changed global variable is matched with the parameter that is bound to it.
+    let (_, explanation) = explain(
+        "long.tla",
+        LONG,
+        &tlc_output("/\\ total = 3\n/\\ kind = 2\n/\\ seen = 0\n"),
+    );
+    assert!(
+        explanation.contains("         22 |         count := 3;\n"),
+        "{explanation}"
+    );
+    // Two branches jump to the new label, and the changed variables do not distinguish them.
+    let either = LONG.replace("        count := 1;\n", "        goto last;\n");
+    let (_, explanation) = explain(
+        "long.tla",
+        &either,
+        &tlc_output("/\\ total = 0\n/\\ kind = 2\n/\\ seen = 0\n"),
+    );
+    assert!(
+        explanation.contains("11 |         goto last;")
+            && explanation.contains("20 |         goto last;"),
+        "{explanation}"
+    );
+    assert!(
+        explanation.contains("the changed variables do not identify the branch that was taken"),
+        "{explanation}"
+    );
+    let unchanged = tlc_output("/\\ total = 0\n/\\ kind = 2\n/\\ seen = 0\n")
+        .replace("(1 :> \"last\")", "(1 :> \"look\")");
     let (_, explanation) = explain("long.tla", LONG, &unchanged);
-    assert!(explanation.contains("  2  Worker 1 does look  (long.tla:8)\n"), "{explanation}");
+    assert!(
+        explanation.contains("  2  Worker 1 does look  (long.tla:8)\n"),
+        "{explanation}"
+    );
     assert!(
         explanation.contains(
             "        ... | (4 lines)\n       the changed variables do not identify the branch that was taken"
@@ -196,31 +237,63 @@ fn an_action_named_after_its_process_is_mapped_to_the_label() {
     let tlc_output = "Error: Invariant Low is violated.\nError: The behavior up to this point is:\nState 1: <Initial predicate>\nx = 0\n\n\
                 State 2: <counter line 23, col 18 to line 23, col 27 of module forever>\nx = 1\n\n";
     let (_, explanation) = explain("forever.tla", FOREVER, tlc_output);
-    assert!(explanation.contains("counter does go  (forever.tla:8)"), "{explanation}");
+    assert!(
+        explanation.contains("counter does go  (forever.tla:8)"),
+        "{explanation}"
+    );
     let alone = FOREVER.replace("  process (counter \\in 1..2)\n", "");
-    let (_, explanation) = explain("forever.tla", &alone, &tlc_output.replace("<counter line", "<Next line"));
-    assert!(explanation.contains("does go  (forever.tla:7)"), "{explanation}");
+    let (_, explanation) = explain(
+        "forever.tla",
+        &alone,
+        &tlc_output.replace("<counter line", "<Next line"),
+    );
+    assert!(
+        explanation.contains("does go  (forever.tla:7)"),
+        "{explanation}"
+    );
 }
 
 #[test]
 fn input_that_is_not_tlc_output_is_rejected() {
     for input in ["", "hello\n", "error: could not compile\n"] {
         let (code, explanation) = explain("long.tla", LONG, input);
-        assert!(code == Some(2) && explanation.contains("the input is not TLC output"), "{explanation}");
+        assert!(
+            code == Some(2) && explanation.contains("the input is not TLC output"),
+            "{explanation}"
+        );
     }
-    let (code, explanation) = explain("long.tla", LONG, "TLC2 Version 2.15\nComputing initial states...\n");
-    assert!(code == Some(2) && explanation.contains("ends before its verdict"), "{explanation}");
-    let (code, explanation) = explain("long.tla", LONG, "Model checking completed. No error has been found.\n");
-    assert!(code == Some(0) && explanation == "TLC found no error\n", "{explanation}");
+    let (code, explanation) = explain(
+        "long.tla",
+        LONG,
+        "TLC2 Version 2.15\nComputing initial states...\n",
+    );
+    assert!(
+        code == Some(2) && explanation.contains("ends before its verdict"),
+        "{explanation}"
+    );
+    let (code, explanation) = explain(
+        "long.tla",
+        LONG,
+        "Model checking completed. No error has been found.\n",
+    );
+    assert!(
+        code == Some(0) && explanation == "TLC found no error\n",
+        "{explanation}"
+    );
 }
 
 #[test]
 #[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
 fn output_of_a_real_tlc_run_is_explained() {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let write = |name: &str, text: &str| fs::write(directory.path().join(name), text).expect("a file can be written");
+    let write = |name: &str, text: &str| {
+        fs::write(directory.path().join(name), text).expect("a file can be written")
+    };
     write("outside.tla", OUTSIDE);
-    write("outside.cfg", "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n");
+    write(
+        "outside.cfg",
+        "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n",
+    );
     let run = |directory: &Path| {
         let command = Command::new(env!("CARGO_BIN_EXE_mpcal"))
             .args(["tlc", "outside.tla", "--", "-deadlock", "-workers", "1"])
@@ -229,6 +302,12 @@ fn output_of_a_real_tlc_run_is_explained() {
         text(&command.expect("the command runs"))
     };
     let explanation = run(directory.path());
-    assert!(explanation.contains("error: Attempted to apply tuple"), "{explanation}");
-    assert!(explanation.contains("Worker 1 in take is at second  (outside.tla:9)"), "{explanation}");
+    assert!(
+        explanation.contains("error: Attempted to apply tuple"),
+        "{explanation}"
+    );
+    assert!(
+        explanation.contains("Worker 1 in take is at second  (outside.tla:9)"),
+        "{explanation}"
+    );
 }

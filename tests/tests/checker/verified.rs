@@ -10,7 +10,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use mpcal_tests::tier::{is_nightly, is_sampled, sample, scale};
-use mpcal_tests::{copy_of_models, depth_matches_tlc, files, fixtures, name, root, sizes, text, Tools};
+use mpcal_tests::{
+    copy_of_models, depth_matches_tlc, files, fixtures, name, root, sizes, text, Tools,
+};
 use parking_lot::Mutex;
 use serde_json::{json, Value};
 
@@ -18,15 +20,28 @@ use serde_json::{json, Value};
 const TLC_TIMEOUT_SECONDS: u32 = 120;
 
 /// Runs `mpcal-build verify` and returns its exit code and JSON report.
-fn verify(directory: &Path, file: &str, config: &str, extra_arguments: &[&str]) -> (Option<i32>, Value) {
+fn verify(
+    directory: &Path,
+    file: &str,
+    config: &str,
+    extra_arguments: &[&str],
+) -> (Option<i32>, Value) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
     command
-        .args(["verify", "--message-format", "json", "--config", config, file])
+        .args([
+            "verify",
+            "--message-format",
+            "json",
+            "--config",
+            config,
+            file,
+        ])
         .args(extra_arguments)
         .current_dir(directory);
     let output = command.output().expect("the command runs");
     // A model that cannot be explored produces diagnostics instead of a JSON report.
-    let report = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| json!({ "error": text(&output) }));
+    let report = serde_json::from_slice(&output.stdout)
+        .unwrap_or_else(|_| json!({ "error": text(&output) }));
     (output.status.code(), report)
 }
 
@@ -36,7 +51,11 @@ fn prepare(model: &Path) -> tempfile::TempDir {
     let directory = copy_of_models(model.parent().expect("a file is in a directory"));
     let file = format!("{}.tla", name(model));
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command.args(["tla", &file]).current_dir(directory.path()).output().expect("the command runs");
+    let output = command
+        .args(["tla", &file])
+        .current_dir(directory.path())
+        .output()
+        .expect("the command runs");
     assert!(output.status.success(), "{file}: {}", text(&output));
     directory
 }
@@ -49,7 +68,10 @@ fn models() -> Vec<(PathBuf, Vec<PathBuf>)> {
     let mut configured = Vec::new();
     for directory in directories {
         let models = mpcal_tests::models(&directory);
-        for model in models.iter().filter(|model| !name(model).ends_with("_twin")) {
+        for model in models
+            .iter()
+            .filter(|model| !name(model).ends_with("_twin"))
+        {
             let is_only = models.len() == 1;
             let own = |config: &PathBuf| is_only || name(config) == name(model);
             let configs: Vec<_> = files(&directory, "cfg").into_iter().filter(own).collect();
@@ -72,20 +94,39 @@ fn compare(tools: &Tools, directory: &Path, model: &str, config: &str, seconds: 
     let Some((generated, distinct, depth)) =
         sizes(&output).filter(|_| holds_in_tlc && tlc_time.as_secs() < seconds.into())
     else {
-        assert!(!output.contains("Error: ") || holds_in_tlc, "{model} {config}: {output}");
+        assert!(
+            !output.contains("Error: ") || holds_in_tlc,
+            "{model} {config}: {output}"
+        );
         println!("{model} {config}: TLC takes more than {seconds} s");
         return false;
     };
     // Large models are slow in a debug build, so they run only with two threads.
-    for threads in ["1", "2"].into_iter().filter(|threads| *threads == "2" || distinct < 20_000) {
-        let (code, report) = verify(directory, &file, config, &["--allow-deadlock", "--threads", threads]);
+    for threads in ["1", "2"]
+        .into_iter()
+        .filter(|threads| *threads == "2" || distinct < 20_000)
+    {
+        let (code, report) = verify(
+            directory,
+            &file,
+            config,
+            &["--allow-deadlock", "--threads", threads],
+        );
         let [ours @ .., our_depth] =
             ["generated", "distinct", "depth"].map(|count| report[count].as_u64().unwrap_or(0));
         assert_eq!(ours, [generated, distinct], "{model} {config}: {report}");
-        assert!(depth_matches_tlc(our_depth, depth), "{model} {config}: TLC reaches depth {depth}: {report}");
-        assert_eq!((code, &report["error"]), (Some(0), &Value::Null), "{model} {config}: {report}");
+        assert!(
+            depth_matches_tlc(our_depth, depth),
+            "{model} {config}: TLC reaches depth {depth}: {report}"
+        );
+        assert_eq!(
+            (code, &report["error"]),
+            (Some(0), &Value::Null),
+            "{model} {config}: {report}"
+        );
         if threads == "2" {
-            let ours = Duration::from_secs_f64(report["seconds"].as_f64().expect("`seconds` is a number"));
+            let ours =
+                Duration::from_secs_f64(report["seconds"].as_f64().expect("`seconds` is a number"));
             println!("{model} {config}: {distinct} states, {ours:.2?}, TLC {tlc_time:.2?}");
         }
     }
@@ -111,13 +152,27 @@ const CI_MODELS: [&str; 2] = ["commit", "echo"];
 fn every_model_has_the_states_that_tlc_finds() {
     let tools = Tools::get();
     let (models, compared) = (Mutex::new(models().into_iter()), AtomicUsize::new(0));
-    let next = || models.lock().find(|(model, _)| is_nightly() || CI_MODELS.contains(&name(model)));
+    let next = || {
+        models
+            .lock()
+            .find(|(model, _)| is_nightly() || CI_MODELS.contains(&name(model)))
+    };
     let work = || {
         while let Some((model, configs)) = next() {
             let directory = prepare(&model);
-            for config in configs.iter().map(|config| name(config)).filter(|config| !SKIPPED_CONFIGS.contains(config)) {
+            for config in configs
+                .iter()
+                .map(|config| name(config))
+                .filter(|config| !SKIPPED_CONFIGS.contains(config))
+            {
                 let config = format!("{config}.cfg");
-                let is_done = compare(&tools, directory.path(), name(&model), &config, TLC_TIMEOUT_SECONDS);
+                let is_done = compare(
+                    &tools,
+                    directory.path(),
+                    name(&model),
+                    &config,
+                    TLC_TIMEOUT_SECONDS,
+                );
                 compared.fetch_add(usize::from(is_done), Ordering::Relaxed);
             }
         }
@@ -127,7 +182,10 @@ fn every_model_has_the_states_that_tlc_finds() {
         threads.spawn(work);
         work();
     });
-    assert!(compared.into_inner() >= scale(CI_MODELS.len(), 14), "too few configurations were compared");
+    assert!(
+        compared.into_inner() >= scale(CI_MODELS.len(), 14),
+        "too few configurations were compared"
+    );
 }
 
 /// Injects a bug on each side of a seam (an assume-guarantee interface): one side breaks its guarantee, and the other
@@ -135,18 +193,41 @@ fn every_model_has_the_states_that_tlc_finds() {
 #[test]
 fn seam_violations_are_detected() {
     for (model, right, wrong, expected) in [
-        ("consensus", "await told < length;", "await told < Len(log);", "agreement.tla:20: assertion failed"),
-        ("store", "if (~IsDone(sessions, command)) {", "if (TRUE) {", "invariant ToldRight is violated"),
+        (
+            "consensus",
+            "await told < length;",
+            "await told < Len(log);",
+            "agreement.tla:20: assertion failed",
+        ),
+        (
+            "store",
+            "if (~IsDone(sessions, command)) {",
+            "if (TRUE) {",
+            "invariant ToldRight is violated",
+        ),
     ] {
-        let (directory, file) = (copy_of_models(&root().join("examples/modular")), format!("{model}.tla"));
+        let (directory, file) = (
+            copy_of_models(&root().join("examples/modular")),
+            format!("{model}.tla"),
+        );
         let text = fs::read_to_string(directory.path().join(&file)).expect("the model exists");
-        assert!(text.contains(right), "{model}: the fault no longer fits the model");
-        fs::write(directory.path().join(&file), text.replacen(right, wrong, 1)).expect("the file can be written");
+        assert!(
+            text.contains(right),
+            "{model}: the fault no longer fits the model"
+        );
+        fs::write(directory.path().join(&file), text.replacen(right, wrong, 1))
+            .expect("the file can be written");
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command.args(["verify", "--allow-deadlock", &file]).current_dir(directory.path()).output();
+        let output = command
+            .args(["verify", "--allow-deadlock", &file])
+            .current_dir(directory.path())
+            .output();
         let output = output.expect("the command runs");
         let printed = mpcal_tests::text(&output);
-        assert!(output.status.code() == Some(1) && printed.contains(expected), "{model}: {printed}");
+        assert!(
+            output.status.code() == Some(1) && printed.contains(expected),
+            "{model}: {printed}"
+        );
     }
 }
 
@@ -157,9 +238,21 @@ fn the_models_of_pgo_have_the_states_that_tlc_finds() {
     let checkout = mpcal_tests::required_path("PGO_CHECKOUT");
     for (system, config) in [("dqueue", "dqueue"), ("locksvc", "locksvc")] {
         let model = checkout.join("systems").join(system);
-        let model = files(&model, "tla").into_iter().find(|path| name(path) == config).expect("the system has a model");
+        let model = files(&model, "tla")
+            .into_iter()
+            .find(|path| name(path) == config)
+            .expect("the system has a model");
         let directory = prepare(&model);
-        assert!(compare(&tools, directory.path(), config, &format!("{config}.cfg"), TLC_TIMEOUT_SECONDS), "{system}");
+        assert!(
+            compare(
+                &tools,
+                directory.path(),
+                config,
+                &format!("{config}.cfg"),
+                TLC_TIMEOUT_SECONDS
+            ),
+            "{system}"
+        );
     }
 }
 
@@ -168,35 +261,66 @@ fn the_models_of_pgo_have_the_states_that_tlc_finds() {
 fn properties_of_every_form_match_tlc(tools: Option<&Tools>) {
     let model = fixtures("asked/asked.tla");
     let text = fs::read_to_string(&model).expect("the fixture exists");
-    let directory = tools.map_or_else(|| tempfile::tempdir().expect("a directory can be made"), |_| prepare(&model));
+    let directory = tools.map_or_else(
+        || tempfile::tempdir().expect("a directory can be made"),
+        |_| prepare(&model),
+    );
     if tools.is_none() {
         fs::write(directory.path().join("asked.tla"), &text).expect("the file can be written");
     }
     let marked = |section: &'static str| {
-        text.lines().filter_map(move |line| line.strip_prefix("\\* ")?.strip_prefix(section)?.strip_prefix(' '))
+        text.lines().filter_map(move |line| {
+            line.strip_prefix("\\* ")?
+                .strip_prefix(section)?
+                .strip_prefix(' ')
+        })
     };
-    let specifications: Vec<_> = std::iter::once("Spec").chain(marked("SPECIFICATION")).collect();
-    let (mut checked_count, mut violated_count, mut holding) = (0, 0, BTreeMap::<&str, String>::new());
+    let specifications: Vec<_> = std::iter::once("Spec")
+        .chain(marked("SPECIFICATION"))
+        .collect();
+    let (mut checked_count, mut violated_count, mut holding) =
+        (0, 0, BTreeMap::<&str, String>::new());
     let head = |specification: &str| {
         format!("SPECIFICATION {specification}\nCONSTANTS Most = 2 defaultInitValue = defaultInitValue\n")
     };
     for section in ["INVARIANT", "PROPERTY"] {
         for (name, expected) in marked(section).filter_map(|line| line.split_once(": ")) {
-            for specification in &specifications[..if section == "PROPERTY" { specifications.len() } else { 1 }] {
+            for specification in &specifications[..if section == "PROPERTY" {
+                specifications.len()
+            } else {
+                1
+            }] {
                 let setting = format!("{section} {name}\n");
-                fs::write(directory.path().join("one.cfg"), head(specification) + &setting)
-                    .expect("the file can be written");
-                let (code, report) = verify(directory.path(), "asked.tla", "one.cfg", &["--allow-deadlock"]);
+                fs::write(
+                    directory.path().join("one.cfg"),
+                    head(specification) + &setting,
+                )
+                .expect("the file can be written");
+                let (code, report) = verify(
+                    directory.path(),
+                    "asked.tla",
+                    "one.cfg",
+                    &["--allow-deadlock"],
+                );
                 let holds = code == Some(0);
-                assert!(*specification != "Spec" || holds == (expected == "holds"), "{name}: {report}");
+                assert!(
+                    *specification != "Spec" || holds == (expected == "holds"),
+                    "{name}: {report}"
+                );
                 let sampled_tools = tools.filter(|_| is_sampled(violated_count, 20));
                 violated_count += usize::from(!holds);
                 if holds {
                     *holding.entry(specification).or_default() += &setting;
                 } else if let Some(tools) = sampled_tools {
                     let output = tools.check(directory.path(), "asked.tla", "one.cfg");
-                    assert!(!output.contains("No error has been found"), "{specification}, {name}: {report}\n{output}");
-                    let states = output.lines().filter(|line| line.starts_with("State ")).count();
+                    assert!(
+                        !output.contains("No error has been found"),
+                        "{specification}, {name}: {report}\n{output}"
+                    );
+                    let states = output
+                        .lines()
+                        .filter(|line| line.starts_with("State "))
+                        .count();
                     let our_length = report["behaviour"].as_array().map_or(0, Vec::len);
                     // With two workers, TLC may find a longer counterexample.
                     assert!(
@@ -208,13 +332,23 @@ fn properties_of_every_form_match_tlc(tools: Option<&Tools>) {
             }
         }
     }
-    assert!(checked_count >= 40, "only {checked_count} properties were checked");
+    assert!(
+        checked_count >= 40,
+        "only {checked_count} properties were checked"
+    );
     // TLC checks all properties that hold under one specification in a single run.
     let Some(tools) = tools else { return };
     for (specification, settings) in sample(holding, 1) {
-        fs::write(directory.path().join("one.cfg"), head(specification) + &settings).expect("the file can be written");
+        fs::write(
+            directory.path().join("one.cfg"),
+            head(specification) + &settings,
+        )
+        .expect("the file can be written");
         let output = tools.check(directory.path(), "asked.tla", "one.cfg");
-        assert!(output.contains("No error has been found"), "{specification}: {settings}\n{output}");
+        assert!(
+            output.contains("No error has been found"),
+            "{specification}: {settings}\n{output}"
+        );
     }
 }
 mpcal_tests::test_with_tlc!(properties_of_every_form_match_tlc);
@@ -382,8 +516,9 @@ fn subtle_models_match_tlc(tools: Option<&Tools>) {
     ];
     for (index, (extends, before, block, after, config, holds)) in cases.into_iter().enumerate() {
         let directory = tempfile::tempdir().expect("a directory can be made");
-        let write =
-            |name: &str, text: String| fs::write(directory.path().join(name), text).expect("the file can be written");
+        let write = |name: &str, text: String| {
+            fs::write(directory.path().join(name), text).expect("the file can be written")
+        };
         write(
             "m.tla",
             format!(
@@ -391,16 +526,29 @@ fn subtle_models_match_tlc(tools: Option<&Tools>) {
                  TRANSLATION\n\\* END TRANSLATION\n{after}\n====\n"
             ),
         );
-        write("other.tla", "---- MODULE other ----\nASSUME 1 = 2\n====\n".to_owned());
+        write(
+            "other.tla",
+            "---- MODULE other ----\nASSUME 1 = 2\n====\n".to_owned(),
+        );
         write("m.cfg", format!("SPECIFICATION Spec\n{config}\n"));
         let (code, report) = verify(directory.path(), "m.tla", "m.cfg", &["--allow-deadlock"]);
         assert_eq!(code == Some(0), holds, "{block}, {after}: {report}");
-        let Some(tools) = tools.filter(|_| is_sampled(index, 11)) else { continue };
+        let Some(tools) = tools.filter(|_| is_sampled(index, 11)) else {
+            continue;
+        };
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output = command.args(["tla", "m.tla"]).current_dir(directory.path()).output().expect("the command runs");
+        let output = command
+            .args(["tla", "m.tla"])
+            .current_dir(directory.path())
+            .output()
+            .expect("the command runs");
         assert!(output.status.success(), "{block}: {}", text(&output));
         let printed = tools.check(directory.path(), "m.tla", "m.cfg");
-        assert_eq!(printed.contains("No error has been found"), holds, "{block}, {after}: {printed}");
+        assert_eq!(
+            printed.contains("No error has been found"),
+            holds,
+            "{block}, {after}: {printed}"
+        );
     }
 }
 mpcal_tests::test_with_tlc!(subtle_models_match_tlc);
@@ -412,8 +560,10 @@ fn beginner_mistakes_are_explained() {
     let run_verify = |model: &str, config: &str| {
         fs::write(directory.path().join("m.tla"), model).expect("the file can be written");
         fs::write(directory.path().join("m.cfg"), config).expect("the file can be written");
-        let output =
-            Command::new(env!("CARGO_BIN_EXE_mpcal")).args(["verify", "m.tla"]).current_dir(directory.path()).output();
+        let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+            .args(["verify", "m.tla"])
+            .current_dir(directory.path())
+            .output();
         text(&output.expect("the command runs"))
     };
     let model = "---- MODULE m ----
@@ -446,22 +596,42 @@ Answered == <>(pc[1] = \"Done\")
     let config = |more: &str| format!("SPECIFICATION Spec\nCONSTANT Server = 0\n{more}\n");
     let together = model.replace("hear: answer", "answer");
     for (model, config, expected) in [
-        (&*together, config(""), "Client(1) waits at m.tla:14: answer := network[self];"),
-        (model, config(""), "Answering(0) waits at m.tla:18: serve: while"),
+        (
+            &*together,
+            config(""),
+            "Client(1) waits at m.tla:14: answer := network[self];",
+        ),
+        (
+            model,
+            config(""),
+            "Answering(0) waits at m.tla:18: serve: while",
+        ),
         (model, config(""), "add `CHECK_DEADLOCK FALSE`"),
         (
             model,
             config("PROPERTY Answered\nCHECK_DEADLOCK FALSE"),
             "Client(1) could take ask, but does not have to: it is not `fair`",
         ),
-        (model, config("").replace('0', "7"), "m.tla:8: 7 is not in the domain of the function; used at m.tla:13"),
-        (model, config("PROPERTIE Answered"), "did you mean `PROPERTIES` for `PROPERTIE`?"),
+        (
+            model,
+            config("").replace('0', "7"),
+            "m.tla:8: 7 is not in the domain of the function; used at m.tla:13",
+        ),
+        (
+            model,
+            config("PROPERTIE Answered"),
+            "did you mean `PROPERTIES` for `PROPERTIE`?",
+        ),
         (
             model,
             config("").replace("Server", "Sever"),
             "constant Server has no value; the configuration has one for Sever",
         ),
-        (model, "SPECIFICATION Spec".to_owned(), "constant Server has no value: assign it in the model's `.cfg`"),
+        (
+            model,
+            "SPECIFICATION Spec".to_owned(),
+            "constant Server has no value: assign it in the model's `.cfg`",
+        ),
     ] {
         let printed = run_verify(model, &config);
         assert!(printed.contains(expected), "{expected}: {printed}");
@@ -479,20 +649,38 @@ fn a_counterexample_is_an_itf_trace() {
         { a: while (n < 2) { n := n + 1; set := set \\cup {self}; } }
       }";
     let definitions = "Small == n < 2\nNever == <>(n = 3)";
-    let model = format!("---- MODULE m ----\nEXTENDS Naturals\n(*\n{block}\n*)\n{definitions}\n====\n");
+    let model =
+        format!("---- MODULE m ----\nEXTENDS Naturals\n(*\n{block}\n*)\n{definitions}\n====\n");
     fs::write(directory.path().join("m.tla"), model).expect("the file can be written");
     let trace = |config: &str| {
-        fs::write(directory.path().join("m.cfg"), format!("SPECIFICATION Spec\n{config}\n"))
-            .expect("the file can be written");
-        let (code, _) = verify(directory.path(), "m.tla", "m.cfg", &["--itf", "trace.itf.json"]);
+        fs::write(
+            directory.path().join("m.cfg"),
+            format!("SPECIFICATION Spec\n{config}\n"),
+        )
+        .expect("the file can be written");
+        let (code, _) = verify(
+            directory.path(),
+            "m.tla",
+            "m.cfg",
+            &["--itf", "trace.itf.json"],
+        );
         let written = fs::read_to_string(directory.path().join("trace.itf.json")).ok();
-        (code, written.map(|text| serde_json::from_str::<Value>(&text).expect("the output is JSON")))
+        (
+            code,
+            written.map(|text| serde_json::from_str::<Value>(&text).expect("the output is JSON")),
+        )
     };
     assert_eq!(trace(""), (Some(0), None));
     let (code, itf) = trace("INVARIANT Small");
     let itf = itf.expect("there is a counterexample");
-    assert_eq!((code, &itf["#meta"]["description"]), (Some(1), &json!("invariant Small is violated")));
-    assert_eq!(itf["vars"], json!(["n", "set", "pair", "record", "table", "p(1)", "p(2)"]));
+    assert_eq!(
+        (code, &itf["#meta"]["description"]),
+        (Some(1), &json!("invariant Small is violated"))
+    );
+    assert_eq!(
+        itf["vars"],
+        json!(["n", "set", "pair", "record", "table", "p(1)", "p(2)"])
+    );
     assert_eq!(itf["states"].as_array().map(Vec::len), Some(3));
     let first = &itf["states"][0];
     assert_eq!(first["n"], json!({ "#bigint": "0" }));
@@ -502,13 +690,28 @@ fn a_counterexample_is_an_itf_trace() {
         first["table"],
         json!({ "#map": [[{ "#bigint": "3" }, { "#bigint": "3" }], [{ "#bigint": "5" }, { "#bigint": "5" }]] })
     );
-    assert_eq!(first["p(1)"], json!({ "pc": "a", "own": { "#bigint": "7" } }));
+    assert_eq!(
+        first["p(1)"],
+        json!({ "pc": "a", "own": { "#bigint": "7" } })
+    );
     let last = &itf["states"][2];
-    assert_eq!((&last["n"], last["#meta"]["index"].as_u64()), (&json!({ "#bigint": "2" }), Some(2)));
-    assert!(last["set"]["#set"].as_array().is_some_and(|set| !set.is_empty()), "{last}");
+    assert_eq!(
+        (&last["n"], last["#meta"]["index"].as_u64()),
+        (&json!({ "#bigint": "2" }), Some(2))
+    );
+    assert!(
+        last["set"]["#set"]
+            .as_array()
+            .is_some_and(|set| !set.is_empty()),
+        "{last}"
+    );
     assert!(itf.get("loop").is_none());
     let (_, itf) = trace("PROPERTY Never");
     let itf = itf.expect("there is a counterexample");
     let states = itf["states"].as_array().map_or(0, Vec::len);
-    assert_eq!(itf["loop"].as_u64(), Some(states as u64 - 1), "the behaviour stutters in its last state: {itf:#}");
+    assert_eq!(
+        itf["loop"].as_u64(),
+        Some(states as u64 - 1),
+        "the behaviour stutters in its last state: {itf:#}"
+    );
 }

@@ -14,12 +14,19 @@ fn tally() -> String {
 }
 
 fn compilation(text: &str) -> Compilation {
-    Compilation::new(Source::new("Tally.tla", text), &|_| None, Options::default())
+    Compilation::new(
+        Source::new("Tally.tla", text),
+        &|_| None,
+        Options::default(),
+    )
 }
 
 fn is_stale(text: &str) -> bool {
     let diagnostics = compilation(text).diagnostics();
-    assert!(diagnostics.iter().all(|d| d.code == "stale-translation"), "{diagnostics:?}");
+    assert!(
+        diagnostics.iter().all(|d| d.code == "stale-translation"),
+        "{diagnostics:?}"
+    );
     !diagnostics.is_empty()
 }
 
@@ -30,33 +37,51 @@ fn converted(text: &str) -> String {
 /// Returns the lines of a TLA+ translation that are not comments.
 fn translation(text: &str) -> Vec<String> {
     let compilation = compilation(text);
-    let tla = compilation.tla().unwrap_or_else(|| panic!("{}", compilation.report(false)));
+    let tla = compilation
+        .tla()
+        .unwrap_or_else(|| panic!("{}", compilation.report(false)));
     // The message of an assertion names its line.
-    tla.lines().filter(|line| !line.starts_with("\\*") && !line.contains("Assert")).map(str::to_owned).collect()
+    tla.lines()
+        .filter(|line| !line.starts_with("\\*") && !line.contains("Assert"))
+        .map(str::to_owned)
+        .collect()
 }
 
 #[test]
 fn an_algorithm_in_p_syntax_compiles_to_rust() {
     let compilation = compilation(&tally());
-    assert!(compilation.rust().is_some() && compilation.is_translatable(), "{}", compilation.report(false));
+    assert!(
+        compilation.rust().is_some() && compilation.is_translatable(),
+        "{}",
+        compilation.report(false)
+    );
 }
 
 #[test]
 fn convert_keeps_the_comments_and_the_meaning() {
     let new = converted(&tally());
-    let (block, rest) = new.split_at(new.find("\\* BEGIN TRANSLATION").expect("the translation is kept"));
+    let (block, rest) = new.split_at(
+        new.find("\\* BEGIN TRANSLATION")
+            .expect("the translation is kept"),
+    );
     check_blessed(&fixtures("algorithms").join("Tally.txt"), block);
     assert!(tally().ends_with(rest));
     assert_eq!(translation(&new), translation(&tally()));
     assert!(compilation(&new).rewritten().is_some());
-    assert_eq!(converted(&tally().replace('\n', "\r\n")), new.replace('\n', "\r\n"));
+    assert_eq!(
+        converted(&tally().replace('\n', "\r\n")),
+        new.replace('\n', "\r\n")
+    );
 }
 
 #[test]
 fn convert_changes_only_the_header_of_labelled_c_syntax() {
     let new = converted("(* --fair algorithm A { variable x=0; { a: x:=1 } } *)");
     let markers = "\\* BEGIN PLUSCAL TRANSLATION\n\\* END PLUSCAL TRANSLATION";
-    assert_eq!(new, format!("(* --mpcal fair A {{ variable x=0; {{ a: x:=1 }} }}\n\n{markers}\n*)"));
+    assert_eq!(
+        new,
+        format!("(* --mpcal fair A {{ variable x=0; {{ a: x:=1 }} }}\n\n{markers}\n*)")
+    );
 }
 
 #[test]
@@ -65,22 +90,35 @@ fn commands_that_refuse_leave_the_file_unchanged() {
     let path = directory.path().join("Tally.tla");
     let run = |command: &str| {
         let (succeeded, output) = mpcal(directory.path(), &[command, "Tally.tla"]);
-        (succeeded, output, fs::read_to_string(&path).expect("the file can be read"))
+        (
+            succeeded,
+            output,
+            fs::read_to_string(&path).expect("the file can be read"),
+        )
     };
     fs::write(&path, tally()).expect("the file can be written");
     for command in ["fmt", "pluscal"] {
         let (succeeded, output, text) = run(command);
-        assert!(!succeeded && output.contains("mpcal-build convert") && text == tally(), "{output}");
+        assert!(
+            !succeeded && output.contains("mpcal-build convert") && text == tally(),
+            "{output}"
+        );
     }
     assert_eq!(run("convert"), (true, String::new(), converted(&tally())));
     let (succeeded, output, text) = run("convert");
-    assert!(!succeeded && output.contains("not-convertible") && text == converted(&tally()), "{output}");
+    assert!(
+        !succeeded && output.contains("not-convertible") && text == converted(&tally()),
+        "{output}"
+    );
 }
 
 #[test]
 fn a_generated_algorithm_does_not_replace_a_misspelt_block() {
     let block = compilation(&converted(&tally()));
-    let text = block.rewritten().expect("the block translates").replace("--mpcal Tally {", "--mpcal Tally");
+    let text = block
+        .rewritten()
+        .expect("the block translates")
+        .replace("--mpcal Tally {", "--mpcal Tally");
     assert_eq!(compilation(&text).diagnostics()[0].code, "no-block");
 }
 
@@ -106,38 +144,78 @@ const EDITS: [(&str, &str); 16] = [
 
 #[test]
 fn an_edit_makes_the_translation_stale() {
-    let ours = compilation(&tally()).rewritten_tla().expect("the algorithm translates").to_owned();
+    let ours = compilation(&tally())
+        .rewritten_tla()
+        .expect("the algorithm translates")
+        .to_owned();
     for text in [tally(), ours] {
         assert!(!is_stale(&text));
-        assert!(!is_stale(&text.replacen("left := left - 1", "\n(* down *) left := (left-1);", 1)));
+        assert!(!is_stale(&text.replacen(
+            "left := left - 1",
+            "\n(* down *) left := (left-1);",
+            1
+        )));
         for (old, new) in EDITS {
             assert!(is_stale(&text.replacen(old, new, 1)), "{new}");
         }
     }
-    assert!(is_stale(&tally().replace("left[self] - 1", "left[self] - 2")));
+    assert!(is_stale(
+        &tally().replace("left[self] - 1", "left[self] - 2")
+    ));
 }
 
 #[test]
 fn a_formatted_algorithm_keeps_its_translation() {
     let text = "---- MODULE Tally ----\n(* --algorithm A { variable x=0; { a: if (x=0) when TRUE; } } *)\n====\n";
-    let translated = compilation(text).rewritten_tla().expect("the algorithm translates").to_owned();
-    let formatted = format(&Source::new("Tally.tla", &*translated)).expect("C-syntax can be formatted");
+    let translated = compilation(text)
+        .rewritten_tla()
+        .expect("the algorithm translates")
+        .to_owned();
+    let formatted =
+        format(&Source::new("Tally.tla", &*translated)).expect("C-syntax can be formatted");
     assert!(formatted != translated && !is_stale(&formatted));
 }
 
 /// The files of the corpus whose algorithm is invalid, each with the reason.
 const INVALID: [(&str, &str); 7] = [
-    ("test-model/CallGotoUnlabeledTest.tla", "`pcal.trans` reports missing labels"),
-    ("test-model/Github358.tla", "`pcal.trans` reports a syntax error"),
-    ("test-model/MissingBodyInWhile.tla", "`pcal.trans` reports an empty loop"),
-    ("test-model/MissingBodyInWith.tla", "`pcal.trans` reports an empty `with`"),
-    ("pcal/bug-05-12-10.tla", "`pcal.trans` reports a call of an unknown procedure"),
-    ("test-model/DepthFirstTerminate.tla", "SANY rejects the translation: `print` needs the module TLC"),
-    ("pcal/DiningPhilosophers2.tla", "SANY rejects the translation: `-3` needs the module Integers"),
+    (
+        "test-model/CallGotoUnlabeledTest.tla",
+        "`pcal.trans` reports missing labels",
+    ),
+    (
+        "test-model/Github358.tla",
+        "`pcal.trans` reports a syntax error",
+    ),
+    (
+        "test-model/MissingBodyInWhile.tla",
+        "`pcal.trans` reports an empty loop",
+    ),
+    (
+        "test-model/MissingBodyInWith.tla",
+        "`pcal.trans` reports an empty `with`",
+    ),
+    (
+        "pcal/bug-05-12-10.tla",
+        "`pcal.trans` reports a call of an unknown procedure",
+    ),
+    (
+        "test-model/DepthFirstTerminate.tla",
+        "SANY rejects the translation: `print` needs the module TLC",
+    ),
+    (
+        "pcal/DiningPhilosophers2.tla",
+        "SANY rejects the translation: `-3` needs the module Integers",
+    ),
 ];
 
-const NAT: (&str, &str) = ("`Nat` cannot be compiled", "enumerates `Nat`, which only a configuration makes finite");
-const SEQ: (&str, &str) = ("`Seq` cannot be compiled", "enumerates `Seq(S)`, which only a configuration makes finite");
+const NAT: (&str, &str) = (
+    "`Nat` cannot be compiled",
+    "enumerates `Nat`, which only a configuration makes finite",
+);
+const SEQ: (&str, &str) = (
+    "`Seq` cannot be compiled",
+    "enumerates `Seq(S)`, which only a configuration makes finite",
+);
 
 /// The valid algorithms of the corpus that do not compile to Rust, each with a part of its error and the reason.
 const NOT_RUST: [(&str, (&str, &str)); 11] = [
@@ -149,9 +227,27 @@ const NOT_RUST: [(&str, (&str, &str)); 11] = [
     ("LoopInvariance/BinarySearch.tla", SEQ),
     ("LoopInvariance/Quicksort.tla", SEQ),
     ("LoopInvariance/SumSequence.tla", SEQ),
-    ("pcal/StackTest.tla", ("there is no variable `stack`", "assigns to the translator's `stack`")),
-    ("pcal/bug_05_12_16b.tla", ("there is no `x`", "a process reads the local variables of a procedure")),
-    ("test-model/DistBakery3aAuxMC.tla", ("which was not found", "the algorithm is not in the file's first module")),
+    (
+        "pcal/StackTest.tla",
+        (
+            "there is no variable `stack`",
+            "assigns to the translator's `stack`",
+        ),
+    ),
+    (
+        "pcal/bug_05_12_16b.tla",
+        (
+            "there is no `x`",
+            "a process reads the local variables of a procedure",
+        ),
+    ),
+    (
+        "test-model/DistBakery3aAuxMC.tla",
+        (
+            "which was not found",
+            "the algorithm is not in the file's first module",
+        ),
+    ),
 ];
 
 /// Every valid algorithm parses, and at least 90 % compile to Rust without annotations. No translation in
@@ -163,29 +259,41 @@ fn published_pluscal_parses_and_compiles() {
     modules(&examples, &mut paths);
     modules(&required_path("PLUSCAL_TESTS"), &mut paths);
     let community = required_path("COMMUNITY_MODULES").display().to_string();
-    let (mut valid_count, mut parsed_count, mut compiled_count, mut unexpected) = (0, 0, 0, String::new());
+    let (mut valid_count, mut parsed_count, mut compiled_count, mut unexpected) =
+        (0, 0, 0, String::new());
     // The Toolbox keeps a copy of a module for each of its models.
-    for path in paths.iter().filter(|path| !path.to_string_lossy().contains(".toolbox")) {
+    for path in paths
+        .iter()
+        .filter(|path| !path.to_string_lossy().contains(".toolbox"))
+    {
         let name = path.display().to_string();
-        let text = String::from_utf8_lossy(&fs::read(path).expect("the file can be read")).into_owned();
+        let text =
+            String::from_utf8_lossy(&fs::read(path).expect("the file can be read")).into_owned();
         if !text.contains("--algorithm") && !text.contains("--fair") {
             continue;
         }
-        let (is_compiled, output) = mpcal(Path::new("."), &["rust", "--include", &community, &name]);
+        let (is_compiled, output) =
+            mpcal(Path::new("."), &["rust", "--include", &community, &name]);
         if let Some((_, reason)) = INVALID.iter().find(|(end, _)| path.ends_with(end)) {
             println!("{name}: invalid, {reason}");
             assert!(!is_compiled, "{name}");
             continue;
         }
         let problems = syntax_diagnostics(&Source::new(&*name, text));
-        let is_parsed = problems.iter().all(|d| d.severity != mpcal_compiler::diagnostic::Severity::Error);
+        let is_parsed = problems
+            .iter()
+            .all(|d| d.severity != mpcal_compiler::diagnostic::Severity::Error);
         valid_count += 1;
         parsed_count += usize::from(is_parsed && !output.contains("error[no-block]"));
         compiled_count += usize::from(is_compiled);
         match NOT_RUST.iter().find(|(end, _)| path.ends_with(end)) {
-            Some((_, (error, reason))) if !is_compiled && output.contains(error) => println!("{name}: {reason}"),
+            Some((_, (error, reason))) if !is_compiled && output.contains(error) => {
+                println!("{name}: {reason}")
+            }
             None if is_compiled => {}
-            Some(_) if is_compiled => unexpected += &format!("{name} compiles: remove it from NOT_RUST\n"),
+            Some(_) if is_compiled => {
+                unexpected += &format!("{name} compiles: remove it from NOT_RUST\n")
+            }
             Some(_) | None => unexpected += &format!("{name}\n{output}\n"),
         }
         if path.starts_with(&examples) && output.contains("[stale-translation]") {

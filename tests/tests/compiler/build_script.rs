@@ -16,7 +16,9 @@ const DIRECTORY: &str = "BUILD_SCRIPT_OF";
 fn script() {
     let directory = std::env::var_os(DIRECTORY).expect("`BUILD_SCRIPT_OF` is set");
     let directory = Path::new(&directory);
-    mpcal_build::Config::new().out_dir(directory).build(directory.join("model.tla"));
+    mpcal_build::Config::new()
+        .out_dir(directory)
+        .build(directory.join("model.tla"));
 }
 
 /// Runs the build script and returns its `cargo::` directives and its standard error.
@@ -24,7 +26,12 @@ fn script() {
 /// Asserts that the script fails exactly if it writes to standard error.
 fn run(directory: &Path) -> (Vec<String>, String) {
     let program = std::env::current_exe().expect("the test binary has a path");
-    let script = ["--ignored", "--exact", "build_script::script", "--nocapture"];
+    let script = [
+        "--ignored",
+        "--exact",
+        "build_script::script",
+        "--nocapture",
+    ];
     // With `OUT_DIR` set, the script also names files that do not exist. `mpcal-build/tests/crates.rs` tests that with
     // cargo itself.
     let output = Command::new(program)
@@ -33,9 +40,23 @@ fn run(directory: &Path) -> (Vec<String>, String) {
         .env_remove("OUT_DIR")
         .output()
         .expect("the script runs");
-    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert_eq!(output.status.code(), Some(i32::from(!stderr.is_empty())), "{stderr}");
-    (stdout.lines().filter(|line| line.starts_with("cargo::")).map(str::to_owned).collect(), stderr.into_owned())
+    let (stdout, stderr) = (
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr),
+    );
+    assert_eq!(
+        output.status.code(),
+        Some(i32::from(!stderr.is_empty())),
+        "{stderr}"
+    );
+    (
+        stdout
+            .lines()
+            .filter(|line| line.starts_with("cargo::"))
+            .map(str::to_owned)
+            .collect(),
+        stderr.into_owned(),
+    )
 }
 
 /// The diagnostic goes only to standard error, which cargo shows once. Cargo would repeat anything that is printed as a
@@ -54,13 +75,25 @@ fn an_invalid_model_fails_the_build_with_only_its_diagnostic() {
     fs::write(&model, valid.replacen(":=", ":= nobody +", 1)).unwrap();
     let (directives, stderr) = run(directory.path());
     assert_eq!(directives, [""; 0]);
-    assert!(stderr.starts_with("error[") && stderr.contains("model.tla:") && stderr.contains("nobody"), "{stderr}");
+    assert!(
+        stderr.starts_with("error[") && stderr.contains("model.tla:") && stderr.contains("nobody"),
+        "{stderr}"
+    );
     assert_eq!(stderr.matches("error[").count(), 1, "{stderr}");
-    assert!(!stderr.contains("unwrap") && !stderr.contains("panicked"), "{stderr}");
-    assert!(!module.exists(), "the stale generated module was not removed");
+    assert!(
+        !stderr.contains("unwrap") && !stderr.contains("panicked"),
+        "{stderr}"
+    );
+    assert!(
+        !module.exists(),
+        "the stale generated module was not removed"
+    );
 
     fs::remove_file(&model).unwrap();
     let (directives, stderr) = run(directory.path());
     assert_eq!(directives, [""; 0]);
-    assert!(stderr.starts_with("error: ") && stderr.contains("model.tla"), "{stderr}");
+    assert!(
+        stderr.starts_with("error: ") && stderr.contains("model.tla"),
+        "{stderr}"
+    );
 }

@@ -9,7 +9,11 @@ use mpcal_tests::tier::{is_nightly, scale};
 use mpcal_tests::{fixtures, text};
 
 fn mpcal(directory: &Path, arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_mpcal")).args(arguments).current_dir(directory).output().expect("the command runs")
+    Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        .args(arguments)
+        .current_dir(directory)
+        .output()
+        .expect("the command runs")
 }
 
 /// Runs the command with `input` on standard input, and returns its exit code and standard output.
@@ -21,14 +25,23 @@ fn run_with_input(directory: &Path, arguments: &[&str], input: &str) -> (Option<
         .stdout(Stdio::piped())
         .spawn()
         .expect("the command runs");
-    child.stdin.take().expect("stdin is piped").write_all(input.as_bytes()).expect("the command reads stdin");
+    child
+        .stdin
+        .take()
+        .expect("stdin is piped")
+        .write_all(input.as_bytes())
+        .expect("the command reads stdin");
     let output = child.wait_with_output().expect("the command exits");
-    (output.status.code(), String::from_utf8(output.stdout).expect("the output is UTF-8"))
+    (
+        output.status.code(),
+        String::from_utf8(output.stdout).expect("the output is UTF-8"),
+    )
 }
 
 /// Copies the fixture `macros.tla` into `directory` and returns its text.
 fn model(directory: &Path) -> String {
-    let text = fs::read_to_string(fixtures("models").join("macros.tla")).expect("the fixture can be read");
+    let text =
+        fs::read_to_string(fixtures("models").join("macros.tla")).expect("the fixture can be read");
     fs::write(directory.join("macros.tla"), &text).expect("a file can be written");
     text
 }
@@ -42,20 +55,56 @@ fn rewriting_is_idempotent_and_keeps_the_rest() {
         fs::write(directory.path().join("macros.tla"), &before).unwrap();
         let stale = mpcal(directory.path(), &["pluscal", "--check", "macros.tla"]);
         assert_eq!(stale.status.code(), Some(1));
-        assert!(text(&stale).contains("+--algorithm macros {"), "{}", text(&stale));
-        assert_eq!(fs::read_to_string(directory.path().join("macros.tla")).unwrap(), before);
+        assert!(
+            text(&stale).contains("+--algorithm macros {"),
+            "{}",
+            text(&stale)
+        );
+        assert_eq!(
+            fs::read_to_string(directory.path().join("macros.tla")).unwrap(),
+            before
+        );
 
-        assert_eq!(mpcal(directory.path(), &["pluscal", "macros.tla"]).status.code(), Some(0));
+        assert_eq!(
+            mpcal(directory.path(), &["pluscal", "macros.tla"])
+                .status
+                .code(),
+            Some(0)
+        );
         let once = fs::read_to_string(directory.path().join("macros.tla")).unwrap();
-        assert_eq!(mpcal(directory.path(), &["pluscal", "macros.tla"]).status.code(), Some(0));
-        assert_eq!(fs::read_to_string(directory.path().join("macros.tla")).unwrap(), once);
-        assert_eq!(mpcal(directory.path(), &["pluscal", "--check", "macros.tla"]).status.code(), Some(0));
+        assert_eq!(
+            mpcal(directory.path(), &["pluscal", "macros.tla"])
+                .status
+                .code(),
+            Some(0)
+        );
+        assert_eq!(
+            fs::read_to_string(directory.path().join("macros.tla")).unwrap(),
+            once
+        );
+        assert_eq!(
+            mpcal(directory.path(), &["pluscal", "--check", "macros.tla"])
+                .status
+                .code(),
+            Some(0)
+        );
 
-        let marker = |s: &str| s.split("PLUSCAL TRANSLATION").map(str::to_owned).collect::<Vec<_>>();
+        let marker = |s: &str| {
+            s.split("PLUSCAL TRANSLATION")
+                .map(str::to_owned)
+                .collect::<Vec<_>>()
+        };
         let (a, b) = (marker(&before), marker(&once));
-        assert_eq!((a.first(), a.last()), (b.first(), b.last()), "text outside the region has changed");
+        assert_eq!(
+            (a.first(), a.last()),
+            (b.first(), b.last()),
+            "text outside the region has changed"
+        );
         assert_eq!(once.matches("\r\n").count() > 0, before.contains("\r\n"));
-        assert_eq!(once.matches('\n').count() == once.matches("\r\n").count(), before.contains("\r\n"));
+        assert_eq!(
+            once.matches('\n').count() == once.matches("\r\n").count(),
+            before.contains("\r\n")
+        );
     }
 }
 
@@ -65,30 +114,75 @@ fn tla_is_written_in_place_or_to_a_separate_module() {
     let read = |file: &str| fs::read_to_string(directory.path().join(file)).unwrap();
     let before = model(directory.path());
     let stale = mpcal(directory.path(), &["tla", "--check", "macros.tla"]);
-    assert!(stale.status.code() == Some(1) && text(&stale).contains("+Init =="), "{}", text(&stale));
+    assert!(
+        stale.status.code() == Some(1) && text(&stale).contains("+Init =="),
+        "{}",
+        text(&stale)
+    );
     assert_eq!(read("macros.tla"), before);
     for _ in 0..2 {
-        assert_eq!(mpcal(directory.path(), &["tla", "macros.tla"]).status.code(), Some(0));
-        assert_eq!(mpcal(directory.path(), &["tla", "--check", "macros.tla"]).status.code(), Some(0));
+        assert_eq!(
+            mpcal(directory.path(), &["tla", "macros.tla"])
+                .status
+                .code(),
+            Some(0)
+        );
+        assert_eq!(
+            mpcal(directory.path(), &["tla", "--check", "macros.tla"])
+                .status
+                .code(),
+            Some(0)
+        );
     }
-    let parts = |text: &str| text.split("TRANSLATION\n").map(str::to_owned).collect::<Vec<_>>();
+    let parts = |text: &str| {
+        text.split("TRANSLATION\n")
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
+    };
     let (old, new) = (parts(&before), parts(&read("macros.tla")));
-    assert_eq!((old.first(), old.last()), (new.first(), new.last()), "text outside the region has changed");
+    assert_eq!(
+        (old.first(), old.last()),
+        (new.first(), new.last()),
+        "text outside the region has changed"
+    );
 
     // Without markers, the translation is inserted after the comment that contains the block.
-    let bare: String = before.lines().filter(|l| !l.ends_with(" TRANSLATION")).map(|l| format!("{l}\n")).collect();
+    let bare: String = before
+        .lines()
+        .filter(|l| !l.ends_with(" TRANSLATION"))
+        .map(|l| format!("{l}\n"))
+        .collect();
     fs::write(directory.path().join("macros.tla"), &bare).unwrap();
-    assert_eq!(mpcal(directory.path(), &["tla", "macros.tla"]).status.code(), Some(0));
-    assert!(read("macros.tla").contains("*)\n\n\\* BEGIN TRANSLATION\n"), "{}", read("macros.tla"));
+    assert_eq!(
+        mpcal(directory.path(), &["tla", "macros.tla"])
+            .status
+            .code(),
+        Some(0)
+    );
+    assert!(
+        read("macros.tla").contains("*)\n\n\\* BEGIN TRANSLATION\n"),
+        "{}",
+        read("macros.tla")
+    );
 
     fs::write(directory.path().join("macros.tla"), &bare).unwrap();
-    let separate = mpcal(directory.path(), &["tla", "--separate", "System", "macros.tla"]);
+    let separate = mpcal(
+        directory.path(),
+        &["tla", "--separate", "System", "macros.tla"],
+    );
     assert!(separate.status.success(), "{}", text(&separate));
     assert_eq!(read("macros.tla"), bare);
-    assert!(read("System.tla").contains("\nEXTENDS macros"), "{}", read("System.tla"));
+    assert!(
+        read("System.tla").contains("\nEXTENDS macros"),
+        "{}",
+        read("System.tla")
+    );
     let mentions = bare.replace("====", "Few == cells[1] < 3\n====");
     fs::write(directory.path().join("macros.tla"), mentions).unwrap();
-    let refused = mpcal(directory.path(), &["tla", "--separate", "Other", "macros.tla"]);
+    let refused = mpcal(
+        directory.path(),
+        &["tla", "--separate", "Other", "macros.tla"],
+    );
     assert!(
         refused.status.code() == Some(1) && text(&refused).contains("`cells` is not known here"),
         "{}",
@@ -101,12 +195,30 @@ fn tla_is_written_in_place_or_to_a_separate_module() {
 fn a_build_script_writes_the_separate_module_but_never_over_a_handwritten_one() {
     let directory = tempfile::tempdir().unwrap();
     let (before, path) = (model(directory.path()), directory.path().join("macros.tla"));
-    let build = |module| mpcal_build::Config::new().out_dir(directory.path()).separate_tla(module).compile(&path);
+    let build = |module| {
+        mpcal_build::Config::new()
+            .out_dir(directory.path())
+            .separate_tla(module)
+            .compile(&path)
+    };
     build("System").unwrap();
-    assert!(mpcal(directory.path(), &["tla", "--check", "--separate", "System", "macros.tla"]).status.success());
+    assert!(mpcal(
+        directory.path(),
+        &["tla", "--check", "--separate", "System", "macros.tla"]
+    )
+    .status
+    .success());
 
-    assert!(build("macros").unwrap_err().to_string().contains("the existing file was not generated"));
-    assert!(!mpcal(directory.path(), &["tla", "--separate", "macros", "macros.tla"]).status.success());
+    assert!(build("macros")
+        .unwrap_err()
+        .to_string()
+        .contains("the existing file was not generated"));
+    assert!(!mpcal(
+        directory.path(),
+        &["tla", "--separate", "macros", "macros.tla"]
+    )
+    .status
+    .success());
     assert_eq!(fs::read_to_string(&path).unwrap(), before);
 }
 
@@ -115,10 +227,19 @@ fn a_saved_file_is_translated_again() {
     let directory = tempfile::tempdir().unwrap();
     let (untranslated, path) = (model(directory.path()), directory.path().join("macros.tla"));
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let mut child = command.args(["tla", "--watch"]).arg(&path).stdout(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
-    let mut is_translated =
-        || lines.any(|line| line.starts_with("no errors")) && fs::read_to_string(&path).unwrap().contains("Init ==");
+    let mut child = command
+        .args(["tla", "--watch"])
+        .arg(&path)
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap())
+        .lines()
+        .map_while(Result::ok);
+    let mut is_translated = || {
+        lines.any(|line| line.starts_with("no errors"))
+            && fs::read_to_string(&path).unwrap().contains("Init ==")
+    };
     let at_first = is_translated();
     fs::write(&path, untranslated).unwrap();
     let after_saving = is_translated();
@@ -133,14 +254,21 @@ fn standard_output_leaves_the_file_alone() {
     let before = model(directory.path());
     let shown = mpcal(directory.path(), &["pluscal", "--stdout", "macros.tla"]);
     assert!(shown.status.success() && text(&shown).contains("--algorithm"));
-    assert_eq!(fs::read_to_string(directory.path().join("macros.tla")).unwrap(), before);
+    assert_eq!(
+        fs::read_to_string(directory.path().join("macros.tla")).unwrap(),
+        before
+    );
 }
 
 #[test]
 fn exit_codes_distinguish_model_errors_from_usage_errors() {
     let directory = tempfile::tempdir().unwrap();
     model(directory.path());
-    fs::write(directory.path().join("bad.tla"), "--mpcal M { archetype A() { x := 1; } }").unwrap();
+    fs::write(
+        directory.path().join("bad.tla"),
+        "--mpcal M { archetype A() { x := 1; } }",
+    )
+    .unwrap();
     let code = |arguments: &[&str]| mpcal(directory.path(), arguments).status.code();
     assert_eq!(code(&["check", "macros.tla"]), Some(0));
     assert_eq!(code(&["check", "macros.tla", "bad.tla"]), Some(1));
@@ -148,7 +276,10 @@ fn exit_codes_distinguish_model_errors_from_usage_errors() {
     assert_eq!(code(&["check"]), Some(2));
     assert_eq!(code(&["chekc", "macros.tla"]), Some(2));
     assert_eq!(code(&["explain", "no-such-code"]), Some(2));
-    assert_eq!(code(&["rust", "macros.tla", "-o", "no/such/directory/x.rs"]), Some(2));
+    assert_eq!(
+        code(&["rust", "macros.tla", "-o", "no/such/directory/x.rs"]),
+        Some(2)
+    );
     assert_eq!(code(&["--help"]), Some(0));
     for command in ["check", "pluscal", "rust", "explain", "init"] {
         let help = text(&mpcal(directory.path(), &[command, "--help"]));
@@ -168,7 +299,13 @@ fn a_broken_pipe_is_not_an_error() {
         .unwrap();
     drop(child.stdout.take());
     let output = child.wait_with_output().unwrap();
-    assert_eq!((output.status.code(), String::from_utf8_lossy(&output.stderr).as_ref()), (Some(0), ""));
+    assert_eq!(
+        (
+            output.status.code(),
+            String::from_utf8_lossy(&output.stderr).as_ref()
+        ),
+        (Some(0), "")
+    );
 }
 
 #[test]
@@ -182,11 +319,21 @@ fn a_saved_file_is_checked_again() {
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok);
-    let mut expect_line =
-        |outcome: &str| assert!(lines.any(|line| line.starts_with(outcome)), "`{outcome}` was not printed");
+    let mut lines = BufReader::new(child.stdout.take().unwrap())
+        .lines()
+        .map_while(Result::ok);
+    let mut expect_line = |outcome: &str| {
+        assert!(
+            lines.any(|line| line.starts_with(outcome)),
+            "`{outcome}` was not printed"
+        )
+    };
     expect_line("no errors");
-    fs::write(directory.path().join("macros.tla"), valid.replace(":=", ":= :=")).unwrap();
+    fs::write(
+        directory.path().join("macros.tla"),
+        valid.replace(":=", ":= :="),
+    )
+    .unwrap();
     expect_line("there are errors");
     fs::write(directory.path().join("macros.tla"), &valid).unwrap();
     expect_line("no errors");
@@ -202,9 +349,15 @@ fn a_file_is_written_whole_and_an_error_names_it() {
         let output = mpcal(directory.path(), &["rust", "macros.tla", "-o", "macros.rs"]);
         assert!(output.status.success(), "{}", text(&output));
         let shown = mpcal(directory.path(), &["rust", "macros.tla"]);
-        assert_eq!(fs::read(directory.path().join("macros.rs")).unwrap(), shown.stdout);
+        assert_eq!(
+            fs::read(directory.path().join("macros.rs")).unwrap(),
+            shown.stdout
+        );
     }
-    let output = mpcal(directory.path(), &["rust", "macros.tla", "-o", "no/such.rs"]);
+    let output = mpcal(
+        directory.path(),
+        &["rust", "macros.tla", "-o", "no/such.rs"],
+    );
     assert!(text(&output).contains("no/such.rs: "), "{}", text(&output));
 }
 
@@ -220,13 +373,31 @@ fn build_script_and_command_agree() {
 #[test]
 fn init_makes_a_crate_once() {
     let directory = tempfile::tempdir().unwrap();
-    assert_eq!(mpcal(directory.path(), &["init", "first"]).status.code(), Some(0));
-    assert_eq!(mpcal(directory.path(), &["init", "first"]).status.code(), Some(2));
-    assert_eq!(mpcal(directory.path(), &["init", "1st"]).status.code(), Some(2));
+    assert_eq!(
+        mpcal(directory.path(), &["init", "first"]).status.code(),
+        Some(0)
+    );
+    assert_eq!(
+        mpcal(directory.path(), &["init", "first"]).status.code(),
+        Some(2)
+    );
+    assert_eq!(
+        mpcal(directory.path(), &["init", "1st"]).status.code(),
+        Some(2)
+    );
     let made = directory.path().join("first");
-    assert_eq!(mpcal(&made, &["check", "counter.tla"]).status.code(), Some(0));
-    assert!(made.join("src/main.rs").exists() && made.join("build.rs").exists() && made.join("counter.cfg").exists());
-    assert!(fs::read_to_string(made.join("build.rs")).unwrap().contains(r#".deny("strict").build("counter.tla")"#));
+    assert_eq!(
+        mpcal(&made, &["check", "counter.tla"]).status.code(),
+        Some(0)
+    );
+    assert!(
+        made.join("src/main.rs").exists()
+            && made.join("build.rs").exists()
+            && made.join("counter.cfg").exists()
+    );
+    assert!(fs::read_to_string(made.join("build.rs"))
+        .unwrap()
+        .contains(r#".deny("strict").build("counter.tla")"#));
 }
 
 #[test]
@@ -242,45 +413,106 @@ fn modules_beside_the_file_are_extended() {
     };
     write("main.tla", &main("Twice"));
     let output = mpcal(directory.path(), &["rust", "main.tla"]);
-    assert!(output.status.success() && text(&output).contains("pub fn twice(&self, x: i64)"), "{}", text(&output));
+    assert!(
+        output.status.success() && text(&output).contains("pub fn twice(&self, x: i64)"),
+        "{}",
+        text(&output)
+    );
     write("main.tla", &main("Bad"));
     let report = text(&mpcal(directory.path(), &["check", "main.tla"]));
-    assert!(report.contains("there is no `unknownThing`") && report.contains("lib.tla:4:11"), "{report}");
+    assert!(
+        report.contains("there is no `unknownThing`") && report.contains("lib.tla:4:11"),
+        "{report}"
+    );
     fs::create_dir(directory.path().join("shared")).unwrap();
-    fs::rename(directory.path().join("lib.tla"), directory.path().join("shared/lib.tla")).unwrap();
+    fs::rename(
+        directory.path().join("lib.tla"),
+        directory.path().join("shared/lib.tla"),
+    )
+    .unwrap();
     write("main.tla", &main("Twice"));
     let report = text(&mpcal(directory.path(), &["check", "main.tla"]));
-    assert!(report.contains("there is no module `lib`") && report.contains("--include"), "{report}");
-    let output = mpcal(directory.path(), &["check", "--include", "shared", "main.tla"]);
+    assert!(
+        report.contains("there is no module `lib`") && report.contains("--include"),
+        "{report}"
+    );
+    let output = mpcal(
+        directory.path(),
+        &["check", "--include", "shared", "main.tla"],
+    );
     assert!(output.status.success(), "{}", text(&output));
-    write("shared/lib.tla", "---- MODULE lib ----\nEXTENDS Naturals, other\nTwice(x) == 2 * x\n====\n");
-    write("shared/other.tla", "---- MODULE other ----\nL == INSTANCE lib\n====\n");
-    let report = text(&mpcal(directory.path(), &["check", "--include", "shared", "main.tla"]));
-    assert!(report.contains("error[module-cycle]") && report.contains("other.tla:2:15"), "{report}");
+    write(
+        "shared/lib.tla",
+        "---- MODULE lib ----\nEXTENDS Naturals, other\nTwice(x) == 2 * x\n====\n",
+    );
+    write(
+        "shared/other.tla",
+        "---- MODULE other ----\nL == INSTANCE lib\n====\n",
+    );
+    let report = text(&mpcal(
+        directory.path(),
+        &["check", "--include", "shared", "main.tla"],
+    ));
+    assert!(
+        report.contains("error[module-cycle]") && report.contains("other.tla:2:15"),
+        "{report}"
+    );
 }
 
 #[test]
 fn any_bytes_give_a_diagnostic_or_success() {
     let directory = tempfile::tempdir().unwrap();
     let good = model(directory.path());
-    let mut files: Vec<Vec<u8>> =
-        vec![Vec::new(), vec![0xff; 100], vec![0; 100], b"--mpcal".to_vec(), b"--mpcal M {".to_vec()];
-    let body = |s: String| format!("--mpcal M {{ archetype A() variables x = 1; {{ start: {s} }} }}").into_bytes();
+    let mut files: Vec<Vec<u8>> = vec![
+        Vec::new(),
+        vec![0xff; 100],
+        vec![0; 100],
+        b"--mpcal".to_vec(),
+        b"--mpcal M {".to_vec(),
+    ];
+    let body = |s: String| {
+        format!("--mpcal M {{ archetype A() variables x = 1; {{ start: {s} }} }}").into_bytes()
+    };
     let deep = 20_000;
-    files.push(body(format!("x := {}1{};", "(".repeat(deep), ")".repeat(deep))));
+    files.push(body(format!(
+        "x := {}1{};",
+        "(".repeat(deep),
+        ")".repeat(deep)
+    )));
     files.push(body(format!("x := {}1;", "(".repeat(deep))));
     files.push(body(format!("x := {}1;", "-".repeat(deep))));
-    files.push(body(format!("x := {}1{};", "<<".repeat(deep), ">>".repeat(deep))));
-    files.push(body(format!("x := {}x{};", "x[".repeat(deep), "]".repeat(deep))));
+    files.push(body(format!(
+        "x := {}1{};",
+        "<<".repeat(deep),
+        ">>".repeat(deep)
+    )));
+    files.push(body(format!(
+        "x := {}x{};",
+        "x[".repeat(deep),
+        "]".repeat(deep)
+    )));
     files.push(body(format!("x := x{};", "[1]".repeat(deep))));
     files.push(body(format!("x := 1{};", " + 1".repeat(deep))));
     files.push(body(format!("x := {}1;", "IF x THEN 1 ELSE ".repeat(deep))));
-    files.push(body(format!("{}skip;{}", "{".repeat(deep), "}".repeat(deep))));
+    files.push(body(format!(
+        "{}skip;{}",
+        "{".repeat(deep),
+        "}".repeat(deep)
+    )));
     files.push(body(format!("{}skip;", "if (x = 1) ".repeat(deep))));
-    files.push(body(format!("{}skip;", "if (x = 1) skip; else ".repeat(deep))));
+    files.push(body(format!(
+        "{}skip;",
+        "if (x = 1) skip; else ".repeat(deep)
+    )));
     files.push(body(format!("{}skip;", "with (y = 1) ".repeat(deep))));
     files.push(format!("---- MODULE M ----\n(*{}", "(*".repeat(deep)).into_bytes());
-    files.push(format!("---- MODULE M ----\nx == {}\n====", "/\\ a\n     ".repeat(deep)).into_bytes());
+    files.push(
+        format!(
+            "---- MODULE M ----\nx == {}\n====",
+            "/\\ a\n     ".repeat(deep)
+        )
+        .into_bytes(),
+    );
     // Random bytes, and a valid model with random mutations.
     let mut rng = fastrand::Rng::with_seed(42);
     for _ in 0..scale(5, 20) {
@@ -304,7 +536,11 @@ fn any_bytes_give_a_diagnostic_or_success() {
         for arguments in [&["pluscal", "--stdout", &name][..], &["rust", &name][..]] {
             let output = mpcal(directory.path(), arguments);
             let start: String = String::from_utf8_lossy(bytes).chars().take(200).collect();
-            assert!(matches!(output.status.code(), Some(0..=2)), "{arguments:?} on {start:?}: {}", text(&output));
+            assert!(
+                matches!(output.status.code(), Some(0..=2)),
+                "{arguments:?} on {start:?}: {}",
+                text(&output)
+            );
         }
     }
 }
@@ -362,7 +598,8 @@ State 3: <add line 45, col 14 to line 48, col 37 of module race>
 fn a_counterexample_is_explained_in_terms_of_the_model() {
     let directory = tempfile::tempdir().unwrap();
     fs::write(directory.path().join("race.tla"), RACE).unwrap();
-    let explain = |input: &str| run_with_input(directory.path(), &["explain-trace", "race.tla"], input);
+    let explain =
+        |input: &str| run_with_input(directory.path(), &["explain-trace", "race.tla"], input);
     let expected = "error: Invariant Both is violated.
 
   1  the system starts
@@ -389,12 +626,20 @@ fn a_counterexample_is_explained_in_terms_of_the_model() {
 fn walk_takes_steps_interactively() {
     let directory = tempfile::tempdir().expect("a directory can be made");
     let walk = |input: &str| run_with_input(directory.path(), &["walk", "counter.tla"], input);
-    let counter = fs::read_to_string(fixtures("book/torn/counter.tla")).expect("the fixture can be read");
+    let counter =
+        fs::read_to_string(fixtures("book/torn/counter.tla")).expect("the fixture can be read");
     let module = counter.trim_end().trim_end_matches('=');
-    fs::write(directory.path().join("counter.tla"), format!("{module}Small == counter < 1\n====\n"))
-        .expect("the file can be written");
+    fs::write(
+        directory.path().join("counter.tla"),
+        format!("{module}Small == counter < 1\n====\n"),
+    )
+    .expect("the file can be written");
     let constants = "SPECIFICATION Spec CONSTANTS NumWorkers = 2 Rounds = 1 defaultInitValue = defaultInitValue";
-    fs::write(directory.path().join("counter.cfg"), format!("{constants}\n")).expect("the file can be written");
+    fs::write(
+        directory.path().join("counter.cfg"),
+        format!("{constants}\n"),
+    )
+    .expect("the file can be written");
 
     // Both workers read before either adds, so one addition is lost.
     let (code, output) = walk("1\n2\n1\n1\n1\n1\n");
@@ -407,31 +652,61 @@ fn walk_takes_steps_interactively() {
     assert_eq!(output.matches("counter = 1").count(), 1, "{output}");
     // Go back, try to go back from the initial state, and give three invalid inputs.
     let (code, output) = walk("1\nb\nb\n3\n0\nhelp\n");
-    assert!(code == Some(0) && output.contains("cannot go back from the initial state"), "{output}");
-    assert_eq!(output.matches("the number of a step").count(), 3, "{output}");
+    assert!(
+        code == Some(0) && output.contains("cannot go back from the initial state"),
+        "{output}"
+    );
+    assert_eq!(
+        output.matches("the number of a step").count(),
+        3,
+        "{output}"
+    );
 
     // A state that violates an invariant offers no steps, but the user can go back.
-    fs::write(directory.path().join("counter.cfg"), format!("{constants} INVARIANT Small\n"))
-        .expect("the file can be written");
+    fs::write(
+        directory.path().join("counter.cfg"),
+        format!("{constants} INVARIANT Small\n"),
+    )
+    .expect("the file can be written");
     let (code, output) = walk("1\n1\n");
-    assert!(code == Some(0) && output.ends_with("invariant Small is violated\n"), "{output}");
+    assert!(
+        code == Some(0) && output.ends_with("invariant Small is violated\n"),
+        "{output}"
+    );
     let (_, output) = walk("1\n1\nb\n");
-    assert!(output.ends_with("  1  Worker(1) takes add\n  2  Worker(2) takes look\n"), "{output}");
+    assert!(
+        output.ends_with("  1  Worker(1) takes add\n  2  Worker(2) takes look\n"),
+        "{output}"
+    );
 }
 
 fn tlc_is_run_and_its_counterexample_explained(tools: Option<&mpcal_tests::Tools>) {
     let directory = tempfile::tempdir().unwrap();
-    let bare = Command::new(env!("CARGO_BIN_EXE_mpcal")).args(["tlc", "race.tla"]).env_remove("TLA2TOOLS_JAR").output();
+    let bare = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        .args(["tlc", "race.tla"])
+        .env_remove("TLA2TOOLS_JAR")
+        .output();
     let bare = bare.unwrap();
-    assert!(bare.status.code() == Some(2) && text(&bare).contains("set TLA2TOOLS_JAR"), "{}", text(&bare));
+    assert!(
+        bare.status.code() == Some(2) && text(&bare).contains("set TLA2TOOLS_JAR"),
+        "{}",
+        text(&bare)
+    );
     if tools.is_none() {
         return;
     }
     fs::write(directory.path().join("race.tla"), RACE).unwrap();
-    fs::write(directory.path().join("race.cfg"), "SPECIFICATION Spec\nINVARIANT Both\n").unwrap();
+    fs::write(
+        directory.path().join("race.cfg"),
+        "SPECIFICATION Spec\nINVARIANT Both\n",
+    )
+    .unwrap();
     let output = mpcal(directory.path(), &["tlc", "race.tla", "--", "-deadlock"]);
     let printed = text(&output);
-    assert!(output.status.code() == Some(1) && printed.contains("error: Invariant Both is violated."), "{printed}");
+    assert!(
+        output.status.code() == Some(1) && printed.contains("error: Invariant Both is violated."),
+        "{printed}"
+    );
     assert!(printed.contains("does add  (race.tla:10)"), "{printed}");
     fs::write(directory.path().join("race.cfg"), "SPECIFICATION Spec\n").unwrap();
     // In CI, `configurations.rs` covers a run of TLC that finds no error.
@@ -441,10 +716,27 @@ fn tlc_is_run_and_its_counterexample_explained(tools: Option<&mpcal_tests::Tools
     }
     // `--config` is passed on to TLC, even if the file is in another directory.
     fs::create_dir(directory.path().join("more")).unwrap();
-    fs::write(directory.path().join("more/other.cfg"), "SPECIFICATION Spec\nINVARIANT Both\n").unwrap();
-    let output = mpcal(directory.path(), &["tlc", "--config", "more/other.cfg", "race.tla", "--", "-deadlock"]);
+    fs::write(
+        directory.path().join("more/other.cfg"),
+        "SPECIFICATION Spec\nINVARIANT Both\n",
+    )
+    .unwrap();
+    let output = mpcal(
+        directory.path(),
+        &[
+            "tlc",
+            "--config",
+            "more/other.cfg",
+            "race.tla",
+            "--",
+            "-deadlock",
+        ],
+    );
     let printed = text(&output);
-    assert!(output.status.code() == Some(1) && printed.contains("error: Invariant Both is violated."), "{printed}");
+    assert!(
+        output.status.code() == Some(1) && printed.contains("error: Invariant Both is violated."),
+        "{printed}"
+    );
 }
 mpcal_tests::test_with_tlc!(tlc_is_run_and_its_counterexample_explained);
 
@@ -466,7 +758,10 @@ fn inferred_types_are_shown() {
 fn types(directory: &str, name: &str) -> Vec<String> {
     let output = mpcal(&mpcal_tests::fixtures(directory), &["types", name]);
     let lines = String::from_utf8_lossy(&output.stdout).into_owned();
-    lines.lines().map(|l| l.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+    lines
+        .lines()
+        .map(|l| l.split_whitespace().collect::<Vec<_>>().join(" "))
+        .collect()
 }
 
 #[test]
@@ -483,23 +778,48 @@ fn a_guard_narrows_an_optional_type() {
         "last Int",
         "$IntOrNone = Int | None",
     ] {
-        assert!(lines.iter().any(|l| l.ends_with(expected)), "{expected}: {lines:#?}");
+        assert!(
+            lines.iter().any(|l| l.ends_with(expected)),
+            "{expected}: {lines:#?}"
+        );
     }
-    assert_eq!(lines.iter().filter(|l| l.ends_with("= Int | None")).count(), 1, "{lines:#?}");
+    assert_eq!(
+        lines.iter().filter(|l| l.ends_with("= Int | None")).count(),
+        1,
+        "{lines:#?}"
+    );
 }
 
 #[test]
 fn operators_are_shown_as_they_are_emitted() {
     let lines = types("models", "widened.tla");
-    let shown: Vec<_> = lines.iter().filter(|l| l.contains("=>")).filter_map(|l| l.split(' ').nth(1)).collect();
-    assert!(shown.contains(&"ChosenWithLambda") && !shown.contains(&"Chosen"), "{shown:?}");
+    let shown: Vec<_> = lines
+        .iter()
+        .filter(|l| l.contains("=>"))
+        .filter_map(|l| l.split(' ').nth(1))
+        .collect();
+    assert!(
+        shown.contains(&"ChosenWithLambda") && !shown.contains(&"Chosen"),
+        "{shown:?}"
+    );
     let model = mpcal_tests::fixtures("models/widened.tla");
-    let rust = mpcal_build::Config::new().compile_file(model).expect("the model compiles").rust;
+    let rust = mpcal_build::Config::new()
+        .compile_file(model)
+        .expect("the model compiles")
+        .rust;
     for name in shown {
-        let parts =
-            name.chars().flat_map(|c| if c.is_uppercase() { vec!['_', c.to_ascii_lowercase()] } else { vec![c] });
+        let parts = name.chars().flat_map(|c| {
+            if c.is_uppercase() {
+                vec!['_', c.to_ascii_lowercase()]
+            } else {
+                vec![c]
+            }
+        });
         let snake: String = parts.collect();
-        assert!(rust.contains(&format!("pub fn {}(", snake.trim_start_matches('_'))), "{name}");
+        assert!(
+            rust.contains(&format!("pub fn {}(", snake.trim_start_matches('_'))),
+            "{name}"
+        );
     }
 }
 
@@ -518,7 +838,10 @@ fn values_of_several_types_widen_to_a_union() {
         "held Set(Value)",
         "$IntOrStr = Int | Str",
     ] {
-        assert!(lines.iter().any(|l| l.ends_with(expected)), "{expected}: {lines:#?}");
+        assert!(
+            lines.iter().any(|l| l.ends_with(expected)),
+            "{expected}: {lines:#?}"
+        );
     }
 }
 
@@ -527,9 +850,14 @@ fn a_warning_can_be_denied() {
     let fixture = mpcal_tests::fixtures("errors");
     let output = mpcal(&fixture, &["types", "untyped-field.tla"]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output));
-    let output = mpcal(&fixture, &["types", "--deny", "untyped", "untyped-field.tla"]);
+    let output = mpcal(
+        &fixture,
+        &["types", "--deny", "untyped", "untyped-field.tla"],
+    );
     assert_eq!(output.status.code(), Some(1), "{}", text(&output));
-    assert!(text(&output).contains("error[untyped]: the field `content` of `note` has no single type"));
+    assert!(
+        text(&output).contains("error[untyped]: the field `content` of `note` has no single type")
+    );
     let output = mpcal(&fixture, &["types", "--deny", "typo", "untyped-field.tla"]);
     assert_eq!(output.status.code(), Some(2), "{}", text(&output));
 }
@@ -544,21 +872,31 @@ fn a_configuration_can_be_named() {
     let output = text(&mpcal(directory.path(), &["types", "optional.tla"]));
     assert!(!output.contains("model value"), "{output}");
     let configuration = model.with_extension("cfg").display().to_string();
-    let output = text(&mpcal(directory.path(), &["types", "--config", &configuration, "optional.tla"]));
+    let output = text(&mpcal(
+        directory.path(),
+        &["types", "--config", &configuration, "optional.tla"],
+    ));
     assert!(output.contains("$IntOrNil = Int | Nil"), "{output}");
-    let output = mpcal(directory.path(), &["types", "--config", "none.cfg", "optional.tla"]);
+    let output = mpcal(
+        directory.path(),
+        &["types", "--config", "none.cfg", "optional.tla"],
+    );
     assert_eq!(output.status.code(), Some(2), "{}", text(&output));
 }
 
 /// Types that double in size with each definition do not take exponential time or space.
 #[test]
 fn types_do_not_grow_exponentially() {
-    let definitions: String = (1..40).map(|n| format!("A{n} == <<A{}, A{}>>\n", n - 1, n - 1)).collect();
+    let definitions: String = (1..40)
+        .map(|n| format!("A{n} == <<A{}, A{}>>\n", n - 1, n - 1))
+        .collect();
     let model = format!(
         "---- MODULE wide ----\nEXTENDS Naturals\nA0 == 1\n{definitions}(*\n--mpcal wide {{\n  archetype A() \
          variables x = A39; {{\n    start: x := A39;\n  }}\n  process (p = 1) == instance A();\n}}\n*)\n====\n"
     );
     let start = std::time::Instant::now();
-    mpcal_build::Config::new().compile_text("wide.tla", &model, None).expect("the model compiles");
+    mpcal_build::Config::new()
+        .compile_text("wide.tla", &model, None)
+        .expect("the model compiles");
     assert!(start.elapsed().as_secs() < 30, "{:?}", start.elapsed());
 }

@@ -8,9 +8,10 @@ use mpcal_tests::{examples, files, fixtures};
 
 /// The multi-character symbols that the fixtures use. Words and strings are recognized by their characters instead.
 const SYMBOLS: &[&str] = &[
-    "|->", "<=>", "(+)", "\\/", "/\\", "<<", ">>", ":=", "==", "=>", "->", "<-", "||", "..", "<=", ">=", "=<", "/=",
-    "[]", "@@", ":>", "::", "<:", "**", "++", "--", "&&", "^^", "##", "%%", "!!", "??", "$$", "//", "(-)", "(.)",
-    "(/)", "(\\X)", "|-", "-|", "|=", "=|", "..", "<>", "~>", "^+", "^*", "^#", "-+->",
+    "|->", "<=>", "(+)", "\\/", "/\\", "<<", ">>", ":=", "==", "=>", "->", "<-", "||", "..", "<=",
+    ">=", "=<", "/=", "[]", "@@", ":>", "::", "<:", "**", "++", "--", "&&", "^^", "##", "%%", "!!",
+    "??", "$$", "//", "(-)", "(.)", "(/)", "(\\X)", "|-", "-|", "|=", "=|", "..", "<>", "~>", "^+",
+    "^*", "^#", "-+->",
 ];
 
 /// A function that takes the column of a token and a comment's text, and returns the text to insert before that token.
@@ -18,11 +19,21 @@ type CommentStyle = fn(usize, &str) -> String;
 
 const COMMENT_STYLES: &[(&str, CommentStyle)] = &[
     ("between", |_, c| format!(" (* {c} *) ")),
-    ("trailing block comment", |column, c| format!(" (* {c} *)\n{}", pad(column))),
-    ("trailing line comment", |column, c| format!(" \\* {c}\n{}", pad(column))),
-    ("block comment on its own line", |column, c| format!("\n{0}(* {c} *)\n{0}", pad(column))),
-    ("line comment on its own line", |column, c| format!("\n{0}\\* {c}\n{0}", pad(column))),
-    ("two-line block comment", |column, c| format!("\n{0}(* {c}\n{0}   {c} *)\n{0}", pad(column))),
+    ("trailing block comment", |column, c| {
+        format!(" (* {c} *)\n{}", pad(column))
+    }),
+    ("trailing line comment", |column, c| {
+        format!(" \\* {c}\n{}", pad(column))
+    }),
+    ("block comment on its own line", |column, c| {
+        format!("\n{0}(* {c} *)\n{0}", pad(column))
+    }),
+    ("line comment on its own line", |column, c| {
+        format!("\n{0}\\* {c}\n{0}", pad(column))
+    }),
+    ("two-line block comment", |column, c| {
+        format!("\n{0}(* {c}\n{0}   {c} *)\n{0}", pad(column))
+    }),
 ];
 
 fn pad(column: usize) -> String {
@@ -31,10 +42,18 @@ fn pad(column: usize) -> String {
 
 /// Returns the path and the unformatted text of each model to test.
 fn models() -> Vec<(PathBuf, String)> {
-    let all = examples().into_iter().chain(["models", "compile"].iter().flat_map(|n| files(&fixtures(n), "tla")));
+    let all = examples().into_iter().chain(
+        ["models", "compile"]
+            .iter()
+            .flat_map(|n| files(&fixtures(n), "tla")),
+    );
     let all = all.map(|p| (p.clone(), fs::read_to_string(p).expect("the model exists")));
-    let own = [("crowded", CROWDED), ("loose", LOOSE)].map(|(name, text)| (PathBuf::from(name), text.to_owned()));
-    sample(all.filter(|(_, text)| text.contains("--mpcal")), 4).into_iter().chain(own).collect()
+    let own = [("crowded", CROWDED), ("loose", LOOSE)]
+        .map(|(name, text)| (PathBuf::from(name), text.to_owned()));
+    sample(all.filter(|(_, text)| text.contains("--mpcal")), 4)
+        .into_iter()
+        .chain(own)
+        .collect()
 }
 
 /// A block that omits optional braces and semicolons, has redundant ones elsewhere, and has several variable lists.
@@ -92,7 +111,9 @@ const LOOSE: &str = "
 /// Returns the byte offset of each token of the block, from its opening brace to its closing brace.
 fn tokens(text: &str) -> Vec<usize> {
     let mut at = text.find("--mpcal").expect("there is a block");
-    at += text[at..].find('{').expect("the block has an opening brace");
+    at += text[at..]
+        .find('{')
+        .expect("the block has an opening brace");
     let (mut starts, mut depth) = (Vec::new(), 0);
     while at < text.len() {
         let rest = &text[at..];
@@ -113,7 +134,10 @@ fn tokens(text: &str) -> Vec<usize> {
             '\\' if rest[1..].starts_with(|c: char| c.is_ascii_alphabetic()) => 1 + run(&rest[1..]),
             '$' => 1 + run(&rest[1..]),
             c if word(c) => run(rest),
-            _ => SYMBOLS.iter().find(|s| rest.starts_with(**s)).map_or(first.len_utf8(), |s| s.len()),
+            _ => SYMBOLS
+                .iter()
+                .find(|s| rest.starts_with(**s))
+                .map_or(first.len_utf8(), |s| s.len()),
         };
         depth += i32::from(first == '{') - i32::from(first == '}');
         if depth == 0 {
@@ -159,7 +183,9 @@ fn commented(text: &str, offsets: &[usize], insert: CommentStyle) -> String {
     for (n, at) in offsets.iter().enumerate() {
         let line = text[..*at].rfind('\n').map_or(0, |n| n + 1);
         out.push_str(&text[from..*at]);
-        let column = text[line..*at].chars().fold(0, |w, c| if c == '\t' { w / 8 * 8 + 8 } else { w + 1 });
+        let column = text[line..*at]
+            .chars()
+            .fold(0, |w, c| if c == '\t' { w / 8 * 8 + 8 } else { w + 1 });
         out.push_str(&insert(column, &format!("c{n}")));
         from = *at;
     }
@@ -169,14 +195,23 @@ fn commented(text: &str, offsets: &[usize], insert: CommentStyle) -> String {
 /// Normalizes `text` to what the formatter must preserve: removes white space, and treats `,` and `;` as the same
 /// separator.
 fn squeezed(text: &str) -> String {
-    text.chars().filter(|c| !c.is_whitespace()).map(|c| if c == ',' { ';' } else { c }).collect()
+    text.chars()
+        .filter(|c| !c.is_whitespace())
+        .map(|c| if c == ',' { ';' } else { c })
+        .collect()
 }
 
 /// Normalizes `text` like `squeezed`, and also removes the keywords, braces and semicolons that the formatter may add
 /// or respell.
 fn stripped(text: &str) -> String {
-    let words = squeezed(text).replace("variables", "variable").replace("when", "await");
-    words.replace("variable", "").chars().filter(|c| !matches!(c, ';' | '{' | '}')).collect()
+    let words = squeezed(text)
+        .replace("variables", "variable")
+        .replace("when", "await");
+    words
+        .replace("variable", "")
+        .chars()
+        .filter(|c| !matches!(c, ';' | '{' | '}'))
+        .collect()
 }
 
 /// Formats `text` and asserts that formatting it again changes nothing.
@@ -189,14 +224,28 @@ fn formatted(text: &str) -> Option<String> {
         Err(e) => panic!("{e}\n{text}"),
     };
     let twice = mpcal_build::format("m.tla", &once).unwrap_or_else(|e| panic!("{e}\n{once}"));
-    assert!(once == twice, "formatting is not idempotent:\n{}\n-- input\n{text}", difference(&once, &twice));
+    assert!(
+        once == twice,
+        "formatting is not idempotent:\n{}\n-- input\n{text}",
+        difference(&once, &twice)
+    );
     Some(once)
 }
 
 /// Returns a few lines of both texts around their first difference.
 fn difference(one: &str, other: &str) -> String {
-    let start = one.lines().zip(other.lines()).take_while(|(a, b)| a == b).count();
-    let few = |text: &str| text.lines().skip(start.saturating_sub(3)).take(9).collect::<Vec<_>>().join("\n");
+    let start = one
+        .lines()
+        .zip(other.lines())
+        .take_while(|(a, b)| a == b)
+        .count();
+    let few = |text: &str| {
+        text.lines()
+            .skip(start.saturating_sub(3))
+            .take(9)
+            .collect::<Vec<_>>()
+            .join("\n")
+    };
     format!("{}\n-- against\n{}", few(one), few(other))
 }
 
@@ -204,14 +253,23 @@ fn difference(one: &str, other: &str) -> String {
 ///
 /// Returns the number of comments that were preserved, and the number that could not be placed because they break the
 /// alignment of a bulleted list.
-fn check_every_position(text: &str, insert: CommentStyle, normalize: fn(&str) -> String) -> (usize, usize) {
+fn check_every_position(
+    text: &str,
+    insert: CommentStyle,
+    normalize: fn(&str) -> String,
+) -> (usize, usize) {
     // To save time, each run has a comment before every fifth token.
     const STRIDE: usize = 5;
     let all = tokens(text);
     let check = |offsets: &[usize]| {
         let text = commented(text, offsets, insert);
-        let Some(once) = formatted(&text) else { return false };
-        assert!(normalize(&once) == normalize(&text), "{text}\n-- formatted\n{once}");
+        let Some(once) = formatted(&text) else {
+            return false;
+        };
+        assert!(
+            normalize(&once) == normalize(&text),
+            "{text}\n-- formatted\n{once}"
+        );
         true
     };
     let (mut preserved, mut unplaceable) = (0, 0);
@@ -232,14 +290,28 @@ fn check_every_position(text: &str, insert: CommentStyle, normalize: fn(&str) ->
 
 /// Runs `check_every_position` with one comment style on every model, both as written and formatted, and returns the
 /// summed counts.
-fn check_all_models(models: &[(PathBuf, String)], name: &str, insert: CommentStyle) -> (usize, usize) {
+fn check_all_models(
+    models: &[(PathBuf, String)],
+    name: &str,
+    insert: CommentStyle,
+) -> (usize, usize) {
     let (mut preserved, mut unplaceable) = (0, 0);
     for (path, text) in models {
-        let laid_out = formatted(text).unwrap_or_else(|| panic!("{} does not parse", path.display()));
-        for (text, normalize) in [(text, stripped as fn(&str) -> String), (&laid_out, squeezed)] {
-            let (model_preserved, model_unplaceable) = check_every_position(text, insert, normalize);
-            assert!(model_unplaceable == 0 || name == "between", "{}: {name}: {model_unplaceable}", path.display());
-            (preserved, unplaceable) = (preserved + model_preserved, unplaceable + model_unplaceable);
+        let laid_out =
+            formatted(text).unwrap_or_else(|| panic!("{} does not parse", path.display()));
+        for (text, normalize) in [
+            (text, stripped as fn(&str) -> String),
+            (&laid_out, squeezed),
+        ] {
+            let (model_preserved, model_unplaceable) =
+                check_every_position(text, insert, normalize);
+            assert!(
+                model_unplaceable == 0 || name == "between",
+                "{}: {name}: {model_unplaceable}",
+                path.display()
+            );
+            (preserved, unplaceable) =
+                (preserved + model_preserved, unplaceable + model_unplaceable);
         }
     }
     (preserved, unplaceable)
@@ -250,12 +322,17 @@ fn a_comment_stays_between_its_tokens() {
     let models = models();
     let counts = std::thread::scope(|scope| {
         let models = &models;
-        let threads =
-            COMMENT_STYLES.iter().map(|(name, insert)| scope.spawn(move || check_all_models(models, name, *insert)));
+        let threads = COMMENT_STYLES
+            .iter()
+            .map(|(name, insert)| scope.spawn(move || check_all_models(models, name, *insert)));
         let threads: Vec<_> = threads.collect();
         threads
             .into_iter()
-            .map(|worker| worker.join().expect("the formatter preserves every comment"))
+            .map(|worker| {
+                worker
+                    .join()
+                    .expect("the formatter preserves every comment")
+            })
             .collect::<Vec<_>>()
     });
     let preserved: usize = counts.iter().map(|(preserved, _)| preserved).sum();

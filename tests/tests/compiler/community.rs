@@ -9,13 +9,25 @@ use mpcal_tests::expressions::NAMES;
 use mpcal_tests::tier::sample;
 use mpcal_tests::{fixtures, fuzz, required_path, root, Tools};
 
-const MODULES: &[&str] = &["SequencesExt", "FiniteSetsExt", "Functions", "Folds", "BagsExt", "Bitwise"];
+const MODULES: &[&str] = &[
+    "SequencesExt",
+    "FiniteSetsExt",
+    "Functions",
+    "Folds",
+    "BagsExt",
+    "Bitwise",
+];
 
 /// Returns the table's expressions and the expected value of each, which is `error` if evaluation fails.
 fn table() -> (Vec<String>, Vec<String>) {
-    let text = fs::read_to_string(fixtures("community").join("values.txt")).expect("the fixture exists");
-    let rows = text.lines().skip(1).map(|line| line.split_once("  ==>  ").expect("each line has a value"));
-    rows.map(|(expression, value)| (expression.to_owned(), value.to_owned())).unzip()
+    let text =
+        fs::read_to_string(fixtures("community").join("values.txt")).expect("the fixture exists");
+    let rows = text
+        .lines()
+        .skip(1)
+        .map(|line| line.split_once("  ==>  ").expect("each line has a value"));
+    rows.map(|(expression, value)| (expression.to_owned(), value.to_owned()))
+        .unzip()
 }
 
 #[track_caller]
@@ -45,31 +57,46 @@ fn the_table_covers_every_operator() {
     let used: BTreeSet<_> = expressions.split(|c: char| !c.is_alphanumeric()).collect();
     for module in MODULES {
         let text = fs::read_to_string(built_in_modules().join(format!("{module}.tla"))).unwrap();
-        let names = text.lines().filter_map(|line| Some(line.split_once('(')?.0));
+        let names = text
+            .lines()
+            .filter_map(|line| Some(line.split_once('(')?.0));
         for name in names.filter(|name| name.chars().all(char::is_alphanumeric)) {
-            assert!(used.contains(name), "values.txt has no line for {module}!{name}");
+            assert!(
+                used.contains(name),
+                "values.txt has no line for {module}!{name}"
+            );
         }
     }
 }
 
 #[test]
 fn the_interpreter_computes_the_values_of_the_overrides() {
-    expect_table(|expressions| expressions.iter().map(|text| fuzz::interpreted(MODULES, text)).collect());
+    expect_table(|expressions| {
+        expressions
+            .iter()
+            .map(|text| fuzz::interpreted(MODULES, text))
+            .collect()
+    });
 }
 
 /// Covers the operators whose Java override differs from their published definition or evaluates fewer operands.
 #[test]
 fn generated_rust_computes_the_values_of_the_overrides() {
     let (expressions, values) = table();
-    let is_covered =
-        |text: &str| ["Fold", "ReduceSet", "Select", "Anti", "IsPrefix", "(-"].iter().any(|p| text.starts_with(p));
-    let rows =
-        (2..).zip(expressions.iter().zip(&values)).filter(|(_, (text, value))| is_covered(text) && *value != "error");
+    let is_covered = |text: &str| {
+        ["Fold", "ReduceSet", "Select", "Anti", "IsPrefix", "(-"]
+            .iter()
+            .any(|p| text.starts_with(p))
+    };
+    let rows = (2..)
+        .zip(expressions.iter().zip(&values))
+        .filter(|(_, (text, value))| is_covered(text) && *value != "error");
     let tests: Vec<_> = sample(rows, 16)
         .into_iter()
         .map(|(line, (text, value))| format!("IF ({text}) = {value} THEN 0 ELSE {line}"))
         .collect();
-    let wrong_lines = fuzz::evaluate_compiled(MODULES, &[format!("{{{}}} \\ {{0}}", tests.join(", "))]);
+    let wrong_lines =
+        fuzz::evaluate_compiled(MODULES, &[format!("{{{}}} \\ {{0}}", tests.join(", "))]);
     assert_eq!(wrong_lines, [Ok("{}".to_owned())]);
 }
 
@@ -85,16 +112,31 @@ fn tlc_computes_the_same_values_from_the_built_in_definitions() {
 fn the_tlc_command_supplies_the_built_in_modules() {
     let directory = tempfile::tempdir().unwrap();
     // Use a copy of the jar, because TLC also loads a `CommunityModules.jar` from the directory of its own jar.
-    fs::copy(required_path("TLA2TOOLS_JAR"), directory.path().join("tools.jar")).unwrap();
+    fs::copy(
+        required_path("TLA2TOOLS_JAR"),
+        directory.path().join("tools.jar"),
+    )
+    .unwrap();
     let model = "---- MODULE M ----\nEXTENDS SequencesExt\n\
         (* --mpcal M { variables last = 0; { a: last := FoldSeq(LAMBDA w, acc : w, 0, <<1, 2>>) } } *)\n\
         \\* BEGIN TRANSLATION\n\\* END TRANSLATION\nInv == last # 2\n====\n";
     fs::write(directory.path().join("M.tla"), model).unwrap();
-    fs::write(directory.path().join("M.cfg"), "SPECIFICATION Spec INVARIANT Inv").unwrap();
+    fs::write(
+        directory.path().join("M.cfg"),
+        "SPECIFICATION Spec INVARIANT Inv",
+    )
+    .unwrap();
     let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    let output = command.args(["tlc", "--tlc-jar", "tools.jar", "M.tla"]).current_dir(&directory).output().unwrap();
+    let output = command
+        .args(["tlc", "--tlc-jar", "tools.jar", "M.tla"])
+        .current_dir(&directory)
+        .output()
+        .unwrap();
     let text = mpcal_tests::text(&output);
-    assert!(output.status.code() == Some(1) && text.contains("Inv") && text.contains("last = 2"), "{text}");
+    assert!(
+        output.status.code() == Some(1) && text.contains("Inv") && text.contains("last = 2"),
+        "{text}"
+    );
 }
 
 /// `TLA2TOOLS_JAR` must name a version of TLC that can load the overrides. TLC 2.15 cannot.

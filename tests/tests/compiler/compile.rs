@@ -13,24 +13,43 @@ fn names_that_clash_in_rust_are_disambiguated() {
     let constants = std::sync::Arc::new(names::Constants {});
     let variables = names::Variables::new(&constants).expect("the variables can be initialized");
     let mut node = mpcal_runtime::Node::new();
-    let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime starts");
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .build()
+        .expect("a runtime starts");
     runtime.block_on(async {
-        variables.spawn(&mut node, &constants).expect("the processes start");
+        variables
+            .spawn(&mut node, &constants)
+            .expect("the processes start");
         node.join().await.expect("no process fails");
     });
-    assert_eq!(variables.network.load().iter().map(|(k, v)| (k, *v)).collect::<Vec<_>>(), [(1, 5), (2, 5), (3, 5)]);
+    assert_eq!(
+        variables
+            .network
+            .load()
+            .iter()
+            .map(|(k, v)| (k, *v))
+            .collect::<Vec<_>>(),
+        [(1, 5), (2, 5), (3, 5)]
+    );
 }
 
 /// The model asserts facts about its values that hold in TLC.
 #[test]
 fn dynamic_and_typed_values_agree_with_tlc() {
     // `Nil` is used together with integers, so it is an integer in Rust. In TLC it is a model value.
-    let constants = std::sync::Arc::new(mixed::Constants { nil: -1, start: 5.to_value() });
+    let constants = std::sync::Arc::new(mixed::Constants {
+        nil: -1,
+        start: 5.to_value(),
+    });
     let variables = mixed::Variables::new(&constants).expect("the variables can be initialized");
     let mut node = mpcal_runtime::Node::new();
-    let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime starts");
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .build()
+        .expect("a runtime starts");
     runtime.block_on(async {
-        variables.spawn(&mut node, &constants).expect("the processes start");
+        variables
+            .spawn(&mut node, &constants)
+            .expect("the processes start");
         node.join().await.expect("no assertion fails");
     });
 }
@@ -39,8 +58,16 @@ fn dynamic_and_typed_values_agree_with_tlc() {
 fn messages_of_many_shapes_are_an_enum() {
     use replicated::Message;
 
-    let message = Message::VoteAnswer { from: 1, granted: true, term: 3, to: 2 };
-    assert_eq!(message.to_string(), r#"[from |-> 1, granted |-> TRUE, kind |-> "vote-answer", term |-> 3, to |-> 2]"#);
+    let message = Message::VoteAnswer {
+        from: 1,
+        granted: true,
+        term: 3,
+        to: 2,
+    };
+    assert_eq!(
+        message.to_string(),
+        r#"[from |-> 1, granted |-> TRUE, kind |-> "vote-answer", term |-> 3, to |-> 2]"#
+    );
     assert_eq!(Message::from_value(&message.to_value()), Ok(message));
 }
 
@@ -49,9 +76,13 @@ fn a_random_element_is_drawn_by_the_section() {
     let constants = std::sync::Arc::new(random::Constants {});
     let variables = random::Variables::new(&constants).expect("the variables can be initialized");
     let mut node = mpcal_runtime::Node::new();
-    let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime starts");
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .build()
+        .expect("a runtime starts");
     runtime.block_on(async {
-        variables.spawn(&mut node, &constants).expect("the processes start");
+        variables
+            .spawn(&mut node, &constants)
+            .expect("the processes start");
         node.join().await.expect("no process fails");
     });
     let (number, side) = variables.out.load();
@@ -63,15 +94,26 @@ fn operators_and_indices_have_their_annotated_types() {
     let none: mpcal_runtime::value::Seq<i64> = annotated::Constants {}.none();
     assert!(none.is_empty());
     let model = mpcal_tests::fixtures("compile/annotated.tla");
-    let compiled = mpcal_build::Config::new().compile_file(model).expect("the model compiles");
-    assert!(compiled.rust.contains("rt::Bound<i64, Note>"), "{}", compiled.rust);
+    let compiled = mpcal_build::Config::new()
+        .compile_file(model)
+        .expect("the model compiles");
+    assert!(
+        compiled.rust.contains("rt::Bound<i64, Note>"),
+        "{}",
+        compiled.rust
+    );
 }
 
 #[test]
 fn an_operator_used_at_two_types_is_monomorphized() {
     let constants = polymorphic::Constants {};
-    let names = ["a", "b"].into_iter().map(mpcal_runtime::value::Str::from).collect();
-    let (name, number) = constants.both2(&names, &[1, 2].into_iter().collect()).expect("neither sequence is empty");
+    let names = ["a", "b"]
+        .into_iter()
+        .map(mpcal_runtime::value::Str::from)
+        .collect();
+    let (name, number) = constants
+        .both2(&names, &[1, 2].into_iter().collect())
+        .expect("neither sequence is empty");
     assert_eq!((name.as_str(), number), ("b", 2));
     assert!(constants.last2(&[].into_iter().collect()).is_err());
 }
@@ -82,14 +124,23 @@ fn an_operator_used_at_two_types_is_monomorphized() {
 fn generated_files_are_as_blessed() {
     for model in mpcal_tests::examples() {
         let name = mpcal_tests::name(&model);
-        let compiled = mpcal_build::Config::new().compile_file(&model).expect("the model compiles");
+        let compiled = mpcal_build::Config::new()
+            .compile_file(&model)
+            .expect("the model compiles");
         let tests = mpcal_tests::root().join("tests");
-        mpcal_tests::check_blessed(&tests.join("snapshots").join(name).with_extension("rs"), &compiled.rust);
+        mpcal_tests::check_blessed(
+            &tests.join("snapshots").join(name).with_extension("rs"),
+            &compiled.rust,
+        );
         for edition in ["edition2021", "edition2024"] {
             let path = tests.join("editions").join(edition).join("src/lib.rs");
             let text = std::fs::read_to_string(&path).expect("the edition's crate exists");
             let line = format!("include!(\"../../../snapshots/{name}.rs\");");
-            assert!(text.contains(&line), "in {}, add a module with `{line}`", path.display());
+            assert!(
+                text.contains(&line),
+                "in {}, add a module with `{line}`",
+                path.display()
+            );
         }
     }
 }
@@ -119,7 +170,10 @@ Reply == 3
 *)
 ====
 "#;
-    let rust = mpcal_build::Config::new().compile_text("messages.tla", model, None).expect("the model compiles").rust;
+    let rust = mpcal_build::Config::new()
+        .compile_text("messages.tla", model, None)
+        .expect("the model compiles")
+        .rust;
     for variant in ["    GetOrPut {", "    Reply {", "    Why {"] {
         assert!(rust.contains(variant), "{variant}\n{rust}");
     }
@@ -133,9 +187,15 @@ fn seam_hashes(model: &str, change: (&str, &str)) -> BTreeMap<String, String> {
     let text = std::fs::read_to_string(&seam).expect("the seam's module exists");
     assert!(text.contains(change.0), "{}", change.0);
     std::fs::write(&seam, text.replacen(change.0, change.1, 1)).expect("a file can be written");
-    let rust = mpcal_build::Config::new().compile_file(directory.path().join(model)).expect("the model compiles").rust;
+    let rust = mpcal_build::Config::new()
+        .compile_file(directory.path().join(model))
+        .expect("the model compiles")
+        .rust;
     let ends = rust.lines().filter_map(|line| {
-        let (end, hash) = line.trim().strip_prefix("impl<S: rt::Data")?.split_once(" for rt::")?;
+        let (end, hash) = line
+            .trim()
+            .strip_prefix("impl<S: rt::Data")?
+            .split_once(" for rt::")?;
         let (hash, _) = hash.split_once('<')?.1.split_once(',')?;
         Some((end.rsplit(' ').next()?.to_owned(), hash.to_owned()))
     });
@@ -151,6 +211,12 @@ fn both_sides_of_a_seam_have_the_same_hashes() {
     assert_eq!(hashes.keys().collect::<Vec<_>>(), ["Asked", "Decided"]);
     assert_ne!(hashes["Asked"], hashes["Decided"]);
     assert_eq!(seam_hashes("consensus.tla", ("", "")), hashes);
-    let other = seam_hashes("consensus.tla", ("command : said.Asked", "command : Commands"));
-    assert!(hashes.iter().all(|(end, hash)| other[end] != *hash), "{other:?}");
+    let other = seam_hashes(
+        "consensus.tla",
+        ("command : said.Asked", "command : Commands"),
+    );
+    assert!(
+        hashes.iter().all(|(end, hash)| other[end] != *hash),
+        "{other:?}"
+    );
 }

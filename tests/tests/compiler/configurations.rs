@@ -26,11 +26,31 @@ const LISTS: [&str; 8] = [
     "ACTION_CONSTRAINTS",
 ];
 const NAMES: [&str; 8] = ["N", "S", "Nil", "op_1", "2nd", "_x", "IF", "Init"];
-const SCALARS: [&str; 12] =
-    ["0", "007", "2147483647", "TRUE", "FALSE", "n1", "NEXT", r#""""#, r#""a b""#, r#""\"hi\"""#, r#""\\""#, r#""(*""#];
-const BLANKS: [&str; 8] = [" ", " ", " ", "\n", "\t", "\r\n", " \\* N = 9\n", " (* a (* N = 9 *) b *) "];
-const DAMAGE: &str =
-    r#"+ - , ; = <- ( ) [ ] { } ! << .. # ? ` " (* *) 2 -1 1.5 \h1F 2147483648 "\q" "\*" x INIT CONSTANT"#;
+const SCALARS: [&str; 12] = [
+    "0",
+    "007",
+    "2147483647",
+    "TRUE",
+    "FALSE",
+    "n1",
+    "NEXT",
+    r#""""#,
+    r#""a b""#,
+    r#""\"hi\"""#,
+    r#""\\""#,
+    r#""(*""#,
+];
+const BLANKS: [&str; 8] = [
+    " ",
+    " ",
+    " ",
+    "\n",
+    "\t",
+    "\r\n",
+    " \\* N = 9\n",
+    " (* a (* N = 9 *) b *) ",
+];
+const DAMAGE: &str = r#"+ - , ; = <- ( ) [ ] { } ! << .. # ? ` " (* *) 2 -1 1.5 \h1F 2147483648 "\q" "\*" x INIT CONSTANT"#;
 
 fn pick(rng: &mut Rng, options: &[&'static str]) -> &'static str {
     options[rng.usize(..options.len())]
@@ -90,7 +110,10 @@ fn generate(seed: u64) -> String {
         }
     }
     if seed % 2 == 1 {
-        let (at, damage) = (rng.usize(..tokens.len()), pick(rng, &DAMAGE.split(' ').collect::<Vec<_>>()));
+        let (at, damage) = (
+            rng.usize(..tokens.len()),
+            pick(rng, &DAMAGE.split(' ').collect::<Vec<_>>()),
+        );
         match rng.u8(..4) {
             0 => drop(tokens.remove(at)),
             1 => tokens[at] = damage,
@@ -98,25 +121,35 @@ fn generate(seed: u64) -> String {
             _ => tokens.insert(at + 1, damage),
         }
     }
-    tokens.iter().flat_map(|token| [*token, pick(rng, &BLANKS)]).collect()
+    tokens
+        .iter()
+        .flat_map(|token| [*token, pick(rng, &BLANKS)])
+        .collect()
 }
 
 /// Parses a configuration and prints it again. Returns the diagnostics as `Err` if the compiler rejects it or warns
 /// that TLC would.
 fn read(model: &Path, configuration: &Path) -> Result<String, String> {
-    let compilation = Config::new().configuration(configuration).compilation(model).expect("the files exist");
+    let compilation = Config::new()
+        .configuration(configuration)
+        .compilation(model)
+        .expect("the files exist");
     let report = compilation.report(false);
     if compilation.has_errors() || report.contains("TLC cannot read") {
         return Err(report);
     }
-    Ok(compilation.configuration().expect("the configuration has no errors").to_string())
+    Ok(compilation
+        .configuration()
+        .expect("the configuration has no errors")
+        .to_string())
 }
 
 #[test]
 #[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
 fn tlc_finds_modules_in_included_directories() {
     let directory = tempfile::tempdir().unwrap();
-    let model = "---- MODULE M ----\nEXTENDS Lib\n(* --mpcal M { variables x = 0; { a: x := Limit } }\n\
+    let model =
+        "---- MODULE M ----\nEXTENDS Lib\n(* --mpcal M { variables x = 0; { a: x := Limit } }\n\
                  \\* BEGIN PLUSCAL TRANSLATION\n\\* END PLUSCAL TRANSLATION\n*)\n\
                  \\* BEGIN TRANSLATION\n\\* END TRANSLATION\nInv == x = 0\n====\n";
     for (name, text) in [
@@ -130,14 +163,30 @@ fn tlc_finds_modules_in_included_directories() {
     }
     // The included directory is relative to the working directory, but TLC runs in the model's directory.
     let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
-        .args(["tlc", "--pluscal", "--include", "missing", "--include", "lib", "model/M.tla", "--", "-tool"])
-        .env("TLA2TOOLS_JAR", required_path("TLA2TOOLS_JAR").canonicalize().unwrap())
+        .args([
+            "tlc",
+            "--pluscal",
+            "--include",
+            "missing",
+            "--include",
+            "lib",
+            "model/M.tla",
+            "--",
+            "-tool",
+        ])
+        .env(
+            "TLA2TOOLS_JAR",
+            required_path("TLA2TOOLS_JAR").canonicalize().unwrap(),
+        )
         .current_dir(directory.path())
         .output()
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
-    assert!(text.contains("error: Invariant Inv is violated") && text.contains("x = 3  (was 0)"), "{text}");
+    assert!(
+        text.contains("error: Invariant Inv is violated") && text.contains("x = 3  (was 0)"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -148,24 +197,37 @@ fn tlc_validates_the_configuration_that_it_is_given() {
                  \\* BEGIN TRANSLATION\n\\* END TRANSLATION\nInv == x = 0\n====\n";
     // TLC would silently drop the invariant in the unclosed comment.
     let damaged = "SPECIFICATION Spec (* INVARIANT Inv";
-    for (name, text) in [("M.tla", model), ("M.cfg", damaged), ("good.cfg", "SPECIFICATION Spec"), ("bad.cfg", damaged)]
-    {
+    for (name, text) in [
+        ("M.tla", model),
+        ("M.cfg", damaged),
+        ("good.cfg", "SPECIFICATION Spec"),
+        ("bad.cfg", damaged),
+    ] {
         fs::write(directory.path().join(name), text).unwrap();
     }
     for (name, code) in [("good.cfg", 0), ("bad", 1)] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-        let output =
-            command.arg("tlc").arg(directory.path().join("M.tla")).args(["--", "-config", name]).output().unwrap();
+        let output = command
+            .arg("tlc")
+            .arg(directory.path().join("M.tla"))
+            .args(["--", "-config", name])
+            .output()
+            .unwrap();
         let text = mpcal_tests::text(&output);
-        assert_eq!((output.status.code(), text.contains("bad.cfg")), (Some(code), code == 1), "{text}");
+        assert_eq!(
+            (output.status.code(), text.contains("bad.cfg")),
+            (Some(code), code == 1),
+            "{text}"
+        );
     }
 }
 
 #[test]
 #[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
 fn configurations_are_read_as_tlc_reads_them() {
-    let count = std::env::var("RANDOM_CONFIGURATIONS")
-        .map_or(scale(300, 1000), |count| count.parse().expect("RANDOM_CONFIGURATIONS is a number"));
+    let count = std::env::var("RANDOM_CONFIGURATIONS").map_or(scale(300, 1000), |count| {
+        count.parse().expect("RANDOM_CONFIGURATIONS is a number")
+    });
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name);
     fs::write(path("m.tla"), "--mpcal M { { a: skip; } }").unwrap();
@@ -179,21 +241,39 @@ fn configurations_are_read_as_tlc_reads_them() {
         }
         cases.push((seed, text, ours));
     }
-    let readings: HashMap<_, _> = Tools::get().configurations(directory.path()).into_iter().collect();
+    let readings: HashMap<_, _> = Tools::get()
+        .configurations(directory.path())
+        .into_iter()
+        .collect();
     let mut accepted = 0;
     for (seed, text, ours) in &cases {
         let theirs = &readings[&format!("{seed}.cfg")];
         match ours {
             Ok(printed) => {
-                assert!(!theirs.starts_with("refused"), "seed {seed}: {theirs}\n{text}");
-                assert_eq!(theirs, &readings[&format!("{seed}-printed.cfg")], "seed {seed}:\n{text}\n\n{printed}");
+                assert!(
+                    !theirs.starts_with("refused"),
+                    "seed {seed}: {theirs}\n{text}"
+                );
+                assert_eq!(
+                    theirs,
+                    &readings[&format!("{seed}-printed.cfg")],
+                    "seed {seed}:\n{text}\n\n{printed}"
+                );
                 accepted += 1;
             }
             // TLC accepts punctuation in place of an operator, as in `S <- ]`. Its parsed result hides this if a later
             // entry overrides `S` again.
-            Err(report) if report.contains("expected the name of an operator") && theirs.contains("<- ") => {}
-            Err(report) => assert!(!theirs.starts_with("ok "), "seed {seed}: TLC reads {theirs}\n{text}\n{report}"),
+            Err(report)
+                if report.contains("expected the name of an operator")
+                    && theirs.contains("<- ") => {}
+            Err(report) => assert!(
+                !theirs.starts_with("ok "),
+                "seed {seed}: TLC reads {theirs}\n{text}\n{report}"
+            ),
         }
     }
-    assert!((count / 4..count * 3 / 4).contains(&accepted), "{accepted} of {count} are accepted");
+    assert!(
+        (count / 4..count * 3 / 4).contains(&accepted),
+        "{accepted} of {count} are accepted"
+    );
 }

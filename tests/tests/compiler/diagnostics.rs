@@ -13,9 +13,14 @@ use mpcal_tests::{check_blessed, fixtures};
 /// Runs the command on a fixture, and returns the code and line of each diagnostic together with the rendered report.
 fn run(fixture: &Fixture) -> (Vec<(String, u64)>, String) {
     let (name, path) = (&fixture.name, &fixture.path);
-    let extra_arguments = fixture.expected("check").unwrap_or_default().split_whitespace();
-    let command: Vec<&str> =
-        [fixture.expected("command").unwrap_or("check")].into_iter().chain(extra_arguments).collect();
+    let extra_arguments = fixture
+        .expected("check")
+        .unwrap_or_default()
+        .split_whitespace();
+    let command: Vec<&str> = [fixture.expected("command").unwrap_or("check")]
+        .into_iter()
+        .chain(extra_arguments)
+        .collect();
     let mpcal = |extra: &[&str]| {
         Command::new(env!("CARGO_BIN_EXE_mpcal"))
             .args(&command)
@@ -31,19 +36,34 @@ fn run(fixture: &Fixture) -> (Vec<(String, u64)>, String) {
     let found = String::from_utf8_lossy(&json.stderr)
         .lines()
         .filter_map(|l| {
-            serde_json::from_str::<serde_json::Value>(l).ok().filter(|d| d["code"].as_str().is_some_and(is_relevant))
+            serde_json::from_str::<serde_json::Value>(l)
+                .ok()
+                .filter(|d| d["code"].as_str().is_some_and(is_relevant))
         })
-        .map(|d| (d["code"].as_str().unwrap_or_default().to_owned(), d["primary"]["line"].as_u64().unwrap_or_default()))
+        .map(|d| {
+            (
+                d["code"].as_str().unwrap_or_default().to_owned(),
+                d["primary"]["line"].as_u64().unwrap_or_default(),
+            )
+        })
         .collect();
     let human = mpcal(&[]);
     // `verify` prints no blank line between the compiler's warnings and an error that it finds later.
     let report = String::from_utf8_lossy(&human.stderr).replace("\n\nerror[", "\nerror[");
     let report = report.replace("\nerror[", "\n\nerror[");
     let code = |part: &str| part.split(['[', ']']).nth(1).unwrap_or_default().to_owned();
-    let parts: Vec<_> = report.trim_end_matches('\n').split("\n\n").filter(|part| is_relevant(&code(part))).collect();
+    let parts: Vec<_> = report
+        .trim_end_matches('\n')
+        .split("\n\n")
+        .filter(|part| is_relevant(&code(part)))
+        .collect();
     let report = parts.join("\n\n") + "\n";
     let errors = report.lines().any(|l| l.starts_with("error["));
-    assert_eq!(human.status.code(), Some(i32::from(errors)), "{name}: exit code\n{report}");
+    assert_eq!(
+        human.status.code(),
+        Some(i32::from(errors)),
+        "{name}: exit code\n{report}"
+    );
     (found, report)
 }
 
@@ -52,23 +72,41 @@ fn each_rule_is_reported_on_its_line() {
     let mut failures = String::new();
     for fixture in Fixture::all("errors") {
         let (mut found, report) = run(&fixture);
-        let Fixture { name, path, text, .. } = fixture;
+        let Fixture {
+            name, path, text, ..
+        } = fixture;
         found.sort();
         let mut expected: Vec<(String, u64)> = (1..)
             .zip(text.lines())
             .flat_map(|(n, line)| {
-                let marks = line.split("\\* error: ").skip(1).chain(line.split("\\* warning: ").skip(1));
+                let marks = line
+                    .split("\\* error: ")
+                    .skip(1)
+                    .chain(line.split("\\* warning: ").skip(1));
                 marks
-                    .map(move |code| (code.split_whitespace().next().unwrap_or_default().to_owned(), n))
+                    .map(move |code| {
+                        (
+                            code.split_whitespace()
+                                .next()
+                                .unwrap_or_default()
+                                .to_owned(),
+                            n,
+                        )
+                    })
                     .collect::<Vec<_>>()
             })
             .collect();
         expected.sort();
         // A rule about something that is missing from the file has no line to mark.
         if expected.is_empty() {
-            assert!(found.iter().all(|(code, _)| *code == name) && !found.is_empty(), "{name}: {report}");
+            assert!(
+                found.iter().all(|(code, _)| *code == name) && !found.is_empty(),
+                "{name}: {report}"
+            );
         } else if found != expected {
-            failures.push_str(&format!("{name}: found {found:?}, expected {expected:?}\n{report}\n"));
+            failures.push_str(&format!(
+                "{name}: found {found:?}, expected {expected:?}\n{report}\n"
+            ));
         }
         check_blessed(&path.with_extension("txt"), &report);
     }
@@ -77,24 +115,46 @@ fn each_rule_is_reported_on_its_line() {
 
 #[test]
 fn each_code_has_a_fixture_and_an_explanation() {
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal")).arg("explain").output().expect("the command runs");
-    let codes: BTreeSet<String> = String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect();
-    let covered: BTreeSet<String> = Fixture::all("errors").into_iter().map(|fixture| fixture.name).collect();
+    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        .arg("explain")
+        .output()
+        .expect("the command runs");
+    let codes: BTreeSet<String> = String::from_utf8_lossy(&output.stdout)
+        .lines()
+        .map(str::to_owned)
+        .collect();
+    let covered: BTreeSet<String> = Fixture::all("errors")
+        .into_iter()
+        .map(|fixture| fixture.name)
+        .collect();
     // An internal compiler error has no fixture.
-    let missing: Vec<_> = codes.iter().filter(|c| *c != "internal-error" && !covered.contains(*c)).collect();
+    let missing: Vec<_> = codes
+        .iter()
+        .filter(|c| *c != "internal-error" && !covered.contains(*c))
+        .collect();
     assert!(missing.is_empty(), "no fixture for {missing:?}");
     for code in codes {
-        let printed =
-            Command::new(env!("CARGO_BIN_EXE_mpcal")).args(["explain", &code]).output().expect("the command runs");
-        assert!(printed.status.success() && printed.stdout.len() > 20, "{code}");
+        let printed = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+            .args(["explain", &code])
+            .output()
+            .expect("the command runs");
+        assert!(
+            printed.status.success() && printed.stdout.len() > 20,
+            "{code}"
+        );
     }
 }
 
 /// Returns the byte range of each word, string and punctuation character in a module's block. Line comments are
 /// skipped.
 fn tokens(text: &str) -> Vec<std::ops::Range<usize>> {
-    let (mut found, mut at) = (Vec::new(), text.find("--mpcal").expect("the module has a block"));
-    let end = text.find("\\* BEGIN PLUSCAL").expect("the module has translation markers");
+    let (mut found, mut at) = (
+        Vec::new(),
+        text.find("--mpcal").expect("the module has a block"),
+    );
+    let end = text
+        .find("\\* BEGIN PLUSCAL")
+        .expect("the module has translation markers");
     while at < end {
         let rest = &text[at..end];
         let is_word = |c: char| c.is_alphanumeric() || c == '_';
@@ -122,10 +182,13 @@ fn tokens(text: &str) -> Vec<std::ops::Range<usize>> {
 fn one_mistake_gives_one_message() {
     let (mut mistakes, mut cascades) = (0, Vec::new());
     for name in ["macros", "procedures", "mapping_forms", "choices"] {
-        let text = fs::read_to_string(fixtures("models").join(format!("{name}.tla"))).expect("the fixture can be read");
+        let text = fs::read_to_string(fixtures("models").join(format!("{name}.tla")))
+            .expect("the fixture can be read");
         for token in tokens(&text) {
             let broken = format!("{}{}", &text[..token.start], &text[token.end..]);
-            let Err(report) = mpcal_build::parse(name, &broken) else { continue };
+            let Err(report) = mpcal_build::parse(name, &broken) else {
+                continue;
+            };
             mistakes += 1;
             let report = report.to_string();
             let messages = report.matches("error[").count();

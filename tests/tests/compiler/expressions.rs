@@ -60,8 +60,18 @@ CHOOSE f \in {(1 :> 5 @@ 3 :> 0), (1 :> 4 @@ 4 :> 0)} : TRUE ;; CHOOSE x \in UNI
 #[cfg_attr(not(tlc_2_15), ignore = "needs TLC 2.15 in TLA2TOOLS_JAR, and Java")]
 fn edge_cases_match_tlc() {
     let tools = Tools::get();
-    let texts: Vec<String> = EDGES.trim().lines().flat_map(|l| l.split(" ;; ")).map(str::to_owned).collect();
+    let texts: Vec<String> = EDGES
+        .trim()
+        .lines()
+        .flat_map(|l| l.split(" ;; "))
+        .map(str::to_owned)
+        .collect();
     let ([equal, errors, _], different) = compare(&tools, &texts);
     println!("edge cases: {equal} values and {errors} errors as in TLC");
-    assert!(different.is_empty(), "{} differ\n{}", different.len(), different.join("\n"));
+    assert!(
+        different.is_empty(),
+        "{} differ\n{}",
+        different.len(),
+        different.join("\n")
+    );
 }

@@ -22,14 +22,20 @@ fn mpcal(arguments: &[&str], path: &Path) -> (bool, String) {
 
 fn models() -> Vec<PathBuf> {
     let fixtures = ["models", "compile"].into_iter().flat_map(Fixture::all);
-    examples().into_iter().chain(fixtures.map(|fixture| fixture.path)).collect()
+    examples()
+        .into_iter()
+        .chain(fixtures.map(|fixture| fixture.path))
+        .collect()
 }
 
 /// Returns the line comments inside the block, without surrounding white space.
 fn comments(text: &str) -> Vec<String> {
     let block = text.find("--mpcal").map_or("", |at| &text[at..]);
     let block = block.find("BEGIN PLUSCAL").map_or(block, |at| &block[..at]);
-    block.lines().filter_map(|l| l.find("\\*").map(|at| l[at..].trim().to_owned())).collect()
+    block
+        .lines()
+        .filter_map(|l| l.find("\\*").map(|at| l[at..].trim().to_owned()))
+        .collect()
 }
 
 #[test]
@@ -37,7 +43,9 @@ fn formatting_keeps_the_model_and_its_comments() {
     for model in sample(models(), 20) {
         let directory = copy_of_models(model.parent().expect("a file is in a directory"));
         let original = fs::read_to_string(&model).expect("the model exists");
-        let path = directory.path().join(model.file_name().expect("a file has a name"));
+        let path = directory
+            .path()
+            .join(model.file_name().expect("a file has a name"));
         fs::write(&path, &original).expect("a file can be written");
         let (succeeded, translation) = mpcal(&["pluscal", "--stdout"], &path);
         assert!(succeeded, "{translation}");
@@ -51,9 +59,17 @@ fn formatting_keeps_the_model_and_its_comments() {
         let once = fs::read_to_string(&path).expect("the file can be read");
         assert_eq!(comments(&once), comments(&original), "{}", path.display());
         let (succeeded, again) = mpcal(&["pluscal", "--stdout"], &path);
-        assert!(succeeded && region(&again) == region(&translation), "{}:\n{once}", path.display());
+        assert!(
+            succeeded && region(&again) == region(&translation),
+            "{}:\n{once}",
+            path.display()
+        );
         let (succeeded, diff) = mpcal(&["fmt", "--check"], &path);
-        assert!(succeeded, "{}: formatting is not idempotent:\n{diff}", path.display());
+        assert!(
+            succeeded,
+            "{}: formatting is not idempotent:\n{diff}",
+            path.display()
+        );
         let outside = |text: &str| {
             let at = text.find("--mpcal").unwrap_or(0);
             (text[..at].to_owned(), region(text))
@@ -122,12 +138,17 @@ EXTENDS Naturals
 /// too. `RANDOM_MODELS` sets the number of models.
 #[test]
 fn random_models_round_trip_through_the_formatter() {
-    let count = std::env::var("RANDOM_MODELS").ok().and_then(|n| n.parse().ok()).unwrap_or(scale(40, 200));
+    let count = std::env::var("RANDOM_MODELS")
+        .ok()
+        .and_then(|n| n.parse().ok())
+        .unwrap_or(scale(40, 200));
     let region = |text: &str| text.split("BEGIN PLUSCAL").nth(1).unwrap_or("").to_owned();
     for seed in 1..=count {
         let model = generate::model("printed", seed);
-        let once = mpcal_build::format("printed.tla", &model).unwrap_or_else(|e| panic!("{e}\n{model}"));
-        let twice = mpcal_build::format("printed.tla", &once).unwrap_or_else(|e| panic!("{e}\n{once}"));
+        let once =
+            mpcal_build::format("printed.tla", &model).unwrap_or_else(|e| panic!("{e}\n{model}"));
+        let twice =
+            mpcal_build::format("printed.tla", &once).unwrap_or_else(|e| panic!("{e}\n{once}"));
         assert_eq!(once, twice);
         let translated = |text: &str| {
             let whole = Config::new().translate_text("printed.tla", text, None);
@@ -173,10 +194,15 @@ EXTENDS Naturals
 ====
 ";
     let translated = |text: &str| {
-        let whole = Config::new().translate_text("current.tla", text, None).unwrap_or_else(|e| panic!("{e}"));
+        let whole = Config::new()
+            .translate_text("current.tla", text, None)
+            .unwrap_or_else(|e| panic!("{e}"));
         whole.split("BEGIN PLUSCAL").nth(1).unwrap_or("").to_owned()
     };
     let formatted = mpcal_build::format("current.tla", model).unwrap_or_else(|e| panic!("{e}"));
     assert_eq!(translated(model), translated(&formatted), "{formatted}");
-    assert!(formatted.contains("  \\* INSTANCES\n\n  \\* The only process.\n"), "{formatted}");
+    assert!(
+        formatted.contains("  \\* INSTANCES\n\n  \\* The only process.\n"),
+        "{formatted}"
+    );
 }

@@ -15,7 +15,10 @@ use mpcal_tests::Tools;
 fn pluscal(directory: &Path, name: &str, text: &str) -> (bool, String) {
     let file = format!("{name}.tla");
     fs::write(directory.join(&file), text).expect("a file can be written");
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal")).args(["pluscal", &file]).current_dir(directory).output();
+    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        .args(["pluscal", &file])
+        .current_dir(directory)
+        .output();
     let output = output.expect("the command runs");
     (output.status.success(), mpcal_tests::text(&output))
 }
@@ -76,11 +79,15 @@ EXTENDS Naturals, TLC
   }
 ";
     assert!(text.contains(expected), "{text}");
-    assert!(text.contains("assert CHOOSE y : \\/ /\\ y = 1\n                             /\\ y = 2 =>"), "{text}");
+    assert!(
+        text.contains("assert CHOOSE y : \\/ /\\ y = 1\n                             /\\ y = 2 =>"),
+        "{text}"
+    );
     let Some(tools) = tools else { return };
     tools.translate(directory.path(), "columns.tla");
     tools.parse(directory.path(), "columns.tla");
-    fs::write(directory.path().join("columns.cfg"), "SPECIFICATION Spec\n").expect("a file can be written");
+    fs::write(directory.path().join("columns.cfg"), "SPECIFICATION Spec\n")
+        .expect("a file can be written");
     let output = tools.check(directory.path(), "columns.tla", "columns.cfg");
     assert!(output.contains("No error has been found"), "{output}");
 }
@@ -196,8 +203,12 @@ const PREDEFINED: [&str; 20] = [
 ];
 
 fn roles() -> Vec<&'static str> {
-    let mut roles: Vec<&str> =
-        format!("{ROLES}{EXTENDED}").split('@').skip(1).step_by(2).map(|r| &*r.to_owned().leak()).collect();
+    let mut roles: Vec<&str> = format!("{ROLES}{EXTENDED}")
+        .split('@')
+        .skip(1)
+        .step_by(2)
+        .map(|r| &*r.to_owned().leak())
+        .collect();
     roles.sort_unstable();
     roles.dedup();
     roles.retain(|r| *r != "module");
@@ -209,9 +220,16 @@ fn fill(text: &str, module: &str, named: &[(&str, &str)]) -> String {
     let mut parts = text.split('@');
     let mut out = parts.next().unwrap_or_default().to_owned();
     while let (Some(role), Some(rest)) = (parts.next(), parts.next()) {
-        let given = named.iter().find(|(r, _)| *r == role).map(|(_, name)| *name);
+        let given = named
+            .iter()
+            .find(|(r, _)| *r == role)
+            .map(|(_, name)| *name);
         // The prefix is needed because many roles are PlusCal keywords.
-        let own = if role == "module" { module.to_owned() } else { format!("the_{role}") };
+        let own = if role == "module" {
+            module.to_owned()
+        } else {
+            format!("the_{role}")
+        };
         out.push_str(given.unwrap_or(&own));
         out.push_str(rest);
     }
@@ -227,10 +245,23 @@ struct Case {
 
 fn cases() -> Vec<Case> {
     let roles = roles();
-    let pairs = roles.iter().enumerate().flat_map(|(n, a)| roles[..n].iter().map(|b| (vec![*a, *b], "thing")));
-    let predefined = PREDEFINED.iter().flat_map(|name| roles.iter().map(|role| (vec![*role], *name)));
-    let all = pairs.chain(predefined).filter(|(roles, _)| !roles.iter().all(|r| outside(r)));
-    all.enumerate().map(|(n, (roles, name))| Case { module: format!("C{n}"), roles, name }).collect()
+    let pairs = roles
+        .iter()
+        .enumerate()
+        .flat_map(|(n, a)| roles[..n].iter().map(|b| (vec![*a, *b], "thing")));
+    let predefined = PREDEFINED
+        .iter()
+        .flat_map(|name| roles.iter().map(|role| (vec![*role], *name)));
+    let all = pairs
+        .chain(predefined)
+        .filter(|(roles, _)| !roles.iter().all(|r| outside(r)));
+    all.enumerate()
+        .map(|(n, (roles, name))| Case {
+            module: format!("C{n}"),
+            roles,
+            name,
+        })
+        .collect()
 }
 
 /// A clashing name is renamed in the translation if possible. Otherwise the module is rejected before anything is
@@ -242,15 +273,24 @@ fn a_clashing_name_is_renamed_or_rejected(tools: Option<&Tools>) {
     let cases = sample(cases, 70);
     for case in &cases {
         let named: Vec<_> = case.roles.iter().map(|r| (*r, case.name)).collect();
-        for (file, text) in [(case.module.clone(), ROLES), (format!("{}_extended", case.module), EXTENDED)] {
+        for (file, text) in [
+            (case.module.clone(), ROLES),
+            (format!("{}_extended", case.module), EXTENDED),
+        ] {
             let path = directory.path().join(format!("{file}.tla"));
             fs::write(path, fill(text, &case.module, &named)).expect("a file can be written");
         }
     }
     let files = cases.iter().map(|c| format!("{}.tla", c.module));
-    let output =
-        Command::new(env!("CARGO_BIN_EXE_mpcal")).arg("pluscal").args(files).current_dir(directory.path()).output();
-    let report = format!("\n{}", mpcal_tests::text(&output.expect("the command runs")));
+    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        .arg("pluscal")
+        .args(files)
+        .current_dir(directory.path())
+        .output();
+    let report = format!(
+        "\n{}",
+        mpcal_tests::text(&output.expect("the command runs"))
+    );
     let mut failures = Vec::new();
     let mut written = BTreeSet::new();
     for case in &cases {
@@ -263,27 +303,54 @@ fn a_clashing_name_is_renamed_or_rejected(tools: Option<&Tools>) {
         // A name that is declared twice in one procedure or archetype is an error regardless of the translation.
         let twice = [["parameter", "procedure_local"], ["local", "value"]];
         let fixed = case.roles.iter().all(|r| FIXED.contains(r))
-            || twice.iter().any(|t| t.iter().all(|r| case.roles.contains(r)));
+            || twice
+                .iter()
+                .any(|t| t.iter().all(|r| case.roles.contains(r)));
         let location = format!("--> {}.tla:", case.module);
-        let diagnostic = report.split("\nerror").find(|e| e.contains(&location)).unwrap_or_default();
+        let diagnostic = report
+            .split("\nerror")
+            .find(|e| e.contains(&location))
+            .unwrap_or_default();
         if case.name.chars().all(char::is_lowercase) && diagnostic.starts_with("[syntax]") {
             // A keyword that starts a statement cannot name a variable.
             continue;
         }
-        if !fixed || !(diagnostic.starts_with("[duplicate-name]") || diagnostic.starts_with("[reserved-name]")) {
+        if !fixed
+            || !(diagnostic.starts_with("[duplicate-name]")
+                || diagnostic.starts_with("[reserved-name]"))
+        {
             failures.push(format!("{description}: refused: {diagnostic}"));
         }
     }
     if let Some(tools) = tools {
         let verdicts = tools.accepted(directory.path());
         assert_eq!(verdicts.len(), written.len(), "{verdicts:?}");
-        for (module, reason) in verdicts.into_iter().filter(|(_, reason)| !reason.is_empty()) {
-            let case = cases.iter().find(|c| c.module == module).expect("the module belongs to a case");
-            failures.push(format!("{module} {:?} `{}`: {reason}", case.roles, case.name));
+        for (module, reason) in verdicts
+            .into_iter()
+            .filter(|(_, reason)| !reason.is_empty())
+        {
+            let case = cases
+                .iter()
+                .find(|c| c.module == module)
+                .expect("the module belongs to a case");
+            failures.push(format!(
+                "{module} {:?} `{}`: {reason}",
+                case.roles, case.name
+            ));
         }
     }
-    println!("{} of {} are written, {} refused", written.len(), cases.len(), cases.len() - written.len());
-    assert!(failures.is_empty(), "{} failures\n{}", failures.len(), failures.join("\n"));
+    println!(
+        "{} of {} are written, {} refused",
+        written.len(),
+        cases.len(),
+        cases.len() - written.len()
+    );
+    assert!(
+        failures.is_empty(),
+        "{} failures\n{}",
+        failures.len(),
+        failures.join("\n")
+    );
 }
 mpcal_tests::test_with_tlc!(a_clashing_name_is_renamed_or_rejected);
 
@@ -320,7 +387,9 @@ const PLAIN: &str = r"variables @global@ = 0, @other_global@ = 5;
 ///
 /// `pcal.trans` cannot find a procedure that it has renamed, so only labels may share a name with a procedure.
 fn drawn(seed: u64) -> Vec<(&'static str, &'static str)> {
-    const POOL: [&str; 12] = ["x", "y", "l", "P", "Q", "x_", "l_", "x_P", "y_Q", "n", "p", "q"];
+    const POOL: [&str; 12] = [
+        "x", "y", "l", "P", "Q", "x_", "l_", "x_P", "y_Q", "n", "p", "q",
+    ];
     let pool = |role: &str| match role {
         "procedure" | "second" => &POOL[10..],
         label if label.len() == 2 && label.starts_with(['p', 's', 'u', 'a', 'b']) => &POOL[..],
@@ -341,7 +410,14 @@ fn drawn(seed: u64) -> Vec<(&'static str, &'static str)> {
 /// Groups of roles whose names `pcal.trans` requires to be distinct: the roles in one scope, and local variables
 /// together with the global ones.
 const DISTINCT_GROUPS: [&[&str]; 11] = [
-    &["global", "other_global", "procedure", "second", "process", "process2"],
+    &[
+        "global",
+        "other_global",
+        "procedure",
+        "second",
+        "process",
+        "process2",
+    ],
     &["global", "other_global", "parameter", "own"],
     &["global", "other_global", "parameter2", "parameter3", "own2"],
     &["global", "other_global", "parameter4", "own3"],
@@ -356,7 +432,11 @@ const DISTINCT_GROUPS: [&[&str]; 11] = [
 
 fn is_allowed(named: &[(&str, &str)]) -> bool {
     DISTINCT_GROUPS.iter().all(|group| {
-        let mut names: Vec<_> = named.iter().filter(|(role, _)| group.contains(role)).map(|(_, name)| name).collect();
+        let mut names: Vec<_> = named
+            .iter()
+            .filter(|(role, _)| group.contains(role))
+            .map(|(_, name)| name)
+            .collect();
         let count = names.len();
         names.sort_unstable();
         names.dedup();
@@ -375,9 +455,15 @@ const MARKERS: &str = "\\* BEGIN PLUSCAL TRANSLATION\n\\* END PLUSCAL TRANSLATIO
 
 /// Extracts the TLA+ translation that `pcal.trans` wrote into a module, without comments and white space.
 fn translation(text: &str) -> String {
-    let lines = text.lines().skip_while(|l| !l.starts_with("\\* BEGIN TRANSLATION")).skip(1);
+    let lines = text
+        .lines()
+        .skip_while(|l| !l.starts_with("\\* BEGIN TRANSLATION"))
+        .skip(1);
     let lines = lines.filter(|l| !l.starts_with("\\*") && !l.trim_start().starts_with("(*"));
-    lines.take_while(|l| !l.starts_with("====")).flat_map(|l| l.split_whitespace()).collect()
+    lines
+        .take_while(|l| !l.starts_with("===="))
+        .flat_map(|l| l.split_whitespace())
+        .collect()
 }
 
 /// Duplicate names in plain PlusCal are disambiguated as `pcal.trans` does it: translating the compiler's output gives
@@ -386,31 +472,55 @@ fn duplicate_names_are_renamed_as_by_pcal_trans(tools: Option<&Tools>) {
     let duplicates = "process (P = 1) variables v = 0; { l: v := 1; P: skip; }\n  \
                       process (Q = 2) variables v = 0; { l: v := 2; }\n";
     let ours = tempfile::tempdir().expect("a directory can be made");
-    let (succeeded, output) = pluscal(ours.path(), "D", &plain_module("D", "mpcal", duplicates, MARKERS));
+    let (succeeded, output) = pluscal(
+        ours.path(),
+        "D",
+        &plain_module("D", "mpcal", duplicates, MARKERS),
+    );
     assert!(succeeded, "{output}");
     let text = read(ours.path(), "D");
-    for part in
-        ["process (P = 1)\n  variables v_ = 0;\n  {\n    l_:\n      v_ := 1;\n    P_:", "variables v = 0;\n  {\n    l:"]
-    {
+    for part in [
+        "process (P = 1)\n  variables v_ = 0;\n  {\n    l_:\n      v_ := 1;\n    P_:",
+        "variables v = 0;\n  {\n    l:",
+    ] {
         assert!(text.contains(part), "{text}");
     }
     let Some(tools) = tools else { return };
     let direct = tempfile::tempdir().expect("a directory can be made");
-    let all = (0..).map(drawn).filter(|named| is_allowed(named)).take(scale(16, 200));
+    let all = (0..)
+        .map(drawn)
+        .filter(|named| is_allowed(named))
+        .take(scale(16, 200));
     for (n, named) in all.enumerate() {
         let (name, body) = (format!("N{n}"), fill(PLAIN, "", &named));
-        let (succeeded, output) = pluscal(ours.path(), &name, &plain_module(&name, "mpcal", &body, MARKERS));
+        let (succeeded, output) = pluscal(
+            ours.path(),
+            &name,
+            &plain_module(&name, "mpcal", &body, MARKERS),
+        );
         assert!(succeeded, "{output}");
         let path = direct.path().join(format!("{name}.tla"));
-        fs::write(path, plain_module(&name, "algorithm", &body, "")).expect("a file can be written");
+        fs::write(path, plain_module(&name, "algorithm", &body, ""))
+            .expect("a file can be written");
     }
-    let refused: BTreeSet<_> =
-        tools.accepted(ours.path()).into_iter().filter(|(_, reason)| !reason.is_empty()).collect();
+    let refused: BTreeSet<_> = tools
+        .accepted(ours.path())
+        .into_iter()
+        .filter(|(_, reason)| !reason.is_empty())
+        .collect();
     assert!(refused.is_empty(), "{refused:?}");
     let mut compared = 0;
-    for (name, _) in tools.accepted(direct.path()).into_iter().filter(|(_, reason)| reason.is_empty()) {
+    for (name, _) in tools
+        .accepted(direct.path())
+        .into_iter()
+        .filter(|(_, reason)| reason.is_empty())
+    {
         let (theirs, ours) = (read(direct.path(), &name), read(ours.path(), &name));
-        assert_eq!(translation(&theirs), translation(&ours), "{name}:\n{theirs}\n{ours}");
+        assert_eq!(
+            translation(&theirs),
+            translation(&ours),
+            "{name}:\n{theirs}\n{ours}"
+        );
         compared += 1;
     }
     println!("{compared} algorithms have identical translations");

@@ -11,7 +11,12 @@ use mpcal_tests::{distinct_states, required_path, text, Tools};
 
 /// Appends every module below `directory` that has an MPCal block to `found`.
 fn models(directory: &Path, found: &mut Vec<PathBuf>) {
-    let mut entries: Vec<_> = fs::read_dir(directory).into_iter().flatten().flatten().map(|e| e.path()).collect();
+    let mut entries: Vec<_> = fs::read_dir(directory)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|e| e.path())
+        .collect();
     entries.sort();
     for path in entries {
         if path.is_dir() {
@@ -32,19 +37,30 @@ fn annotations(text: &str) -> Vec<(usize, String)> {
     let lines: Vec<&str> = text.lines().collect();
     let is_code = |n: usize| {
         let line = lines[n].trim();
-        !(line.is_empty() || line.starts_with("\\*") || line.starts_with("(*") && line.ends_with("*)"))
+        !(line.is_empty()
+            || line.starts_with("\\*")
+            || line.starts_with("(*") && line.ends_with("*)"))
     };
     let mut found = Vec::new();
     for (n, line) in lines.iter().enumerate() {
         for at in line.match_indices(":: expectedError").map(|(at, _)| at) {
             let rest = &line[at + ":: expectedError".len()..];
             let (offset, rest) = rest.split_once(':').unwrap_or((rest, ""));
-            let name: String = rest.trim_start().chars().take_while(|c| c.is_alphanumeric()).collect();
-            let remainder = rest.trim_start()[name.len()..].trim().trim_start_matches("*)").trim();
+            let name: String = rest
+                .trim_start()
+                .chars()
+                .take_while(|c| c.is_alphanumeric())
+                .collect();
+            let remainder = rest.trim_start()[name.len()..]
+                .trim()
+                .trim_start_matches("*)")
+                .trim();
             let offset: Option<usize> = offset.trim_start_matches('+').parse().ok();
             let target = match offset {
                 Some(offset) => n + offset,
-                None if remainder.is_empty() => (n + 1..lines.len()).find(|n| is_code(*n)).unwrap_or(n),
+                None if remainder.is_empty() => {
+                    (n + 1..lines.len()).find(|n| is_code(*n)).unwrap_or(n)
+                }
                 None => n,
             };
             found.push((target + 1, name));
@@ -75,28 +91,44 @@ const DEVIATIONS: &[(&str, &str)] = &[
 /// checkout.
 fn copy(path: &Path) -> tempfile::TempDir {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    for entry in fs::read_dir(path.parent().unwrap_or(Path::new("."))).into_iter().flatten().flatten() {
-        let is_input = entry.path().extension().is_some_and(|e| e == "tla" || e == "cfg");
+    for entry in fs::read_dir(path.parent().unwrap_or(Path::new(".")))
+        .into_iter()
+        .flatten()
+        .flatten()
+    {
+        let is_input = entry
+            .path()
+            .extension()
+            .is_some_and(|e| e == "tla" || e == "cfg");
         if is_input && entry.path().is_file() {
-            fs::copy(entry.path(), directory.path().join(entry.file_name())).expect("the file can be copied");
+            fs::copy(entry.path(), directory.path().join(entry.file_name()))
+                .expect("the file can be copied");
         }
     }
     directory
 }
 
 fn name(path: &Path) -> &str {
-    path.file_name().and_then(|n| n.to_str()).expect("a file has a name")
+    path.file_name()
+        .and_then(|n| n.to_str())
+        .expect("a file has a name")
 }
 
 fn run(directory: &Path, arguments: &[&str]) -> (bool, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal")).args(arguments).current_dir(directory).output();
+    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        .args(arguments)
+        .current_dir(directory)
+        .output();
     let output = output.expect("the command runs");
     (output.status.success(), text(&output))
 }
 
 /// Returns the numbers of the source lines that a rendered report quotes.
 fn lines_of(report: &str) -> BTreeSet<usize> {
-    report.lines().filter_map(|l| l.split_once('|')?.0.trim().parse().ok()).collect()
+    report
+        .lines()
+        .filter_map(|l| l.split_once('|')?.0.trim().parse().ok())
+        .collect()
 }
 
 /// Each model is accepted, or is rejected at the lines that its annotations mark.
@@ -107,12 +139,19 @@ fn diagnostics_match_the_annotations() {
     let mut paths = Vec::new();
     models(&checkout.join("pgo/test/files"), &mut paths);
     models(&checkout.join("systems"), &mut paths);
-    assert!(paths.len() >= 80, "only {} models below {}", paths.len(), checkout.display());
+    assert!(
+        paths.len() >= 80,
+        "only {} models below {}",
+        paths.len(),
+        checkout.display()
+    );
     let (mut agreed, mut problems) = (0, String::new());
     for path in &paths {
         let model = fs::read_to_string(path).expect("a model can be read");
         let annotations = annotations(&model);
-        let forbids_multiple_writes = annotations.iter().any(|(_, name)| name == "MultipleAssignmentError");
+        let forbids_multiple_writes = annotations
+            .iter()
+            .any(|(_, name)| name == "MultipleAssignmentError");
         let directory = copy(path);
         // PGo's tests of Go code generation need no process, so compile them to Rust instead of PlusCal.
         let to_rust = path.parent().is_some_and(|p| p.ends_with("gogen"));
@@ -128,15 +167,23 @@ fn diagnostics_match_the_annotations() {
         let found = lines_of(&report);
         // The error for a missing marker has no line.
         let shown = |(line, error_name): &&(usize, String)| {
-            found.contains(line) || error_name == "PCalTagsError" && report.contains("error[markers]")
+            found.contains(line)
+                || error_name == "PCalTagsError" && report.contains("error[markers]")
         };
         let missed: Vec<_> = annotations.iter().filter(|a| !shown(a)).collect();
-        let fits = if annotations.is_empty() { accepted } else { missed.is_empty() };
+        let fits = if annotations.is_empty() {
+            accepted
+        } else {
+            missed.is_empty()
+        };
         let deviation = DEVIATIONS.iter().find(|(file, _)| *file == name(path));
         match deviation {
             _ if fits => agreed += 1,
             Some((_, reason)) => println!("{}: {reason}", name(path)),
-            None => problems.push_str(&format!("{}: annotations {missed:?}\n{report}\n", path.display())),
+            None => problems.push_str(&format!(
+                "{}: annotations {missed:?}\n{report}\n",
+                path.display()
+            )),
         }
     }
     println!("{agreed} of {} models as annotated", paths.len());
@@ -160,25 +207,43 @@ fn systems_have_the_states_of_the_published_translation() {
     let tools = Tools::get();
     for (system, level) in COUNTED {
         let path = checkout.join("systems").join(format!("{system}.tla"));
-        let module = path.file_stem().and_then(|s| s.to_str()).expect("a file has a name").to_owned();
+        let module = path
+            .file_stem()
+            .and_then(|s| s.to_str())
+            .expect("a file has a name")
+            .to_owned();
         let (published, ours) = (copy(&path), copy(&path));
         let (succeeded, report) = run(ours.path(), &["pluscal", name(&path)]);
         assert!(succeeded, "{system}: {report}");
         tools.translate(ours.path(), name(&path));
         let counts = [published.path(), ours.path()].map(|directory| {
-            let mut configuration =
-                fs::read_to_string(directory.join(format!("{module}.cfg"))).unwrap_or_default() + "\n";
-            let bound = level.map_or("TRUE".to_owned(), |level| format!("TLCGet(\"level\") < {level}"));
-            let root = format!("---- MODULE Bounded ----\nEXTENDS {module}, TLC\nBound == {bound}\n====\n");
+            let mut configuration = fs::read_to_string(directory.join(format!("{module}.cfg")))
+                .unwrap_or_default()
+                + "\n";
+            let bound = level.map_or("TRUE".to_owned(), |level| {
+                format!("TLCGet(\"level\") < {level}")
+            });
+            let root = format!(
+                "---- MODULE Bounded ----\nEXTENDS {module}, TLC\nBound == {bound}\n====\n"
+            );
             configuration.push_str("CONSTRAINT Bound\n");
             fs::write(directory.join("Bounded.tla"), root).expect("a file can be written");
             fs::write(directory.join("Bounded.cfg"), configuration).expect("a file can be written");
             let output = tools.check(directory, "Bounded.tla", "Bounded.cfg");
-            assert!(output.contains("No error has been found"), "{system}: {output}");
+            assert!(
+                output.contains("No error has been found"),
+                "{system}: {output}"
+            );
             distinct_states(&output)
         });
-        println!("{system}: {:?} states, published {:?}, level {level:?}", counts[1], counts[0]);
-        assert!(counts[0].is_some() && counts[0] == counts[1], "{system}: {counts:?}");
+        println!(
+            "{system}: {:?} states, published {:?}, level {level:?}",
+            counts[1], counts[0]
+        );
+        assert!(
+            counts[0].is_some() && counts[0] == counts[1],
+            "{system}: {counts:?}"
+        );
     }
 }
 
@@ -205,9 +270,14 @@ fn systems_compile_to_rust() {
         let (succeeded, report) = run(directory.path(), &["rust", name(path), "-o", "out.rs"]);
         let is_known = |line: &str| {
             let stem = name(path).trim_end_matches(".tla");
-            UNTYPED.iter().any(|(s, v, _)| *s == stem && line.starts_with("warning[untyped]") && line.contains(v))
+            UNTYPED.iter().any(|(s, v, _)| {
+                *s == stem && line.starts_with("warning[untyped]") && line.contains(v)
+            })
         };
-        let unexpected = report.lines().filter(|l| l.starts_with("warning") && !is_known(l)).count();
+        let unexpected = report
+            .lines()
+            .filter(|l| l.starts_with("warning") && !is_known(l))
+            .count();
         if !succeeded || unexpected > 0 {
             problems.push_str(&format!("{}:\n{report}\n", path.display()));
         }

@@ -32,10 +32,19 @@ fn fixtures_match_pcal_trans() {
     for fixture in sample(Fixture::all("plain"), 2) {
         let (name, block) = (&fixture.name, &fixture.text);
         let is_marker = |l: &&str| l.contains("PLUSCAL TRANSLATION");
-        let algorithm: String = block.lines().filter(|l| !is_marker(l)).map(|l| format!("{l}\n")).collect();
+        let algorithm: String = block
+            .lines()
+            .filter(|l| !is_marker(l))
+            .map(|l| format!("{l}\n"))
+            .collect();
         let directory = tempfile::tempdir().expect("a directory can be made");
         for (side, text) in [
-            ("original", algorithm.replace("--mpcal fair", "--fair algorithm").replace("--mpcal", "--algorithm")),
+            (
+                "original",
+                algorithm
+                    .replace("--mpcal fair", "--fair algorithm")
+                    .replace("--mpcal", "--algorithm"),
+            ),
             ("ours", block.clone()),
         ] {
             let side = directory.path().join(side);
@@ -54,11 +63,20 @@ fn fixtures_match_pcal_trans() {
             seconds: SECONDS,
         };
         let verdict = twice.compare();
-        println!("{name}: {}", verdict.to_string().lines().next().unwrap_or(""));
-        let Verdict::Equal(states @ 2..) = verdict else { panic!("{name}: {verdict}") };
+        println!(
+            "{name}: {}",
+            verdict.to_string().lines().next().unwrap_or("")
+        );
+        let Verdict::Equal(states @ 2..) = verdict else {
+            panic!("{name}: {verdict}")
+        };
         if fixture.expected("unexplored").is_none() {
             let explored = Config::new().explore(block, &HashMap::new(), 100_000);
-            assert_eq!(explored.map(|e| e.states).map_err(|e| e.to_string()), Ok(states), "{name}");
+            assert_eq!(
+                explored.map(|e| e.states).map_err(|e| e.to_string()),
+                Ok(states),
+                "{name}"
+            );
         }
     }
 }

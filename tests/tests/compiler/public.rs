@@ -26,7 +26,12 @@ struct PublishedAlgorithm {
 
 /// Appends every module below `directory` to `found`.
 pub(crate) fn modules(directory: &Path, found: &mut Vec<PathBuf>) {
-    let mut entries: Vec<_> = fs::read_dir(directory).into_iter().flatten().flatten().map(|e| e.path()).collect();
+    let mut entries: Vec<_> = fs::read_dir(directory)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|e| e.path())
+        .collect();
     entries.sort();
     for path in entries {
         if path.is_dir() {
@@ -40,20 +45,39 @@ pub(crate) fn modules(directory: &Path, found: &mut Vec<PathBuf>) {
 /// Finds the configurations next to `path` that check its module, or a module that extends or instantiates it. Returns
 /// the root module and the file name of each.
 fn configurations(path: &Path) -> Vec<(String, String)> {
-    let Some(directory) = path.parent() else { return Vec::new() };
+    let Some(directory) = path.parent() else {
+        return Vec::new();
+    };
     let own = stem(path);
     let mut found = Vec::new();
-    let mut beside: Vec<_> = fs::read_dir(directory).into_iter().flatten().flatten().map(|e| e.path()).collect();
+    let mut beside: Vec<_> = fs::read_dir(directory)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|e| e.path())
+        .collect();
     beside.sort();
-    let stems: BTreeSet<String> =
-        beside.iter().filter(|p| p.extension().is_some_and(|e| e == "tla")).map(|p| stem(p)).collect();
-    for file in beside.iter().filter(|p| p.extension().is_some_and(|e| e == "cfg")) {
+    let stems: BTreeSet<String> = beside
+        .iter()
+        .filter(|p| p.extension().is_some_and(|e| e == "tla"))
+        .map(|p| stem(p))
+        .collect();
+    for file in beside
+        .iter()
+        .filter(|p| p.extension().is_some_and(|e| e == "cfg"))
+    {
         let name = stem(file);
         // `MCSpec_small.cfg` belongs to `MCSpec`.
-        let module = stems.iter().filter(|s| name.starts_with(s.as_str())).max_by_key(|s| s.len());
+        let module = stems
+            .iter()
+            .filter(|s| name.starts_with(s.as_str()))
+            .max_by_key(|s| s.len());
         let Some(module) = module else { continue };
         if reaches(directory, module, &own, &mut BTreeSet::new()) {
-            let file = file.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
+            let file = file
+                .file_name()
+                .map(|n| n.to_string_lossy().into_owned())
+                .unwrap_or_default();
             found.push((module.clone(), file));
         }
     }
@@ -61,7 +85,9 @@ fn configurations(path: &Path) -> Vec<(String, String)> {
 }
 
 fn stem(path: &Path) -> String {
-    path.file_stem().map(|s| s.to_string_lossy().into_owned()).unwrap_or_default()
+    path.file_stem()
+        .map(|s| s.to_string_lossy().into_owned())
+        .unwrap_or_default()
 }
 
 /// Returns `true` if `module` is `target` or names it in an `EXTENDS` or `INSTANCE` line, directly or through other
@@ -73,21 +99,45 @@ fn reaches(directory: &Path, module: &str, target: &str, seen: &mut BTreeSet<Str
     if !seen.insert(module.to_owned()) {
         return false;
     }
-    let Ok(text) = fs::read_to_string(directory.join(format!("{module}.tla"))) else { return false };
+    let Ok(text) = fs::read_to_string(directory.join(format!("{module}.tla"))) else {
+        return false;
+    };
     let mut named = BTreeSet::new();
-    for line in text.lines().filter(|l| l.contains("EXTENDS") || l.contains("INSTANCE")) {
-        named.extend(line.split(|c: char| !(c.is_alphanumeric() || c == '_')).map(str::to_owned));
+    for line in text
+        .lines()
+        .filter(|l| l.contains("EXTENDS") || l.contains("INSTANCE"))
+    {
+        named.extend(
+            line.split(|c: char| !(c.is_alphanumeric() || c == '_'))
+                .map(str::to_owned),
+        );
     }
-    named.into_iter().any(|n| directory.join(format!("{n}.tla")).is_file() && reaches(directory, &n, target, seen))
+    named.into_iter().any(|n| {
+        directory.join(format!("{n}.tla")).is_file() && reaches(directory, &n, target, seen)
+    })
 }
 
 /// The configuration keywords of later TLC versions. TLC 2.15 misreads them as names in the preceding section.
-const NEWER_KEYWORDS: [&str; 5] = ["CHECK_DEADLOCK", "ALIAS", "POSTCONDITION", "_POSSIBLE", "_PERIODIC"];
+const NEWER_KEYWORDS: [&str; 5] = [
+    "CHECK_DEADLOCK",
+    "ALIAS",
+    "POSTCONDITION",
+    "_POSSIBLE",
+    "_PERIODIC",
+];
 
 /// Returns `configuration` without the lines that only later versions of TLC understand.
 fn known_part(configuration: &str) -> String {
-    let is_known = |line: &&str| !NEWER_KEYWORDS.iter().any(|word| line.trim_start().starts_with(word));
-    configuration.lines().filter(is_known).map(|l| format!("{l}\n")).collect()
+    let is_known = |line: &&str| {
+        !NEWER_KEYWORDS
+            .iter()
+            .any(|word| line.trim_start().starts_with(word))
+    };
+    configuration
+        .lines()
+        .filter(is_known)
+        .map(|l| format!("{l}\n"))
+        .collect()
 }
 
 /// Writes the original module and its MPCal version to `original` and `ours` in `directory`, where [`Twice`] expects
@@ -100,11 +150,13 @@ fn lay_out(published: &PublishedAlgorithm, directory: &Path) {
         fs::create_dir_all(&side).expect("a directory can be made");
         for entry in fs::read_dir(beside).into_iter().flatten().flatten() {
             if entry.path().extension().is_some_and(|e| e == "tla") {
-                fs::copy(entry.path(), side.join(entry.file_name())).expect("the file can be copied");
+                fs::copy(entry.path(), side.join(entry.file_name()))
+                    .expect("the file can be copied");
             }
             if entry.path().extension().is_some_and(|e| e == "cfg") {
                 let configuration = fs::read_to_string(entry.path()).unwrap_or_default();
-                fs::write(side.join(entry.file_name()), known_part(&configuration)).expect("a file can be written");
+                fs::write(side.join(entry.file_name()), known_part(&configuration))
+                    .expect("a file can be written");
             }
         }
     }
@@ -113,15 +165,23 @@ fn lay_out(published: &PublishedAlgorithm, directory: &Path) {
 
 /// Returns the algorithms below the directories that `PUBLIC_PLUSCAL` lists.
 fn published() -> Vec<PublishedAlgorithm> {
-    let directories = std::env::var_os("PUBLIC_PLUSCAL").expect("this test needs PUBLIC_PLUSCAL: see tests/README.md");
+    let directories = std::env::var_os("PUBLIC_PLUSCAL")
+        .expect("this test needs PUBLIC_PLUSCAL: see tests/README.md");
     let mut paths = Vec::new();
     std::env::split_paths(&directories).for_each(|d| modules(&d, &mut paths));
     let read = |path: PathBuf| {
         let source = Source::new(path.display().to_string(), fs::read_to_string(&path).ok()?);
-        Some(PublishedAlgorithm { block: convert(&source).ok()?, path })
+        Some(PublishedAlgorithm {
+            block: convert(&source).ok()?,
+            path,
+        })
     };
     let published: Vec<_> = paths.into_iter().filter_map(read).collect();
-    assert!(!published.is_empty(), "PUBLIC_PLUSCAL has no algorithm: {}", directories.display());
+    assert!(
+        !published.is_empty(),
+        "PUBLIC_PLUSCAL has no algorithm: {}",
+        directories.display()
+    );
     published
 }
 
@@ -171,8 +231,14 @@ fn published_algorithms_match_pcal_trans() {
 fn published_algorithms_are_verified_as_by_tlc() {
     let tools = Tools::get();
     let seconds = corpus_seconds();
-    let (checkers, mut verdicts) =
-        (Checkers { tools: &tools, command: env!("CARGO_BIN_EXE_mpcal"), seconds }, Vec::new());
+    let (checkers, mut verdicts) = (
+        Checkers {
+            tools: &tools,
+            command: env!("CARGO_BIN_EXE_mpcal"),
+            seconds,
+        },
+        Vec::new(),
+    );
     for algorithm in published() {
         for (root, config) in configurations(&algorithm.path) {
             let directory = tempfile::tempdir().expect("a directory can be made");
@@ -181,33 +247,55 @@ fn published_algorithms_are_verified_as_by_tlc() {
             let original = directory.path().join(format!("original/{root}.tla"));
             let mut verdict = checkers.compare(&model, &original, &config);
             if matches!(&verdict, Verdict::Refused(reason) if reason.contains("MPCal block")) {
-                println!("{config}: skipped, it checks another specification, which mentions this one");
+                println!(
+                    "{config}: skipped, it checks another specification, which mentions this one"
+                );
                 continue;
             }
             if let Verdict::Refused(_) = verdict {
                 println!("{config}: {verdict}; retrying without properties");
-                [&model, &original].into_iter().for_each(|module| remove_properties(&module.with_file_name(&config)));
+                [&model, &original]
+                    .into_iter()
+                    .for_each(|module| remove_properties(&module.with_file_name(&config)));
                 verdict = checkers.compare(&model, &original, &config);
             }
             println!("{config}: {verdict}");
             verdicts.push(verdict);
         }
     }
-    let equal = verdicts.iter().filter(|verdict| matches!(verdict, Verdict::Equal(_))).count();
+    let equal = verdicts
+        .iter()
+        .filter(|verdict| matches!(verdict, Verdict::Equal(_)))
+        .count();
     println!("{} configurations, {equal} equal", verdicts.len());
     // The number of models that are too large depends on the time limit, so ignore them.
     verdicts.retain(|verdict| *verdict != Verdict::TooLarge);
     assert!(
-        3 * equal >= verdicts.len().max(1) && !verdicts.iter().any(|verdict| matches!(verdict, Verdict::Different(_)))
+        3 * equal >= verdicts.len().max(1)
+            && !verdicts
+                .iter()
+                .any(|verdict| matches!(verdict, Verdict::Different(_)))
     );
 }
 
 fn remove_properties(config: &Path) {
-    let (text, mut is_inside) = (fs::read_to_string(config).expect("the file can be read"), false);
+    let (text, mut is_inside) = (
+        fs::read_to_string(config).expect("the file can be read"),
+        false,
+    );
     let kept = text.split_inclusive('\n').filter(|line| {
         let starts = |section: &&str| line.trim_start().starts_with(section);
-        let section =
-            ["PROPERT", "INVARIANT", "CONST", "SPECIFICATION", "INIT", "NEXT", "SYMMETRY"].into_iter().find(starts);
+        let section = [
+            "PROPERT",
+            "INVARIANT",
+            "CONST",
+            "SPECIFICATION",
+            "INIT",
+            "NEXT",
+            "SYMMETRY",
+        ]
+        .into_iter()
+        .find(starts);
         is_inside = section.map_or(is_inside, |section| section == "PROPERT");
         !is_inside
     });
@@ -273,15 +361,30 @@ fn published_algorithms_compile_to_rust() {
         if succeeded {
             let rust = fs::read_to_string(ours.join("model.rs")).expect("the Rust can be read");
             scratch.write(&format!("src/model{n}.rs"), &rust);
-            main.push_str(&format!("/// {}\nmod model{n};\n", algorithm.path.display()));
+            main.push_str(&format!(
+                "/// {}\nmod model{n};\n",
+                algorithm.path.display()
+            ));
             if rust.contains("pub fn checked()") && rust.contains("pub struct Variables") {
-                runs.push_str(&format!("    run!(model{n}, {:?});\n", algorithm.path.display().to_string()));
+                runs.push_str(&format!(
+                    "    run!(model{n}, {:?});\n",
+                    algorithm.path.display().to_string()
+                ));
             }
         } else {
             refused += 1;
             let errors: Vec<&str> = output.lines().filter(|l| l.starts_with("error[")).collect();
-            let reason = |error: &&str| NOT_RUST.iter().find(|(message, _)| error == message).map(|(_, reason)| reason);
-            println!("{}: {:?}", algorithm.path.display(), errors.iter().filter_map(reason).collect::<BTreeSet<_>>());
+            let reason = |error: &&str| {
+                NOT_RUST
+                    .iter()
+                    .find(|(message, _)| error == message)
+                    .map(|(_, reason)| reason)
+            };
+            println!(
+                "{}: {:?}",
+                algorithm.path.display(),
+                errors.iter().filter_map(reason).collect::<BTreeSet<_>>()
+            );
             if errors.is_empty() || !errors.iter().all(|e| reason(e).is_some()) {
                 unexpected.push_str(&format!("{}\n{output}\n", algorithm.path.display()));
             }
@@ -292,13 +395,28 @@ fn published_algorithms_compile_to_rust() {
     );
     scratch.write("src/main.rs", &main);
     let built = scratch.build();
-    println!("{} algorithms, {translated} translated, {refused} of them do not compile to Rust", published.len());
-    assert!(built.status.success(), "{main}\n{}", mpcal_tests::text(&built));
-    let ran = Command::new(scratch.program()).output().expect("the program runs");
+    println!(
+        "{} algorithms, {translated} translated, {refused} of them do not compile to Rust",
+        published.len()
+    );
+    assert!(
+        built.status.success(),
+        "{main}\n{}",
+        mpcal_tests::text(&built)
+    );
+    let ran = Command::new(scratch.program())
+        .output()
+        .expect("the program runs");
     let output = mpcal_tests::text(&ran);
-    let outcomes: Vec<_> = output.lines().filter_map(|l| l.strip_prefix("=> ")).collect();
+    let outcomes: Vec<_> = output
+        .lines()
+        .filter_map(|l| l.strip_prefix("=> "))
+        .collect();
     outcomes.iter().for_each(|o| println!("{o}"));
-    let fails: Vec<_> = outcomes.iter().filter(|o| o.contains(": fails: ")).collect();
+    let fails: Vec<_> = outcomes
+        .iter()
+        .filter(|o| o.contains(": fails: "))
+        .collect();
     println!("{} run, {} of them fail", outcomes.len(), fails.len());
     assert_eq!(outcomes.len(), runs.lines().count(), "{output}");
     assert!(fails.is_empty(), "{fails:#?}");
@@ -309,7 +427,10 @@ fn published_algorithms_compile_to_rust() {
 pub(crate) fn mpcal(directory: &Path, arguments: &[&str]) -> (bool, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
     command.args(arguments).current_dir(directory);
-    for library in std::env::var_os("TLA_LIBRARY").iter().flat_map(std::env::split_paths) {
+    for library in std::env::var_os("TLA_LIBRARY")
+        .iter()
+        .flat_map(std::env::split_paths)
+    {
         command.arg("--include").arg(library);
     }
     let output = command.output().expect("the command runs");

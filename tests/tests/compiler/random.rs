@@ -18,7 +18,10 @@ use tokio::time::timeout;
 
 /// Returns the number in the environment variable `name`, or `default` if there is none.
 fn number(name: &str, default: u64) -> u64 {
-    std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(default)
+    std::env::var(name)
+        .ok()
+        .and_then(|n| n.parse().ok())
+        .unwrap_or(default)
 }
 
 #[test]
@@ -44,10 +47,24 @@ fn random_models_have_the_states_that_tlc_finds() {
 /// Returns the final states of a model, or `None` if the model can deadlock, never terminates or is too large. The
 /// result is memoized.
 fn ends(model: &str) -> Option<BTreeSet<Vec<Value>>> {
-    static CACHE: Mutex<BTreeMap<String, Option<BTreeSet<Vec<Value>>>>> = Mutex::new(BTreeMap::new());
-    let explore = || Config::new().explore(model, &HashMap::new(), MAX_STATES).ok();
-    let found = || explore().filter(|e| e.stuck == 0 && !e.ends.is_empty()).map(|e| e.ends);
-    CACHE.lock().expect("the lock is not poisoned").entry(model.to_owned()).or_insert_with(found).clone()
+    static CACHE: Mutex<BTreeMap<String, Option<BTreeSet<Vec<Value>>>>> =
+        Mutex::new(BTreeMap::new());
+    let explore = || {
+        Config::new()
+            .explore(model, &HashMap::new(), MAX_STATES)
+            .ok()
+    };
+    let found = || {
+        explore()
+            .filter(|e| e.stuck == 0 && !e.ends.is_empty())
+            .map(|e| e.ends)
+    };
+    CACHE
+        .lock()
+        .expect("the lock is not poisoned")
+        .entry(model.to_owned())
+        .or_insert_with(found)
+        .clone()
 }
 
 /// Runs the generated Rust of one model and asserts that it ends in a final state of the interpreter. Evaluates to
@@ -55,20 +72,27 @@ fn ends(model: &str) -> Option<BTreeSet<Vec<Value>>> {
 macro_rules! run {
     ($model:ident, $text:expr) => {{
         let text: &str = $text;
-        let bounded = world::explore::<$model::Variables>($model::Constants {}).expect("the model has initial states");
+        let bounded = world::explore::<$model::Variables>($model::Constants {})
+            .expect("the model has initial states");
         let ends = bounded.and_then(|_| ends(text));
         if let Some(ends) = &ends {
             let constants = Arc::new($model::Constants {});
-            let variables = $model::Variables::new(&constants).expect("the variables have initial values");
+            let variables =
+                $model::Variables::new(&constants).expect("the variables have initial values");
             let mut node = Node::new();
-            variables.spawn(&mut node, &constants).expect("the processes start");
+            variables
+                .spawn(&mut node, &constants)
+                .expect("the processes start");
             let ended = timeout(Duration::from_secs(20), node.join()).await;
             let name = stringify!($model);
             ended
                 .unwrap_or_else(|_| panic!("{name} does not end:\n{text}"))
                 .unwrap_or_else(|e| panic!("{name}: {e}\n{text}"));
             let end = variables.values();
-            assert!(ends.contains(&end), "{name}: {end:?} is not among the final states {ends:?}\n{text}");
+            assert!(
+                ends.contains(&end),
+                "{name}: {end:?} is not among the final states {ends:?}\n{text}"
+            );
         }
         ends.is_some()
     }};
@@ -81,5 +105,8 @@ include!(concat!(env!("OUT_DIR"), "/random_models.rs"));
 async fn random_models_end_in_a_state_of_the_interpreter() {
     let ran = run_all().await;
     println!("{ran} models ran to their end");
-    assert!(ran >= scale(1, 10), "only {ran} models ran: set `RANDOM_COMPILED_FROM` to compile others");
+    assert!(
+        ran >= scale(1, 10),
+        "only {ran} models ran: set `RANDOM_COMPILED_FROM` to compile others"
+    );
 }

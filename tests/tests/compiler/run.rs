@@ -31,10 +31,16 @@ macro_rules! run {
             include!(concat!(env!("OUT_DIR"), "/", $name, $suffix, ".rs"));
         }
         let constants = Arc::new($model::Constants::checked());
-        let variables = $model::Variables::new(&constants).expect("the variables have initial values");
+        let variables =
+            $model::Variables::new(&constants).expect("the variables have initial values");
         let mut node = Node::new();
-        variables.spawn(&mut node, &constants).expect("the processes start");
-        timeout(Duration::from_secs(20), node.join()).await.expect("the model ends").expect("no process fails");
+        variables
+            .spawn(&mut node, &constants)
+            .expect("the processes start");
+        timeout(Duration::from_secs(20), node.join())
+            .await
+            .expect("the model ends")
+            .expect("no process fails");
         assert_is_end($name, &variables.values());
         (variables, $model::Constants::checked())
     }};
@@ -47,8 +53,14 @@ fn assert_is_end(name: &str, end: &[Value]) {
     if let Some(constants) = fixture.configuration() {
         config.configuration(constants);
     }
-    let explored = config.explore(&fixture.text, &HashMap::new(), 100_000).expect("the model can be explored");
-    assert!(explored.ends.contains(end), "{end:?} is not among the model's final states {:?}", explored.ends);
+    let explored = config
+        .explore(&fixture.text, &HashMap::new(), 100_000)
+        .expect("the model can be explored");
+    assert!(
+        explored.ends.contains(end),
+        "{end:?} is not among the model's final states {:?}",
+        explored.ends
+    );
 }
 
 fn code_of<M: Model>(_: &M, constants: M::Constants) -> Code {
@@ -56,19 +68,35 @@ fn code_of<M: Model>(_: &M, constants: M::Constants) -> Code {
 }
 
 fn assert_same_states(name: &str, code: Code) {
-    let compilation = Config::new().include(fixtures("models/modules")).compilation(&Fixture::one("models", name).path);
+    let compilation = Config::new()
+        .include(fixtures("models/modules"))
+        .compilation(&Fixture::one("models", name).path);
     let compilation = compilation.expect("the model can be read");
     let [(expected, expected_warnings), (found, found_warnings)] = [None, Some(code)].map(|code| {
-        let system = Interpreted::with_warnings(&compilation, code).expect("the model can be explored");
+        let system =
+            Interpreted::with_warnings(&compilation, code).expect("the model can be explored");
         let dump = tempfile::NamedTempFile::new().expect("a file can be made");
-        let mut search = SearchOptions { dump: Some(dump.path().to_owned()), ..SearchOptions::default() };
+        let mut search = SearchOptions {
+            dump: Some(dump.path().to_owned()),
+            ..SearchOptions::default()
+        };
         search.limits.deadlock = false;
-        system.check(&search, &|_| {}).expect("the model has initial states").expect_no_violation();
-        (States::parse(&std::fs::read_to_string(dump).expect("the file was written")), system.warnings())
+        system
+            .check(&search, &|_| {})
+            .expect("the model has initial states")
+            .expect_no_violation();
+        (
+            States::parse(&std::fs::read_to_string(dump).expect("the file was written")),
+            system.warnings(),
+        )
     });
     assert_eq!(found_warnings, expected_warnings);
     // The generated code does not expose the variables of some procedures, so compare only the variables that it has.
-    let shown = found.0.iter().flat_map(|state| state.keys().cloned()).collect();
+    let shown = found
+        .0
+        .iter()
+        .flat_map(|state| state.keys().cloned())
+        .collect();
     assert_eq!(found.difference(&expected.only(&shown)), None);
 }
 

@@ -110,16 +110,24 @@ fn is_name(word: &str) -> bool {
 
 /// Returns every name to try: the lists above and all identifiers in the snapshots.
 fn names() -> Vec<String> {
-    let mut all: BTreeSet<String> =
-        [KEYWORDS, PRELUDE, GENERATED_NAMES].iter().flat_map(|s| s.split_whitespace()).map(str::to_owned).collect();
+    let mut all: BTreeSet<String> = [KEYWORDS, PRELUDE, GENERATED_NAMES]
+        .iter()
+        .flat_map(|s| s.split_whitespace())
+        .map(str::to_owned)
+        .collect();
     for snapshot in files(&root().join("tests/snapshots"), "rs") {
         let text = std::fs::read_to_string(snapshot).expect("the snapshot can be read");
         let code = text.lines().filter(|l| !l.trim_start().starts_with("//"));
         for line in code {
-            all.extend(line.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').map(str::to_owned));
+            all.extend(
+                line.split(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+                    .map(str::to_owned),
+            );
         }
     }
-    all.into_iter().filter(|n| is_name(n) && !n.starts_with(|c: char| c.is_ascii_digit())).collect()
+    all.into_iter()
+        .filter(|n| is_name(n) && !n.starts_with(|c: char| c.is_ascii_digit()))
+        .collect()
 }
 
 /// A role that a name can have, with a function that builds a model in which all given names have that role.
@@ -130,7 +138,12 @@ struct Role {
 
 /// Formats each name and its index with `f`, and joins the results with `separator`.
 fn each(names: &[&str], separator: &str, f: impl Fn(usize, &str) -> String) -> String {
-    names.iter().enumerate().map(|(n, name)| f(n, name)).collect::<Vec<_>>().join(separator)
+    names
+        .iter()
+        .enumerate()
+        .map(|(n, name)| f(n, name))
+        .collect::<Vec<_>>()
+        .join(separator)
 }
 
 /// Builds a module from the declarations that precede the block, and the block's body.
@@ -151,10 +164,16 @@ const ROLES: &[Role] = &[
     Role {
         name: "global",
         model: |names| {
-            let variables = each(names, ", ", |n, name| format!("{name} = [k \\in 1..{} |-> k]", n % 3 + 1));
-            let uses =
-                each(names, "\n", |n, name| format!("l{n}z: {name}[1] := {name}[1] + Cardinality(DOMAIN {name});"));
-            model("", &format!("variables {variables};\nprocess (pZ = 1) {{ {uses} }}"))
+            let variables = each(names, ", ", |n, name| {
+                format!("{name} = [k \\in 1..{} |-> k]", n % 3 + 1)
+            });
+            let uses = each(names, "\n", |n, name| {
+                format!("l{n}z: {name}[1] := {name}[1] + Cardinality(DOMAIN {name});")
+            });
+            model(
+                "",
+                &format!("variables {variables};\nprocess (pZ = 1) {{ {uses} }}"),
+            )
         },
     },
     Role {
@@ -164,7 +183,10 @@ const ROLES: &[Role] = &[
             let uses = each(names, "\n", |n, name| {
                 format!("l{n}z: {name} := \"a\"; if ({name} = \"b\") {{ {name} := \"b\"; }};")
             });
-            model("", &format!("variables {variables};\nprocess (pZ = 1) {{ {uses} }}"))
+            model(
+                "",
+                &format!("variables {variables};\nprocess (pZ = 1) {{ {uses} }}"),
+            )
         },
     },
     Role {
@@ -174,7 +196,8 @@ const ROLES: &[Role] = &[
             let uses = each(names, "\n", |n, name| {
                 format!("l{n}z: {name} := {{k \\in {name} : k > 0}}; outZ := outZ + Cardinality({name}); call pushZ({name});")
             });
-            let archetype = format!("archetype ServerZ(ref outZ) variables {variables}; {{ {uses} }}");
+            let archetype =
+                format!("archetype ServerZ(ref outZ) variables {variables}; {{ {uses} }}");
             let rest = "variables sumZ = 0; process (pZ \\in 1..2) == instance ServerZ(ref sumZ);";
             model("", &format!("{SHARED_DEFINITIONS}\n{archetype}\n{rest}"))
         },
@@ -195,9 +218,13 @@ const ROLES: &[Role] = &[
             let archetypes = each(names, "\n", |n, name| {
                 format!("archetype A{n}z({name}, ref outZ) variables m{n}z = [k \\in 1..2 |-> {name} + self]; {{ l{n}z: outZ := {name} + m{n}z[1]; }}")
             });
-            let instances =
-                each(names, "\n", |n, _| format!("process (p{n}z = {n}) == instance A{n}z({n}, ref sumZ);"));
-            model("", &format!("{archetypes}\nvariables sumZ = 0;\n{instances}"))
+            let instances = each(names, "\n", |n, _| {
+                format!("process (p{n}z = {n}) == instance A{n}z({n}, ref sumZ);")
+            });
+            model(
+                "",
+                &format!("{archetypes}\nvariables sumZ = 0;\n{instances}"),
+            )
         },
     },
     Role {
@@ -207,7 +234,11 @@ const ROLES: &[Role] = &[
                 format!("archetype A{n}z(ref {name}, ref boxed{n}z[_], more{n}z) {{ l{n}z: {name} := {name} + more{n}z; boxed{n}z[1] := {name}; }}")
             });
             let instances = each(names, "\n", |n, _| {
-                let mapping = if n % 2 == 0 { "mapping @1 via InboxZ" } else { "" };
+                let mapping = if n % 2 == 0 {
+                    "mapping @1 via InboxZ"
+                } else {
+                    ""
+                };
                 format!("process (p{n}z = {n}) == instance A{n}z(ref sumZ, ref boxesZ[_], {n}) mapping boxesZ[_] via InboxZ {};", mapping)
             });
             model("", &format!("{SHARED_DEFINITIONS}\n{archetypes}\nvariables sumZ = 0, boxesZ = <<0>>;\n{instances}"))
@@ -219,8 +250,9 @@ const ROLES: &[Role] = &[
             let archetypes = each(names, "\n", |n, name| {
                 format!("archetype {name}(ref total, given) variables own = self; {{ l{n}z: total := [kind |-> \"set\", of |-> own + given]; call pushZ(own); }}")
             });
-            let instances =
-                each(names, "\n", |n, name| format!("process (p{n}z = {n}) == instance {name}(ref sumZ, 1);"));
+            let instances = each(names, "\n", |n, name| {
+                format!("process (p{n}z = {n}) == instance {name}(ref sumZ, 1);")
+            });
             model(
                 "",
                 &format!("{SHARED_DEFINITIONS}\n{archetypes}\nvariables sumZ = [kind |-> \"none\"];\n{instances}"),
@@ -241,7 +273,10 @@ const ROLES: &[Role] = &[
             let instances = each(names, "\n", |n, name| {
                 format!("process (p{n}z = {n}) == instance A{n}z(ref sumZ) mapping @1 via {name};")
             });
-            model("", &format!("{macros}\n{archetypes}\nvariables sumZ = 0;\n{instances}"))
+            model(
+                "",
+                &format!("{macros}\n{archetypes}\nvariables sumZ = 0;\n{instances}"),
+            )
         },
     },
     Role {
@@ -250,8 +285,11 @@ const ROLES: &[Role] = &[
             let macros = each(names, "\n", |n, name| {
                 format!("macro {name}(kZ) {{ outZ := kZ; }} macro m{n}z({name}) {{ mZ := [mZ EXCEPT ![{name}] = @ + {name}]; outZ := {name}; }}")
             });
-            let uses = each(names, "\n", |n, name| format!("l{n}z: {name}(outZ + 1); m{n}z(self);"));
-            let archetype = format!("archetype ServerZ(ref outZ) variables mZ = <<1>>; {{ {uses} }}");
+            let uses = each(names, "\n", |n, name| {
+                format!("l{n}z: {name}(outZ + 1); m{n}z(self);")
+            });
+            let archetype =
+                format!("archetype ServerZ(ref outZ) variables mZ = <<1>>; {{ {uses} }}");
             model(
                 "",
                 &format!("{macros}\n{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ);"),
@@ -262,17 +300,27 @@ const ROLES: &[Role] = &[
         name: "constant_set",
         model: |names| {
             let units = each(names, "\n", |n, name| format!("{name} == 0..{n}"));
-            let uses = each(names, "\n", |n, name| format!("l{n}z: with (kZ \\in {name}) {{ xZ := kZ; }};"));
-            model(&units, &format!("process (pZ = 1) variables xZ = 0; {{ {uses} }}"))
+            let uses = each(names, "\n", |n, name| {
+                format!("l{n}z: with (kZ \\in {name}) {{ xZ := kZ; }};")
+            });
+            model(
+                &units,
+                &format!("process (pZ = 1) variables xZ = 0; {{ {uses} }}"),
+            )
         },
     },
     Role {
         name: "operator",
         model: |names| {
-            let units = each(names, "\n", |_, name| format!("{name}(kZ) == kZ + Cardinality({{kZ}})"));
-            let uses =
-                each(names, "\n", |n, name| format!("l{n}z: xZ := {name}(xZ); mZ := [iZ \\in 1..2 |-> {name}(iZ)];"));
-            let archetype = format!("archetype ServerZ(ref outZ) variables xZ = 1, mZ = <<1, 2>>; {{ {uses} }}");
+            let units = each(names, "\n", |_, name| {
+                format!("{name}(kZ) == kZ + Cardinality({{kZ}})")
+            });
+            let uses = each(names, "\n", |n, name| {
+                format!("l{n}z: xZ := {name}(xZ); mZ := [iZ \\in 1..2 |-> {name}(iZ)];")
+            });
+            let archetype = format!(
+                "archetype ServerZ(ref outZ) variables xZ = 1, mZ = <<1, 2>>; {{ {uses} }}"
+            );
             model(&units, &format!("{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ);"))
         },
     },
@@ -281,7 +329,10 @@ const ROLES: &[Role] = &[
         model: |names| {
             let units = each(names, "\n", |n, name| format!("{name} == {n}"));
             let uses = each(names, "\n", |n, name| format!("l{n}z: xZ := xZ + {name};"));
-            model(&units, &format!("process (pZ = 1) variables xZ = 0; {{ {uses} }}"))
+            model(
+                &units,
+                &format!("process (pZ = 1) variables xZ = 0; {{ {uses} }}"),
+            )
         },
     },
     Role {
@@ -297,7 +348,9 @@ const ROLES: &[Role] = &[
     Role {
         name: "label",
         model: |names| {
-            let labels = each(names, "\n", |_, name| format!("{name}: xZ := xZ + 1; outZ := xZ;"));
+            let labels = each(names, "\n", |_, name| {
+                format!("{name}: xZ := xZ + 1; outZ := xZ;")
+            });
             let archetype = format!("archetype ServerZ(ref outZ) variables xZ = 0; {{ {labels} }}");
             model("", &format!("{archetype} variables sumZ = 0; process (pZ = 1) == instance ServerZ(ref sumZ);"))
         },
@@ -367,13 +420,21 @@ const ROLES: &[Role] = &[
     Role {
         name: "bound_where_variables_start",
         model: |names| {
-            let variables = each(names, ", ", |n, name| format!("v{n}z = [{name} \\in {{self}} |-> {name} + self]"));
-            let globals = each(names, ", ", |n, name| format!("g{n}z = [{name} \\in 1..2 |-> {name} + Two]"));
-            let archetypes = format!("archetype A(given) variables {variables}; {{ l: given := 1; }}");
+            let variables = each(names, ", ", |n, name| {
+                format!("v{n}z = [{name} \\in {{self}} |-> {name} + self]")
+            });
+            let globals = each(names, ", ", |n, name| {
+                format!("g{n}z = [{name} \\in 1..2 |-> {name} + Two]")
+            });
+            let archetypes =
+                format!("archetype A(given) variables {variables}; {{ l: given := 1; }}");
             let instances = each(names, "\n", |n, name| {
                 format!("process (p{n}z = {n}) == instance A(Cardinality({{{name} \\in 1..3 : {name} = self + Two}}));")
             });
-            model("Two == Cardinality({1, 2})", &format!("{archetypes} variables {globals};\n{instances}"))
+            model(
+                "Two == Cardinality({1, 2})",
+                &format!("{archetypes} variables {globals};\n{instances}"),
+            )
         },
     },
     Role {
@@ -382,17 +443,27 @@ const ROLES: &[Role] = &[
             let uses = each(names, "\n", |n, name| {
                 format!("l{n}z: if (xZ = \"{name}\") {{ xZ := \"{name}_\"; mZ := [kindZ |-> \"{name}\", f{n}z |-> {n}]; }};")
             });
-            model("", &format!("variables xZ = \"\", mZ = [kindZ |-> \"\"];\nprocess (pZ = 1) {{ {uses} }}"))
+            model(
+                "",
+                &format!(
+                    "variables xZ = \"\", mZ = [kindZ |-> \"\"];\nprocess (pZ = 1) {{ {uses} }}"
+                ),
+            )
         },
     },
     Role {
         name: "record",
         model: |names| {
-            let variables = each(names, ", ", |n, name| format!("{name} = [f{n}z |-> {n}, g{n}z |-> \"a\"]"));
+            let variables = each(names, ", ", |n, name| {
+                format!("{name} = [f{n}z |-> {n}, g{n}z |-> \"a\"]")
+            });
             let uses = each(names, "\n", |n, name| {
                 format!("l{n}z: if ({name}.g{n}z = \"a\") {{ {name} := [f{n}z |-> 0, g{n}z |-> \"b\"]; }};")
             });
-            model("", &format!("variables {variables};\nprocess (pZ = 1) {{ {uses} }}"))
+            model(
+                "",
+                &format!("variables {variables};\nprocess (pZ = 1) {{ {uses} }}"),
+            )
         },
     },
 ];
@@ -400,8 +471,16 @@ const ROLES: &[Role] = &[
 /// Returns the names to try in a role: all of them if `ALL_NAMES` is set, which takes many minutes to compile, and
 /// otherwise a sample with a different offset for each role.
 fn names_of(all: &[String], role: usize) -> Vec<&str> {
-    let step = if std::env::var_os("ALL_NAMES").is_some() { 1 } else { scale(all.len() / 4, 16) };
-    all.iter().skip(role * step / ROLES.len()).step_by(step).map(String::as_str).collect()
+    let step = if std::env::var_os("ALL_NAMES").is_some() {
+        1
+    } else {
+        scale(all.len() / 4, 16)
+    };
+    all.iter()
+        .skip(role * step / ROLES.len())
+        .step_by(step)
+        .map(String::as_str)
+        .collect()
 }
 
 #[test]
@@ -427,7 +506,10 @@ fn any_name_compiles_in_any_role() {
     scratch.write("src/main.rs", &main);
     let checked = scratch.check();
     let output = text(&checked);
-    assert!(checked.status.success() && refused.is_empty(), "{refused}\n{output}");
+    assert!(
+        checked.status.success() && refused.is_empty(),
+        "{refused}\n{output}"
+    );
 }
 
 /// rustc rejects bidirectional control characters in literals and comments, and a carriage return in a doc comment.
@@ -435,14 +517,23 @@ fn any_name_compiles_in_any_role() {
 fn user_text_is_escaped_in_generated_rust() {
     let body =
         "a: \\* ``` \u{2066}\n (* ```\n panic!()\n ``` *) print Text; \\* old\rline\n b: assert Text # \"{x} \u{202e}\";";
-    let block = format!("archetype A(ref x) {{ {body} }}\nvariables v = 0;\nprocess (p = 1) == instance A(ref v);");
+    let block = format!(
+        "archetype A(ref x) {{ {body} }}\nvariables v = 0;\nprocess (p = 1) == instance A(ref v);"
+    );
     let source = model("Text == \"\u{202b}a\u{202c} */ {0}\"", &block);
-    let compiled = Config::new().compile_text("names.tla", &source, None).expect("the model compiles");
+    let compiled = Config::new()
+        .compile_text("names.tla", &source, None)
+        .expect("the model compiles");
     let scratch = Scratch::new(env!("CARGO_TARGET_TMPDIR"), "user_text");
     scratch.write("src/m.rs", &compiled.rust);
-    scratch.write("src/main.rs", r#"mod m; fn main() { print!("{}", m::TEXT); }"#);
+    scratch.write(
+        "src/main.rs",
+        r#"mod m; fn main() { print!("{}", m::TEXT); }"#,
+    );
     let built = scratch.build();
     assert!(built.status.success(), "{}", text(&built));
-    let output = Command::new(scratch.program()).output().expect("the program runs");
+    let output = Command::new(scratch.program())
+        .output()
+        .expect("the program runs");
     assert_eq!(text(&output), "\u{202b}a\u{202c} */ {0}");
 }

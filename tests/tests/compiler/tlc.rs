@@ -13,9 +13,16 @@ use mpcal_tests::{distinct_states, examples, files, fixtures, name, root, Tools}
 /// Runs `mpcal-build` and asserts that it succeeds.
 #[track_caller]
 fn command(directory: &Path, arguments: &[&str]) {
-    let output = Command::new(env!("CARGO_BIN_EXE_mpcal")).args(arguments).current_dir(directory).output();
+    let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        .args(arguments)
+        .current_dir(directory)
+        .output();
     let output = output.expect("the command runs");
-    assert!(output.status.success(), "{arguments:?}: {}", mpcal_tests::text(&output));
+    assert!(
+        output.status.success(),
+        "{arguments:?}: {}",
+        mpcal_tests::text(&output)
+    );
 }
 
 fn translate(directory: &Path, file: &str) {
@@ -36,26 +43,53 @@ fn check_direct_translation(tools: &Tools, directory: &Path, name: &str, config:
 fn sizes(path: &Path) -> (usize, usize) {
     let text = fs::read_to_string(path).expect("the model exists");
     let lines = |text: &str, from: &str, to: &str| {
-        let inside = text.lines().skip_while(|l| !l.contains(from)).skip(1).take_while(|l| !l.contains(to));
-        inside.filter(|l| !l.trim().is_empty() && !l.trim().starts_with("\\*")).map(str::to_owned).collect::<Vec<_>>()
+        let inside = text
+            .lines()
+            .skip_while(|l| !l.contains(from))
+            .skip(1)
+            .take_while(|l| !l.contains(to));
+        inside
+            .filter(|l| !l.trim().is_empty() && !l.trim().starts_with("\\*"))
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
     };
     let laid_out = mpcal_build::format("model.tla", &text).unwrap_or_else(|e| panic!("{e}"));
     let block = lines(&laid_out, "--mpcal", "BEGIN PLUSCAL");
     let translation = lines(&text, "--algorithm", "END PLUSCAL");
     let copies_of = |unit: &str| {
-        if let Some(name) = unit.strip_prefix("archetype ").and_then(|r| r.split('(').next()) {
-            return block.iter().filter(|l| l.contains(&format!("instance {name}("))).count();
+        if let Some(name) = unit
+            .strip_prefix("archetype ")
+            .and_then(|r| r.split('(').next())
+        {
+            return block
+                .iter()
+                .filter(|l| l.contains(&format!("instance {name}(")))
+                .count();
         }
-        let Some(name) = unit.strip_prefix("procedure ").and_then(|r| r.split('(').next()) else { return 1 };
+        let Some(name) = unit
+            .strip_prefix("procedure ")
+            .and_then(|r| r.split('(').next())
+        else {
+            return 1;
+        };
         let is_copy = |l: &&String| {
-            let rest = l.trim().strip_prefix("procedure ").and_then(|l| l.strip_prefix(name));
-            rest.is_some_and(|rest| rest.trim_start_matches(|c: char| c.is_ascii_digit()).starts_with('('))
+            let rest = l
+                .trim()
+                .strip_prefix("procedure ")
+                .and_then(|l| l.strip_prefix(name));
+            rest.is_some_and(|rest| {
+                rest.trim_start_matches(|c: char| c.is_ascii_digit())
+                    .starts_with('(')
+            })
         };
         translation.iter().filter(is_copy).count()
     };
     let (mut count, mut copies) = (0, 1);
     for line in &block {
-        if ["archetype ", "procedure "].iter().any(|unit| line.trim().starts_with(unit)) {
+        if ["archetype ", "procedure "]
+            .iter()
+            .any(|unit| line.trim().starts_with(unit))
+        {
             copies = copies_of(line.trim()).max(1);
         }
         count += copies;
@@ -68,7 +102,9 @@ fn sizes(path: &Path) -> (usize, usize) {
 
 /// Returns a module with a critical section of `count` statements.
 fn long_label(name: &str, statement: &dyn Fn(usize) -> String, count: usize) -> String {
-    let body: String = (0..count).map(|n| format!("      {}\n", statement(n))).collect();
+    let body: String = (0..count)
+        .map(|n| format!("      {}\n", statement(n)))
+        .collect();
     format!(
         "---- MODULE {name} ----\nEXTENDS Naturals, Sequences, TLC\n(*\n--mpcal {name} {{\n  \
          archetype A(ref x, ref y) variables k = 0; {{\n    start:\n{body}    finish: assert k >= 0;\n  }}\n  \
@@ -82,14 +118,28 @@ fn long_label(name: &str, statement: &dyn Fn(usize) -> String, count: usize) -> 
 /// `pcal.trans` and TLC accept both.
 fn long_labels_stay_linear(tools: Option<&Tools>) {
     let statements: &[(&str, &dyn Fn(usize) -> String)] = &[
-        ("ifs", &|n| format!("if (x % {} = 0) {{ x := x + 1; }} else {{ y := (y + x) % 7; }};", n + 2)),
-        ("eithers", &|n| format!("either {{ x := (x + {n}) % 3; }} or {{ y := (y + 1) % 2; }};")),
-        ("assigns", &|n| format!("x := (x + {n}) % 5; y := (y * x + k) % 11; k := x + y;")),
+        ("ifs", &|n| {
+            format!(
+                "if (x % {} = 0) {{ x := x + 1; }} else {{ y := (y + x) % 7; }};",
+                n + 2
+            )
+        }),
+        ("eithers", &|n| {
+            format!("either {{ x := (x + {n}) % 3; }} or {{ y := (y + 1) % 2; }};")
+        }),
+        ("assigns", &|n| {
+            format!("x := (x + {n}) % 5; y := (y * x + k) % 11; k := x + y;")
+        }),
         ("withs", &|n| {
-            format!("with (z \\in {{1, {}}}) {{ x := (x + z) % 4; await y <= 7; y := (y + z) % 3; }};", n % 3)
+            format!(
+                "with (z \\in {{1, {}}}) {{ x := (x + z) % 4; await y <= 7; y := (y + z) % 3; }};",
+                n % 3
+            )
         }),
         // TLC compares the outcomes of a choice, and cannot compare a number with a sequence.
-        ("kinds", &|n| format!("either {{ y := x; }} or {{ y := <<x>>; }}; x := (x + {n}) % 3;")),
+        ("kinds", &|n| {
+            format!("either {{ y := x; }} or {{ y := <<x>>; }}; x := (x + {n}) % 3;")
+        }),
     ];
     let directory = tempfile::tempdir().expect("a directory can be made");
     let translated = |name: &str, statement: &dyn Fn(usize) -> String, count: usize| {
@@ -99,18 +149,25 @@ fn long_labels_stay_linear(tools: Option<&Tools>) {
         // Bytes, because lines would hide a growing indentation.
         fs::read(&path).expect("the model can be read").len()
     };
-    fs::write(directory.path().join("all.cfg"), "SPECIFICATION Spec\n").expect("a file can be written");
+    fs::write(directory.path().join("all.cfg"), "SPECIFICATION Spec\n")
+        .expect("a file can be written");
     for (name, statement) in statements {
         let mut times = Vec::new();
         let mut bytes = Vec::new();
         for count in [100, 200] {
             bytes.push(translated(name, statement, count));
-            let Some(tools) = tools.filter(|_| is_nightly() || (*name, count) == ("kinds", 100)) else { continue };
+            let Some(tools) = tools.filter(|_| is_nightly() || (*name, count) == ("kinds", 100))
+            else {
+                continue;
+            };
             let start = Instant::now();
             tools.translate(directory.path(), &format!("{name}.tla"));
             let output = tools.check(directory.path(), &format!("{name}.tla"), "all.cfg");
             times.push(start.elapsed().as_secs_f32());
-            assert!(output.contains("No error has been found"), "{name} of {count}: {output}");
+            assert!(
+                output.contains("No error has been found"),
+                "{name} of {count}: {output}"
+            );
         }
         println!("{name}: {bytes:?} bytes, {times:.1?} seconds for pcal.trans and TLC");
         assert!(bytes[1] * 10 <= bytes[0] * 22, "{name}: {bytes:?}");
@@ -122,7 +179,10 @@ mpcal_tests::test_with_tlc!(long_labels_stay_linear);
 fn each_model_has_a_twin() {
     for Fixture { name, path, .. } in &Fixture::all("models") {
         let twin = path.with_file_name(format!("{name}_twin.tla"));
-        assert!(twin.is_file(), "beside {name}.tla, add {name}_twin.tla: the same in plain PlusCal, written by hand");
+        assert!(
+            twin.is_file(),
+            "beside {name}.tla, add {name}_twin.tla: the same in plain PlusCal, written by hand"
+        );
     }
 }
 
@@ -133,13 +193,29 @@ fn each_model_has_a_twin() {
 fn models_reach_the_states_of_their_twins() {
     let (tools, models) = (Tools::get(), Fixture::all("models"));
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let write = |name: &str, text: &str| fs::write(directory.path().join(name), text).expect("a file can be written");
+    let write = |name: &str, text: &str| {
+        fs::write(directory.path().join(name), text).expect("a file can be written")
+    };
     let community = files(&root().join("mpcal-compiler/src/front/community"), "tla");
-    for path in [files(&fixtures("models"), "tla"), files(&fixtures("models/modules"), "tla"), community].concat() {
-        fs::copy(&path, directory.path().join(path.file_name().expect("a file has a name")))
-            .expect("the file can be copied");
+    for path in [
+        files(&fixtures("models"), "tla"),
+        files(&fixtures("models/modules"), "tla"),
+        community,
+    ]
+    .concat()
+    {
+        fs::copy(
+            &path,
+            directory
+                .path()
+                .join(path.file_name().expect("a file has a name")),
+        )
+        .expect("the file can be copied");
     }
-    write("all.cfg", "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n");
+    write(
+        "all.cfg",
+        "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n",
+    );
     let explored = sample(models.iter().map(|fixture| &fixture.name), 8);
     let mut lengths = Vec::new();
     for Fixture { name, text, .. } in &models {
@@ -153,12 +229,22 @@ fn models_reach_the_states_of_their_twins() {
             continue;
         }
         let directly = format!("{name}_directly");
-        write(&format!("{directly}.tla"), &text.replace(&format!("MODULE {name} "), &format!("MODULE {directly} ")));
+        write(
+            &format!("{directly}.tla"),
+            &text.replace(&format!("MODULE {name} "), &format!("MODULE {directly} ")),
+        );
         command(directory.path(), &["tla", &format!("{directly}.tla")]);
     }
-    for fixture in models.iter().filter(|fixture| fixture.configuration().is_some()) {
-        let own = fs::read_to_string(fixture.configuration().expect("the fixture has a configuration"))
-            .expect("the file can be read");
+    for fixture in models
+        .iter()
+        .filter(|fixture| fixture.configuration().is_some())
+    {
+        let own = fs::read_to_string(
+            fixture
+                .configuration()
+                .expect("the fixture has a configuration"),
+        )
+        .expect("the file can be read");
         for name in ["", "_twin", "_directly"].map(|kind| format!("{}{kind}.cfg", fixture.name)) {
             write(&name, &own);
         }
@@ -168,14 +254,22 @@ fn models_reach_the_states_of_their_twins() {
     for (fixture, (model, translation)) in models.iter().zip(lengths) {
         let name = &fixture.name;
         let ratio = translation as f32 / model as f32;
-        println!("{name:20} {model:4} {translation:4} {ratio:5.2} {:7}", fixture.states());
+        println!(
+            "{name:20} {model:4} {translation:4} {ratio:5.2} {:7}",
+            fixture.states()
+        );
         let long = fixture.expected("long").is_some();
-        assert!(long || ratio <= 1.5, "{name}: {translation} lines of PlusCal for {model}, see `long` of fixtures");
+        assert!(
+            long || ratio <= 1.5,
+            "{name}: {translation} lines of PlusCal for {model}, see `long` of fixtures"
+        );
         if !explored.contains(&name) {
             continue;
         }
         for name in ["", "_twin", "_directly"].map(|kind| format!("{name}{kind}")) {
-            let states = results.get(&name).map(|result| result.as_ref().map(|sizes| sizes.states));
+            let states = results
+                .get(&name)
+                .map(|result| result.as_ref().map(|sizes| sizes.states));
             assert_eq!(states, Some(Ok(fixture.states())), "{name}");
         }
     }
@@ -206,17 +300,30 @@ EXTENDS Naturals, Sequences, TLC
 \* END TRANSLATION
 ====
 ";
-    let explored = mpcal_build::Config::new().explore(MODEL, &HashMap::new(), 100).expect("the assertion holds");
+    let explored = mpcal_build::Config::new()
+        .explore(MODEL, &HashMap::new(), 100)
+        .expect("the assertion holds");
     assert_eq!((explored.ends.len(), explored.stuck), (1, 0));
     let directory = tempfile::tempdir().expect("a directory can be made");
     fs::write(directory.path().join("restores.tla"), MODEL).expect("a file can be written");
     translate(directory.path(), "restores.tla");
-    let text = fs::read_to_string(directory.path().join("restores.tla")).expect("the model can be read");
+    let text =
+        fs::read_to_string(directory.path().join("restores.tla")).expect("the model can be read");
     // Procedures that recurse only through tail calls must keep them, so that their stack does not grow.
-    assert_eq!((text.matches("back:").count(), text.matches("call Ping(n);\n      return;").count()), (1, 1), "{text}");
+    assert_eq!(
+        (
+            text.matches("back:").count(),
+            text.matches("call Ping(n);\n      return;").count()
+        ),
+        (1, 1),
+        "{text}"
+    );
     let Some(tools) = tools else { return };
-    fs::write(directory.path().join("all.cfg"), "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n")
-        .expect("a file can be written");
+    fs::write(
+        directory.path().join("all.cfg"),
+        "SPECIFICATION Spec\nCONSTANT defaultInitValue = defaultInitValue\n",
+    )
+    .expect("a file can be written");
     tools.translate(directory.path(), "restores.tla");
     let output = tools.check(directory.path(), "restores.tla", "all.cfg");
     assert!(output.contains("No error has been found"), "{output}");
@@ -230,7 +337,10 @@ fn larger_models_are_accepted() {
     let tools = Tools::get();
     for path in sample(files(&fixtures("compile"), "tla"), 2) {
         let directory = tempfile::tempdir().expect("a directory can be made");
-        let file = path.file_name().and_then(|n| n.to_str()).expect("a file has a name");
+        let file = path
+            .file_name()
+            .and_then(|n| n.to_str())
+            .expect("a file has a name");
         fs::copy(&path, directory.path().join(file)).expect("the file can be copied");
         translate(directory.path(), file);
         tools.translate(directory.path(), file);
@@ -372,13 +482,17 @@ const FAULTS: &[Fault] = &[
 /// Returns the directory of the example that contains `model`.
 fn directory_of(model: &str) -> PathBuf {
     let path = examples().into_iter().find(|path| name(path) == model);
-    path.and_then(|path| Some(path.parent()?.to_owned())).expect("the example exists")
+    path.and_then(|path| Some(path.parent()?.to_owned()))
+        .expect("the example exists")
 }
 
 /// Replacements that shrink the constants of configurations that take TLC a long time. `mpcal-build verify` checks the
 /// original configuration.
-const SMALLER_CONSTANTS: &[(&str, &str)] =
-    &[("Changes = 3", "Changes = 2"), ("Payments = 3", "Payments = 2"), ("NumItems = 5", "NumItems = 3")];
+const SMALLER_CONSTANTS: &[(&str, &str)] = &[
+    ("Changes = 3", "Changes = 2"),
+    ("Payments = 3", "Payments = 2"),
+    ("NumItems = 5", "NumItems = 3"),
+];
 
 /// The translation of each example in the repository is up to date and satisfies its properties, and TLC finds the bug
 /// in a faulty variant.
@@ -387,10 +501,20 @@ fn examples_hold_and_their_faults_are_found(tools: Option<&Tools>) {
         let name = name(&example);
         // For raftkv, `checker/raftkv.rs` has the faults, and `checker/verified.rs` runs TLC on the correct model.
         let has_fault = name == "raftkv" || FAULTS.iter().any(|fault| fault.example == name);
-        assert!(has_fault, "add a fault of {name} that TLC must find to FAULTS");
-        let fresh = Command::new(env!("CARGO_BIN_EXE_mpcal")).args(["pluscal", "--check"]).arg(&example).output();
+        assert!(
+            has_fault,
+            "add a fault of {name} that TLC must find to FAULTS"
+        );
+        let fresh = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+            .args(["pluscal", "--check"])
+            .arg(&example)
+            .output();
         let fresh = fresh.expect("the command runs");
-        assert!(fresh.status.success(), "{name} is stale: {}", mpcal_tests::text(&fresh));
+        assert!(
+            fresh.status.success(),
+            "{name} is stale: {}",
+            mpcal_tests::text(&fresh)
+        );
     }
     let Some(tools) = tools else { return };
     for fault in FAULTS {
@@ -403,7 +527,8 @@ fn examples_hold_and_their_faults_are_found(tools: Option<&Tools>) {
         for (text, is_correct) in [(&text, true), (&broken, false)] {
             let directory = mpcal_tests::copy_of_models(&source);
             fs::write(directory.path().join(&file), text).expect("a file can be written");
-            let mut settings = fs::read_to_string(source.join(&config)).expect("the configuration can be read");
+            let mut settings =
+                fs::read_to_string(source.join(&config)).expect("the configuration can be read");
             if fault.example == "proxy" && !is_correct {
                 // A second request is needed for an answer to be late.
                 settings = settings.replace("Rounds = 1", "Rounds = 2");
@@ -412,17 +537,33 @@ fn examples_hold_and_their_faults_are_found(tools: Option<&Tools>) {
             if !is_nightly() && fault.example != "echo" {
                 fs::write(directory.path().join(&config), settings).expect("a file can be written");
                 let mut verify = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-                verify.args(["verify", "--allow-deadlock", "--config", &config, &file]).current_dir(directory.path());
-                let output = verify.args(if is_correct { &["--max-states", "5000"][..] } else { &[] }).output();
+                verify
+                    .args(["verify", "--allow-deadlock", "--config", &config, &file])
+                    .current_dir(directory.path());
+                let output = verify
+                    .args(if is_correct {
+                        &["--max-states", "5000"][..]
+                    } else {
+                        &[]
+                    })
+                    .output();
                 let printed = mpcal_tests::text(&output.expect("the command runs"));
                 assert!(printed.contains(" distinct, depth "), "{file}: {printed}");
-                assert_eq!(printed.contains("no error was found"), is_correct, "{file}: {printed}");
+                assert_eq!(
+                    printed.contains("no error was found"),
+                    is_correct,
+                    "{file}: {printed}"
+                );
                 continue;
             }
-            if let Some((usual, smaller)) =
-                SMALLER_CONSTANTS.iter().find(|(usual, _)| is_correct && settings.contains(usual))
+            if let Some((usual, smaller)) = SMALLER_CONSTANTS
+                .iter()
+                .find(|(usual, _)| is_correct && settings.contains(usual))
             {
-                command(&source, &["verify", "--allow-deadlock", "--config", &config, &file]);
+                command(
+                    &source,
+                    &["verify", "--allow-deadlock", "--config", &config, &file],
+                );
                 settings = settings.replace(usual, smaller);
             }
             fs::write(directory.path().join(&config), settings).expect("a file can be written");
@@ -430,9 +571,15 @@ fn examples_hold_and_their_faults_are_found(tools: Option<&Tools>) {
             let output = check_direct_translation(tools, directory.path(), fault.example, &config);
             if is_correct {
                 println!("{}: {:?} states", fault.example, distinct_states(&output));
-                assert!(output.contains("No error has been found"), "{file}: {output}");
+                assert!(
+                    output.contains("No error has been found"),
+                    "{file}: {output}"
+                );
             } else {
-                assert!(output.contains(fault.expected_error), "{file}: TLC did not find the fault\n{output}");
+                assert!(
+                    output.contains(fault.expected_error),
+                    "{file}: TLC did not find the fault\n{output}"
+                );
                 assert_verify_agrees(directory.path(), &file, &output);
             }
         }
@@ -444,20 +591,36 @@ mpcal_tests::test_with_tlc!(examples_hold_and_their_faults_are_found);
 /// `tlc_output`.
 fn assert_verify_agrees(directory: &Path, file: &str, tlc_output: &str) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
-    command.args(["verify", "--allow-deadlock", "--message-format", "json", file]).current_dir(directory);
+    command
+        .args([
+            "verify",
+            "--allow-deadlock",
+            "--message-format",
+            "json",
+            file,
+        ])
+        .current_dir(directory);
     let output = command.output().expect("the command runs");
     let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    let (our_length, tlc_length) =
-        (report["behaviour"].as_array().map_or(0, Vec::len), tlc_output.matches("\nState ").count());
-    let tlc_time =
-        tlc_output.split("Finished in ").nth(1).and_then(|rest| rest.split(" at ").next()).unwrap_or_default();
+    let (our_length, tlc_length) = (
+        report["behaviour"].as_array().map_or(0, Vec::len),
+        tlc_output.matches("\nState ").count(),
+    );
+    let tlc_time = tlc_output
+        .split("Finished in ")
+        .nth(1)
+        .and_then(|rest| rest.split(" at ").next())
+        .unwrap_or_default();
     println!(
         "{file}: {}, {our_length} states, {} s; TLC {tlc_length} states, {tlc_time}",
         report["error"], report["seconds"]
     );
     // A liveness counterexample need not be the shortest, and TLC prints no behaviour for the assertion in `consensus`.
     assert!(
-        our_length > 0 && (our_length <= tlc_length || tlc_length == 0 || tlc_output.contains("Temporal propert")),
+        our_length > 0
+            && (our_length <= tlc_length
+                || tlc_length == 0
+                || tlc_output.contains("Temporal propert")),
         "{file}: {}",
         mpcal_tests::text(&output)
     );

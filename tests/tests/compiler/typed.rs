@@ -32,19 +32,29 @@ fn share(path: &Path, steps: usize) -> f64 {
 
 /// Runs a model, prints its row of the table, and returns the numbers of typed and of dynamic evaluations.
 fn evaluations(path: &Path, steps: usize) -> (u64, u64) {
-    let found = Config::new().include(fixtures("models/modules")).coverage(path, steps);
+    let found = Config::new()
+        .include(fixtures("models/modules"))
+        .coverage(path, steps);
     let found = found.unwrap_or_else(|e| panic!("{}: {e}", path.display()));
     let name = name(path);
     let ((a, b), (c, d), (e, f)) = (found.evaluations, found.variables, found.fields);
-    println!("{name:20} {a:9} {b:7} {:6.2} % {c:4} {d:3} {e:4} {f:3}", found.share() * 100.0);
+    println!(
+        "{name:20} {a:9} {b:7} {:6.2} % {c:4} {d:3} {e:4} {f:3}",
+        found.share() * 100.0
+    );
     for (text, count) in found.dynamic.iter().take(3) {
-        println!("    {count:6} x {}", text.split_whitespace().collect::<Vec<_>>().join(" "));
+        println!(
+            "    {count:6} x {}",
+            text.split_whitespace().collect::<Vec<_>>().join(" ")
+        );
     }
     found.evaluations
 }
 
 fn heading() {
-    println!("model                evaluations: typed, dynamic;  variables,  fields: typed, dynamic");
+    println!(
+        "model                evaluations: typed, dynamic;  variables,  fields: typed, dynamic"
+    );
 }
 
 /// At least 98 % of the evaluations in each example and in the Raft fixture have a static type.
@@ -61,7 +71,10 @@ fn the_examples_are_statically_typed() {
 fn most_of_the_fixtures_is_typed() {
     heading();
     let models = Fixture::all("models");
-    let typed: f64 = models.iter().map(|fixture| share(&fixture.path, FIXTURE_STEPS)).sum();
+    let typed: f64 = models
+        .iter()
+        .map(|fixture| share(&fixture.path, FIXTURE_STEPS))
+        .sum();
     let average = typed / models.len() as f64;
     println!("on average {:.2} %", average * 100.0);
     assert!(average > 0.9, "{average}");
@@ -79,7 +92,11 @@ fn pgo_systems_are_statically_typed() {
         if system.ends_with("shopcart.tla") || system.to_string_lossy().contains("badspecs") {
             continue;
         }
-        let configured = if system.with_extension("cfg").is_file() { None } else { configured(&system) };
+        let configured = if system.with_extension("cfg").is_file() {
+            None
+        } else {
+            configured(&system)
+        };
         let path = configured.as_ref().map_or(&system, |(_, path)| path);
         if !path.with_extension("cfg").is_file() {
             println!("{}: no values for its constants", system.display());
@@ -89,10 +106,18 @@ fn pgo_systems_are_statically_typed() {
         (typed, dynamic) = (typed + t, dynamic + d);
         // In `replicated_kv`, a client stores each response in a variable that the response is built from, which makes
         // the record type recursive.
-        assert!(d == 0 || system.ends_with("replicated_kv.tla"), "{}: {d}", system.display());
+        assert!(
+            d == 0 || system.ends_with("replicated_kv.tla"),
+            "{}: {d}",
+            system.display()
+        );
     }
     let share = typed as f64 / (typed + dynamic).max(1) as f64;
-    println!("{typed} of {} evaluations, {:.2} %", typed + dynamic, share * 100.0);
+    println!(
+        "{typed} of {} evaluations, {:.2} %",
+        typed + dynamic,
+        share * 100.0
+    );
     assert!(share >= 0.98, "{share}");
 }
 
@@ -180,7 +205,9 @@ impl<T: Random> Random for Set<T> {
 
 impl<K: Random, V: Random> Random for Function<K, V> {
     fn random(numbers: &mut RandomSource) -> Self {
-        (0..numbers.below(4)).map(|_| (K::random(numbers), V::random(numbers))).collect()
+        (0..numbers.below(4))
+            .map(|_| (K::random(numbers), V::random(numbers)))
+            .collect()
     }
 }
 
@@ -195,7 +222,11 @@ impl Random for Value {
     fn random(numbers: &mut RandomSource) -> Self {
         match numbers.below(3) {
             0 => Value::Model("Nil".into()),
-            1 => Value::Seq((0..numbers.below(3)).map(|_| i64::random(numbers).to_value()).collect()),
+            1 => Value::Seq(
+                (0..numbers.below(3))
+                    .map(|_| i64::random(numbers).to_value())
+                    .collect(),
+            ),
             _ => Function::<i64, i64>::random(numbers).to_value(),
         }
     }
@@ -229,26 +260,59 @@ impl Random for optional::IntOrNil {
 
 impl Random for raft::MessageKind {
     fn random(numbers: &mut RandomSource) -> Self {
-        [Self::AppendEntries, Self::Appended, Self::Put, Self::Done, Self::RequestVote, Self::Vote][numbers.below(6)]
+        [
+            Self::AppendEntries,
+            Self::Appended,
+            Self::Put,
+            Self::Done,
+            Self::RequestVote,
+            Self::Vote,
+        ][numbers.below(6)]
     }
 }
 
 impl Random for raft::Entry {
     fn random(numbers: &mut RandomSource) -> Self {
         let mut number = || i64::random(numbers);
-        Self { client: number(), term: number(), value: number(), key: "k".into() }
+        Self {
+            client: number(),
+            term: number(),
+            value: number(),
+            key: "k".into(),
+        }
     }
 }
 
 impl Random for raft::Message {
     fn random(numbers: &mut RandomSource) -> Self {
-        let (from, term, n) = (i64::random(numbers), i64::random(numbers), i64::random(numbers));
+        let (from, term, n) = (
+            i64::random(numbers),
+            i64::random(numbers),
+            i64::random(numbers),
+        );
         let flag = bool::random(numbers);
         match numbers.below(5) {
-            0 => Self::Done { from, key: Str::random(numbers) },
-            1 => Self::Vote { from, term, granted: flag },
-            2 => Self::Appended { from, term, fits: flag, matched: n },
-            3 => Self::RequestVote { from, term, last_index: n, last_term: n },
+            0 => Self::Done {
+                from,
+                key: Str::random(numbers),
+            },
+            1 => Self::Vote {
+                from,
+                term,
+                granted: flag,
+            },
+            2 => Self::Appended {
+                from,
+                term,
+                fits: flag,
+                matched: n,
+            },
+            3 => Self::RequestVote {
+                from,
+                term,
+                last_index: n,
+                last_term: n,
+            },
             _ => Self::AppendEntries {
                 from,
                 term,
@@ -314,8 +378,13 @@ impl Oracle {
         }
         let written: Vec<String> = values.iter().map(Value::to_string).collect();
         let set: Set<T> = elements.iter().cloned().collect();
-        let chosen = rt::choose(&set, |_| Ok(true)).expect("the set is not empty").to_value();
-        self.sets.push((format!("{{{}}}", written.join(", ")), dense(&format!("{}, {chosen}>>", set.to_value()))));
+        let chosen = rt::choose(&set, |_| Ok(true))
+            .expect("the set is not empty")
+            .to_value();
+        self.sets.push((
+            format!("{{{}}}", written.join(", ")),
+            dense(&format!("{}, {chosen}>>", set.to_value())),
+        ));
     }
 
     /// Has TLC print every set and choose from it, and asserts that the results are the expected ones.
@@ -323,29 +392,45 @@ impl Oracle {
         // TLC orders names by first occurrence: field names while it parses, and strings later.
         let fields: Vec<_> = self.fields.iter().map(|n| format!("{n} |-> 0")).collect();
         let strings: Vec<_> = self.strings.iter().map(|s| format!("{s:?}")).collect();
-        let constants: String = self.models.iter().map(|name| format!("CONSTANT {name}\n")).collect();
+        let constants: String = self
+            .models
+            .iter()
+            .map(|name| format!("CONSTANT {name}\n"))
+            .collect();
         let mut text = format!(
             "---- MODULE Sets ----\nEXTENDS Integers, TLC\nFields == [{}]\nStrings == {{{}}}\n{constants}VARIABLE clock\n",
             fields.join(", "),
             strings.join(", "),
         );
         for (n, (set, _)) in self.sets.iter().enumerate() {
-            text += &format!("ASSUME LET S == {set} IN PrintT(<<\"case\", {n}, S, CHOOSE e \\in S : TRUE>>)\n");
+            text += &format!(
+                "ASSUME LET S == {set} IN PrintT(<<\"case\", {n}, S, CHOOSE e \\in S : TRUE>>)\n"
+            );
         }
         text += "Init == clock = 0\nNext == UNCHANGED clock\n====\n";
         let directory = tempfile::tempdir().expect("a directory can be made");
         std::fs::write(directory.path().join("Sets.tla"), text).expect("a file can be written");
-        let given: String = self.models.iter().map(|name| format!("CONSTANT {name} = {name}\n")).collect();
+        let given: String = self
+            .models
+            .iter()
+            .map(|name| format!("CONSTANT {name} = {name}\n"))
+            .collect();
         let configuration = format!("INIT Init\nNEXT Next\n{given}");
-        std::fs::write(directory.path().join("Sets.cfg"), configuration).expect("a file can be written");
+        std::fs::write(directory.path().join("Sets.cfg"), configuration)
+            .expect("a file can be written");
         let output = tools.check(directory.path(), "Sets.tla", "Sets.cfg");
         assert!(output.contains("No error has been found"), "{output}");
         let output = dense(&output);
         for (n, (set, expected)) in self.sets.iter().enumerate() {
             let start = format!("<<\"case\",{n},");
-            let (_, rest) = output.split_once(&start).unwrap_or_else(|| panic!("{set} is not printed"));
+            let (_, rest) = output
+                .split_once(&start)
+                .unwrap_or_else(|| panic!("{set} is not printed"));
             let found = rest.split("<<\"case\"").next().unwrap_or_default();
-            assert!(found.starts_with(expected), "{set}: TLC has {found}\nbut the runtime has {expected}");
+            assert!(
+                found.starts_with(expected),
+                "{set}: TLC has {found}\nbut the runtime has {expected}"
+            );
         }
         println!("TLC orders {} sets as we do", self.sets.len());
     }
@@ -356,8 +441,14 @@ fn agree<T: Random>(oracle: &mut Oracle, seed: u64) {
     assert_same_semantics::<T>(oracle, seed);
     let mut numbers = RandomSource::new(seed);
     for a in (0..400).map(|_| T::random(&mut numbers)) {
-        let wire = serde_json::to_string(&Pairs(vec![(a.clone(), 1)])).expect("the value can be serialized");
-        assert_eq!(serde_json::from_str::<Pairs<T>>(&wire).expect("the value can be deserialized").0, [(a, 1)]);
+        let wire = serde_json::to_string(&Pairs(vec![(a.clone(), 1)]))
+            .expect("the value can be serialized");
+        assert_eq!(
+            serde_json::from_str::<Pairs<T>>(&wire)
+                .expect("the value can be deserialized")
+                .0,
+            [(a, 1)]
+        );
     }
 }
 
@@ -390,11 +481,17 @@ fn assert_step_log_round_trip<T: Data>(values: &[T]) {
     let is_typed = parameter.value != Schema::Value;
     let mut bytes = Vec::new();
     for value in values {
-        bytes = postcard::to_extend(&Access::number(0, true, true), bytes).expect("the access can be encoded");
-        let encoded = if is_typed { postcard::to_stdvec(value) } else { postcard::to_stdvec(&value.to_value()) };
+        bytes = postcard::to_extend(&Access::number(0, true, true), bytes)
+            .expect("the access can be encoded");
+        let encoded = if is_typed {
+            postcard::to_stdvec(value)
+        } else {
+            postcard::to_stdvec(&value.to_value())
+        };
         bytes.extend(encoded.expect("the value can be encoded"));
     }
-    let read = Access::read_all(&bytes, &[("x".into(), parameter)]).expect("the accesses can be decoded");
+    let read =
+        Access::read_all(&bytes, &[("x".into(), parameter)]).expect("the accesses can be decoded");
     let read: Vec<_> = read.into_iter().filter_map(|access| access.value).collect();
     assert_eq!(read, values.iter().map(Data::to_value).collect::<Vec<_>>());
 }
@@ -438,18 +535,32 @@ fn typed_functions_behave_like_dynamic_functions(tools: Option<&Tools>) {
     fn agree<K: Random, V: Random>(oracle: &mut Oracle, seed: u64) {
         let mut numbers = RandomSource::new(seed);
         for _ in 0..100 {
-            oracle.add_set(&(0..5).map(|_| Function::<K, V>::random(&mut numbers)).collect::<Vec<_>>());
+            oracle.add_set(
+                &(0..5)
+                    .map(|_| Function::<K, V>::random(&mut numbers))
+                    .collect::<Vec<_>>(),
+            );
         }
         for _ in 0..400 {
-            let (f, g) = (Function::<K, V>::random(&mut numbers), Function::<K, V>::random(&mut numbers));
+            let (f, g) = (
+                Function::<K, V>::random(&mut numbers),
+                Function::<K, V>::random(&mut numbers),
+            );
             let (x, y) = (f.to_value(), g.to_value());
             assert_eq!(Function::from_value(&x).as_ref(), Ok(&f));
             assert_eq!((f == g, f.cmp(&g)), (x == y, x.cmp(&y)), "{x} and {y}");
             let both = rt::merge(&f, &g);
             for k in f.keys().chain(g.keys()) {
-                assert_eq!(both.get(&k), f.get(&k).or_else(|| g.get(&k)), "{k:?} in {x} @@ {y}");
+                assert_eq!(
+                    both.get(&k),
+                    f.get(&k).or_else(|| g.get(&k)),
+                    "{k:?} in {x} @@ {y}"
+                );
             }
-            assert!(f.keys().zip(f.keys().skip(1)).all(|(a, b)| a.cmp(&b) == Ordering::Less));
+            assert!(f
+                .keys()
+                .zip(f.keys().skip(1))
+                .all(|(a, b)| a.cmp(&b) == Ordering::Less));
         }
     }
     let oracle = &mut Oracle::default();
@@ -485,7 +596,10 @@ enum Derived {
 
 #[test]
 fn tag_enums_are_encoded_like_derived_enums() {
-    for (answer, derived) in [(Answer::Granted, Derived::Granted), (Answer::Nil, Derived::Nil)] {
+    for (answer, derived) in [
+        (Answer::Granted, Derived::Granted),
+        (Answer::Nil, Derived::Nil),
+    ] {
         let bytes = postcard::to_allocvec(&answer).unwrap();
         assert_eq!(bytes, postcard::to_allocvec(&derived).unwrap());
         assert_eq!(postcard::from_bytes(&bytes), Ok(answer));

@@ -10,19 +10,27 @@ use mpcal_tests::{files, fixtures, root, text};
 use serde_json::Value;
 
 fn mpcal(directory: &Path, arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_mpcal")).args(arguments).current_dir(directory).output().expect("the command runs")
+    Command::new(env!("CARGO_BIN_EXE_mpcal"))
+        .args(arguments)
+        .current_dir(directory)
+        .output()
+        .expect("the command runs")
 }
 
 /// Parses each line of standard error as JSON.
 #[track_caller]
 fn json(output: &Output) -> Vec<Value> {
     let lines = String::from_utf8(output.stderr.clone()).expect("the output is UTF-8");
-    lines.lines().map(|l| serde_json::from_str(l).unwrap_or_else(|e| panic!("{e}: {l}"))).collect()
+    lines
+        .lines()
+        .map(|l| serde_json::from_str(l).unwrap_or_else(|e| panic!("{e}: {l}")))
+        .collect()
 }
 
 /// Copies the fixture `macros.tla` into `directory` and returns its text.
 fn macros(directory: &Path) -> String {
-    let text = fs::read_to_string(fixtures("models").join("macros.tla")).expect("the fixture can be read");
+    let text =
+        fs::read_to_string(fixtures("models").join("macros.tla")).expect("the fixture can be read");
     fs::write(directory.join("macros.tla"), &text).expect("a file can be written");
     text
 }
@@ -33,18 +41,27 @@ fn check_reports_the_diagnostics_of_the_back_ends() {
     for (folder, count) in [("errors", 12), ("models", 3), ("compile", 1)] {
         let directory = fixtures(folder);
         for path in sample(files(&directory, "tla"), count) {
-            let file = path.file_name().and_then(|n| n.to_str()).expect("a file has a name");
+            let file = path
+                .file_name()
+                .and_then(|n| n.to_str())
+                .expect("a file has a name");
             let run = |command: &[&str]| {
                 let common = ["--message-format", "json", "--deny", "untyped", file];
                 let output = mpcal(&directory, &[command, &common].concat());
-                let diagnostics: BTreeSet<String> = json(&output).iter().map(Value::to_string).collect();
+                let diagnostics: BTreeSet<String> =
+                    json(&output).iter().map(Value::to_string).collect();
                 (output.status.code(), diagnostics)
             };
-            let (pluscal, rust, types) = (run(&["pluscal", "--stdout"]), run(&["rust"]), run(&["types"]));
+            let (pluscal, rust, types) = (
+                run(&["pluscal", "--stdout"]),
+                run(&["rust"]),
+                run(&["types"]),
+            );
             assert_eq!(run(&["check", "--only", "pluscal"]), pluscal, "{file}");
             assert_eq!(run(&["check", "--only", "rust"]), rust, "{file}");
             assert!(types.1.is_subset(&rust.1), "{file}: {types:?} and {rust:?}");
-            let marked = fs::read_to_string(&path).is_ok_and(|t| t.contains("PLUSCAL TRANSLATION\n"));
+            let marked =
+                fs::read_to_string(&path).is_ok_and(|t| t.contains("PLUSCAL TRANSLATION\n"));
             if marked {
                 let all = (pluscal.0.max(rust.0), &pluscal.1 | &rust.1);
                 assert_eq!(run(&["check"]), all, "{file}");
@@ -60,8 +77,16 @@ fn check_accepts_a_rust_only_model() {
     let block = "--mpcal M { archetype A(ref x) { start: x := 1; } }";
     fs::write(directory.path().join("m.tla"), block).unwrap();
     let output = mpcal(directory.path(), &["check", "m.tla"]);
-    assert_eq!((output.status.code(), text(&output)), (Some(0), String::new()));
-    assert_eq!(mpcal(directory.path(), &["check", "--only", "pluscal", "m.tla"]).status.code(), Some(1));
+    assert_eq!(
+        (output.status.code(), text(&output)),
+        (Some(0), String::new())
+    );
+    assert_eq!(
+        mpcal(directory.path(), &["check", "--only", "pluscal", "m.tla"])
+            .status
+            .code(),
+        Some(1)
+    );
 }
 
 #[test]
@@ -76,32 +101,82 @@ fn errors_without_a_span_are_json_too() {
         (&["fmt", "gone.tla"], Some("gone.tla"), "No such file"),
         (&["types", "folder.tla"], Some("folder.tla"), "directory"),
         (&["rust", "wide.tla"], Some("wide.tla"), "UTF-16"),
-        (&["check", "--config", "gone.cfg", "macros.tla"], Some("gone.cfg"), "No such file"),
-        (&["rust", "macros.tla", "-o", "gone/x.rs"], Some("gone/x.rs"), "No such file"),
-        (&["explain", "untypd"], None, "there is no diagnostic code `untypd`"),
-        (&["check", "--deny", "untypd", "macros.tla"], None, "there is no diagnostic code `untypd`"),
-        (&["chekc", "macros.tla"], None, "unrecognized subcommand 'chekc'"),
+        (
+            &["check", "--config", "gone.cfg", "macros.tla"],
+            Some("gone.cfg"),
+            "No such file",
+        ),
+        (
+            &["rust", "macros.tla", "-o", "gone/x.rs"],
+            Some("gone/x.rs"),
+            "No such file",
+        ),
+        (
+            &["explain", "untypd"],
+            None,
+            "there is no diagnostic code `untypd`",
+        ),
+        (
+            &["check", "--deny", "untypd", "macros.tla"],
+            None,
+            "there is no diagnostic code `untypd`",
+        ),
+        (
+            &["chekc", "macros.tla"],
+            None,
+            "unrecognized subcommand 'chekc'",
+        ),
         (&["check"], None, "required arguments"),
-        (&["tlc", "--tlc-jar", "gone.jar", "macros.tla"], Some("gone.jar"), "No such file"),
+        (
+            &["tlc", "--tlc-jar", "gone.jar", "macros.tla"],
+            Some("gone.jar"),
+            "No such file",
+        ),
         (&["init", "1st"], Some("1st"), "the name of a crate"),
-        (&["init", "first", "--mpcal", "gone"], Some("gone"), "there is no crate `mpcal-runtime` in this directory"),
+        (
+            &["init", "first", "--mpcal", "gone"],
+            Some("gone"),
+            "there is no crate `mpcal-runtime` in this directory",
+        ),
     ];
     for (arguments, path, message) in cases {
-        let output = mpcal(directory.path(), &[arguments, &["--message-format", "json"][..]].concat());
+        let output = mpcal(
+            directory.path(),
+            &[arguments, &["--message-format", "json"][..]].concat(),
+        );
         let diagnostics = json(&output);
-        assert_eq!((output.status.code(), diagnostics.len()), (Some(2), 1), "{arguments:?}: {diagnostics:?}");
         assert_eq!(
-            (diagnostics[0]["path"].as_str(), diagnostics[0]["severity"].as_str()),
+            (output.status.code(), diagnostics.len()),
+            (Some(2), 1),
+            "{arguments:?}: {diagnostics:?}"
+        );
+        assert_eq!(
+            (
+                diagnostics[0]["path"].as_str(),
+                diagnostics[0]["severity"].as_str()
+            ),
             (*path, Some("error")),
             "{diagnostics:?}"
         );
-        assert!(diagnostics[0]["message"].as_str().is_some_and(|m| m.contains(message)), "{diagnostics:?}");
+        assert!(
+            diagnostics[0]["message"]
+                .as_str()
+                .is_some_and(|m| m.contains(message)),
+            "{diagnostics:?}"
+        );
         let human = mpcal(directory.path(), arguments);
         let text = text(&human);
-        assert!(human.status.code() == Some(2) && text.starts_with("error: ") && text.contains(message), "{text}");
+        assert!(
+            human.status.code() == Some(2) && text.starts_with("error: ") && text.contains(message),
+            "{text}"
+        );
     }
     let near = mpcal(directory.path(), &["explain", "untypd"]);
-    assert!(text(&near).contains("did you mean `untyped`?"), "{}", text(&near));
+    assert!(
+        text(&near).contains("did you mean `untyped`?"),
+        "{}",
+        text(&near)
+    );
 }
 
 #[cfg(unix)]
@@ -114,13 +189,21 @@ fn a_link_stays_a_link() {
     macros(&at("real"));
     symlink("real/macros.tla", at("macros.tla")).unwrap();
     symlink("real/new.rs", at("new.rs")).unwrap();
-    for arguments in [&["pluscal", "macros.tla"][..], &["fmt", "macros.tla"], &["rust", "macros.tla", "-o", "new.rs"]] {
+    for arguments in [
+        &["pluscal", "macros.tla"][..],
+        &["fmt", "macros.tla"],
+        &["rust", "macros.tla", "-o", "new.rs"],
+    ] {
         let output = mpcal(directory.path(), arguments);
         assert!(output.status.success(), "{}", text(&output));
     }
     assert!(fs::read_link(at("macros.tla")).is_ok() && fs::read_link(at("new.rs")).is_ok());
-    assert!(fs::read_to_string(at("real/macros.tla")).unwrap().contains("--algorithm macros {"));
-    assert!(fs::read_to_string(at("real/new.rs")).unwrap().contains("pub struct"));
+    assert!(fs::read_to_string(at("real/macros.tla"))
+        .unwrap()
+        .contains("--algorithm macros {"));
+    assert!(fs::read_to_string(at("real/new.rs"))
+        .unwrap()
+        .contains("pub struct"));
     // A special file such as `/dev/null` is written to, not replaced.
     let output = mpcal(directory.path(), &["rust", "macros.tla", "-o", "/dev/null"]);
     assert!(output.status.success(), "{}", text(&output));
@@ -138,7 +221,10 @@ fn a_read_only_file_is_left_alone() {
         permissions.set_readonly(on);
         fs::set_permissions(&file, permissions).unwrap();
     };
-    for (text_before, arguments) in [(&before, &["pluscal", "macros.tla"][..]), (&loose, &["fmt", "macros.tla"][..])] {
+    for (text_before, arguments) in [
+        (&before, &["pluscal", "macros.tla"][..]),
+        (&loose, &["fmt", "macros.tla"][..]),
+    ] {
         fs::write(&file, text_before).unwrap();
         lock(true);
         let output = mpcal(directory.path(), arguments);
@@ -152,14 +238,22 @@ fn a_read_only_file_is_left_alone() {
     }
     // No temporary file is left behind, and a read-only file is no error if it needs no change.
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
-    assert!(mpcal(directory.path(), &["pluscal", "macros.tla"]).status.success());
+    assert!(mpcal(directory.path(), &["pluscal", "macros.tla"])
+        .status
+        .success());
     lock(true);
-    assert!(mpcal(directory.path(), &["pluscal", "macros.tla"]).status.success());
+    assert!(mpcal(directory.path(), &["pluscal", "macros.tla"])
+        .status
+        .success());
 
     // The copy is read-only too.
     fs::copy(&file, directory.path().join("locked.rs")).unwrap();
     let output = mpcal(directory.path(), &["rust", "macros.tla", "-o", "locked.rs"]);
-    assert!(output.status.code() == Some(2) && text(&output).contains("the file is read-only"), "{}", text(&output));
+    assert!(
+        output.status.code() == Some(2) && text(&output).contains("the file is read-only"),
+        "{}",
+        text(&output)
+    );
     lock(false);
 }
 
@@ -172,24 +266,55 @@ fn tlc_changes_only_the_translations() {
     let at = |name: &str| directory.path().join(name);
     fs::create_dir(at("real")).unwrap();
     let model = macros(&at("real"))
-        .replace("====\n", "Never == \\A one \\in 1..2 : pc[one] # \"Done\"\n====\nbehind the module")
+        .replace(
+            "====\n",
+            "Never == \\A one \\in 1..2 : pc[one] # \"Done\"\n====\nbehind the module",
+        )
         .replace('\n', "\r\n");
     fs::write(at("real/macros.tla"), &model).unwrap();
-    fs::write(at("real/macros.cfg"), "SPECIFICATION Spec\nINVARIANT Never\nCONSTANT defaultInitValue = 0\n").unwrap();
+    fs::write(
+        at("real/macros.cfg"),
+        "SPECIFICATION Spec\nINVARIANT Never\nCONSTANT defaultInitValue = 0\n",
+    )
+    .unwrap();
     for ending in ["tla", "cfg"] {
-        std::os::unix::fs::symlink(format!("real/macros.{ending}"), at(&format!("macros.{ending}"))).unwrap();
+        std::os::unix::fs::symlink(
+            format!("real/macros.{ending}"),
+            at(&format!("macros.{ending}")),
+        )
+        .unwrap();
     }
-    let output = mpcal(directory.path(), &["tlc", "--pluscal", "macros.tla", "--", "-deadlock"]);
-    assert!(output.status.code() == Some(1) && text(&output).contains("Never is violated"), "{}", text(&output));
+    let output = mpcal(
+        directory.path(),
+        &["tlc", "--pluscal", "macros.tla", "--", "-deadlock"],
+    );
+    assert!(
+        output.status.code() == Some(1) && text(&output).contains("Never is violated"),
+        "{}",
+        text(&output)
+    );
     let names = |folder: &str| -> BTreeSet<String> {
         let entries = fs::read_dir(at(folder)).unwrap();
-        entries.map(|e| e.unwrap().file_name().to_string_lossy().into_owned()).collect()
+        entries
+            .map(|e| e.unwrap().file_name().to_string_lossy().into_owned())
+            .collect()
     };
-    assert_eq!(names("."), ["macros.cfg", "macros.tla", "real"].map(str::to_owned).into());
-    assert_eq!(names("real"), ["macros.cfg", "macros.tla"].map(str::to_owned).into());
+    assert_eq!(
+        names("."),
+        ["macros.cfg", "macros.tla", "real"]
+            .map(str::to_owned)
+            .into()
+    );
+    assert_eq!(
+        names("real"),
+        ["macros.cfg", "macros.tla"].map(str::to_owned).into()
+    );
     assert!(fs::read_link(at("macros.tla")).is_ok());
     let after = fs::read_to_string(at("real/macros.tla")).unwrap();
-    assert!(after.contains("--algorithm macros {\r\n") && after.contains("Next == "), "{after}");
+    assert!(
+        after.contains("--algorithm macros {\r\n") && after.contains("Next == "),
+        "{after}"
+    );
     assert_eq!(after.matches('\n').count(), after.matches("\r\n").count());
     assert!(after.ends_with("====\r\nbehind the module"), "{after}");
 }
@@ -204,11 +329,15 @@ fn init_points_the_crate_at_a_checkout() {
     let manifest = fs::read_to_string(directory.path().join("first/Cargo.toml")).unwrap();
     for name in ["mpcal-runtime", "mpcal-build"] {
         let path = root().canonicalize().unwrap().join(name);
-        assert!(manifest.contains(&format!("{name} = {{ path = {path:?}")), "{manifest}");
+        assert!(
+            manifest.contains(&format!("{name} = {{ path = {path:?}")),
+            "{manifest}"
+        );
     }
     let output = mpcal(directory.path(), &["init", "second", "--mpcal", "first"]);
     assert!(
-        text(&output).starts_with("error: first: there is no crate `mpcal-runtime` in this directory"),
+        text(&output)
+            .starts_with("error: first: there is no crate `mpcal-runtime` in this directory"),
         "{}",
         text(&output)
     );
@@ -220,17 +349,35 @@ fn init_points_the_crate_at_a_checkout() {
 fn templates_are_self_contained() {
     let directory = tempfile::tempdir().unwrap();
     for (template, example) in [("lock", "locksvc"), ("queue", "dqueue"), ("raft", "raft")] {
-        let output = mpcal(directory.path(), &["init", template, "--template", template]);
+        let output = mpcal(
+            directory.path(),
+            &["init", template, "--template", template],
+        );
         assert!(output.status.success(), "{}", text(&output));
         let made = directory.path().join(template);
-        let manifest: toml::Table = fs::read_to_string(made.join("Cargo.toml")).unwrap().parse().unwrap();
+        let manifest: toml::Table = fs::read_to_string(made.join("Cargo.toml"))
+            .unwrap()
+            .parse()
+            .unwrap();
         assert_eq!(manifest["package"]["name"].as_str(), Some(template));
-        assert!(manifest["workspace"].as_table().is_some_and(toml::Table::is_empty));
+        assert!(manifest["workspace"]
+            .as_table()
+            .is_some_and(toml::Table::is_empty));
         for kind in ["dependencies", "dev-dependencies", "build-dependencies"] {
-            for (name, dependency) in manifest.get(kind).and_then(toml::Value::as_table).into_iter().flatten() {
+            for (name, dependency) in manifest
+                .get(kind)
+                .and_then(toml::Value::as_table)
+                .into_iter()
+                .flatten()
+            {
                 assert!(dependency.get("workspace").is_none(), "{template}: {name}");
-                let Some(path) = dependency.get("path").and_then(toml::Value::as_str) else { continue };
-                assert!(made.join(path).join("Cargo.toml").is_file(), "{template}: {name} is not at {path}");
+                let Some(path) = dependency.get("path").and_then(toml::Value::as_str) else {
+                    continue;
+                };
+                assert!(
+                    made.join(path).join("Cargo.toml").is_file(),
+                    "{template}: {name} is not at {path}"
+                );
             }
         }
         let output = mpcal(&made, &["check", &format!("{example}.tla")]);
@@ -243,5 +390,8 @@ fn completions_and_man_pages_cover_subcommands() {
     let directory = tempfile::tempdir().unwrap();
     assert!(text(&mpcal(directory.path(), &["completions", "bash"])).contains("explain-trace"));
     assert!(mpcal(directory.path(), &["man", "pages"]).status.success());
-    assert!(directory.path().join("pages/mpcal-build-trace-check.1").is_file());
+    assert!(directory
+        .path()
+        .join("pages/mpcal-build-trace-check.1")
+        .is_file());
 }

@@ -13,27 +13,49 @@ use mpcal_tests::{check_blessed, files, fixtures, root, transcript, Tools};
 /// Returns the chapters of the book, in the order of its table of contents.
 fn chapters() -> Vec<Document> {
     let contents = Document::read(root().join("docs/SUMMARY.md"));
-    contents.links().into_iter().map(|link| Document::read(root().join("docs").join(link))).collect()
+    contents
+        .links()
+        .into_iter()
+        .map(|link| Document::read(root().join("docs").join(link)))
+        .collect()
 }
 
 /// Returns the documents whose code blocks are tested: the README and the chapters.
 fn documents() -> impl Iterator<Item = Document> {
-    [Document::read(root().join("README.md"))].into_iter().chain(chapters())
+    [Document::read(root().join("README.md"))]
+        .into_iter()
+        .chain(chapters())
 }
 
 #[test]
 fn every_chapter_is_in_the_table_of_contents() {
     let listed: BTreeSet<PathBuf> = chapters().into_iter().map(|chapter| chapter.path).collect();
     for path in files(&root().join("docs"), "md") {
-        assert!(path.ends_with("SUMMARY.md") || listed.contains(&path), "docs/SUMMARY.md lacks {}", path.display());
+        assert!(
+            path.ends_with("SUMMARY.md") || listed.contains(&path),
+            "docs/SUMMARY.md lacks {}",
+            path.display()
+        );
     }
 }
 
 /// Recursively collects the files with `extension`. Skips build output and files that are deliberately invalid or
 /// frozen.
 fn collect_files(directory: &Path, extension: &str, paths: &mut Vec<PathBuf>) {
-    const EXCLUDED: [&str; 8] = ["target", "ui", "errors", "node_modules", ".git", "8b4ce3d", "b166118", "13e1d832"];
-    for entry in fs::read_dir(directory).expect("the directory is readable").flatten() {
+    const EXCLUDED: [&str; 8] = [
+        "target",
+        "ui",
+        "errors",
+        "node_modules",
+        ".git",
+        "8b4ce3d",
+        "b166118",
+        "13e1d832",
+    ];
+    for entry in fs::read_dir(directory)
+        .expect("the directory is readable")
+        .flatten()
+    {
         let path = entry.path();
         if path.is_dir() && !EXCLUDED.iter().any(|name| path.ends_with(name)) {
             collect_files(&path, extension, paths);
@@ -45,7 +67,9 @@ fn collect_files(directory: &Path, extension: &str, paths: &mut Vec<PathBuf>) {
 
 /// Collapses whitespace and removes doc comment markers, so that a sample can also match a doctest.
 fn normalize_whitespace(text: &str) -> String {
-    let words = text.split_whitespace().filter(|word| !matches!(*word, "///" | "//!"));
+    let words = text
+        .split_whitespace()
+        .filter(|word| !matches!(*word, "///" | "//!"));
     words.collect::<Vec<_>>().join(" ")
 }
 
@@ -55,7 +79,11 @@ fn sources(extension: &str) -> Vec<String> {
     collect_files(&root(), extension, &mut paths);
     paths
         .iter()
-        .map(|path| normalize_whitespace(&String::from_utf8_lossy(&fs::read(path).expect("the file is readable"))))
+        .map(|path| {
+            normalize_whitespace(&String::from_utf8_lossy(
+                &fs::read(path).expect("the file is readable"),
+            ))
+        })
         .collect()
 }
 
@@ -63,8 +91,14 @@ fn sources(extension: &str) -> Vec<String> {
 fn is_excerpt_of(block: &CodeBlock<'_>, source: &str) -> bool {
     let is_gap = |line: &str| line.trim_start_matches(['/', '\\', '*', ' ']).trim() == "…";
     let lines: Vec<&str> = block.text.lines().collect();
-    let mut parts = lines.split(|line| is_gap(line)).map(|part| normalize_whitespace(&part.join("\n")));
-    parts.try_fold(source, |rest, part| rest.split_once(&part).map(|(_, rest)| rest)).is_some()
+    let mut parts = lines
+        .split(|line| is_gap(line))
+        .map(|part| normalize_whitespace(&part.join("\n")));
+    parts
+        .try_fold(source, |rest, part| {
+            rest.split_once(&part).map(|(_, rest)| rest)
+        })
+        .is_some()
 }
 
 #[test]
@@ -76,9 +110,14 @@ fn code_samples_come_from_compiled_sources() {
         .expect("the template's model compiles")
         .rust;
     let mut rust = sources("rs");
-    let written =
-        ["main.rs.txt", "simulated.rs.txt", "dqueue.rs.txt"].map(|file| Document::read(template.join(file)).text);
-    rust.extend(written.iter().chain([&compiled]).map(|text| normalize_whitespace(text)));
+    let written = ["main.rs.txt", "simulated.rs.txt", "dqueue.rs.txt"]
+        .map(|file| Document::read(template.join(file)).text);
+    rust.extend(
+        written
+            .iter()
+            .chain([&compiled])
+            .map(|text| normalize_whitespace(text)),
+    );
     let (models, configurations) = (sources("tla"), sources("cfg"));
     let (units, manifests, scripts) = (sources("service"), sources("yaml"), sources("sh"));
     let mut failures = String::new();
@@ -87,9 +126,13 @@ fn code_samples_come_from_compiled_sources() {
             let found = match block.language {
                 "rust" => rust.iter().any(|source| is_excerpt_of(&block, source)),
                 "tla" => models.iter().any(|source| is_excerpt_of(&block, source)),
-                "cfg" => configurations.iter().any(|source| is_excerpt_of(&block, source)),
+                "cfg" => configurations
+                    .iter()
+                    .any(|source| is_excerpt_of(&block, source)),
                 "toml" if block.text.contains("[[mailbox]]") => {
-                    NodeConfig::<i64>::parse(block.text, "node.toml").map_err(|e| println!("{e}")).is_ok()
+                    NodeConfig::<i64>::parse(block.text, "node.toml")
+                        .map_err(|e| println!("{e}"))
+                        .is_ok()
                 }
                 "ini" => units.iter().any(|source| is_excerpt_of(&block, source)),
                 "sh" => scripts.iter().any(|source| is_excerpt_of(&block, source)),
@@ -106,18 +149,27 @@ fn code_samples_come_from_compiled_sources() {
                 _ => false,
             };
             if !found {
-                failures += &format!("{}:{}: {}\n", document.path.display(), block.line, block.text);
+                failures += &format!(
+                    "{}:{}: {}\n",
+                    document.path.display(),
+                    block.line,
+                    block.text
+                );
             }
         }
     }
-    assert!(failures.is_empty(), "these code samples occur in no source file, so they are untested:\n{failures}");
+    assert!(
+        failures.is_empty(),
+        "these code samples occur in no source file, so they are untested:\n{failures}"
+    );
 }
 
 #[cfg(unix)]
 fn documented_commands_print_the_output_shown(tools: Option<&Tools>) {
     let (command, first) = (env!("CARGO_BIN_EXE_mpcal"), env!("CARGO_BIN_EXE_first"));
-    let failures: Vec<_> =
-        documents().flat_map(|d| transcript::run(&d, command.as_ref(), first.as_ref(), tools.is_some())).collect();
+    let failures: Vec<_> = documents()
+        .flat_map(|d| transcript::run(&d, command.as_ref(), first.as_ref(), tools.is_some()))
+        .collect();
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 #[cfg(unix)]
@@ -127,18 +179,36 @@ mpcal_tests::test_with_tlc!(documented_commands_print_the_output_shown);
 #[test]
 fn documented_cargo_targets_exist() {
     for document in documents() {
-        for call in document.commands().into_iter().filter(|call| call.command.starts_with("cargo ")) {
-            let words: Vec<_> = call.command.split_whitespace().take_while(|word| *word != "--").collect();
+        for call in document
+            .commands()
+            .into_iter()
+            .filter(|call| call.command.starts_with("cargo "))
+        {
+            let words: Vec<_> = call
+                .command
+                .split_whitespace()
+                .take_while(|word| *word != "--")
+                .collect();
             for pair in words.windows(2) {
                 let candidates: &[String] = match pair[0] {
                     "-p" | "--package" if pair[1] == "mpcal-tests" => continue,
-                    "-p" | "--package" | "--path" => &[pair[1].to_owned(), format!("examples/{}", pair[1])],
+                    "-p" | "--package" | "--path" => {
+                        &[pair[1].to_owned(), format!("examples/{}", pair[1])]
+                    }
                     "--test" => &[format!("mpcal-runtime/tests/{}.rs", pair[1])],
                     "--bench" => &[format!("tests/benches/{}.rs", pair[1])],
                     _ => continue,
                 };
-                let found = candidates.iter().any(|candidate| root().join(candidate).exists());
-                assert!(found, "{}:{}: there is no `{}`", document.path.display(), call.line, pair[1]);
+                let found = candidates
+                    .iter()
+                    .any(|candidate| root().join(candidate).exists());
+                assert!(
+                    found,
+                    "{}:{}: there is no `{}`",
+                    document.path.display(),
+                    call.line,
+                    pair[1]
+                );
             }
         }
     }
@@ -151,14 +221,27 @@ fn links_resolve() {
     collect_files(&root(), "md", &mut paths);
     let mut broken = String::new();
     for document in paths.iter().map(Document::read) {
-        let in_book = document.path.parent().is_some_and(|parent| parent == root().join("docs"));
-        for link in document.links().into_iter().filter(|link| !link.contains("://")) {
+        let in_book = document
+            .path
+            .parent()
+            .is_some_and(|parent| parent == root().join("docs"));
+        for link in document
+            .links()
+            .into_iter()
+            .filter(|link| !link.contains("://"))
+        {
             let (path, anchor) = link.split_once('#').unwrap_or((link, ""));
             let target = match path {
                 "" => document.path.clone(),
                 path => document.path.with_file_name(path),
             };
-            let has_anchor = || anchor.is_empty() || Document::read(&target).anchors().iter().any(|a| a == anchor);
+            let has_anchor = || {
+                anchor.is_empty()
+                    || Document::read(&target)
+                        .anchors()
+                        .iter()
+                        .any(|a| a == anchor)
+            };
             if !target.exists() || in_book && path.contains("..") || !has_anchor() {
                 broken += &format!("{}: {link}\n", document.path.display());
             }
@@ -175,7 +258,10 @@ fn diagnostics_index_is_up_to_date() {
                     can be made errors:\n`--deny CODE`, or `Config::deny` in a build script.\n"
             .to_owned();
     let explain = |arguments: &[&str]| {
-        let output = Command::new(env!("CARGO_BIN_EXE_mpcal")).arg("explain").args(arguments).output();
+        let output = Command::new(env!("CARGO_BIN_EXE_mpcal"))
+            .arg("explain")
+            .args(arguments)
+            .output();
         String::from_utf8(output.expect("the command runs").stdout).expect("the output is UTF-8")
     };
     for code in explain(&[]).lines() {
@@ -185,7 +271,12 @@ fn diagnostics_index_is_up_to_date() {
             let first = report.split("\n\n").next().unwrap_or_default().lines();
             // Strip the fixture's `\* error:` and `\* warning:` annotations.
             let lines = first.map(|line| line.split(" \\* error: ").next().unwrap_or_default());
-            let lines = lines.map(|line| line.split(" \\* warning: ").next().unwrap_or_default().trim_end());
+            let lines = lines.map(|line| {
+                line.split(" \\* warning: ")
+                    .next()
+                    .unwrap_or_default()
+                    .trim_end()
+            });
             text += &format!("\n```text\n{}\n```\n", lines.collect::<Vec<_>>().join("\n"));
         }
     }

@@ -18,8 +18,9 @@ use mpcal_runtime::wal::WalConfig;
 use mpcal_runtime::{Node, NodeConfig};
 
 use model::{
-    sleeper, Answer, Asked, Constants, Doubler, DoublerParameters, Giver, GiverParameters, Keeper, KeeperParameters,
-    Link, LinkOverNetwork, Question, Sleeper, SleeperParameters, Timeout, Told, Variables,
+    sleeper, Answer, Asked, Constants, Doubler, DoublerParameters, Giver, GiverParameters, Keeper,
+    KeeperParameters, Link, LinkOverNetwork, Question, Sleeper, SleeperParameters, Timeout, Told,
+    Variables,
 };
 
 mod model {
@@ -37,23 +38,34 @@ async fn client_receives_the_answer_to_its_question() -> Result<(), Box<dyn Erro
     let mut node = Node::new();
     let (sender, questions) = input(16);
     let (answers, receiver) = output(16);
-    node.spawn(Doubler::new(0, &constants, DoublerParameters { questions, answers })?);
+    node.spawn(Doubler::new(
+        0,
+        &constants,
+        DoublerParameters { questions, answers },
+    )?);
 
     let client = Client::new(sender, receiver, |answer: &Answer| answer.key);
-    let answer = client.call(7, Question { key: 7, number: 21 }, Duration::from_secs(5)).await?;
+    let answer = client
+        .call(7, Question { key: 7, number: 21 }, Duration::from_secs(5))
+        .await?;
     assert_eq!(answer.double, 42);
     Ok(())
 }
 
 #[tokio::test]
 async fn each_process_has_a_timer() -> Result<(), Box<dyn Error>> {
-    let constants = Arc::new(Constants { nodes: Set::from([Atom::new("berlin"), Atom::new("oslo")]) });
+    let constants = Arc::new(Constants {
+        nodes: Set::from([Atom::new("berlin"), Atom::new("oslo")]),
+    });
     let awake = Shared::new(Set::new());
     let mut node = Node::new();
     let mut handles = Vec::new();
     for id in constants.nodes.iter() {
         let timeout = Family::from_iter([(id.clone(), Timer::new(Duration::from_millis(20)))]);
-        let parameters = SleeperParameters { timeout, awake: awake.clone() };
+        let parameters = SleeperParameters {
+            timeout,
+            awake: awake.clone(),
+        };
         handles.push(node.spawn(Sleeper::new(id.clone(), &constants, parameters)?));
     }
     node.join().await?;
@@ -75,7 +87,11 @@ async fn run(file: &Path, constants: &Arc<Constants>) -> Result<(), Box<dyn Erro
     let mut node = Node::new();
     node.stop_with(&wal);
     node.drain(&network, Duration::from_secs(10));
-    node.spawn(Keeper::new(1, constants, KeeperParameters { network, total })?);
+    node.spawn(Keeper::new(
+        1,
+        constants,
+        KeeperParameters { network, total },
+    )?);
     node.run().await?;
     Ok(())
 }
@@ -88,7 +104,11 @@ async fn give(file: &Path, constants: &Arc<Constants>) -> Result<(), Box<dyn Err
     let mut node = Node::new();
     // The keeper exits once it has received enough, so its last acknowledgements may never arrive.
     node.drain(&network, Duration::from_millis(500));
-    node.spawn(Giver::new(2, constants, GiverParameters { network, left: 3 })?);
+    node.spawn(Giver::new(
+        2,
+        constants,
+        GiverParameters { network, left: 3 },
+    )?);
     node.run().await?;
     Ok(())
 }
@@ -96,15 +116,24 @@ async fn give(file: &Path, constants: &Arc<Constants>) -> Result<(), Box<dyn Err
 #[tokio::test]
 async fn nodes_run_from_configuration_files() -> Result<(), Box<dyn Error>> {
     let directory = tempfile::tempdir()?;
-    let listeners = [TcpListener::bind("127.0.0.1:0")?, TcpListener::bind("127.0.0.1:0")?];
+    let listeners = [
+        TcpListener::bind("127.0.0.1:0")?,
+        TcpListener::bind("127.0.0.1:0")?,
+    ];
     let mut files = Vec::new();
     for id in 1..=2 {
         let mut text = format!("local = [{id}]\nlog = \"node{id}.wal\"\n");
         for (index, listener) in (1..).zip(&listeners) {
-            text += &format!("[[mailbox]]\nindex = {index}\naddress = \"{}\"\n", listener.local_addr()?);
+            text += &format!(
+                "[[mailbox]]\nindex = {index}\naddress = \"{}\"\n",
+                listener.local_addr()?
+            );
         }
         files.push(directory.path().join(format!("node{id}.toml")));
-        fs::write(&files[id - 1], text + "[mailboxes]\ndelivery = \"durable\"\n")?;
+        fs::write(
+            &files[id - 1],
+            text + "[mailboxes]\ndelivery = \"durable\"\n",
+        )?;
     }
     drop(listeners);
     let constants = Arc::new(Constants::checked());

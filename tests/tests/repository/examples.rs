@@ -31,39 +31,70 @@ fn every_example_runs_end_to_end() {
         ("transfers", "no money was lost, and none was made"),
     ]);
     let examples = programs::names();
-    assert!(examples.iter().eq(expected.keys()), "`expected` must have an entry for each of {examples:?}");
+    assert!(
+        examples.iter().eq(expected.keys()),
+        "`expected` must have an entry for each of {examples:?}"
+    );
     for example in executables().keys() {
         let message = expected[example.as_str()];
         let output = run(example, &format!("--base-port {}", base_port()));
         let text = text(&output);
-        assert!(output.status.success() && text.contains(message) && text.contains(" a second"), "{example}: {text}");
+        assert!(
+            output.status.success() && text.contains(message) && text.contains(" a second"),
+            "{example}: {text}"
+        );
     }
 }
 
 #[test]
 fn quiet_lock_service_prints_only_a_summary() {
-    let output = run("locksvc", &format!("--rounds 400 --work 0 --quiet --base-port {}", base_port()));
+    let output = run(
+        "locksvc",
+        &format!("--rounds 400 --work 0 --quiet --base-port {}", base_port()),
+    );
     let printed = text(&output);
-    assert!(output.status.success() && printed.starts_with("the lock was taken 2000 times in "), "{printed}");
+    assert!(
+        output.status.success() && printed.starts_with("the lock was taken 2000 times in "),
+        "{printed}"
+    );
     assert_eq!(printed.lines().count(), 3, "{printed}");
 }
 
 #[test]
 fn lock_service_reports_json() {
-    let output = run("locksvc", &format!("--clients 3 --rounds 5 --json --base-port {}", base_port()));
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|e| panic!("{e}: {}", text(&output)));
-    assert_eq!((report["operations"].as_i64(), report["lost"].as_i64()), (Some(15), Some(0)), "{report}");
-    let (seconds, rate) = (report["seconds"].as_f64().unwrap(), report["operations_per_second"].as_f64().unwrap());
+    let output = run(
+        "locksvc",
+        &format!("--clients 3 --rounds 5 --json --base-port {}", base_port()),
+    );
+    let report: Value =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|e| panic!("{e}: {}", text(&output)));
+    assert_eq!(
+        (report["operations"].as_i64(), report["lost"].as_i64()),
+        (Some(15), Some(0)),
+        "{report}"
+    );
+    let (seconds, rate) = (
+        report["seconds"].as_f64().unwrap(),
+        report["operations_per_second"].as_f64().unwrap(),
+    );
     assert!((seconds * rate - 15.0).abs() < 1e-6, "{report}");
 }
 
 #[test]
 fn out_of_range_arguments_report_the_valid_range() {
     for (example, arguments, message) in [
-        ("locksvc", "--rounds -1", "invalid value '-1' for '--rounds <N>': -1 is not in 0..=1000000000"),
+        (
+            "locksvc",
+            "--rounds -1",
+            "invalid value '-1' for '--rounds <N>': -1 is not in 0..=1000000000",
+        ),
         ("locksvc", "--clients 0", "0 is not in 1..=1000"),
         ("locksvc", "--base-port 65000", "65000 is not in 1..=64000"),
-        ("locksvc", "client 99", "invalid value '99' for '<ID>': 99 is not in 1..=5"),
+        (
+            "locksvc",
+            "client 99",
+            "invalid value '99' for '<ID>': 99 is not in 1..=5",
+        ),
         ("locksvc", "client 0 --clients 7", "0 is not in 1..=7"),
         ("locksvc", "client -1", "-1 is not in 1..=5"),
         ("dqueue", "--items -1", "-1 is not in 0..=1000000000"),
@@ -86,7 +117,10 @@ fn out_of_range_arguments_report_the_valid_range() {
         }
         let output = run(example, arguments);
         let text = text(&output);
-        assert!(output.status.code() == Some(2) && text.contains(message), "{example} {arguments}: {text}");
+        assert!(
+            output.status.code() == Some(2) && text.contains(message),
+            "{example} {arguments}: {text}"
+        );
     }
 }
 
@@ -98,7 +132,9 @@ fn port_in_use_is_reported() {
         let output = run(example, &format!("--base-port {port}"));
         let (text, message) = (text(&output), format!("cannot listen on 127.0.0.1:{port}"));
         assert!(
-            output.status.code() == Some(1) && text.contains(&message) && text.contains("see --base-port"),
+            output.status.code() == Some(1)
+                && text.contains(&message)
+                && text.contains("see --base-port"),
             "{text}"
         );
     }
@@ -125,18 +161,32 @@ mod roles {
     impl Process {
         fn spawn(port: u16, example: &str, arguments: &str) -> Self {
             let mut command = command(example, &format!("{arguments} --base-port {port}"));
-            let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the example starts");
+            let mut child = command
+                .stdout(Stdio::piped())
+                .stderr(Stdio::piped())
+                .spawn()
+                .expect("the example starts");
             let output = BufReader::new(child.stdout.take().expect("stdout is piped"));
             let messages = BufReader::new(child.stderr.take().expect("stderr is piped"));
-            Self { child, output, messages }
+            Self {
+                child,
+                output,
+                messages,
+            }
         }
 
         /// Starts a role and waits for its ready message.
         fn start(port: u16, example: &str, arguments: &str) -> Self {
             let mut process = Self::spawn(port, example, arguments);
             let mut line = String::new();
-            process.messages.read_line(&mut line).expect("stderr is UTF-8");
-            assert!(line.starts_with("process ") && line.contains(" is ready on 127.0.0.1:"), "{example}: {line}");
+            process
+                .messages
+                .read_line(&mut line)
+                .expect("stderr is UTF-8");
+            assert!(
+                line.starts_with("process ") && line.contains(" is ready on 127.0.0.1:"),
+                "{example}: {line}"
+            );
             process
         }
 
@@ -150,7 +200,10 @@ mod roles {
         /// output.
         #[track_caller]
         fn interrupt(mut self) -> String {
-            let sent = Command::new("kill").args(["-INT", &self.child.id().to_string()]).status().expect("kill runs");
+            let sent = Command::new("kill")
+                .args(["-INT", &self.child.id().to_string()])
+                .status()
+                .expect("kill runs");
             assert!(sent.success());
             self.wait()
         }
@@ -160,10 +213,17 @@ mod roles {
         fn wait(&mut self) -> String {
             let started = Instant::now();
             let status = loop {
-                if let Some(status) = self.child.try_wait().expect("the child's status is readable") {
+                if let Some(status) = self
+                    .child
+                    .try_wait()
+                    .expect("the child's status is readable")
+                {
                     break status;
                 }
-                assert!(started.elapsed() < LIMIT, "the process did not exit within {LIMIT:?}");
+                assert!(
+                    started.elapsed() < LIMIT,
+                    "the process did not exit within {LIMIT:?}"
+                );
                 std::thread::sleep(Duration::from_millis(10));
             };
             let mut rest = String::new();
@@ -184,11 +244,19 @@ mod roles {
     fn clients_take_the_lock_from_a_remote_server() {
         let port = base_port();
         let server = Process::start(port, "locksvc", "server --clients 2");
-        let mut clients =
-            [1, 2].map(|id| Process::start(port, "locksvc", &format!("client {id} --clients 2 --rounds 5 --quiet")));
+        let mut clients = [1, 2].map(|id| {
+            Process::start(
+                port,
+                "locksvc",
+                &format!("client {id} --clients 2 --rounds 5 --quiet"),
+            )
+        });
         for client in &mut clients {
             let output = client.wait();
-            assert!(output.starts_with("the lock was taken 5 times in "), "{output}");
+            assert!(
+                output.starts_with("the lock was taken 5 times in "),
+                "{output}"
+            );
         }
         assert_eq!(server.interrupt(), "");
     }
@@ -200,11 +268,23 @@ mod roles {
         let mut server = Process::start(port, "locksvc", "server --clients 2");
         let mut mismatched = Process::start(port, "locksvc", "client 3 --clients 3 --rounds 5");
         let mut line = String::new();
-        mismatched.messages.read_line(&mut line).expect("stderr is UTF-8");
-        assert!(line.contains("the nodes have different constants: start all with the same"), "{line}");
+        mismatched
+            .messages
+            .read_line(&mut line)
+            .expect("stderr is UTF-8");
+        assert!(
+            line.contains("the nodes have different constants: start all with the same"),
+            "{line}"
+        );
         line.clear();
-        server.messages.read_line(&mut line).expect("stderr is UTF-8");
-        assert!(line.contains("the nodes have different constants: start all with the same"), "{line}");
+        server
+            .messages
+            .read_line(&mut line)
+            .expect("stderr is UTF-8");
+        assert!(
+            line.contains("the nodes have different constants: start all with the same"),
+            "{line}"
+        );
         let mut client = Process::start(port, "locksvc", "client 1 --clients 2 --rounds 5 --quiet");
         assert!(client.wait().starts_with("the lock was taken 5 times in "));
         assert_eq!(server.interrupt(), "");
@@ -214,19 +294,24 @@ mod roles {
     fn consumers_drain_a_remote_queue() {
         let port = base_port();
         let mut producer = Process::start(port, "dqueue", "producer --consumers 2");
-        let mut consumers = [1, 2].map(|id| Process::start(port, "dqueue", &format!("consumer {id} --consumers 2")));
+        let mut consumers = [1, 2]
+            .map(|id| Process::start(port, "dqueue", &format!("consumer {id} --consumers 2")));
         for consumer in &mut consumers {
             let output = consumer.wait();
             assert!(output.contains(" a second"), "{output}");
         }
-        assert_eq!(producer.wait(), "every consumer knows that there is nothing left\n");
+        assert_eq!(
+            producer.wait(),
+            "every consumer knows that there is nothing left\n"
+        );
     }
 
     #[test]
     fn clients_are_served_while_a_back_end_is_dead() {
         let port = base_port();
         let relay = Process::start(port, "proxy", "relay --backends 2");
-        let backends = [2, 3].map(|id| Process::start(port, "proxy", &format!("backend {id} --backends 2")));
+        let backends =
+            [2, 3].map(|id| Process::start(port, "proxy", &format!("backend {id} --backends 2")));
         let [dead, alive] = backends;
         drop(dead);
         let output = Process::start(port, "proxy", "client 4 --backends 2").wait();
@@ -287,6 +372,9 @@ mod roles {
         // Client 5 starts last.
         while !example.line().contains("client 5 holds the lock") {}
         let output = example.interrupt();
-        assert!(output.contains("the unprotected counter lost 0 updates"), "{output}");
+        assert!(
+            output.contains("the unprotected counter lost 0 updates"),
+            "{output}"
+        );
     }
 }

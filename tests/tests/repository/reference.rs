@@ -60,7 +60,11 @@ fn page(name: &str) -> PathBuf {
 /// Recursively lists the files in `directory` that have `extension`, sorted by path.
 fn files_below(directory: &Path, extension: &str) -> Vec<PathBuf> {
     let mut paths = Vec::new();
-    for path in fs::read_dir(directory).expect("the directory is readable").flatten().map(|entry| entry.path()) {
+    for path in fs::read_dir(directory)
+        .expect("the directory is readable")
+        .flatten()
+        .map(|entry| entry.path())
+    {
         if path.is_dir() {
             paths.extend(files_below(&path, extension));
         } else if path.extension().is_some_and(|e| e == extension) {
@@ -75,9 +79,16 @@ fn files_below(directory: &Path, extension: &str) -> Vec<PathBuf> {
 fn help(path: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
     // The page must not depend on the terminal of the developer who regenerates it.
-    command.args(path).arg("--help").env("COLUMNS", "100").env("NO_COLOR", "1");
+    command
+        .args(path)
+        .arg("--help")
+        .env("COLUMNS", "100")
+        .env("NO_COLOR", "1");
     let output = command.output().expect("the command runs");
-    assert!(output.status.success(), "`--help` failed for the subcommand {path:?}");
+    assert!(
+        output.status.success(),
+        "`--help` failed for the subcommand {path:?}"
+    );
     // The usage line shows the name of the executable, which is `mpcal` in this crate.
     let text = String::from_utf8(output.stdout).expect("the output is UTF-8");
     text.replace(&format!("Usage: mpcal{EXE_SUFFIX} "), "Usage: mpcal-build ")
@@ -94,7 +105,10 @@ fn subcommands(help: &str) -> Vec<&str> {
     let list = below_heading.take_while(|line| line.is_empty() || line.starts_with(' '));
     // Lines with more indentation continue a description.
     let entries = list.filter(|line| indentation(line) == 2);
-    entries.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "help").collect()
+    entries
+        .filter_map(|line| line.split_whitespace().next())
+        .filter(|name| *name != "help")
+        .collect()
 }
 
 /// Appends a section for the subcommand `path` to `text`, followed by the sections for its own subcommands.
@@ -125,8 +139,14 @@ fn append_command(text: &mut String, path: &[&str], global_options: &[&str]) {
 #[test]
 fn the_command_reference_is_up_to_date() {
     let main_help = help(&[]);
-    assert!(subcommands(&main_help).contains(&"verify"), "cannot find the subcommands in:\n{main_help}");
-    let global_options: Vec<_> = main_help.lines().filter(|line| line.starts_with("      --")).collect();
+    assert!(
+        subcommands(&main_help).contains(&"verify"),
+        "cannot find the subcommands in:\n{main_help}"
+    );
+    let global_options: Vec<_> = main_help
+        .lines()
+        .filter(|line| line.starts_with("      --"))
+        .collect();
     let mut text = COMMANDS_INTRODUCTION.to_owned();
     append_command(&mut text, &[], &global_options);
     check_blessed(&page("commands.md"), &text);
@@ -134,31 +154,57 @@ fn the_command_reference_is_up_to_date() {
 
 /// Returns a section for the language and for each standard module, with a table of the operators that it defines.
 fn standard_module_sections() -> String {
-    let assumptions: String = SYMBOL_USES.split(',').map(|usage| format!("ASSUME {}\n", usage.trim())).collect();
+    let assumptions: String = SYMBOL_USES
+        .split(',')
+        .map(|usage| format!("ASSUME {}\n", usage.trim()))
+        .collect();
     let block = "(* --mpcal Symbols { { start: skip; } } *)";
     let module = format!("---- MODULE Symbols ----\nCONSTANT a\n{assumptions}{block}\n====\n");
-    let compilation = Compilation::new(Source::new("Symbols.tla", module), &|_| None, Options::default());
+    let compilation = Compilation::new(
+        Source::new("Symbols.tla", module),
+        &|_| None,
+        Options::default(),
+    );
     let mut symbols = Vec::new();
     for mention in &compilation.names().mentions {
         if let Meaning::Standard(operator) = mention.meaning {
             symbols.push(operator);
         }
     }
-    assert_eq!(symbols.len(), SYMBOL_USES.split(',').count(), "each use must resolve to one operator: {symbols:?}");
+    assert_eq!(
+        symbols.len(),
+        SYMBOL_USES.split(',').count(),
+        "each use must resolve to one operator: {symbols:?}"
+    );
 
-    let code = |text: &str| if text.is_empty() { String::new() } else { format!("`{text}`") };
+    let code = |text: &str| {
+        if text.is_empty() {
+            String::new()
+        } else {
+            format!("`{text}`")
+        }
+    };
     let mut rows_by_module: BTreeMap<&str, String> = BTreeMap::new();
     for operator in symbols.into_iter().chain(standard_operators()) {
         let aliases: Vec<_> = operator.aliases.iter().copied().map(code).collect();
         let meaning = operator.id.documentation().to_owned();
-        let cells = [code(operator.name), aliases.join(", "), code(operator.signature), meaning];
+        let cells = [
+            code(operator.name),
+            aliases.join(", "),
+            code(operator.signature),
+            meaning,
+        ];
         let row = cells.map(|cell| cell.replace('|', "\\|")).join(" | ");
         *rows_by_module.entry(operator.module).or_default() += &format!("| {row} |\n");
     }
     let header = "| operator | other spellings | type | meaning |\n| --- | --- | --- | --- |\n";
     let mut text = String::new();
     for (module, rows) in rows_by_module {
-        let title = if module.is_empty() { "The language TLA+".to_owned() } else { format!("Module {module}") };
+        let title = if module.is_empty() {
+            "The language TLA+".to_owned()
+        } else {
+            format!("Module {module}")
+        };
         text += &format!("\n## {title}\n\n{header}{rows}");
     }
     text
@@ -167,15 +213,25 @@ fn standard_module_sections() -> String {
 /// Returns a section for each built-in community module, with a list of the operators that it exports.
 fn community_module_sections() -> String {
     let mut paths = files_below(&root().join("mpcal-compiler/src"), "tla");
-    paths.retain(|path| path.parent().is_some_and(|directory| directory.ends_with("community")));
-    assert!(!paths.is_empty(), "cannot find the built-in community modules");
+    paths.retain(|path| {
+        path.parent()
+            .is_some_and(|directory| directory.ends_with("community"))
+    });
+    assert!(
+        !paths.is_empty(),
+        "cannot find the built-in community modules"
+    );
     let mut text = String::new();
     for path in paths {
-        text += &format!("\n### {}\n\n", path.file_stem().unwrap_or_default().to_string_lossy());
+        text += &format!(
+            "\n### {}\n\n",
+            path.file_stem().unwrap_or_default().to_string_lossy()
+        );
         let source = fs::read_to_string(&path).expect("the module is readable");
         // Top-level definitions start in the first column, unlike those in a `LET`.
-        let exported =
-            source.lines().filter(|line| line.starts_with(char::is_alphabetic) && !line.starts_with("LOCAL"));
+        let exported = source
+            .lines()
+            .filter(|line| line.starts_with(char::is_alphabetic) && !line.starts_with("LOCAL"));
         for (head, _) in exported.filter_map(|line| line.split_once(" ==")) {
             text += &format!("* `{head}`\n");
         }
@@ -195,11 +251,15 @@ fn environment_variables(source: &str) -> Vec<String> {
     const PREFIX: &str = "MPCAL_";
     let is_name_char = |c: char| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_';
     let words = source.split(|c: char| !is_name_char(c));
-    let mut names: Vec<_> =
-        words.filter(|word| word.starts_with(PREFIX) && *word != PREFIX).map(str::to_owned).collect();
+    let mut names: Vec<_> = words
+        .filter(|word| word.starts_with(PREFIX) && *word != PREFIX)
+        .map(str::to_owned)
+        .collect();
     // The simulator adds the prefix at run time, so its string literals contain only the rest of each name.
     if source.contains("\"MPCAL_{") {
-        let literals = source.split('"').filter(|literal| !literal.is_empty() && literal.chars().all(is_name_char));
+        let literals = source
+            .split('"')
+            .filter(|literal| !literal.is_empty() && literal.chars().all(is_name_char));
         let literals = literals.filter(|literal| literal.starts_with(char::is_alphabetic));
         let literals = literals.filter(|literal| !literal.starts_with("CARGO_"));
         names.extend(literals.map(|literal| format!("{PREFIX}{literal}")));
@@ -210,17 +270,28 @@ fn environment_variables(source: &str) -> Vec<String> {
 #[test]
 fn each_environment_variable_is_documented() {
     let mut names = BTreeSet::new();
-    for entry in fs::read_dir(root()).expect("the repository is readable").flatten() {
+    for entry in fs::read_dir(root())
+        .expect("the repository is readable")
+        .flatten()
+    {
         if entry.file_name().to_string_lossy().starts_with("mpcal-") {
             for path in files_below(&entry.path().join("src"), "rs") {
-                names.extend(environment_variables(&fs::read_to_string(path).expect("the file is readable")));
+                names.extend(environment_variables(
+                    &fs::read_to_string(path).expect("the file is readable"),
+                ));
             }
         }
     }
-    assert!(names.contains("MPCAL_STEP_LOG") && names.contains("MPCAL_SEED"), "the search found only {names:?}");
+    assert!(
+        names.contains("MPCAL_STEP_LOG") && names.contains("MPCAL_SEED"),
+        "the search found only {names:?}"
+    );
     let text = Document::read(page("environment-variables.md")).text;
     names.retain(|name| !text.contains(&format!("\n| `{name}` |")));
-    assert!(names.is_empty(), "docs/environment-variables.md has no row for {names:?}");
+    assert!(
+        names.is_empty(),
+        "docs/environment-variables.md has no row for {names:?}"
+    );
 }
 
 #[test]
@@ -230,9 +301,14 @@ fn each_key_of_the_node_configuration_is_documented() {
         // serde rejects an unknown key with a message that lists all valid keys of the table.
         let parsed = NodeConfig::<i64>::parse(&format!("{table}\nno_such_key = 1\n"), "node.toml");
         let message = parsed.expect_err("an unknown key is an error").message;
-        let (_, keys) = message.split_once("expected").unwrap_or_else(|| panic!("no keys are listed in: {message}"));
+        let (_, keys) = message
+            .split_once("expected")
+            .unwrap_or_else(|| panic!("no keys are listed in: {message}"));
         for key in keys.split('`').skip(1).step_by(2) {
-            assert!(text.contains(&format!("\n| `{key}` |")), "docs/node-config.md has no row for {table} `{key}`");
+            assert!(
+                text.contains(&format!("\n| `{key}` |")),
+                "docs/node-config.md has no row for {table} `{key}`"
+            );
         }
     }
 }

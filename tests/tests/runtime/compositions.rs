@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpcal_runtime::resource::{
-    input, link, output, FailureDetector, Files, Input, Nested, Output, Protocol, Secret, Shared, SwimConfig, Ticker,
+    input, link, output, FailureDetector, Files, Input, Nested, Output, Protocol, Secret, Shared,
+    SwimConfig, Ticker,
 };
 use mpcal_runtime::value::Str;
 use mpcal_runtime::{conformance, Abort, MappingMacro, Node};
@@ -64,10 +65,17 @@ impl Protocol for AsStore {
     type Answer = store::AnswersRecord;
 
     fn read(&self, number: i64, key: &Str) -> store::Request {
-        store::Request::Read { key: key.clone(), number }
+        store::Request::Read {
+            key: key.clone(),
+            number,
+        }
     }
     fn write(&self, number: i64, key: &Str, content: i64) -> store::Request {
-        store::Request::Write { content, key: key.clone(), number }
+        store::Request::Write {
+            content,
+            key: key.clone(),
+            number,
+        }
     }
     fn answer(&self, answer: store::AnswersRecord) -> Option<(i64, i64)> {
         Some((answer.number, answer.content))
@@ -169,7 +177,10 @@ async fn nested_system_acts_as_a_resource() {
         store::Keeper::new(
             0,
             &Arc::new(store::Constants {}),
-            store::KeeperParameters { requests: store_input, answers: store_output },
+            store::KeeperParameters {
+                requests: store_input,
+                answers: store_output,
+            },
         )
         .unwrap(),
     );
@@ -178,10 +189,21 @@ async fn nested_system_acts_as_a_resource() {
     let mut node = Node::new();
     let constants = Arc::new(outer::Constants {});
     node.spawn(
-        outer::Client::new(1, &constants, outer::ClientParameters { cells: nested, sum: sum.clone(), rounds: 20 })
-            .unwrap(),
+        outer::Client::new(
+            1,
+            &constants,
+            outer::ClientParameters {
+                cells: nested,
+                sum: sum.clone(),
+                rounds: 20,
+            },
+        )
+        .unwrap(),
     );
-    let counters = timeout(LIMIT, node.join()).await.expect("the run finishes").unwrap();
+    let counters = timeout(LIMIT, node.join())
+        .await
+        .expect("the run finishes")
+        .unwrap();
     // `x` ends at 20, and `y` is the sum of 0 to 19.
     assert_eq!(sum.load(), 20 + 190);
     assert_eq!(counters.commits, 22);
@@ -196,7 +218,10 @@ async fn nested_system_returns_no_stale_reads() {
         store::Keeper::new(
             0,
             &Arc::new(store::Constants {}),
-            store::KeeperParameters { requests: store_input, answers: store_output },
+            store::KeeperParameters {
+                requests: store_input,
+                answers: store_output,
+            },
         )
         .unwrap(),
     );
@@ -204,8 +229,13 @@ async fn nested_system_returns_no_stale_reads() {
     let x = Str::from("x");
     for expected in 1..20 {
         // The section aborts, but its read request stays in flight.
-        assert!(matches!(conformance::commit(|s| nested.read(s, &x)).await, Err(Abort::Retry)));
-        conformance::commit(|s| nested.write(s, &x, expected)).await.unwrap();
+        assert!(matches!(
+            conformance::commit(|s| nested.read(s, &x)).await,
+            Err(Abort::Retry)
+        ));
+        conformance::commit(|s| nested.write(s, &x, expected))
+            .await
+            .unwrap();
         let read = async {
             loop {
                 match conformance::commit(|s| nested.read(s, &x)).await {
@@ -214,7 +244,10 @@ async fn nested_system_returns_no_stale_reads() {
                 }
             }
         };
-        assert_eq!(timeout(LIMIT, read).await.expect("the store answers"), expected);
+        assert_eq!(
+            timeout(LIMIT, read).await.expect("the store answers"),
+            expected
+        );
     }
 }
 
@@ -228,9 +261,24 @@ async fn systems_are_joined_by_channels() {
     let mut node = Node::new();
     let ticks = Ticker::every(Duration::from_millis(1), 4);
     let constants = Arc::new(source::Constants {});
-    node.spawn(source::Producer::new(1, &constants, source::ProducerParameters { out, ticks, last: 25 }).unwrap());
+    node.spawn(
+        source::Producer::new(
+            1,
+            &constants,
+            source::ProducerParameters {
+                out,
+                ticks,
+                last: 25,
+            },
+        )
+        .unwrap(),
+    );
     let constants = Arc::new(sink::Constants {});
-    let parameters = sink::ConsumerParameters { r#in: into, files: files.clone(), seen: seen.clone() };
+    let parameters = sink::ConsumerParameters {
+        r#in: into,
+        files: files.clone(),
+        seen: seen.clone(),
+    };
     node.spawn(sink::Consumer::new(1, &constants, parameters).unwrap());
     timeout(LIMIT, async {
         while seen.load() < 325 {
@@ -240,7 +288,10 @@ async fn systems_are_joined_by_channels() {
     .await
     .expect("all values arrive");
     files.flushed().await.unwrap();
-    assert_eq!(std::fs::read_to_string(directory.path().join("last")).unwrap(), "odd");
+    assert_eq!(
+        std::fs::read_to_string(directory.path().join("last")).unwrap(),
+        "odd"
+    );
     assert_eq!(seen.load(), 325);
 }
 
@@ -250,11 +301,17 @@ async fn ticks_gather_up_to_a_burst() {
     let mut ticker = Ticker::every(Duration::from_secs(1), 2);
     let mut other = ticker.clone();
     let has_tick = |step: Result<bool, Abort>| step.is_ok();
-    assert!(!has_tick(conformance::commit(|s| ticker.read(s, &())).await), "no tick is due yet");
+    assert!(
+        !has_tick(conformance::commit(|s| ticker.read(s, &())).await),
+        "no tick is due yet"
+    );
     sleep(Duration::from_millis(5500)).await;
     assert!(has_tick(conformance::commit(|s| ticker.read(s, &())).await));
     assert!(has_tick(conformance::commit(|s| other.read(s, &())).await));
-    assert!(!has_tick(conformance::commit(|s| ticker.read(s, &())).await), "only two ticks accumulate");
+    assert!(
+        !has_tick(conformance::commit(|s| ticker.read(s, &())).await),
+        "only two ticks accumulate"
+    );
     sleep(Duration::from_secs(1)).await;
     assert!(has_tick(conformance::commit(|s| other.read(s, &())).await));
 }
@@ -268,17 +325,31 @@ async fn files_stay_in_their_directory() {
         let name = Str::from(name);
         let written = conformance::commit(|s| files.write(s, &name, Str::from("x"))).await;
         assert!(matches!(written, Err(Abort::Fatal(_))), "{name:?}");
-        assert!(matches!(conformance::commit(|s| files.read(s, &name)).await, Err(Abort::Fatal(_))), "{name:?}");
+        assert!(
+            matches!(
+                conformance::commit(|s| files.read(s, &name)).await,
+                Err(Abort::Fatal(_))
+            ),
+            "{name:?}"
+        );
     }
     let missing = Str::from("missing");
-    assert!(matches!(conformance::commit(|s| files.read(s, &missing)).await, Err(Abort::Fatal(_))));
+    assert!(matches!(
+        conformance::commit(|s| files.read(s, &missing)).await,
+        Err(Abort::Fatal(_))
+    ));
     // A non-empty directory with the file's name makes the write fail.
     std::fs::create_dir_all(directory.path().join("files/taken/x")).unwrap();
     let taken = Str::from("taken");
-    conformance::commit(|s| files.write(s, &taken, Str::from("x"))).await.unwrap();
+    conformance::commit(|s| files.write(s, &taken, Str::from("x")))
+        .await
+        .unwrap();
     assert!(files.flushed().await.is_err());
     let after = conformance::commit(|s| files.write(s, &missing, Str::from("x"))).await;
-    assert!(matches!(after, Err(Abort::Fatal(_))), "a write after a failed write must fail too");
+    assert!(
+        matches!(after, Err(Abort::Fatal(_))),
+        "a write after a failed write must fail too"
+    );
 }
 
 /// All members suspect a crashed member until it restarts. An impostor without the secret cannot take its place.
@@ -298,21 +369,37 @@ async fn swim_detects_a_crashed_member() {
         sockets.push(socket);
     }
     let start = |index: i64, socket| FailureDetector::swim(socket, &index, &addresses, &config);
-    let mut detectors: Vec<_> = (0..).zip(sockets).map(|(index, socket)| start(index, socket)).collect();
+    let mut detectors: Vec<_> = (0..)
+        .zip(sockets)
+        .map(|(index, socket)| start(index, socket))
+        .collect();
     let agree = async |detectors: &[FailureDetector<i64>], suspected: bool| {
         let since = Instant::now();
-        while !detectors.iter().take(COUNT as usize - 1).all(|d| d.is_suspected(&(COUNT - 1)) == suspected) {
-            assert!(since.elapsed() < LIMIT, "the detectors do not all report `is_suspected` = {suspected}");
+        while !detectors
+            .iter()
+            .take(COUNT as usize - 1)
+            .all(|d| d.is_suspected(&(COUNT - 1)) == suspected)
+        {
+            assert!(
+                since.elapsed() < LIMIT,
+                "the detectors do not all report `is_suspected` = {suspected}"
+            );
             sleep(Duration::from_millis(5)).await;
         }
-        assert!((0..COUNT - 1).all(|index| !detectors[0].is_suspected(&index)), "a live member is suspected");
+        assert!(
+            (0..COUNT - 1).all(|index| !detectors[0].is_suspected(&index)),
+            "a live member is suspected"
+        );
     };
     sleep(Duration::from_millis(500)).await;
     agree(&detectors, false).await;
     drop(detectors.pop());
     agree(&detectors, true).await;
     // An impostor without the secret binds the crashed member's address.
-    let impostor = SwimConfig { secret: None, ..config.clone() };
+    let impostor = SwimConfig {
+        secret: None,
+        ..config.clone()
+    };
     let socket = UdpSocket::bind(addresses[&(COUNT - 1)]).await.unwrap();
     let stranger = FailureDetector::swim(socket, &(COUNT - 1), &addresses, &impostor);
     sleep(Duration::from_millis(400)).await;

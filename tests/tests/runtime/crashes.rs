@@ -48,12 +48,21 @@ impl Cluster {
     fn new() -> Self {
         // Find free ports by binding and releasing them. Another program is unlikely to take them before the processes
         // do.
-        let listeners: Vec<TcpListener> =
-            (0..3).map(|_| TcpListener::bind("127.0.0.1:0").expect("a port is free")).collect();
-        let addresses = listeners.iter().map(|l| l.local_addr().expect("the listener has an address")).collect();
+        let listeners: Vec<TcpListener> = (0..3)
+            .map(|_| TcpListener::bind("127.0.0.1:0").expect("a port is free"))
+            .collect();
+        let addresses = listeners
+            .iter()
+            .map(|l| l.local_addr().expect("the listener has an address"))
+            .collect();
         let directory = tempfile::tempdir().expect("a directory can be made");
         let rng = fastrand::Rng::with_seed(env_number("SEED").unwrap_or(42));
-        Self { directory, addresses, processes: vec![None, None, None], rng }
+        Self {
+            directory,
+            addresses,
+            processes: vec![None, None, None],
+            rng,
+        }
     }
 
     fn file(&self, id: usize) -> PathBuf {
@@ -63,12 +72,20 @@ impl Cluster {
     /// Spawns process `id`. If `space` is set, its files are limited to that many blocks of 512 bytes.
     fn command(&self, id: usize, space: Option<u64>) -> Child {
         // Simulate a full disk with the shell's file size limit: a write is cut short and the process dies.
-        let limit = space.map_or(String::new(), |blocks| format!("ulimit -c 0; ulimit -f {blocks}; "));
+        let limit = space.map_or(String::new(), |blocks| {
+            format!("ulimit -c 0; ulimit -f {blocks}; ")
+        });
         let mut command = Command::new("sh");
-        command.arg("-c").arg(format!("{limit}exec \"$0\" \"$@\"")).arg(env!("CARGO_BIN_EXE_replica"));
+        command
+            .arg("-c")
+            .arg(format!("{limit}exec \"$0\" \"$@\""))
+            .arg(env!("CARGO_BIN_EXE_replica"));
         command.arg(id.to_string()).arg(self.file(id));
         command.args(self.addresses.iter().map(ToString::to_string));
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         command.spawn().expect("the process starts")
     }
 
@@ -90,18 +107,29 @@ impl Cluster {
         match first {
             Ok(first) => {
                 let recovered = first.strip_prefix("found ").unwrap_or_default();
-                Some(recovered.split_whitespace().map(|n| n.parse().expect("the process prints numbers")).collect())
+                Some(
+                    recovered
+                        .split_whitespace()
+                        .map(|n| n.parse().expect("the process prints numbers"))
+                        .collect(),
+                )
             }
             Err(RecvTimeoutError::Disconnected) if space.is_some() => None,
-            Err(error) => panic!("node {id} does not start: {error}: {}", self.take_stderr(id)),
+            Err(error) => panic!(
+                "node {id} does not start: {error}: {}",
+                self.take_stderr(id)
+            ),
         }
     }
 
     /// Kills process `id` and returns its standard error.
     fn take_stderr(&mut self, id: usize) -> String {
-        let Some(mut process) = self.processes[id - 1].take() else { return String::new() };
+        let Some(mut process) = self.processes[id - 1].take() else {
+            return String::new();
+        };
         let _ = process.child.kill();
-        std::io::read_to_string(process.child.stderr.take().expect("the stream is piped")).unwrap_or_default()
+        std::io::read_to_string(process.child.stderr.take().expect("the stream is piped"))
+            .unwrap_or_default()
     }
 
     fn kill(&mut self, id: usize) {
@@ -112,8 +140,12 @@ impl Cluster {
     fn tear_log(&mut self, id: usize) {
         let record = [0u8, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15];
         let length = self.rng.usize(1..record.len());
-        let mut file = fs::OpenOptions::new().append(true).open(self.file(id)).expect("the log exists");
-        file.write_all(&record[..length]).expect("the file can be written");
+        let mut file = fs::OpenOptions::new()
+            .append(true)
+            .open(self.file(id))
+            .expect("the log exists");
+        file.write_all(&record[..length])
+            .expect("the file can be written");
     }
 
     /// Flips a random bit of the log, asserts that the process then refuses to start, and restores the log.
@@ -122,7 +154,10 @@ impl Cluster {
     fn assert_bit_flip_is_detected(&mut self, id: usize) {
         let good = fs::read(self.file(id)).expect("the log exists");
         // Ignore the preallocated zeros after the last record.
-        let bytes = good.iter().rposition(|&b| b != 0).map_or(0, |last| last as u64 + 1);
+        let bytes = good
+            .iter()
+            .rposition(|&b| b != 0)
+            .map_or(0, |last| last as u64 + 1);
         if bytes < 400 {
             return;
         }
@@ -132,7 +167,8 @@ impl Cluster {
         fs::write(self.file(id), bad).expect("the file can be written");
         let mut child = self.command(id, None);
         let mut first = String::new();
-        let _ = BufReader::new(child.stdout.take().expect("the stream is piped")).read_line(&mut first);
+        let _ =
+            BufReader::new(child.stdout.take().expect("the stream is piped")).read_line(&mut first);
         assert_eq!(first, "", "a flip in byte {at} of {bytes} was not detected");
         let output = child.wait_with_output().expect("the process exits");
         let stderr = String::from_utf8_lossy(&output.stderr);
@@ -154,13 +190,22 @@ impl Cluster {
 
     /// Returns the amounts acknowledged since the last call. If there are none, waits up to `wait` for one.
     fn answers(&self, wait: Duration) -> Vec<i64> {
-        let Some(leader) = &self.processes[0] else { return Vec::new() };
-        let mut answers: Vec<i64> =
-            leader.lines.try_iter().map(|l| l.parse().expect("the process prints numbers")).collect();
+        let Some(leader) = &self.processes[0] else {
+            return Vec::new();
+        };
+        let mut answers: Vec<i64> = leader
+            .lines
+            .try_iter()
+            .map(|l| l.parse().expect("the process prints numbers"))
+            .collect();
         // Block only if nothing was pending. The line received while blocking is an acknowledgement too.
         if answers.is_empty() {
             answers.extend(
-                leader.lines.recv_timeout(wait).ok().map(|l| l.parse::<i64>().expect("the process prints numbers")),
+                leader
+                    .lines
+                    .recv_timeout(wait)
+                    .ok()
+                    .map(|l| l.parse::<i64>().expect("the process prints numbers")),
             );
         }
         answers
@@ -171,7 +216,10 @@ impl Cluster {
         self.write(amount);
         let start = Instant::now();
         while !answered.contains(&amount) {
-            assert!(start.elapsed() < LIMIT, "amount {amount} was not acknowledged although all nodes are up");
+            assert!(
+                start.elapsed() < LIMIT,
+                "amount {amount} was not acknowledged although all nodes are up"
+            );
             answered.extend(self.answers(Duration::from_millis(100)));
         }
     }
@@ -204,8 +252,9 @@ fn acknowledged_writes_survive_crashes() {
             process.child.wait().expect("the process exits");
         }
         if id == 1 {
-            while let Some(Ok(line)) =
-                cluster.processes[0].as_ref().map(|p| p.lines.recv_timeout(Duration::from_secs(5)))
+            while let Some(Ok(line)) = cluster.processes[0]
+                .as_ref()
+                .map(|p| p.lines.recv_timeout(Duration::from_secs(5)))
             {
                 answered.extend(line.parse::<i64>());
             }
@@ -232,7 +281,9 @@ fn acknowledged_writes_survive_crashes() {
                 std::thread::sleep(Duration::from_millis(20));
                 answered.extend(cluster.answers(Duration::ZERO));
                 if id == 1 {
-                    let process = cluster.processes[0].as_mut().expect("the leader was started");
+                    let process = cluster.processes[0]
+                        .as_mut()
+                        .expect("the leader was started");
                     let _ = process.child.kill();
                     let _ = process.child.wait();
                     answered.extend(process.lines.iter().filter_map(|l| l.parse::<i64>().ok()));
@@ -262,14 +313,23 @@ fn acknowledged_writes_survive_crashes() {
         })
         .collect();
     let behind = logs.iter().filter(|log| **log != logs[0]).count();
-    assert!(logs.iter().all(|log| logs[0].starts_with(log)), "a follower's log is not a prefix of the leader's");
+    assert!(
+        logs.iter().all(|log| logs[0].starts_with(log)),
+        "a follower's log is not a prefix of the leader's"
+    );
     assert!(behind <= 1, "no follower has the last acknowledged amount");
     let stored: BTreeSet<i64> = logs[0].iter().copied().collect();
-    assert!(answered.is_subset(&stored), "acknowledged amounts were lost");
+    assert!(
+        answered.is_subset(&stored),
+        "acknowledged amounts were lost"
+    );
     println!(
         "{crashes} crashes, {} of {next} amounts acknowledged, none lost; {torn} torn tails, {flipped} bit flips detected, \
          {full} full disks",
         answered.len()
     );
-    assert!(answered.len() as u64 > crashes, "too few amounts were acknowledged for a meaningful test");
+    assert!(
+        answered.len() as u64 > crashes,
+        "too few amounts were acknowledged for a meaningful test"
+    );
 }

@@ -10,11 +10,14 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use mpcal_runtime::resource::{
-    link, AddWinsSet, CrdtConfig, Durable, FailureDetector, FailureDetectorConfig, Family, Replica, Shared, Timer,
+    link, AddWinsSet, CrdtConfig, Durable, FailureDetector, FailureDetectorConfig, Family, Replica,
+    Shared, Timer,
 };
 use mpcal_runtime::value::Set;
 use mpcal_runtime::wal::{Wal, WalConfig};
-use mpcal_runtime::{conformance, Abort, Cell, CellHeader, MappingMacro, Node, PlainVariable, Section, StepResult};
+use mpcal_runtime::{
+    conformance, Abort, Cell, CellHeader, MappingMacro, Node, PlainVariable, Section, StepResult,
+};
 use mpcal_tests::pair::{constants, model, LIMIT};
 use mpcal_tests::root;
 use tokio::net::TcpListener;
@@ -23,9 +26,14 @@ use tokio::time::{sleep, timeout, Instant};
 /// Asserts that every test named in the last column of the table under `heading` exists. Returns the number of rows.
 fn check_test_table(document: &str, heading: &str) -> usize {
     let text = fs::read_to_string(root().join(document)).unwrap();
-    let section = text.split(heading).nth(1).expect("the document has the heading");
+    let section = text
+        .split(heading)
+        .nth(1)
+        .expect("the document has the heading");
     let section = section.split("\n## ").next().unwrap_or_default();
-    let rows = section.lines().filter(|line| line.starts_with("| ") && line.contains('`'));
+    let rows = section
+        .lines()
+        .filter(|line| line.starts_with("| ") && line.contains('`'));
     rows.map(|row| {
         let cell = row.rsplit('|').nth(1).unwrap_or_default();
         let names: Vec<&str> = cell.split('`').skip(1).step_by(2).collect();
@@ -53,14 +61,23 @@ fn assert_test_exists(name: &str) {
     let read = |length: &usize| {
         let module = parts[..*length].join("/");
         let files = [format!("{module}.rs"), format!("{module}/mod.rs")];
-        let read = |directory: &str| files.iter().find_map(|f| fs::read_to_string(root().join(directory).join(f)).ok());
+        let read = |directory: &str| {
+            files
+                .iter()
+                .find_map(|f| fs::read_to_string(root().join(directory).join(f)).ok())
+        };
         roots.into_iter().find_map(read)
     };
-    let length = (1..=parts.len()).rev().find(|length| read(length).is_some());
+    let length = (1..=parts.len())
+        .rev()
+        .find(|length| read(length).is_some());
     let length = length.unwrap_or_else(|| panic!("{name}: no such file"));
     let text = read(&length).unwrap_or_default();
     let test = parts[length..].last();
-    assert!(test.is_none_or(|test| text.contains(&format!("fn {test}("))), "{name}: no such test");
+    assert!(
+        test.is_none_or(|test| text.contains(&format!("fn {test}("))),
+        "{name}: no such test"
+    );
 }
 
 #[test]
@@ -70,7 +87,10 @@ fn defect_table_names_existing_tests() {
 
 #[test]
 fn runtime_guarantee_table_names_existing_tests() {
-    assert_eq!(check_test_table("mpcal-runtime/README.md", "## What is promised"), 23);
+    assert_eq!(
+        check_test_table("mpcal-runtime/README.md", "## What is promised"),
+        23
+    );
 }
 
 /// A mock remote resource whose pre-commit request is either rejected at once or never answered.
@@ -110,7 +130,12 @@ impl Cell for Remote {
 async fn rejected_pre_commit_cancels_pending_writes() {
     let remote = |refuses| {
         let (pending, aborted) = (AtomicUsize::new(0), AtomicUsize::new(0));
-        Arc::new(Remote { core: CellHeader::new(), refuses, in_flight: pending, aborted })
+        Arc::new(Remote {
+            core: CellHeader::new(),
+            refuses,
+            in_flight: pending,
+            aborted,
+        })
     };
     let [first, second, third] = [remote(false), remote(true), remote(false)];
     let step = conformance::commit(|section| {
@@ -120,10 +145,15 @@ async fn rejected_pre_commit_cancels_pending_writes() {
         Ok(())
     });
     assert!(matches!(
-        timeout(LIMIT, step).await.expect("the section aborts without waiting for the other writes"),
+        timeout(LIMIT, step)
+            .await
+            .expect("the section aborts without waiting for the other writes"),
         Err(Abort::Retry)
     ));
-    let open: usize = [&first, &third].iter().map(|r| r.in_flight.load(Ordering::Relaxed)).sum();
+    let open: usize = [&first, &third]
+        .iter()
+        .map(|r| r.in_flight.load(Ordering::Relaxed))
+        .sum();
     assert_eq!((open, first.aborted.load(Ordering::Relaxed)), (0, 1));
 }
 
@@ -151,14 +181,35 @@ impl PlainVariable for PanicOnWrite {}
 async fn a_panic_leaves_shared_variables_usable() {
     let counter = Shared::new(0);
     let (mut others, mut failing) = (Node::new(), Node::new());
-    others.spawn(model::Spinner::new(2, &constants(), model::SpinnerParameters { counter: counter.clone() }).unwrap());
-    failing.spawn(
-        model::Spinner::new(3, &constants(), model::SpinnerParameters { counter: PanicOnWrite(counter.clone()) })
-            .unwrap(),
+    others.spawn(
+        model::Spinner::new(
+            2,
+            &constants(),
+            model::SpinnerParameters {
+                counter: counter.clone(),
+            },
+        )
+        .unwrap(),
     );
-    timeout(LIMIT, failing.join()).await.unwrap().expect_err("the resource panics");
+    failing.spawn(
+        model::Spinner::new(
+            3,
+            &constants(),
+            model::SpinnerParameters {
+                counter: PanicOnWrite(counter.clone()),
+            },
+        )
+        .unwrap(),
+    );
+    timeout(LIMIT, failing.join())
+        .await
+        .unwrap()
+        .expect_err("the resource panics");
     let before = counter.load();
-    assert!(before >= 0, "the write of the panicking section was committed");
+    assert!(
+        before >= 0,
+        "the write of the panicking section was committed"
+    );
     timeout(LIMIT, async {
         while counter.load() < before + 1000 {
             sleep(Duration::from_millis(1)).await;
@@ -174,7 +225,10 @@ async fn a_write_into_a_full_channel_can_be_aborted() {
     let (mut out, mut into) = link::<i64>(1);
     conformance::commit(|s| out.write(s, &(), 1)).await.unwrap();
     for _ in 0..3 {
-        assert!(matches!(conformance::commit(|s| out.write(s, &(), 2)).await, Err(Abort::Retry)));
+        assert!(matches!(
+            conformance::commit(|s| out.write(s, &(), 2)).await,
+            Err(Abort::Retry)
+        ));
     }
     assert_eq!(conformance::commit(|s| into.read(s, &())).await.unwrap(), 1);
     conformance::commit(|s| out.write(s, &(), 3)).await.unwrap();
@@ -196,20 +250,29 @@ async fn open_sections_neither_lose_nor_leak_replicated_state() {
         listeners.push(listener);
     }
     let mut replicas = (0..).zip(listeners).map(|(index, listener)| {
-        Replica::<AddWinsSet<i64>>::open(index, Some(listener), &addresses, &CrdtConfig::default()).unwrap()
+        Replica::<AddWinsSet<i64>>::open(index, Some(listener), &addresses, &CrdtConfig::default())
+            .unwrap()
     });
     let (mut local, mut remote) = (replicas.next().unwrap(), replicas.next().unwrap());
     let wait = |replica: &Replica<AddWinsSet<i64>>, expected: &[i64]| {
         let since = Instant::now();
         while replica.load().unwrap() != set(expected) {
-            assert!(since.elapsed() < LIMIT, "{:?}, not {expected:?}", replica.load());
+            assert!(
+                since.elapsed() < LIMIT,
+                "{:?}, not {expected:?}",
+                replica.load()
+            );
             std::thread::sleep(Duration::from_millis(1));
         }
     };
     let remote_clone = remote.clone();
     let aborted = conformance::commit(|section| {
         let current = local.read(section, &())?;
-        local.write(section, &(), [7].into_iter().chain(current.iter().copied()).collect())?;
+        local.write(
+            section,
+            &(),
+            [7].into_iter().chain(current.iter().copied()).collect(),
+        )?;
         // The peer writes, and its update arrives while this section is still open.
         let mut remote = remote_clone.clone();
         tokio::task::block_in_place(|| {
@@ -220,7 +283,10 @@ async fn open_sections_neither_lose_nor_leak_replicated_state() {
         Err::<(), _>(Abort::Retry)
     });
     assert!(matches!(aborted.await, Err(Abort::Retry)));
-    assert_eq!((local.load().unwrap(), remote.load().unwrap()), (set(&[1]), set(&[1])));
+    assert_eq!(
+        (local.load().unwrap(), remote.load().unwrap()),
+        (set(&[1]), set(&[1]))
+    );
     conformance::commit(|section| {
         local.write(section, &(), set(&[1, 2]))?;
         // Allow enough time for an uncommitted write to leak to the peer.
@@ -231,7 +297,9 @@ async fn open_sections_neither_lose_nor_leak_replicated_state() {
     .await
     .unwrap();
     wait(&remote, &[1, 2]);
-    conformance::commit(|s| remote.write(s, &(), set(&[]))).await.unwrap();
+    conformance::commit(|s| remote.write(s, &(), set(&[])))
+        .await
+        .unwrap();
     wait(&local, &[]);
 }
 
@@ -241,7 +309,9 @@ async fn writes_through_an_index_are_durable() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
     let open = |wal: &Wal| -> Family<i64, Durable<i64>> {
-        (1..=3).map(|i| (i, Durable::new(wal, &format!("cell{i}"), 0).unwrap())).collect()
+        (1..=3)
+            .map(|i| (i, Durable::new(wal, &format!("cell{i}"), 0).unwrap()))
+            .collect()
     };
     let wal = Wal::open(&path, &WalConfig::default()).unwrap();
     let mut family = open(&wal);
@@ -282,9 +352,21 @@ async fn function_merge_prefers_its_left_operand() {
     let store = Shared::new([(3, 0)].into_iter().collect());
     let mut node = Node::new();
     let constants = Arc::new(operators::Constants {});
-    node.spawn(operators::Writer::new(1, &constants, operators::WriterParameters { store: store.clone() }).unwrap());
+    node.spawn(
+        operators::Writer::new(
+            1,
+            &constants,
+            operators::WriterParameters {
+                store: store.clone(),
+            },
+        )
+        .unwrap(),
+    );
     timeout(LIMIT, node.join()).await.unwrap().unwrap();
-    assert_eq!(store.load(), [(1, 11), (2, 20), (3, 0)].into_iter().collect());
+    assert_eq!(
+        store.load(),
+        [(1, 11), (2, 20), (3, 0)].into_iter().collect()
+    );
 }
 
 /// Reading a failure detector returns at once and blocks no section, even if the monitored process is unresponsive.
@@ -293,7 +375,10 @@ async fn failure_detector_reads_do_not_block() {
     // This listener accepts connections but never responds.
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let monitors = BTreeMap::from([(1, silent.local_addr().unwrap())]);
-    let config = FailureDetectorConfig { timeout: Duration::from_secs(30), ..FailureDetectorConfig::default() };
+    let config = FailureDetectorConfig {
+        timeout: Duration::from_secs(30),
+        ..FailureDetectorConfig::default()
+    };
     let mut detector = FailureDetector::watch(&monitors, config);
     let mut counter = Shared::new(0);
     let start = Instant::now();
@@ -305,7 +390,11 @@ async fn failure_detector_reads_do_not_block() {
         .await
         .unwrap();
     }
-    assert!(start.elapsed() < Duration::from_secs(5), "the reads took {:?}", start.elapsed());
+    assert!(
+        start.elapsed() < Duration::from_secs(5),
+        "the reads took {:?}",
+        start.elapsed()
+    );
 }
 
 /// Restarting a timer resets its deadline, even if no section has read the timer in between.
@@ -313,13 +402,20 @@ async fn failure_detector_reads_do_not_block() {
 async fn restarting_a_timer_resets_its_deadline() {
     let mut timer = Timer::new(Duration::from_secs(10));
     for _ in 0..3 {
-        conformance::commit(|s| timer.write(s, &(), true)).await.unwrap();
+        conformance::commit(|s| timer.write(s, &(), true))
+            .await
+            .unwrap();
         sleep(Duration::from_secs(6)).await;
     }
-    assert!(!conformance::commit(|s| timer.read(s, &())).await.unwrap(), "only six of ten seconds have passed");
+    assert!(
+        !conformance::commit(|s| timer.read(s, &())).await.unwrap(),
+        "only six of ten seconds have passed"
+    );
     sleep(Duration::from_secs(5)).await;
     assert!(conformance::commit(|s| timer.read(s, &())).await.unwrap());
-    conformance::commit(|s| timer.write(s, &(), true)).await.unwrap();
+    conformance::commit(|s| timer.write(s, &(), true))
+        .await
+        .unwrap();
     assert!(!conformance::commit(|s| timer.read(s, &())).await.unwrap());
 }
 
@@ -348,8 +444,14 @@ async fn endless_recursion_is_an_error() {
     let constants = Arc::new(endless::Constants {});
     let variables = endless::Variables::new(&constants).expect("the variables have initial values");
     let mut node = Node::new();
-    variables.spawn(&mut node, &constants).expect("the process starts");
-    let error = node.join().await.expect_err("the recursion is unbounded").to_string();
+    variables
+        .spawn(&mut node, &constants)
+        .expect("the process starts");
+    let error = node
+        .join()
+        .await
+        .expect_err("the recursion is unbounded")
+        .to_string();
     assert!(error.contains("recursion in `Down` is too deep"), "{error}");
     assert_eq!(variables.x.load(), 500);
     let model = "---- MODULE M ----\nEXTENDS Integers\nRECURSIVE Down(_)\nDown(n) == Down(n - 1)\n(*\n--mpcal M {\n  \
@@ -357,5 +459,8 @@ async fn endless_recursion_is_an_error() {
     let error = mpcal_build::Config::new()
         .explore(model, &std::collections::HashMap::new(), 10)
         .expect_err("the recursion is unbounded");
-    assert!(error.to_string().contains("the recursion is too deep"), "{error}");
+    assert!(
+        error.to_string().contains("the recursion is too deep"),
+        "{error}"
+    );
 }

@@ -34,7 +34,10 @@ fn open(path: &Path) -> io::Result<Wal> {
 fn recover(path: &Path) -> io::Result<(i64, Vec<i64>)> {
     let wal = open(path)?;
     let ledger = Ledger::start(&wal, "a")?;
-    Ok((ledger.total.load(), ledger.log.load().iter().copied().collect()))
+    Ok((
+        ledger.total.load(),
+        ledger.log.load().iter().copied().collect(),
+    ))
 }
 
 /// Stops the ledger and closes its log.
@@ -48,7 +51,9 @@ async fn close(mut ledger: Ledger, wal: Wal) {
 async fn submit(ledger: &Ledger, amounts: impl IntoIterator<Item = i64>) {
     for amount in amounts {
         ledger.requests.send(amount).await;
-        timeout(TIMEOUT, ledger.answers.receive()).await.expect("an answer comes");
+        timeout(TIMEOUT, ledger.answers.receive())
+            .await
+            .expect("an answer comes");
     }
 }
 
@@ -128,12 +133,18 @@ async fn truncated_log_recovers_a_prefix() {
         let path = directory.path().join(format!("cut{length}"));
         fs::write(&path, &whole[..length]).unwrap();
         let (total, items) = recover(&path).unwrap_or_else(|e| panic!("{length}: {e}"));
-        assert!(is_prefix(total, &items) && items.len() >= most, "{length}: {total} of {items:?}");
+        assert!(
+            is_prefix(total, &items) && items.len() >= most,
+            "{length}: {total} of {items:?}"
+        );
         most = items.len();
     }
     assert_eq!(most, 10);
     fs::write(directory.path().join("short"), &whole[..HEADER - 1]).unwrap();
-    assert_eq!(recover(&directory.path().join("short")).unwrap_err().kind(), io::ErrorKind::InvalidData);
+    assert_eq!(
+        recover(&directory.path().join("short")).unwrap_err().kind(),
+        io::ErrorKind::InvalidData
+    );
 }
 
 #[tokio::test]
@@ -141,7 +152,11 @@ async fn every_bit_flip_is_detected() {
     let directory = tempfile::tempdir().unwrap();
     let whole = ten_sections(directory.path()).await;
     // After a power failure, the last flush marker may be missing and preallocated zeros may follow.
-    for (end, ahead) in [(whole.len(), 0), (whole.len() - FLUSH_MARKER, 0), (whole.len() - FLUSH_MARKER, 4096)] {
+    for (end, ahead) in [
+        (whole.len(), 0),
+        (whole.len() - FLUSH_MARKER, 0),
+        (whole.len() - FLUSH_MARKER, 4096),
+    ] {
         // The step is odd, so that the sample still flips each of the eight bits.
         for at in (0..end).step_by(scale(5, 1)) {
             let mut bytes = whole[..end].to_vec();
@@ -159,7 +174,9 @@ async fn every_bit_flip_is_detected() {
 async fn two_values(path: &Path, second: &str) -> (Vec<u8>, usize) {
     let wal = open(path).unwrap();
     let mut value = Durable::new(&wal, "value", Str::from("")).unwrap();
-    conformance::commit(|s| value.write(s, &(), Str::from("first"))).await.unwrap();
+    conformance::commit(|s| value.write(s, &(), Str::from("first")))
+        .await
+        .unwrap();
     let written = async {
         while wal.flushed() < 1 {
             sleep(Duration::from_millis(1)).await;
@@ -168,15 +185,24 @@ async fn two_values(path: &Path, second: &str) -> (Vec<u8>, usize) {
     timeout(TIMEOUT, written).await.unwrap();
     sleep(QUIET_PERIOD).await;
     // Skip the preallocated zeros at the end of the file.
-    let start = fs::read(path).unwrap().iter().rposition(|b| *b != 0).unwrap().next_multiple_of(8);
-    conformance::commit(|s| value.write(s, &(), Str::from(second))).await.unwrap();
+    let start = fs::read(path)
+        .unwrap()
+        .iter()
+        .rposition(|b| *b != 0)
+        .unwrap()
+        .next_multiple_of(8);
+    conformance::commit(|s| value.write(s, &(), Str::from(second)))
+        .await
+        .unwrap();
     drop(value);
     wal.close().await.unwrap();
     (fs::read(path).unwrap(), start)
 }
 
 fn value_in(path: &Path) -> io::Result<Str> {
-    Ok(Durable::new(&open(path)?, "value", Str::from("")).unwrap().load())
+    Ok(Durable::new(&open(path)?, "value", Str::from(""))
+        .unwrap()
+        .load())
 }
 
 /// A power failure can persist any subset of the sectors of an unflushed record.
@@ -185,10 +211,17 @@ async fn record_with_missing_sectors_is_discarded() {
     let directory = tempfile::tempdir().unwrap();
     let (whole, start) = two_values(&directory.path().join("whole"), &"x".repeat(4000)).await;
     let end = whole.len() - FLUSH_MARKER;
-    let bounds: Vec<usize> = (start..end).filter(|at| *at == start || at % SECTOR == 0).chain([end]).collect();
+    let bounds: Vec<usize> = (start..end)
+        .filter(|at| *at == start || at % SECTOR == 0)
+        .chain([end])
+        .collect();
     for lost in 1..1usize << (bounds.len() - 1).min(8) {
         let mut bytes = whole[..end].to_vec();
-        for (_, sector) in bounds.windows(2).enumerate().filter(|(n, _)| lost & (1 << n) != 0) {
+        for (_, sector) in bounds
+            .windows(2)
+            .enumerate()
+            .filter(|(n, _)| lost & (1 << n) != 0)
+        {
             bytes[sector[0]..sector[1]].fill(0);
         }
         let path = directory.path().join(format!("lost{lost}"));
@@ -207,19 +240,29 @@ async fn forged_record_inside_a_value_is_ignored() {
     let forged = (0..1_000_000).find_map(|n| {
         let sum = |bytes: &[u8]| crc32fast::hash(&[&[0; 8], bytes].concat()).to_le_bytes();
         let body = format!("{n:08}");
-        let mut record = [8u64, 0x7f00_0000_0000_0000, 0x7e00_0000_0000_0000].map(u64::to_le_bytes).concat();
+        let mut record = [8u64, 0x7f00_0000_0000_0000, 0x7e00_0000_0000_0000]
+            .map(u64::to_le_bytes)
+            .concat();
         record.extend(sum(body.as_bytes()));
         record.extend(sum(&record));
         record.extend(body.as_bytes());
-        record.is_ascii().then(|| String::from_utf8(record).expect("the record is ASCII"))
+        record
+            .is_ascii()
+            .then(|| String::from_utf8(record).expect("the record is ASCII"))
     });
     let forged = forged.expect("some record has ASCII checksums");
     // Repeat the forgery at different offsets, so that one copy is aligned like a real record.
-    let text: String = (0..8).map(|n| "x".repeat(n) + &forged).chain(["tail".to_owned()]).collect();
+    let text: String = (0..8)
+        .map(|n| "x".repeat(n) + &forged)
+        .chain(["tail".to_owned()])
+        .collect();
     let (bytes, _) = two_values(&path, &text).await;
     let at = bytes.windows(4).rposition(|w| w == b"tail").unwrap();
     fs::write(&path, &bytes[..at + 3]).unwrap();
-    assert_eq!(&*value_in(&path).expect("the log is torn, not corrupt"), "first");
+    assert_eq!(
+        &*value_in(&path).expect("the log is torn, not corrupt"),
+        "first"
+    );
 }
 
 /// Recovery scans the data after a torn record only once, however long it is.
@@ -232,10 +275,20 @@ async fn long_torn_tail_is_read_in_linear_time() {
     let mut torn = bytes[..start].to_vec();
     torn.resize(start.next_multiple_of(SECTOR) + SECTOR, 0);
     let announce = (1u64 << 24).to_le_bytes();
-    torn.extend(announce.iter().chain(&[0xff; 24]).copied().cycle().take(32 << 20));
+    torn.extend(
+        announce
+            .iter()
+            .chain(&[0xff; 24])
+            .copied()
+            .cycle()
+            .take(32 << 20),
+    );
     fs::write(&path, &torn).unwrap();
     let begun = std::time::Instant::now();
-    assert_eq!(&*value_in(&path).expect("the log is torn, not corrupt"), "first");
+    assert_eq!(
+        &*value_in(&path).expect("the log is torn, not corrupt"),
+        "first"
+    );
     assert!(begun.elapsed() < TIMEOUT, "{:?}", begun.elapsed());
 }
 
@@ -252,7 +305,9 @@ async fn slow_disk_applies_backpressure() {
         let mut value = Durable::new(&log, "value", Str::from("")).unwrap();
         for _ in 0..150 {
             let text = Str::from("x".repeat(1 << 20));
-            conformance::commit(|s| value.write(s, &(), text.clone())).await.unwrap();
+            conformance::commit(|s| value.write(s, &(), text.clone()))
+                .await
+                .unwrap();
             count.fetch_add(1, Ordering::AcqRel);
             tokio::task::yield_now().await;
         }
@@ -262,14 +317,23 @@ async fn slow_disk_applies_backpressure() {
             sleep(Duration::from_millis(1)).await;
         }
     };
-    timeout(TIMEOUT, full).await.expect("the log's buffer fills up");
+    timeout(TIMEOUT, full)
+        .await
+        .expect("the log's buffer fills up");
     sleep(QUIET_PERIOD).await;
     let before = committed.load(Ordering::Acquire);
     sleep(QUIET_PERIOD).await;
-    assert_eq!(committed.load(Ordering::Acquire), before, "nothing commits while the log is full");
+    assert_eq!(
+        committed.load(Ordering::Acquire),
+        before,
+        "nothing commits while the log is full"
+    );
     assert!(wal.waiting() < limit + (2 << 20), "{}", wal.waiting());
     storage.stalled.store(false, Ordering::Release);
-    timeout(TIMEOUT, writer).await.expect("the writer resumes").unwrap();
+    timeout(TIMEOUT, writer)
+        .await
+        .expect("the writer resumes")
+        .unwrap();
     assert_eq!(committed.load(Ordering::Acquire), 150);
 }
 
@@ -281,13 +345,37 @@ async fn a_schema_is_migrated_or_refused() {
     let ledger = Ledger::start(&wal, "a").unwrap();
     submit(&ledger, [5]).await;
     close(ledger, wal).await;
-    let newer = WalConfig { schema: 1, ..WalConfig::default() };
-    assert!(Wal::open(&path, &newer).unwrap_err().to_string().contains("there is no migration"));
+    let newer = WalConfig {
+        schema: 1,
+        ..WalConfig::default()
+    };
+    assert!(Wal::open(&path, &newer)
+        .unwrap_err()
+        .to_string()
+        .contains("there is no migration"));
     let migrate = |name: &str, from: u32, part: Part, bytes: &[u8]| {
-        assert_eq!((from, part), (0, if name == "a.log" { Part::Item } else { Part::Value }));
+        assert_eq!(
+            (from, part),
+            (
+                0,
+                if name == "a.log" {
+                    Part::Item
+                } else {
+                    Part::Value
+                }
+            )
+        );
         Ok(bytes.to_vec())
     };
-    let wal = Wal::open(&path, &WalConfig { schema: 1, migrate: Some(migrate), ..WalConfig::default() }).unwrap();
+    let wal = Wal::open(
+        &path,
+        &WalConfig {
+            schema: 1,
+            migrate: Some(migrate),
+            ..WalConfig::default()
+        },
+    )
+    .unwrap();
     let ledger = Ledger::start(&wal, "a").unwrap();
     assert_eq!(ledger.total.load(), 5);
     close(ledger, wal).await;
@@ -311,7 +399,9 @@ struct FaultyStorage {
 impl Storage for FaultyStorage {
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
         let mut all = self.bytes.lock().unwrap();
-        let room = self.capacity.map_or(bytes.len(), |r| r.saturating_sub(all.len()));
+        let room = self
+            .capacity
+            .map_or(bytes.len(), |r| r.saturating_sub(all.len()));
         all.extend(&bytes[..bytes.len().min(room)]);
         if bytes.len() > room {
             return Err(io::ErrorKind::StorageFull.into());
@@ -338,7 +428,9 @@ async fn wait_for_total(ledger: &Ledger, total: i64) {
             sleep(Duration::from_millis(1)).await;
         }
     };
-    timeout(TIMEOUT, committed).await.expect("the sections commit in memory");
+    timeout(TIMEOUT, committed)
+        .await
+        .expect("the sections commit in memory");
 }
 
 /// An output waits for the flush of the writes it depends on, even if its archetype only read them.
@@ -350,8 +442,13 @@ async fn outputs_wait_for_the_flush() {
     ledger.requests.send(7).await;
     wait_for_total(&ledger, 7).await;
     sleep(QUIET_PERIOD).await;
-    assert_eq!((ledger.answers.try_receive(), ledger.watched.try_receive()), (None, None));
-    assert!(timeout(QUIET_PERIOD, ledger.answers.receive()).await.is_err());
+    assert_eq!(
+        (ledger.answers.try_receive(), ledger.watched.try_receive()),
+        (None, None)
+    );
+    assert!(timeout(QUIET_PERIOD, ledger.answers.receive())
+        .await
+        .is_err());
     storage.stalled.store(false, Ordering::Release);
     assert_eq!(timeout(TIMEOUT, ledger.answers.receive()).await, Ok(7));
     assert_eq!(timeout(TIMEOUT, ledger.watched.receive()).await, Ok(7));
@@ -364,12 +461,16 @@ async fn acknowledgements_wait_for_the_flush() {
     let wal = Wal::on(storage.clone());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addresses = BTreeMap::from([(1, listener.local_addr().unwrap())]);
-    let mut receiver: Mailboxes<i64, i64> = Mailboxes::open(Some(listener), [1], &addresses, &config).unwrap();
-    let mut sender: Mailboxes<i64, i64> = Mailboxes::open(None::<Listener>, [0], &addresses, &config).unwrap();
+    let mut receiver: Mailboxes<i64, i64> =
+        Mailboxes::open(Some(listener), [1], &addresses, &config).unwrap();
+    let mut sender: Mailboxes<i64, i64> =
+        Mailboxes::open(None::<Listener>, [0], &addresses, &config).unwrap();
     let mut total = Durable::new(&wal, "total", 0).unwrap();
     for held in [true, false] {
         storage.stalled.store(held, Ordering::Release);
-        conformance::commit(|s| sender.write(s, &1, 5)).await.unwrap();
+        conformance::commit(|s| sender.write(s, &1, 5))
+            .await
+            .unwrap();
         let taken = async {
             loop {
                 let taken = conformance::commit(|s| {
@@ -385,10 +486,15 @@ async fn acknowledgements_wait_for_the_flush() {
         };
         timeout(TIMEOUT, taken).await.expect("the message arrives");
         if held {
-            assert!(timeout(QUIET_PERIOD, sender.flushed()).await.is_err(), "acknowledged before the flush");
+            assert!(
+                timeout(QUIET_PERIOD, sender.flushed()).await.is_err(),
+                "acknowledged before the flush"
+            );
             storage.stalled.store(false, Ordering::Release);
         }
-        timeout(TIMEOUT, sender.flushed()).await.expect("the message is acknowledged");
+        timeout(TIMEOUT, sender.flushed())
+            .await
+            .expect("the message is acknowledged");
     }
     assert_eq!(total.load(), 10);
 }
@@ -401,10 +507,17 @@ async fn durable_archetype_resumes_after_a_restart() {
     let mut got = Vec::new();
     while got.len() < 10 {
         let wal = open(&path).unwrap();
-        let config = MailboxConfig { inbox_capacity: 3, ..MailboxConfig::default() };
+        let config = MailboxConfig {
+            inbox_capacity: 3,
+            ..MailboxConfig::default()
+        };
         let mut links: Mailboxes<i64, i64> = Mailboxes::local([0, 1], &config);
         let mut node = Node::new();
-        let parameters = pair::model::SenderParameters { first: 1, last: 10, net: links.clone() };
+        let parameters = pair::model::SenderParameters {
+            first: 1,
+            last: 10,
+            net: links.clone(),
+        };
         let sender = pair::model::Sender::new(0, &pair::constants(), parameters).unwrap();
         node.spawn_durable(sender, &wal, "sender").unwrap();
         // The sender fills the mailbox or terminates. Dropping the node then simulates a crash.
@@ -419,10 +532,24 @@ async fn durable_archetype_resumes_after_a_restart() {
     // A different archetype cannot load the sender's stored state.
     let wal = open(&path).unwrap();
     let links: Mailboxes<i64, i64> = Mailboxes::local([0, 1], &MailboxConfig::default());
-    let echo =
-        pair::model::Echo::new(1, &pair::constants(), pair::model::EchoParameters { count: 3, net: links }).unwrap();
-    let refused = Node::new().spawn_durable(echo, &wal, "sender").expect_err("the state belongs to the sender");
-    assert!(refused.to_string().starts_with("cannot open `sender`: the stored field `first`"), "{refused}");
+    let echo = pair::model::Echo::new(
+        1,
+        &pair::constants(),
+        pair::model::EchoParameters {
+            count: 3,
+            net: links,
+        },
+    )
+    .unwrap();
+    let refused = Node::new()
+        .spawn_durable(echo, &wal, "sender")
+        .expect_err("the state belongs to the sender");
+    assert!(
+        refused
+            .to_string()
+            .starts_with("cannot open `sender`: the stored field `first`"),
+        "{refused}"
+    );
 }
 
 /// Group commit: sections that commit during a flush share the next flush.
@@ -437,7 +564,9 @@ async fn flushes_are_shared() {
     wait_for_total(&ledger, 5050).await;
     storage.stalled.store(false, Ordering::Release);
     for _ in 0..100 {
-        timeout(TIMEOUT, ledger.answers.receive()).await.expect("an answer comes");
+        timeout(TIMEOUT, ledger.answers.receive())
+            .await
+            .expect("an answer comes");
     }
     let flushes = storage.flushes.load(Ordering::Acquire);
     assert!(flushes <= 4, "{flushes} flushes");
@@ -452,8 +581,14 @@ async fn a_failed_flush_stops_the_node() {
     header.extend(crc32fast::hash(&header).to_le_bytes());
     header.resize(HEADER, 0);
     let faults = (0..6)
-        .map(|n| FaultyStorage { fails_at: Some(n), ..FaultyStorage::default() })
-        .chain((0..300).step_by(17).map(|room| FaultyStorage { capacity: Some(room), ..FaultyStorage::default() }));
+        .map(|n| FaultyStorage {
+            fails_at: Some(n),
+            ..FaultyStorage::default()
+        })
+        .chain((0..300).step_by(17).map(|room| FaultyStorage {
+            capacity: Some(room),
+            ..FaultyStorage::default()
+        }));
     for (n, storage) in faults.enumerate() {
         let wal = Wal::on(storage.clone());
         let mut ledger = Ledger::start(&wal, "a").unwrap();
@@ -473,14 +608,23 @@ async fn a_failed_flush_stops_the_node() {
         if n % 2 == 1 {
             ledger.requests.send(1).await;
         }
-        let ended = timeout(TIMEOUT, ledger.node.join()).await.expect("the node stops");
+        let ended = timeout(TIMEOUT, ledger.node.join())
+            .await
+            .expect("the node stops");
         let error = ended.expect_err("the node fails").to_string();
         assert!(error.contains("the write-ahead log has failed"), "{error}");
         assert!(ledger.answers.try_receive().is_none());
         let path = directory.path().join(format!("fault{n}"));
-        fs::write(&path, [&header[..], &storage.bytes.lock().unwrap()].concat()).unwrap();
+        fs::write(
+            &path,
+            [&header[..], &storage.bytes.lock().unwrap()].concat(),
+        )
+        .unwrap();
         let (total, items) = recover(&path).unwrap();
-        assert!(is_prefix(total, &items) && total >= answered, "{n}: {total} of {items:?}, {answered} was answered");
+        assert!(
+            is_prefix(total, &items) && total >= answered,
+            "{n}: {total} of {items:?}, {answered} was answered"
+        );
     }
 }
 
@@ -493,10 +637,18 @@ fn common_prefix_of_sequences_is_found() {
     let cut: Seq<i64> = whole.iter().take(7).copied().collect();
     let changed: Seq<i64> = (0..1000).map(|n| if n == 500 { 0 } else { n }).collect();
     let unshared: Seq<i64> = (0..1000).collect();
-    for (other, expected) in
-        [(&whole, 1000), (&longer, 1000), (&cut, 7), (&changed, 500), (&unshared, 1000), (&Seq::new(), 0)]
-    {
-        assert_eq!((whole.common_prefix(other), other.common_prefix(&whole)), (expected, expected));
+    for (other, expected) in [
+        (&whole, 1000),
+        (&longer, 1000),
+        (&cut, 7),
+        (&changed, 500),
+        (&unshared, 1000),
+        (&Seq::new(), 0),
+    ] {
+        assert_eq!(
+            (whole.common_prefix(other), other.common_prefix(&whole)),
+            (expected, expected)
+        );
     }
     let mut log = longer.clone();
     *log.at_mut(900).unwrap() = -1;
@@ -508,14 +660,25 @@ fn common_prefix_of_sequences_is_found() {
 async fn long_log_is_compacted() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
-    let wal = Wal::open(&path, &WalConfig { compact_at: 4096, ..WalConfig::default() }).unwrap();
+    let wal = Wal::open(
+        &path,
+        &WalConfig {
+            compact_at: 4096,
+            ..WalConfig::default()
+        },
+    )
+    .unwrap();
     let ledger = Ledger::start(&wal, "a").unwrap();
     let mut largest = 0;
     for round in 0..20 {
         submit(&ledger, std::iter::repeat_n(1, 50)).await;
         let files = fs::read_dir(directory.path()).unwrap();
         // Compaction may delete a file before its size is read.
-        largest = largest.max(files.filter_map(|file| Some(file.unwrap().metadata().ok()?.len())).sum());
+        largest = largest.max(
+            files
+                .filter_map(|file| Some(file.unwrap().metadata().ok()?.len()))
+                .sum(),
+        );
         assert_eq!(ledger.total.load(), 50 * (round + 1));
     }
     // Uncompacted, 1,000 sections take about 60 bytes each. The live data is one number and 1,000 small items.
@@ -538,22 +701,42 @@ impl Drop for KillOnDrop {
 /// A process that is killed at random moments recovers every write that it acknowledged.
 #[test]
 fn killed_process_loses_no_acknowledged_write() {
-    let rounds = std::env::var("CRASHES").ok().and_then(|n| n.parse().ok()).unwrap_or(40);
+    let rounds = std::env::var("CRASHES")
+        .ok()
+        .and_then(|n| n.parse().ok())
+        .unwrap_or(40);
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
     let mut numbers = RandomSource::new(7);
     let (mut answered, mut sent) = (0i64, 0i64);
     for round in 0..rounds {
         let mut command = Command::new(env!("CARGO_BIN_EXE_ledger"));
-        let command = command.arg(&path).stdin(Stdio::piped()).stdout(Stdio::piped());
+        let command = command
+            .arg(&path)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped());
         let mut process = KillOnDrop(command.spawn().expect("the process starts"));
         let mut requests = process.0.stdin.take().unwrap();
         let mut lines = BufReader::new(process.0.stdout.take().unwrap()).lines();
-        let first = lines.next().expect("the process prints its recovered state").unwrap();
-        let words: Vec<i64> = first.split_whitespace().filter_map(|w| w.trim_end_matches(',').parse().ok()).collect();
-        let [total, _, sum] = words[..] else { panic!("{first}") };
-        assert_eq!(total, sum, "round {round}: a section was recovered in part: {first}");
-        assert!((answered..=sent).contains(&total), "round {round}: {answered} was answered, {sent} sent: {first}");
+        let first = lines
+            .next()
+            .expect("the process prints its recovered state")
+            .unwrap();
+        let words: Vec<i64> = first
+            .split_whitespace()
+            .filter_map(|w| w.trim_end_matches(',').parse().ok())
+            .collect();
+        let [total, _, sum] = words[..] else {
+            panic!("{first}")
+        };
+        assert_eq!(
+            total, sum,
+            "round {round}: a section was recovered in part: {first}"
+        );
+        assert!(
+            (answered..=sent).contains(&total),
+            "round {round}: {answered} was answered, {sent} sent: {first}"
+        );
         // Requests that were neither acknowledged nor recovered are lost for good.
         sent = total;
         let writer = std::thread::spawn(move || {
@@ -567,7 +750,11 @@ fn killed_process_loses_no_acknowledged_write() {
         let lifetime = Duration::from_micros(numbers.below(20_000) as u64);
         std::thread::sleep(lifetime);
         drop(process);
-        answered = lines.map_while(Result::ok).filter_map(|l| l.parse().ok()).last().unwrap_or(answered.max(total));
+        answered = lines
+            .map_while(Result::ok)
+            .filter_map(|l| l.parse().ok())
+            .last()
+            .unwrap_or(answered.max(total));
         sent += writer.join().expect("the writer ends");
     }
     println!("killed {rounds} times, last acknowledged total {answered}");

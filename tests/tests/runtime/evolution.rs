@@ -10,8 +10,8 @@ use std::time::Duration;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{
-    AddWinsSet, Crdt, CrdtConfig, Durable, DurableLog, LastWriterWinsMap, LastWriterWinsSet, MailboxConfig, Mailboxes,
-    Replica, ReplicatedConfig, ReplicatedSet, Shared,
+    AddWinsSet, Crdt, CrdtConfig, Durable, DurableLog, LastWriterWinsMap, LastWriterWinsSet,
+    MailboxConfig, Mailboxes, Replica, ReplicatedConfig, ReplicatedSet, Shared,
 };
 use mpcal_runtime::value::{Data, Function, Seq, Set, Value};
 use mpcal_runtime::wal::{Part, Wal, WalConfig};
@@ -90,12 +90,22 @@ impl Log {
     /// Opens the log, writes a variable and closes the log.
     async fn store<T: Data>(&self, name: &str, value: T) {
         let wal = self.open();
-        write(&mut Durable::new(&wal, name, value.clone()).unwrap(), &(), value).await;
+        write(
+            &mut Durable::new(&wal, name, value.clone()).unwrap(),
+            &(),
+            value,
+        )
+        .await;
         wal.close().await.unwrap();
     }
 
     /// Opens the log, registers migrations, reads a variable and closes the log.
-    async fn load<T: Data>(&self, name: &str, initial: T, register: impl Fn(&Wal) -> io::Result<()>) -> io::Result<T> {
+    async fn load<T: Data>(
+        &self,
+        name: &str,
+        initial: T,
+        register: impl Fn(&Wal) -> io::Result<()>,
+    ) -> io::Result<T> {
         let wal = self.open();
         register(&wal).unwrap();
         let value = Durable::new(&wal, name, initial).map(|variable| variable.load());
@@ -104,8 +114,12 @@ impl Log {
     }
 
     fn files(&self) -> BTreeMap<PathBuf, Vec<u8>> {
-        let paths = std::fs::read_dir(self.0.path()).unwrap().map(|entry| entry.unwrap().path());
-        paths.map(|path| (path.clone(), std::fs::read(path).unwrap())).collect()
+        let paths = std::fs::read_dir(self.0.path())
+            .unwrap()
+            .map(|entry| entry.unwrap().path());
+        paths
+            .map(|path| (path.clone(), std::fs::read(path).unwrap()))
+            .collect()
     }
 }
 
@@ -118,7 +132,9 @@ async fn retry<T>(mut section: impl FnMut(&mut Section) -> StepResult<T>) -> T {
     for _ in 0..10_000 {
         match commit(&mut section).await {
             Ok(value) => return value,
-            Err(Abort::Retry | Abort::Conflict) => tokio::time::sleep(Duration::from_millis(2)).await,
+            Err(Abort::Retry | Abort::Conflict) => {
+                tokio::time::sleep(Duration::from_millis(2)).await
+            }
             Err(Abort::Fatal(error)) => panic!("{error}"),
         }
     }
@@ -130,11 +146,18 @@ async fn write<R: MappingMacro<Write: Clone>>(resource: &mut R, index: &R::Index
 }
 
 fn old_job() -> old::Job {
-    old::Job { id: 7, state: old::Status::Done }
+    old::Job {
+        id: 7,
+        state: old::Status::Done,
+    }
 }
 
 fn new_job(attempts: i64) -> new::Job {
-    new::Job { attempts, id: 7, state: new::Status::Done }
+    new::Job {
+        attempts,
+        id: 7,
+        state: new::Status::Done,
+    }
 }
 
 fn old_put() -> old::MessageRead {
@@ -147,17 +170,38 @@ const NEW_PUT: &str = r#"[expires |-> <<-1, "never">>, key |-> 4, kind |-> "put"
 async fn an_added_string_does_not_change_a_stored_one() {
     let log = Log::new();
     log.store("status", old::Status::Done).await;
-    assert_eq!(log.load("status", new::Status::Active, no_migration).await.unwrap(), new::Status::Done);
-    assert_eq!(log.load("status", old::Status::Active, no_migration).await.unwrap(), old::Status::Done, "a rollback");
+    assert_eq!(
+        log.load("status", new::Status::Active, no_migration)
+            .await
+            .unwrap(),
+        new::Status::Done
+    );
+    assert_eq!(
+        log.load("status", old::Status::Active, no_migration)
+            .await
+            .unwrap(),
+        old::Status::Done,
+        "a rollback"
+    );
 }
 
 #[tokio::test]
 async fn an_added_field_takes_its_initial_value_once() {
     let log = Log::new();
     log.store("job", old_job()).await;
-    let initial = |attempts| new::Job { attempts, id: 0, state: new::Status::Active };
-    assert_eq!(log.load("job", initial(3), no_migration).await.unwrap(), new_job(3));
-    assert_eq!(log.load("job", initial(4), no_migration).await.unwrap(), new_job(3));
+    let initial = |attempts| new::Job {
+        attempts,
+        id: 0,
+        state: new::Status::Active,
+    };
+    assert_eq!(
+        log.load("job", initial(3), no_migration).await.unwrap(),
+        new_job(3)
+    );
+    assert_eq!(
+        log.load("job", initial(4), no_migration).await.unwrap(),
+        new_job(3)
+    );
 }
 
 #[tokio::test]
@@ -166,10 +210,18 @@ async fn an_added_field_in_a_collection_needs_a_default() {
     log.store("messages", Seq::from_iter([old_put()])).await;
     log.store("jobs", Seq::from_iter([old_job()])).await;
     let wal = log.open();
-    let messages = DurableLog::<new::MessageRead>::new(&wal, "messages").unwrap().load();
+    let messages = DurableLog::<new::MessageRead>::new(&wal, "messages")
+        .unwrap()
+        .load();
     assert_eq!(messages.to_value().to_string(), format!("<<{NEW_PUT}>>"));
-    let error = DurableLog::<new::Job>::new(&wal, "jobs").err().unwrap().to_string();
-    assert!(error.contains("at `[1]`, the new field `attempts` has no initial value and no default"), "{error}");
+    let error = DurableLog::<new::Job>::new(&wal, "jobs")
+        .err()
+        .unwrap()
+        .to_string();
+    assert!(
+        error.contains("at `[1]`, the new field `attempts` has no initial value and no default"),
+        "{error}"
+    );
 }
 
 #[tokio::test]
@@ -180,7 +232,9 @@ async fn a_refusal_shows_both_types_and_changes_no_byte() {
     let before = log.files();
     let wal = log.open();
     let _converted = Durable::new(&wal, "job", new_job(0)).unwrap();
-    let error = Durable::new(&wal, "status", renamed::Status::Active).err().unwrap();
+    let error = Durable::new(&wal, "status", renamed::Status::Active)
+        .err()
+        .unwrap();
     wal.close().await.unwrap();
     let expected = r#"cannot open `status`: "done" is not a value of "active" | "finished"
   stored type: "active" | "done"
@@ -195,18 +249,48 @@ async fn migrations_get_typed_or_dynamic_values() {
     let log = Log::new();
     log.store("job", old_job()).await;
     log.store("status", old::Status::Done).await;
-    let initial = renamed::Job { number: 0, state: renamed::Status::Active };
-    let error = log.load("job", initial.clone(), no_migration).await.unwrap_err().to_string();
-    assert!(error.contains("the stored field `id` is not in the new type"), "{error}");
+    let initial = renamed::Job {
+        number: 0,
+        state: renamed::Status::Active,
+    };
+    let error = log
+        .load("job", initial.clone(), no_migration)
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(
+        error.contains("the stored field `id` is not in the new type"),
+        "{error}"
+    );
     let migrate = |wal: &Wal| {
-        wal.migrate("job", 1, |job: old::Job| Ok(renamed::Job { number: job.id, state: renamed::Status::Finished }))?;
+        wal.migrate("job", 1, |job: old::Job| {
+            Ok(renamed::Job {
+                number: job.id,
+                state: renamed::Status::Finished,
+            })
+        })?;
         wal.migrate("status", 1, |status: Value| {
-            Ok(if status == Value::Str("done".into()) { Value::Str("finished".into()) } else { status })
+            Ok(if status == Value::Str("done".into()) {
+                Value::Str("finished".into())
+            } else {
+                status
+            })
         })
     };
     let job = log.load("job", initial, migrate).await.unwrap();
-    assert_eq!(job, renamed::Job { number: 7, state: renamed::Status::Finished });
-    assert_eq!(log.load("status", renamed::Status::Active, migrate).await.unwrap(), renamed::Status::Finished);
+    assert_eq!(
+        job,
+        renamed::Job {
+            number: 7,
+            state: renamed::Status::Finished
+        }
+    );
+    assert_eq!(
+        log.load("status", renamed::Status::Active, migrate)
+            .await
+            .unwrap(),
+        renamed::Status::Finished
+    );
 }
 
 #[tokio::test]
@@ -214,17 +298,35 @@ async fn each_migration_runs_once_and_an_older_program_is_refused() {
     let log = Log::new();
     log.store("balance", 3).await;
     let first = |wal: &Wal| wal.migrate("balance", 1, |dollars: i64| Ok(dollars * 100));
-    let failing = |wal: &Wal| first(wal).and(wal.migrate("balance", 2, |_: i64| Err::<i64, _>("no rate".to_owned())));
+    let failing = |wal: &Wal| {
+        first(wal).and(wal.migrate("balance", 2, |_: i64| Err::<i64, _>("no rate".to_owned())))
+    };
     let second = |wal: &Wal| first(wal).and(wal.migrate("balance", 2, |cents: i64| Ok(cents + 1)));
-    assert!(log.load("balance", 0, failing).await.unwrap_err().to_string().contains("migration 2 failed: no rate"));
+    assert!(log
+        .load("balance", 0, failing)
+        .await
+        .unwrap_err()
+        .to_string()
+        .contains("migration 2 failed: no rate"));
     assert_eq!(log.load("balance", 0, first).await.unwrap(), 300);
     assert_eq!(log.load("balance", 0, first).await.unwrap(), 300);
     assert_eq!(log.load("balance", 0, second).await.unwrap(), 301);
-    assert!(log.load("balance", 0, first).await.unwrap_err().to_string().contains("written after migration 2"));
+    assert!(log
+        .load("balance", 0, first)
+        .await
+        .unwrap_err()
+        .to_string()
+        .contains("written after migration 2"));
     let wal = log.open();
     let _open = Durable::new(&wal, "other", 0).unwrap();
-    assert!(wal.migrate("other", 1, |n: i64| Ok(n)).is_err(), "the value is already open");
-    assert!(wal.migrate("balance", 2, |n: i64| Ok(n)).is_err(), "migration 1 is missing");
+    assert!(
+        wal.migrate("other", 1, |n: i64| Ok(n)).is_err(),
+        "the value is already open"
+    );
+    assert!(
+        wal.migrate("balance", 2, |n: i64| Ok(n)).is_err(),
+        "migration 1 is missing"
+    );
 }
 
 #[tokio::test]
@@ -232,8 +334,17 @@ async fn the_byte_level_hook_replaces_resolution_by_name() {
     let log = Log::new();
     log.store("status", old::Status::Done).await;
     let migrate = |_: &str, _: u32, _: Part, bytes: &[u8]| Ok(bytes.to_vec());
-    let wal = log.open_with(&WalConfig { schema: 1, migrate: Some(migrate), ..WalConfig::default() });
-    assert_eq!(Durable::new(&wal, "status", renamed::Status::Active).unwrap().load(), renamed::Status::Finished);
+    let wal = log.open_with(&WalConfig {
+        schema: 1,
+        migrate: Some(migrate),
+        ..WalConfig::default()
+    });
+    assert_eq!(
+        Durable::new(&wal, "status", renamed::Status::Active)
+            .unwrap()
+            .load(),
+        renamed::Status::Finished
+    );
 }
 
 #[tokio::test]
@@ -243,23 +354,39 @@ async fn the_byte_level_hook_does_not_repeat_a_migration() {
     let to_cents = |wal: &Wal| wal.migrate("balance", 1, |dollars: i64| Ok(dollars * 100));
     assert_eq!(log.load("balance", 0, to_cents).await.unwrap(), 300);
     let migrate = |_: &str, _: u32, _: Part, bytes: &[u8]| Ok(bytes.to_vec());
-    let wal = log.open_with(&WalConfig { schema: 1, migrate: Some(migrate), ..WalConfig::default() });
+    let wal = log.open_with(&WalConfig {
+        schema: 1,
+        migrate: Some(migrate),
+        ..WalConfig::default()
+    });
     to_cents(&wal).unwrap();
     assert_eq!(Durable::new(&wal, "balance", 0).unwrap().load(), 300);
 }
 
 #[test]
 fn mailboxes_find_the_schema_of_every_generated_type() {
-    type All = (kinds::IntOrNil, kinds::IntOrSet, new::Job, new::MessageRead, new::Status);
+    type All = (
+        kinds::IntOrNil,
+        kinds::IntOrSet,
+        new::Job,
+        new::MessageRead,
+        new::Status,
+    );
     assert!(All::schema().is_some());
-    assert_eq!(mpcal_runtime::value::generated::probe_schema::<All>(), All::schema());
+    assert_eq!(
+        mpcal_runtime::value::generated::probe_schema::<All>(),
+        All::schema()
+    );
 }
 
 #[tokio::test]
 async fn compaction_keeps_the_types_of_claimed_and_unclaimed_values() {
     let log = Log::new();
     log.store("unclaimed", old::Status::Done).await;
-    let wal = log.open_with(&WalConfig { compact_at: 1, ..WalConfig::default() });
+    let wal = log.open_with(&WalConfig {
+        compact_at: 1,
+        ..WalConfig::default()
+    });
     let mut late = Durable::new(&wal, "late", old::Status::Active).unwrap();
     let mut counter = Durable::new(&wal, "counter", 0).unwrap();
     let first_segment = || std::fs::read(log.0.path().join("wal")).unwrap()[..64].to_vec();
@@ -273,7 +400,13 @@ async fn compaction_keeps_the_types_of_claimed_and_unclaimed_values() {
     write(&mut late, &(), old::Status::Done).await;
     wal.close().await.unwrap();
     for name in ["unclaimed", "late"] {
-        assert_eq!(log.load(name, new::Status::Active, no_migration).await.unwrap(), new::Status::Done, "{name}");
+        assert_eq!(
+            log.load(name, new::Status::Active, no_migration)
+                .await
+                .unwrap(),
+            new::Status::Done,
+            "{name}"
+        );
     }
 }
 
@@ -281,35 +414,92 @@ async fn compaction_keeps_the_types_of_claimed_and_unclaimed_values() {
 async fn an_archetype_resumes_at_the_same_label_inside_a_procedure() {
     let log = Log::new();
     let wal = log.open();
-    let (status, job, message) = (Shared::new(old::Status::Active), Shared::new(old_job()), Shared::new(old_put()));
-    let runner = old::Runner::new(1, &Arc::new(old::Constants {}), old::RunnerParameters { status, job, message });
+    let (status, job, message) = (
+        Shared::new(old::Status::Active),
+        Shared::new(old_job()),
+        Shared::new(old_put()),
+    );
+    let runner = old::Runner::new(
+        1,
+        &Arc::new(old::Constants {}),
+        old::RunnerParameters {
+            status,
+            job,
+            message,
+        },
+    );
     let mut stepper = Stepper::durable(runner.unwrap(), &wal, "runner").unwrap();
-    assert_eq!([stepper.attempt(&[]), stepper.attempt(&[])], [Outcome::Taken, Outcome::Taken]);
+    assert_eq!(
+        [stepper.attempt(&[]), stepper.attempt(&[])],
+        [Outcome::Taken, Outcome::Taken]
+    );
     wal.close().await.unwrap();
 
     let wal = log.open();
-    let (status, job) =
-        (Shared::new(renamed::Status::Active), Shared::new(renamed::Job { number: 0, state: renamed::Status::Active }));
-    let runner = renamed::Runner::new(1, &Arc::new(renamed::Constants {}), renamed::RunnerParameters { status, job });
-    let error = Stepper::durable(runner.unwrap(), &wal, "runner").err().unwrap().to_string();
-    assert!(error.contains(r#"at `.pc`, "finish(target = status).start" is not a value of"#), "{error}");
+    let (status, job) = (
+        Shared::new(renamed::Status::Active),
+        Shared::new(renamed::Job {
+            number: 0,
+            state: renamed::Status::Active,
+        }),
+    );
+    let runner = renamed::Runner::new(
+        1,
+        &Arc::new(renamed::Constants {}),
+        renamed::RunnerParameters { status, job },
+    );
+    let error = Stepper::durable(runner.unwrap(), &wal, "runner")
+        .err()
+        .unwrap()
+        .to_string();
+    assert!(
+        error.contains(r#"at `.pc`, "finish(target = status).start" is not a value of"#),
+        "{error}"
+    );
 
-    let (status, job, message) =
-        (Shared::new(new::Status::Active), Shared::new(new_job(0)), Shared::new(new::MessageRead::Cancel));
-    let parameters = new::RunnerParameters { status: status.clone(), job, message };
+    let (status, job, message) = (
+        Shared::new(new::Status::Active),
+        Shared::new(new_job(0)),
+        Shared::new(new::MessageRead::Cancel),
+    );
+    let parameters = new::RunnerParameters {
+        status: status.clone(),
+        job,
+        message,
+    };
     let runner = new::Runner::new(1, &Arc::new(new::Constants {}), parameters);
     let mut stepper = Stepper::durable(runner.unwrap(), &wal, "runner").unwrap();
-    assert_eq!((stepper.state().budget, stepper.state().count, stepper.state().stack.len()), (5, 1, 1));
-    assert_eq!([stepper.attempt(&[]), stepper.attempt(&[])], [Outcome::Taken, Outcome::Taken]);
     assert_eq!(
-        (status.load(), stepper.archetype().label(), stepper.state().stack.len()),
+        (
+            stepper.state().budget,
+            stepper.state().count,
+            stepper.state().stack.len()
+        ),
+        (5, 1, 1)
+    );
+    assert_eq!(
+        [stepper.attempt(&[]), stepper.attempt(&[])],
+        [Outcome::Taken, Outcome::Taken]
+    );
+    assert_eq!(
+        (
+            status.load(),
+            stepper.archetype().label(),
+            stepper.state().stack.len()
+        ),
         (new::Status::Done, "stop", 0)
     );
 }
 
 fn listeners() -> ([TcpListener; 2], BTreeMap<i64, SocketAddr>) {
     let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
-    let addresses = (1..).zip(listeners.iter().map(|listener| listener.local_addr().unwrap())).collect();
+    let addresses = (1..)
+        .zip(
+            listeners
+                .iter()
+                .map(|listener| listener.local_addr().unwrap()),
+        )
+        .collect();
     (listeners, addresses)
 }
 
@@ -320,10 +510,14 @@ fn listen(listener: TcpListener) -> Listener {
 
 #[tokio::test]
 async fn pending_messages_are_delivered_in_the_new_type() {
-    let (logs, ([first, second], addresses), config) =
-        ([Log::new(), Log::new()], listeners(), MailboxConfig::default());
+    let (logs, ([first, second], addresses), config) = (
+        [Log::new(), Log::new()],
+        listeners(),
+        MailboxConfig::default(),
+    );
     let wal = logs[0].open();
-    let mut sender = Mailboxes::durable(None::<Listener>, [1], &addresses, &config, &wal, "network").unwrap();
+    let mut sender =
+        Mailboxes::durable(None::<Listener>, [1], &addresses, &config, &wal, "network").unwrap();
     write(&mut sender, &1, (old::Status::Done, old_put())).await;
     write(&mut sender, &2, (old::Status::Done, old_put())).await;
     drop(sender);
@@ -338,61 +532,150 @@ async fn pending_messages_are_delivered_in_the_new_type() {
         &wal,
         "network",
     );
-    assert!(refused.err().unwrap().to_string().contains(r#"wal.migrate("network", 1"#));
+    assert!(refused
+        .err()
+        .unwrap()
+        .to_string()
+        .contains(r#"wal.migrate("network", 1"#));
     wal.close().await.unwrap();
     assert!(logs[0].files() == before);
 
     let mut nodes = Vec::new();
     for ((id, listener), log) in (1..).zip([first, second]).zip(&logs) {
-        let node = Mailboxes::durable(Some(listen(listener)), [id], &addresses, &config, &log.open(), "network");
+        let node = Mailboxes::durable(
+            Some(listen(listener)),
+            [id],
+            &addresses,
+            &config,
+            &log.open(),
+            "network",
+        );
         nodes.push((id, node.unwrap()));
     }
     for (id, node) in &mut nodes {
-        let (status, message): (new::Status, new::MessageRead) = retry(|section| node.read(section, id)).await;
-        assert_eq!((status, &*message.to_string()), (new::Status::Done, NEW_PUT), "at {id}");
+        let (status, message): (new::Status, new::MessageRead) =
+            retry(|section| node.read(section, id)).await;
+        assert_eq!(
+            (status, &*message.to_string()),
+            (new::Status::Done, NEW_PUT),
+            "at {id}"
+        );
     }
 }
 
 /// Writes `contents` to a durable replica in order, then reopens it with the type `New` and returns its value.
-async fn replica_after_edit<Old: Crdt, New: Crdt>(contents: [Old::Content; 2]) -> io::Result<New::Content> {
+async fn replica_after_edit<Old: Crdt, New: Crdt>(
+    contents: [Old::Content; 2],
+) -> io::Result<New::Content> {
     let (log, addresses, config) = (Log::new(), BTreeMap::<i64, _>::new(), CrdtConfig::default());
     let wal = log.open();
-    let mut replica = Replica::<Old>::durable(1, None::<Listener>, &addresses, &config, &wal, "replica").unwrap();
+    let mut replica =
+        Replica::<Old>::durable(1, None::<Listener>, &addresses, &config, &wal, "replica").unwrap();
     for content in contents {
         write(&mut replica, &(), content).await;
     }
     wal.close().await.unwrap();
-    Replica::<New>::durable(1, None::<Listener>, &addresses, &config, &log.open(), "replica").map(|r| r.load().unwrap())
+    Replica::<New>::durable(
+        1,
+        None::<Listener>,
+        &addresses,
+        &config,
+        &log.open(),
+        "replica",
+    )
+    .map(|r| r.load().unwrap())
 }
 
 #[tokio::test]
 async fn replicas_of_every_kind_keep_their_elements() {
     use old::Status::{Active, Done};
-    let (sets, expected) = ([Set::from_iter([Active]), Set::from_iter([Done])], Set::from_iter([new::Status::Done]));
-    assert_eq!(replica_after_edit::<AddWinsSet<_>, AddWinsSet<_>>(sets.clone()).await.unwrap(), expected);
-    assert_eq!(replica_after_edit::<LastWriterWinsSet<_>, LastWriterWinsSet<_>>(sets.clone()).await.unwrap(), expected);
-    assert!(replica_after_edit::<AddWinsSet<_>, AddWinsSet<renamed::Status>>(sets).await.is_err());
+    let (sets, expected) = (
+        [Set::from_iter([Active]), Set::from_iter([Done])],
+        Set::from_iter([new::Status::Done]),
+    );
+    assert_eq!(
+        replica_after_edit::<AddWinsSet<_>, AddWinsSet<_>>(sets.clone())
+            .await
+            .unwrap(),
+        expected
+    );
+    assert_eq!(
+        replica_after_edit::<LastWriterWinsSet<_>, LastWriterWinsSet<_>>(sets.clone())
+            .await
+            .unwrap(),
+        expected
+    );
+    assert!(
+        replica_after_edit::<AddWinsSet<_>, AddWinsSet<renamed::Status>>(sets)
+            .await
+            .is_err()
+    );
     let maps = [Active, Done].map(|key| Function::from_iter([(key, old_put())]));
-    let map = replica_after_edit::<LastWriterWinsMap<_, _>, LastWriterWinsMap<new::Status, new::MessageRead>>(maps)
-        .await
-        .unwrap();
+    let map = replica_after_edit::<
+        LastWriterWinsMap<_, _>,
+        LastWriterWinsMap<new::Status, new::MessageRead>,
+    >(maps)
+    .await
+    .unwrap();
     assert_eq!(map.to_value().to_string(), format!("[done |-> {NEW_PUT}]"));
 }
 
 #[tokio::test]
 async fn a_replicated_variable_and_its_members_keep_their_names() {
-    let (log, config, ([first, second], addresses)) = (Log::new(), ReplicatedConfig::default(), listeners());
-    let (wal, members) = (log.open(), BTreeMap::from([(old::Status::Done, addresses[&1])]));
-    let set = ReplicatedSet::durable(old::Status::Done, listen(first), &members, &config, &wal, "set").await.unwrap();
+    let (log, config, ([first, second], addresses)) =
+        (Log::new(), ReplicatedConfig::default(), listeners());
+    let (wal, members) = (
+        log.open(),
+        BTreeMap::from([(old::Status::Done, addresses[&1])]),
+    );
+    let set = ReplicatedSet::durable(
+        old::Status::Done,
+        listen(first),
+        &members,
+        &config,
+        &wal,
+        "set",
+    )
+    .await
+    .unwrap();
     write(&mut set.variable("job", old_job()), &(), old_job()).await;
     drop(set);
     wal.close().await.unwrap();
 
-    let (wal, members) = (log.open(), BTreeMap::from([(new::Status::Done, addresses[&2])]));
-    let set = ReplicatedSet::durable(new::Status::Done, listen(second), &members, &config, &wal, "set").await.unwrap();
-    let mut job = set.variable("job", new::Job { attempts: 3, id: 0, state: new::Status::Active });
+    let (wal, members) = (
+        log.open(),
+        BTreeMap::from([(new::Status::Done, addresses[&2])]),
+    );
+    let set = ReplicatedSet::durable(
+        new::Status::Done,
+        listen(second),
+        &members,
+        &config,
+        &wal,
+        "set",
+    )
+    .await
+    .unwrap();
+    let mut job = set.variable(
+        "job",
+        new::Job {
+            attempts: 3,
+            id: 0,
+            state: new::Status::Active,
+        },
+    );
     assert_eq!(retry(|section| job.read(section, &())).await, new_job(3));
-    assert!(set.variable("job", renamed::Job { number: 0, state: renamed::Status::Active }).try_load().is_err());
-    wal.migrate("set.job", 1, |job: old::Job| Ok(job.id)).unwrap();
+    assert!(set
+        .variable(
+            "job",
+            renamed::Job {
+                number: 0,
+                state: renamed::Status::Active
+            }
+        )
+        .try_load()
+        .is_err());
+    wal.migrate("set.job", 1, |job: old::Job| Ok(job.id))
+        .unwrap();
     assert_eq!(set.variable("job", 0).load(), 7);
 }

@@ -25,8 +25,22 @@ async fn stopping_a_node_is_idempotent() {
 async fn a_loop_that_never_blocks_causes_no_starvation() {
     let (a, b) = (Shared::new(0), Shared::new(0));
     let mut node = Node::new();
-    node.spawn(model::Spinner::new(2, &constants(), model::SpinnerParameters { counter: a.clone() }).unwrap());
-    node.spawn(model::Spinner::new(3, &constants(), model::SpinnerParameters { counter: b.clone() }).unwrap());
+    node.spawn(
+        model::Spinner::new(
+            2,
+            &constants(),
+            model::SpinnerParameters { counter: a.clone() },
+        )
+        .unwrap(),
+    );
+    node.spawn(
+        model::Spinner::new(
+            3,
+            &constants(),
+            model::SpinnerParameters { counter: b.clone() },
+        )
+        .unwrap(),
+    );
     timeout(LIMIT, async {
         while a.load() < 1000 || b.load() < 1000 {
             tokio::task::yield_now().await;
@@ -35,7 +49,10 @@ async fn a_loop_that_never_blocks_causes_no_starvation() {
     .await
     .expect("both make progress");
     node.stop_handle().stop();
-    timeout(LIMIT, node.join()).await.expect("both archetypes stop").unwrap();
+    timeout(LIMIT, node.join())
+        .await
+        .expect("both archetypes stop")
+        .unwrap();
 }
 
 /// A failed assertion reports its process and label, and stops the node's other archetypes.
@@ -43,11 +60,35 @@ async fn a_loop_that_never_blocks_causes_no_starvation() {
 async fn a_failed_assertion_surfaces_and_stops_the_node() {
     let counter = Shared::new(0);
     let mut node = Node::new();
-    node.spawn(model::Spinner::new(2, &constants(), model::SpinnerParameters { counter: counter.clone() }).unwrap());
-    node.spawn(model::Failing::new(4, &constants(), model::FailingParameters { counter: counter.clone() }).unwrap());
-    let error = timeout(LIMIT, node.join()).await.expect("the node ends").expect_err("the assertion fails");
+    node.spawn(
+        model::Spinner::new(
+            2,
+            &constants(),
+            model::SpinnerParameters {
+                counter: counter.clone(),
+            },
+        )
+        .unwrap(),
+    );
+    node.spawn(
+        model::Failing::new(
+            4,
+            &constants(),
+            model::FailingParameters {
+                counter: counter.clone(),
+            },
+        )
+        .unwrap(),
+    );
+    let error = timeout(LIMIT, node.join())
+        .await
+        .expect("the node ends")
+        .expect_err("the assertion fails");
     let message = error.to_string();
-    assert!(message.contains("Failing(4) at fail: assertion failed: counter < 0"), "{message}");
+    assert!(
+        message.contains("Failing(4) at fail: assertion failed: counter < 0"),
+        "{message}"
+    );
 }
 
 mod commits {
@@ -57,18 +98,36 @@ mod commits {
 /// A process fails instead of violating an asserted invariant. An invariant over several processes is a compile error.
 #[tokio::test]
 async fn an_invariant_of_the_model_is_asserted() {
-    let constants = Arc::new(commits::Constants { servers: [1, 2, 3, 4].into() });
+    let constants = Arc::new(commits::Constants {
+        servers: [1, 2, 3, 4].into(),
+    });
     for (id, limit, holds) in [(1, 3, true), (2, 4, false)] {
         let mut node = Node::new();
-        node.spawn(commits::Server::new(id, &constants, commits::ServerParameters { limit }).unwrap());
+        node.spawn(
+            commits::Server::new(id, &constants, commits::ServerParameters { limit }).unwrap(),
+        );
         let ended = timeout(LIMIT, node.join()).await.expect("the node ends");
         let message = ended.map_or_else(|error| error.to_string(), |_| String::new());
         let expected = "Server(2) at decide: assertion failed: n <= Len(log[s]) (commits.tla:";
-        assert!(if holds { message.is_empty() } else { message.contains(expected) }, "{message}");
+        assert!(
+            if holds {
+                message.is_empty()
+            } else {
+                message.contains(expected)
+            },
+            "{message}"
+        );
     }
-    let compiled = mpcal_build::Config::new().invariant("SameLogs").compile_file("fixtures/asserted/commits.tla");
-    let message = compiled.expect_err("the invariant involves several processes").to_string();
-    assert!(message.contains("no single process can check the invariant `SameLogs`"), "{message}");
+    let compiled = mpcal_build::Config::new()
+        .invariant("SameLogs")
+        .compile_file("fixtures/asserted/commits.tla");
+    let message = compiled
+        .expect_err("the invariant involves several processes")
+        .to_string();
+    assert!(
+        message.contains("no single process can check the invariant `SameLogs`"),
+        "{message}"
+    );
 }
 
 /// Two loops that increment one variable lose no update.
@@ -78,7 +137,14 @@ async fn sections_over_one_variable_are_serializable() {
     let mut node = Node::new();
     for id in 2..4 {
         node.spawn(
-            model::Spinner::new(id, &constants(), model::SpinnerParameters { counter: counter.clone() }).unwrap(),
+            model::Spinner::new(
+                id,
+                &constants(),
+                model::SpinnerParameters {
+                    counter: counter.clone(),
+                },
+            )
+            .unwrap(),
         );
     }
     timeout(LIMIT, async {
@@ -100,17 +166,37 @@ async fn readers_see_consistent_snapshots() {
     let (a, b) = (Shared::new(0), Shared::new(0));
     let mut movers = Node::new();
     movers.spawn(
-        model::Transfer::new(6, &constants(), model::TransferParameters { from: a.clone(), into: b.clone() }).unwrap(),
+        model::Transfer::new(
+            6,
+            &constants(),
+            model::TransferParameters {
+                from: a.clone(),
+                into: b.clone(),
+            },
+        )
+        .unwrap(),
     );
     movers.spawn(
-        model::Transfer::new(6, &constants(), model::TransferParameters { from: b.clone(), into: a.clone() }).unwrap(),
+        model::Transfer::new(
+            6,
+            &constants(),
+            model::TransferParameters {
+                from: b.clone(),
+                into: a.clone(),
+            },
+        )
+        .unwrap(),
     );
     let mut auditors = Node::new();
     auditors.spawn(
         model::Auditor::new(
             7,
             &constants(),
-            model::AuditorParameters { rounds: 30_000, first: a.clone(), second: b.clone() },
+            model::AuditorParameters {
+                rounds: 30_000,
+                first: a.clone(),
+                second: b.clone(),
+            },
         )
         .unwrap(),
     );
@@ -118,13 +204,23 @@ async fn readers_see_consistent_snapshots() {
         model::Auditor::new(
             7,
             &constants(),
-            model::AuditorParameters { rounds: 30_000, first: b.clone(), second: a.clone() },
+            model::AuditorParameters {
+                rounds: 30_000,
+                first: b.clone(),
+                second: a.clone(),
+            },
         )
         .unwrap(),
     );
-    timeout(LIMIT, auditors.join()).await.expect("the auditors are not starved").expect("every snapshot is consistent");
+    timeout(LIMIT, auditors.join())
+        .await
+        .expect("the auditors are not starved")
+        .expect("every snapshot is consistent");
     movers.stop_handle().stop();
-    timeout(LIMIT, movers.join()).await.expect("the movers do not deadlock").unwrap();
+    timeout(LIMIT, movers.join())
+        .await
+        .expect("the movers do not deadlock")
+        .unwrap();
     assert_eq!(a.load() + b.load(), 0);
 }
 
@@ -139,12 +235,18 @@ async fn contention_locks_are_released_by_unrelated_steps() {
             model::Sometimes::new(
                 8,
                 &constants(),
-                model::SometimesParameters { rounds: 30_000, counter: counter.clone() },
+                model::SometimesParameters {
+                    rounds: 30_000,
+                    counter: counter.clone(),
+                },
             )
             .unwrap(),
         );
     }
-    let counters = timeout(LIMIT, node.join()).await.expect("no archetype deadlocks on its own lock").unwrap();
+    let counters = timeout(LIMIT, node.join())
+        .await
+        .expect("no archetype deadlocks on its own lock")
+        .unwrap();
     assert_eq!((counter.load(), counters.commits), (80_000, 120_004));
 }
 
@@ -169,19 +271,41 @@ impl PlainVariable for Panics {}
 #[tokio::test]
 async fn a_panic_in_a_resource_surfaces() {
     let mut node = Node::new();
-    node.spawn(model::Spinner::new(2, &constants(), model::SpinnerParameters { counter: Panics }).unwrap());
-    let error = timeout(LIMIT, node.join()).await.unwrap().expect_err("the resource panics");
+    node.spawn(
+        model::Spinner::new(
+            2,
+            &constants(),
+            model::SpinnerParameters { counter: Panics },
+        )
+        .unwrap(),
+    );
+    let error = timeout(LIMIT, node.join())
+        .await
+        .unwrap()
+        .expect_err("the resource panics");
     assert!(
         matches!(&error, Error::In { label: "spin", cause, .. } if cause.to_string() == "panic: out of order"),
         "{error}"
     );
     let mut node = Node::new();
     node.spawn(
-        model::Spinner::new(2, &constants(), model::SpinnerParameters { counter: Placeholder::new("counter") })
-            .unwrap(),
+        model::Spinner::new(
+            2,
+            &constants(),
+            model::SpinnerParameters {
+                counter: Placeholder::new("counter"),
+            },
+        )
+        .unwrap(),
     );
-    let error = timeout(LIMIT, node.join()).await.unwrap().expect_err("the resource is a placeholder");
-    assert!(error.to_string().contains("`counter` is a placeholder"), "{error}");
+    let error = timeout(LIMIT, node.join())
+        .await
+        .unwrap()
+        .expect_err("the resource is a placeholder");
+    assert!(
+        error.to_string().contains("`counter` is a placeholder"),
+        "{error}"
+    );
 }
 
 /// A blocked archetype makes one attempt and then sleeps.
@@ -191,7 +315,10 @@ async fn blocked_archetype_does_not_poll() {
     tokio::time::sleep(Duration::from_millis(200)).await;
     receiver.node.stop_handle().stop();
     let counters = receiver.node.join().await.unwrap();
-    assert_eq!((counters.commits, counters.retries, counters.sleeps), (0, 1, 1));
+    assert_eq!(
+        (counters.commits, counters.retries, counters.sleeps),
+        (0, 1, 1)
+    );
 }
 
 /// A variable that detects torn snapshots. One instance records each value read, and a second compares its reads with
@@ -233,20 +360,45 @@ async fn nothing_is_evaluated_on_a_torn_snapshot() {
     let (x, y) = (Shared::new(0), Shared::new(0));
     let mut movers = Node::new();
     for _ in 0..2 {
-        let both = torn::MoverParameters { x: x.clone(), y: y.clone() };
+        let both = torn::MoverParameters {
+            x: x.clone(),
+            y: y.clone(),
+        };
         movers.spawn(torn::Mover::new(1, &constants, both).unwrap());
     }
     let (noted, count) = (Arc::default(), Arc::<AtomicU64>::default());
-    let first = SnapshotProbe { variable: x.clone(), noted: Arc::clone(&noted), torn: None };
-    let second = SnapshotProbe { variable: y.clone(), noted, torn: Some(count.clone()) };
+    let first = SnapshotProbe {
+        variable: x.clone(),
+        noted: Arc::clone(&noted),
+        torn: None,
+    };
+    let second = SnapshotProbe {
+        variable: y.clone(),
+        noted,
+        torn: Some(count.clone()),
+    };
     let mut readers = Node::new();
-    let parameters = torn::ReaderParameters { rounds: 100_000, x: first, y: second };
+    let parameters = torn::ReaderParameters {
+        rounds: 100_000,
+        x: first,
+        y: second,
+    };
     readers.spawn(torn::Reader::new(2, &constants, parameters).unwrap());
-    timeout(LIMIT, readers.join()).await.expect("the reader is not starved").expect("every snapshot is consistent");
+    timeout(LIMIT, readers.join())
+        .await
+        .expect("the reader is not starved")
+        .expect("every snapshot is consistent");
     movers.stop_handle().stop();
-    timeout(LIMIT, movers.join()).await.expect("the movers do not deadlock").unwrap();
+    timeout(LIMIT, movers.join())
+        .await
+        .expect("the movers do not deadlock")
+        .unwrap();
     assert!(x.load() > 0 && x.load() == y.load());
-    assert_eq!(count.load(SeqCst), 0, "an attempt saw one variable from before a section and one from after it");
+    assert_eq!(
+        count.load(SeqCst),
+        0,
+        "an attempt saw one variable from before a section and one from after it"
+    );
 }
 
 mod torn {

@@ -8,14 +8,20 @@ use mpcal_runtime::host::Listener;
 use mpcal_runtime::resource::{Delivery, MailboxConfig, Mailboxes, Secret, Tls};
 use mpcal_runtime::value::Str;
 use mpcal_runtime::{conformance, Abort, Identity, MappingMacro, Node, Section};
-use mpcal_tests::pair::{constants, model, receiver, receiver_at, sender, Faults, FaultyProxy, LIMIT};
+use mpcal_tests::pair::{
+    constants, model, receiver, receiver_at, sender, Faults, FaultyProxy, LIMIT,
+};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
 #[tokio::test]
 async fn messages_arrive_once_and_in_order() {
-    let config = MailboxConfig { inbox_capacity: 4, outbox_capacity: 4, ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        inbox_capacity: 4,
+        outbox_capacity: 4,
+        ..MailboxConfig::default()
+    };
     let receiver = receiver(&config).await;
     let (links, mut node) = sender(receiver.address, 1, 500, &config);
     receiver.expect(1..=500).await;
@@ -26,7 +32,10 @@ async fn messages_arrive_once_and_in_order() {
 
 #[tokio::test]
 async fn a_late_receiver_gets_everything() {
-    let config = MailboxConfig { reconnect_after: Duration::from_millis(1), ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        reconnect_after: Duration::from_millis(1),
+        ..MailboxConfig::default()
+    };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     drop(listener);
@@ -37,15 +46,29 @@ async fn a_late_receiver_gets_everything() {
 }
 
 fn model_of(model: u64) -> Identity {
-    Identity { model, constants: 0 }
+    Identity {
+        model,
+        constants: 0,
+    }
 }
 
 #[tokio::test]
 async fn a_compatible_model_is_served() {
-    let receiver =
-        receiver(&MailboxConfig { model: model_of(1), compatible: vec![2], ..MailboxConfig::default() }).await;
-    let (_links, _node) =
-        sender(receiver.address, 1, 3, &MailboxConfig { model: model_of(2), ..MailboxConfig::default() });
+    let receiver = receiver(&MailboxConfig {
+        model: model_of(1),
+        compatible: vec![2],
+        ..MailboxConfig::default()
+    })
+    .await;
+    let (_links, _node) = sender(
+        receiver.address,
+        1,
+        3,
+        &MailboxConfig {
+            model: model_of(2),
+            ..MailboxConfig::default()
+        },
+    );
     receiver.expect(1..=3).await;
 }
 
@@ -54,17 +77,29 @@ async fn a_compatible_model_is_served() {
 #[tokio::test]
 async fn oversized_message_fails_without_blocking_other_mailboxes() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let addresses: BTreeMap<i64, _> = [1, 2].map(|index| (index, listener.local_addr().unwrap())).into();
-    let small = MailboxConfig { max_frame: 4096, ..MailboxConfig::default() };
-    let mut remote = Mailboxes::<i64, Str>::open(Some(listener), [1, 2], &addresses, &small).unwrap();
-    let mut local = Mailboxes::<i64, Str>::open(None::<Listener>, [], &addresses, &MailboxConfig::default()).unwrap();
+    let addresses: BTreeMap<i64, _> = [1, 2]
+        .map(|index| (index, listener.local_addr().unwrap()))
+        .into();
+    let small = MailboxConfig {
+        max_frame: 4096,
+        ..MailboxConfig::default()
+    };
+    let mut remote =
+        Mailboxes::<i64, Str>::open(Some(listener), [1, 2], &addresses, &small).unwrap();
+    let mut local =
+        Mailboxes::<i64, Str>::open(None::<Listener>, [], &addresses, &MailboxConfig::default())
+            .unwrap();
     async fn send(local: &mut Mailboxes<i64, Str>, index: i64, size: usize) -> Result<(), String> {
         let message = Str::from("x".repeat(size));
         let write = |section: &mut Section| local.write(section, &index, message.clone());
-        conformance::commit(write).await.map_err(|e| format!("{e:?}"))
+        conformance::commit(write)
+            .await
+            .map_err(|e| format!("{e:?}"))
     }
     // The sender does not know the receiver's frame limit yet.
-    send(&mut local, 1, 10_000).await.expect("the message is within the sender's limit");
+    send(&mut local, 1, 10_000)
+        .await
+        .expect("the message is within the sender's limit");
     send(&mut local, 2, 3).await.unwrap();
     let arrives = async {
         loop {
@@ -75,13 +110,27 @@ async fn oversized_message_fails_without_blocking_other_mailboxes() {
             }
         }
     };
-    let got = timeout(LIMIT, arrives).await.expect("the other mailbox is not blocked");
+    let got = timeout(LIMIT, arrives)
+        .await
+        .expect("the other mailbox is not blocked");
     assert_eq!(&*got, "xxx");
-    let error = send(&mut local, 2, 5_000).await.expect_err("the receiver's limit is known");
-    assert!(error.contains("5002 bytes to mailbox 2 is too large, at most 4032"), "{error}");
-    let error = send(&mut local, 1, 3).await.expect_err("an oversized message is ahead in the queue");
-    assert!(error.contains("10002 bytes to mailbox 1 is too large"), "{error}");
-    send(&mut local, 2, 4_000).await.expect("the message is within the limit");
+    let error = send(&mut local, 2, 5_000)
+        .await
+        .expect_err("the receiver's limit is known");
+    assert!(
+        error.contains("5002 bytes to mailbox 2 is too large, at most 4032"),
+        "{error}"
+    );
+    let error = send(&mut local, 1, 3)
+        .await
+        .expect_err("an oversized message is ahead in the queue");
+    assert!(
+        error.contains("10002 bytes to mailbox 1 is too large"),
+        "{error}"
+    );
+    send(&mut local, 2, 4_000)
+        .await
+        .expect("the message is within the limit");
 }
 
 /// A legitimate sender is served after malformed input, idle connections and a peer with another model.
@@ -112,8 +161,15 @@ async fn hostile_peers_do_not_disturb() {
         open.push(TcpStream::connect(receiver.address).await.unwrap());
     }
     // A node with another model hash is rejected, whatever it sends.
-    let (_foreign, mut foreigner) =
-        sender(receiver.address, 1, 3, &MailboxConfig { model: model_of(8), ..config.clone() });
+    let (_foreign, mut foreigner) = sender(
+        receiver.address,
+        1,
+        3,
+        &MailboxConfig {
+            model: model_of(8),
+            ..config.clone()
+        },
+    );
     timeout(LIMIT, foreigner.join()).await.unwrap().unwrap();
     tokio::time::sleep(Duration::from_millis(300)).await;
     assert_eq!(receiver.received.try_receive(), None);
@@ -123,14 +179,18 @@ async fn hostile_peers_do_not_disturb() {
 }
 
 fn secret(bytes: &[u8]) -> MailboxConfig {
-    MailboxConfig { secret: Some(Secret::new(bytes)), ..MailboxConfig::default() }
+    MailboxConfig {
+        secret: Some(Secret::new(bytes)),
+        ..MailboxConfig::default()
+    }
 }
 
 /// Only peers that know the secret are admitted. An unauthenticated peer receives nothing but a nonce.
 #[tokio::test]
 async fn unauthenticated_peers_receive_only_a_nonce() {
     let receiver = receiver(&secret(b"sesame")).await;
-    let strangers = [secret(b"simsim"), MailboxConfig::default()].map(|c| sender(receiver.address, 100, 103, &c));
+    let strangers = [secret(b"simsim"), MailboxConfig::default()]
+        .map(|c| sender(receiver.address, 100, 103, &c));
     receiver.expect_nothing().await;
     let mut stream = TcpStream::connect(receiver.address).await.unwrap();
     // Send a valid greeting, then peer metadata with an invalid MAC.
@@ -143,8 +203,14 @@ async fn unauthenticated_peers_receive_only_a_nonce() {
     stream.write_all(&greeting).await.unwrap();
     stream.write_all(&introduction).await.unwrap();
     let mut response = Vec::new();
-    let _ = timeout(LIMIT, stream.read_to_end(&mut response)).await.expect("the receiver closes the connection");
-    assert_eq!((response.len(), &response[..5]), (21, &[0, 0, 0, 17, 1][..]), "expected only a challenge");
+    let _ = timeout(LIMIT, stream.read_to_end(&mut response))
+        .await
+        .expect("the receiver closes the connection");
+    assert_eq!(
+        (response.len(), &response[..5]),
+        (21, &[0, 0, 0, 17, 1][..]),
+        "expected only a challenge"
+    );
     let (_links, _node) = sender(receiver.address, 1, 5, &secret(b"sesame"));
     receiver.expect(1..=5).await;
     receiver.expect_nothing().await;
@@ -154,8 +220,10 @@ async fn unauthenticated_peers_receive_only_a_nonce() {
 /// A peer that has the secret with a different epoch is rejected at the start of the handshake.
 #[tokio::test]
 async fn secret_with_another_epoch_is_rejected() {
-    let of_epoch =
-        |epoch| MailboxConfig { secret: Some(Secret::new("sesame").with_epoch(epoch)), ..MailboxConfig::default() };
+    let of_epoch = |epoch| MailboxConfig {
+        secret: Some(Secret::new("sesame").with_epoch(epoch)),
+        ..MailboxConfig::default()
+    };
     let receiver = receiver(&of_epoch(2)).await;
     let late = sender(receiver.address, 100, 103, &of_epoch(1));
     receiver.expect_nothing().await;
@@ -187,12 +255,31 @@ impl Authority {
     /// Returns the configuration of a node that trusts `root` and this authority, and has a certificate for `names`
     /// from this authority. The node expects its peers to have the first of these names.
     fn node(&self, root: &Self, names: &[&str]) -> MailboxConfig {
-        let (key, owned) = (rcgen::KeyPair::generate().unwrap(), names.iter().map(ToString::to_string));
-        let certificate =
-            rcgen::CertificateParams::new(Vec::from_iter(owned)).unwrap().signed_by(&key, &self.1).unwrap();
-        let (root, certificate, key) = (root.0.pem() + &self.0.pem(), certificate.pem(), key.serialize_pem());
-        let tls = Tls::from_pem(root.as_bytes(), certificate.as_bytes(), key.as_bytes(), names[0]).unwrap();
-        MailboxConfig { tls: Some(tls), handshake_timeout: Duration::from_secs(1), ..MailboxConfig::default() }
+        let (key, owned) = (
+            rcgen::KeyPair::generate().unwrap(),
+            names.iter().map(ToString::to_string),
+        );
+        let certificate = rcgen::CertificateParams::new(Vec::from_iter(owned))
+            .unwrap()
+            .signed_by(&key, &self.1)
+            .unwrap();
+        let (root, certificate, key) = (
+            root.0.pem() + &self.0.pem(),
+            certificate.pem(),
+            key.serialize_pem(),
+        );
+        let tls = Tls::from_pem(
+            root.as_bytes(),
+            certificate.as_bytes(),
+            key.as_bytes(),
+            names[0],
+        )
+        .unwrap();
+        MailboxConfig {
+            tls: Some(tls),
+            handshake_timeout: Duration::from_secs(1),
+            ..MailboxConfig::default()
+        }
     }
 }
 
@@ -207,7 +294,10 @@ async fn tls_requires_a_trusted_certificate_on_both_sides() {
         ours.node(&ours, &["elsewhere"]),
         MailboxConfig::default(),
     ];
-    let strangers: Vec<_> = strangers.iter().map(|c| sender(receiver.address, 100, 103, c)).collect();
+    let strangers: Vec<_> = strangers
+        .iter()
+        .map(|c| sender(receiver.address, 100, 103, c))
+        .collect();
     receiver.expect_nothing().await;
     let (_links, _node) = sender(receiver.address, 1, 500, &ours.node(&ours, &["cluster"]));
     receiver.expect(1..=500).await;
@@ -223,13 +313,19 @@ async fn tls_requires_a_trusted_certificate_on_both_sides() {
 async fn large_messages_stay_in_order() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addresses: BTreeMap<i64, _> = [(1, listener.local_addr().unwrap())].into();
-    let config = MailboxConfig { delivery: Delivery::Relaxed, max_frame: 16 << 20, ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        delivery: Delivery::Relaxed,
+        max_frame: 16 << 20,
+        ..MailboxConfig::default()
+    };
     let mut remote = Mailboxes::<i64, Str>::open(Some(listener), [1], &addresses, &config).unwrap();
     let mut local = Mailboxes::<i64, Str>::open(None::<Listener>, [], &addresses, &config).unwrap();
     let sizes = [3, 5 << 20, 4, 1 << 20, 5];
     for size in sizes {
         let message = Str::from("x".repeat(size));
-        conformance::commit(|section: &mut Section| local.write(section, &1, message.clone())).await.unwrap();
+        conformance::commit(|section: &mut Section| local.write(section, &1, message.clone()))
+            .await
+            .unwrap();
     }
     let arrive = async {
         let mut arrived = Vec::new();
@@ -242,7 +338,10 @@ async fn large_messages_stay_in_order() {
         }
         arrived
     };
-    assert_eq!(timeout(LIMIT, arrive).await.expect("no message is lost"), sizes);
+    assert_eq!(
+        timeout(LIMIT, arrive).await.expect("no message is lost"),
+        sizes
+    );
 }
 
 /// Relaxed mailboxes may lose messages, but never block, duplicate or reorder.
@@ -259,22 +358,46 @@ async fn relaxed_mailboxes_lose_rather_than_wait() {
     let address = listener.local_addr().unwrap();
     drop(listener);
     let (links, mut node) = sender(address, 1, 1000, &config);
-    timeout(LIMIT, node.join()).await.expect("a write never blocks").unwrap();
+    timeout(LIMIT, node.join())
+        .await
+        .expect("a write never blocks")
+        .unwrap();
     let receiver = receiver_at(address, &config).await;
     let mut node = Node::new();
     node.spawn(
-        model::Sender::new(0, &constants(), model::SenderParameters { first: 2001, last: 4000, net: links.clone() })
-            .unwrap(),
+        model::Sender::new(
+            0,
+            &constants(),
+            model::SenderParameters {
+                first: 2001,
+                last: 4000,
+                net: links.clone(),
+            },
+        )
+        .unwrap(),
     );
-    timeout(LIMIT, node.join()).await.expect("a write never blocks").unwrap();
-    timeout(LIMIT, links.flushed()).await.expect("the outbox empties");
+    timeout(LIMIT, node.join())
+        .await
+        .expect("a write never blocks")
+        .unwrap();
+    timeout(LIMIT, links.flushed())
+        .await
+        .expect("the outbox empties");
     // Once the backlog has drained, messages that are sent slowly do arrive.
     let mut last = 0;
     for n in 5001.. {
         let mut node = Node::new();
         node.spawn(
-            model::Sender::new(0, &constants(), model::SenderParameters { first: n, last: n, net: links.clone() })
-                .unwrap(),
+            model::Sender::new(
+                0,
+                &constants(),
+                model::SenderParameters {
+                    first: n,
+                    last: n,
+                    net: links.clone(),
+                },
+            )
+            .unwrap(),
         );
         timeout(LIMIT, node.join()).await.unwrap().unwrap();
         while let Ok(got) = timeout(Duration::from_millis(20), receiver.received.receive()).await {
@@ -291,7 +414,10 @@ async fn relaxed_mailboxes_lose_rather_than_wait() {
 #[tokio::test]
 async fn a_relaxed_sender_is_refused_by_a_reliable_receiver() {
     let receiver = receiver(&MailboxConfig::default()).await;
-    let config = MailboxConfig { delivery: Delivery::Relaxed, ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        delivery: Delivery::Relaxed,
+        ..MailboxConfig::default()
+    };
     let (_links, _node) = sender(receiver.address, 1, 3, &config);
     receiver.expect_nothing().await;
 }
@@ -299,53 +425,115 @@ async fn a_relaxed_sender_is_refused_by_a_reliable_receiver() {
 /// Backpressure: unconsumed messages block the sender and use no more memory than the windows allow.
 #[tokio::test]
 async fn a_slow_receiver_slows_its_sender() {
-    let config = MailboxConfig { inbox_capacity: 8, outbox_capacity: 40, ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        inbox_capacity: 8,
+        outbox_capacity: 40,
+        ..MailboxConfig::default()
+    };
     let receiver = receiver(&config).await;
     let network = FaultyProxy::start(receiver.address, Faults::default()).await;
     let (_links, mut node) = sender(network.address, 1, 200, &config);
     // The output channel holds 16 messages and the archetype one. The inbox holds 8 of the 40 unconsumed messages.
-    assert!(timeout(Duration::from_millis(200), node.join()).await.is_err(), "the sender waits");
+    assert!(
+        timeout(Duration::from_millis(200), node.join())
+            .await
+            .is_err(),
+        "the sender waits"
+    );
     let mut lengths = receiver.links.lengths();
-    assert_eq!(conformance::commit(|s| lengths.read(s, &1)).await.unwrap(), 8);
+    assert_eq!(
+        conformance::commit(|s| lengths.read(s, &1)).await.unwrap(),
+        8
+    );
     receiver.expect(1..=200).await;
     timeout(LIMIT, node.join()).await.unwrap().unwrap();
-    assert_eq!(network.connections.load(Ordering::Relaxed), 1, "the sender exceeded its window and had to reconnect");
+    assert_eq!(
+        network.connections.load(Ordering::Relaxed),
+        1,
+        "the sender exceeded its window and had to reconnect"
+    );
 }
 
 /// A sender with a small outbox gets prompt acknowledgements. It does not pay the 5 ms delay for batching
 /// acknowledgements on every message.
 #[tokio::test]
 async fn small_outbox_is_acknowledged_promptly() {
-    let config = MailboxConfig { inbox_capacity: 2, outbox_capacity: 1, ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        inbox_capacity: 2,
+        outbox_capacity: 1,
+        ..MailboxConfig::default()
+    };
     let receiver = receiver(&config).await;
     let start = Instant::now();
     let (_links, _node) = sender(receiver.address, 1, 400, &config);
     receiver.expect(1..=400).await;
-    assert!(start.elapsed() < Duration::from_millis(1500), "{:?}", start.elapsed());
+    assert!(
+        start.elapsed() < Duration::from_millis(1500),
+        "{:?}",
+        start.elapsed()
+    );
 }
 
 /// A reply reuses the connection on which the request arrived.
 #[tokio::test]
 async fn two_nodes_need_one_connection() {
     let config = MailboxConfig::default();
-    let (first, second) =
-        (TcpListener::bind("127.0.0.1:0").await.unwrap(), TcpListener::bind("127.0.0.1:0").await.unwrap());
-    let addresses = BTreeMap::from([(0, first.local_addr().unwrap()), (1, second.local_addr().unwrap())]);
+    let (first, second) = (
+        TcpListener::bind("127.0.0.1:0").await.unwrap(),
+        TcpListener::bind("127.0.0.1:0").await.unwrap(),
+    );
+    let addresses = BTreeMap::from([
+        (0, first.local_addr().unwrap()),
+        (1, second.local_addr().unwrap()),
+    ]);
     // The first node accepts no connections, so replies can reach it only over the connection that it opened.
-    let asking: Mailboxes<i64, i64> = Mailboxes::open(None::<Listener>, [0], &addresses, &config).unwrap();
-    let answering: Mailboxes<i64, i64> = Mailboxes::open(Some(second), [1], &addresses, &config).unwrap();
+    let asking: Mailboxes<i64, i64> =
+        Mailboxes::open(None::<Listener>, [0], &addresses, &config).unwrap();
+    let answering: Mailboxes<i64, i64> =
+        Mailboxes::open(Some(second), [1], &addresses, &config).unwrap();
     let mut node = Node::new();
     node.spawn(
-        model::Sender::new(0, &constants(), model::SenderParameters { first: 1, last: 3, net: asking.clone() })
-            .unwrap(),
+        model::Sender::new(
+            0,
+            &constants(),
+            model::SenderParameters {
+                first: 1,
+                last: 3,
+                net: asking.clone(),
+            },
+        )
+        .unwrap(),
     );
-    node.spawn(model::Echo::new(1, &constants(), model::EchoParameters { count: 3, net: answering.clone() }).unwrap());
+    node.spawn(
+        model::Echo::new(
+            1,
+            &constants(),
+            model::EchoParameters {
+                count: 3,
+                net: answering.clone(),
+            },
+        )
+        .unwrap(),
+    );
     let (sink, received) = mpcal_runtime::resource::output(16);
     node.spawn(
-        model::Receiver::new(0, &constants(), model::ReceiverParameters { net: asking.clone(), told: sink }).unwrap(),
+        model::Receiver::new(
+            0,
+            &constants(),
+            model::ReceiverParameters {
+                net: asking.clone(),
+                told: sink,
+            },
+        )
+        .unwrap(),
     );
     for expected in 1..=3 {
-        assert_eq!(timeout(LIMIT, received.receive()).await.expect("a reply arrives"), expected);
+        assert_eq!(
+            timeout(LIMIT, received.receive())
+                .await
+                .expect("a reply arrives"),
+            expected
+        );
     }
     drop(first);
 }
@@ -354,8 +542,16 @@ async fn two_nodes_need_one_connection() {
 #[tokio::test]
 async fn too_many_mailboxes_are_refused() {
     let open = |count: i64| {
-        Mailboxes::<i64, i64>::open(None::<Listener>, 0..count, &BTreeMap::new(), &MailboxConfig::default())
+        Mailboxes::<i64, i64>::open(
+            None::<Listener>,
+            0..count,
+            &BTreeMap::new(),
+            &MailboxConfig::default(),
+        )
     };
     assert!(open(3000).is_ok());
-    assert_eq!(open(30_000).map(|_| ()).unwrap_err().kind(), std::io::ErrorKind::InvalidInput);
+    assert_eq!(
+        open(30_000).map(|_| ()).unwrap_err().kind(),
+        std::io::ErrorKind::InvalidInput
+    );
 }

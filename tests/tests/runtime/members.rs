@@ -34,7 +34,10 @@ impl Process {
     fn next(&mut self) -> i64 {
         match self.lines.recv_timeout(LIMIT) {
             Ok(number) => number,
-            Err(_) => panic!("the process printed no value; exit status: {:?}", self.child.try_wait()),
+            Err(_) => panic!(
+                "the process printed no value; exit status: {:?}",
+                self.child.try_wait()
+            ),
         }
     }
 }
@@ -52,10 +55,18 @@ impl Cluster {
         // Find free ports by binding and releasing them. Another program is unlikely to take them before the processes
         // do.
         let listeners = [0; 3].map(|_| TcpListener::bind("127.0.0.1:0").expect("a port is free"));
-        let addresses = listeners.iter().map(|l| l.local_addr().expect("the listener has an address")).collect();
+        let addresses = listeners
+            .iter()
+            .map(|l| l.local_addr().expect("the listener has an address"))
+            .collect();
         drop(listeners);
         let directory = tempfile::tempdir().expect("a directory can be made");
-        let mut this = Self { directory, addresses, processes: vec![None, None, None], printed: [0; 3] };
+        let mut this = Self {
+            directory,
+            addresses,
+            processes: vec![None, None, None],
+            printed: [0; 3],
+        };
         (0..3).for_each(|id| this.spawn(id));
         (0..3).for_each(|id| this.assert_recovered(id));
         this
@@ -64,20 +75,34 @@ impl Cluster {
     fn spawn(&mut self, id: usize) {
         let file: PathBuf = self.directory.path().join(format!("{id}.wal"));
         let mut command = Command::new(env!("CARGO_BIN_EXE_member"));
-        command.arg(id.to_string()).arg(file).args(self.addresses.iter().map(ToString::to_string));
-        let mut child = command.stdout(Stdio::piped()).spawn().expect("the process starts");
+        command
+            .arg(id.to_string())
+            .arg(file)
+            .args(self.addresses.iter().map(ToString::to_string));
+        let mut child = command
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("the process starts");
         let output = BufReader::new(child.stdout.take().expect("the stream is piped"));
         let (sender, lines) = channel();
         std::thread::spawn(move || {
-            let numbers = output.lines().map_while(Result::ok).filter_map(|line| line.parse().ok());
-            numbers.map_while(|number| sender.send(number).ok()).for_each(drop);
+            let numbers = output
+                .lines()
+                .map_while(Result::ok)
+                .filter_map(|line| line.parse().ok());
+            numbers
+                .map_while(|number| sender.send(number).ok())
+                .for_each(drop);
         });
         self.processes[id] = Some(Process { child, lines });
     }
 
     /// Asserts that process `id` recovered at least the last value it printed.
     fn assert_recovered(&mut self, id: usize) {
-        let recovered = self.processes[id].as_mut().expect("the process was started").next();
+        let recovered = self.processes[id]
+            .as_mut()
+            .expect("the process was started")
+            .next();
         assert!(
             recovered >= self.printed[id],
             "process {id} recovered {recovered}, but had printed {}",
@@ -93,7 +118,11 @@ impl Cluster {
         let last = waiting.last().copied().unwrap_or(self.printed[id]);
         while self.printed[id] < last + 3 {
             let next = process.next();
-            assert!(next > self.printed[id], "process {id} printed {next} after {}", self.printed[id]);
+            assert!(
+                next > self.printed[id],
+                "process {id} printed {next} after {}",
+                self.printed[id]
+            );
             self.printed[id] = next;
         }
     }
@@ -113,8 +142,15 @@ fn env_number(name: &str) -> Option<u64> {
 
 #[test]
 fn replicated_variables_survive_single_and_total_crashes() {
-    let (kills, seed) = (env_number("KILLS").unwrap_or(scale(4, 12)), env_number("SEED").unwrap_or(1));
-    let (mut cluster, mut rng, mut longest) = (Cluster::start(), fastrand::Rng::with_seed(seed), Duration::ZERO);
+    let (kills, seed) = (
+        env_number("KILLS").unwrap_or(scale(4, 12)),
+        env_number("SEED").unwrap_or(1),
+    );
+    let (mut cluster, mut rng, mut longest) = (
+        Cluster::start(),
+        fastrand::Rng::with_seed(seed),
+        Duration::ZERO,
+    );
     for round in 0..kills {
         (0..3).for_each(|id| cluster.assert_progress(id));
         std::thread::sleep(Duration::from_millis(rng.u64(..32)));
@@ -127,11 +163,16 @@ fn replicated_variables_survive_single_and_total_crashes() {
         }
         cluster.kill(id);
         let killed = Instant::now();
-        (0..3).filter(|other| *other != id).for_each(|other| cluster.assert_progress(other));
+        (0..3)
+            .filter(|other| *other != id)
+            .for_each(|other| cluster.assert_progress(other));
         longest = longest.max(killed.elapsed());
         cluster.spawn(id);
         cluster.assert_recovered(id);
     }
     (0..3).for_each(|id| cluster.assert_progress(id));
-    println!("killed {kills} times, SEED={seed}: counted to {:?}, longest failover {longest:?}", cluster.printed);
+    println!(
+        "killed {kills} times, SEED={seed}: counted to {:?}, longest failover {longest:?}",
+        cluster.printed
+    );
 }

@@ -7,7 +7,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use mpcal_runtime::host::Listener;
-use mpcal_runtime::resource::{CrdtConfig, MailboxConfig, Mailboxes, PnCounter, Replica, Replicated, ReplicatedConfig};
+use mpcal_runtime::resource::{
+    CrdtConfig, MailboxConfig, Mailboxes, PnCounter, Replica, Replicated, ReplicatedConfig,
+};
 use mpcal_runtime::{conformance, Abort, MappingMacro, Section};
 use mpcal_tests::pair::{receiver, sender, Faults, FaultyProxy, LIMIT};
 use mpcal_tests::tier::scale;
@@ -31,10 +33,19 @@ fn config() -> MailboxConfig {
 async fn lost_messages_are_resent_and_delivered_once() {
     for loss in [10, 100] {
         let receiver = receiver(&config()).await;
-        let network = FaultyProxy::start(receiver.address, Faults { loss, ..Faults::default() }).await;
+        let network = FaultyProxy::start(
+            receiver.address,
+            Faults {
+                loss,
+                ..Faults::default()
+            },
+        )
+        .await;
         let (links, _node) = sender(network.address, 1, 2000, &config());
         receiver.expect(1..=2000).await;
-        timeout(LIMIT, links.flushed()).await.expect("everything is acknowledged in the end");
+        timeout(LIMIT, links.flushed())
+            .await
+            .expect("everything is acknowledged in the end");
         receiver.expect_nothing().await;
     }
 }
@@ -44,7 +55,10 @@ async fn lost_messages_are_resent_and_delivered_once() {
 async fn partitions_heal() {
     let receiver = receiver(&config()).await;
     // With this delay, the time between partitions is enough to reconnect and for little else.
-    let faults = Faults { delay: Duration::from_millis(4), ..Faults::default() };
+    let faults = Faults {
+        delay: Duration::from_millis(4),
+        ..Faults::default()
+    };
     let network = FaultyProxy::start(receiver.address, faults).await;
     let faults = network.faults.clone();
     let partitioner = tokio::spawn(async move {
@@ -55,36 +69,64 @@ async fn partitions_heal() {
             faults.lock().partitioned = false;
         }
     });
-    let small_outbox = MailboxConfig { outbox_capacity: 16, ..config() };
+    let small_outbox = MailboxConfig {
+        outbox_capacity: 16,
+        ..config()
+    };
     let count = scale(150, 500);
     let (links, _node) = sender(network.address, 1, count, &small_outbox);
     receiver.expect(1..=count).await;
-    timeout(LIMIT, links.flushed()).await.expect("everything is acknowledged in the end");
+    timeout(LIMIT, links.flushed())
+        .await
+        .expect("everything is acknowledged in the end");
     receiver.expect_nothing().await;
     partitioner.abort();
     let connections = network.connections.load(Ordering::Relaxed);
-    assert!(connections > scale(1, 5), "the partitions must break connections, but there were only {connections}");
+    assert!(
+        connections > scale(1, 5),
+        "the partitions must break connections, but there were only {connections}"
+    );
 }
 
 /// Messages are pipelined: on a high-latency link, many are in flight at once.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn messages_are_pipelined_on_a_slow_link() {
     let receiver = receiver(&MailboxConfig::default()).await;
-    let faults = Faults { delay: Duration::from_millis(200), ..Faults::default() };
+    let faults = Faults {
+        delay: Duration::from_millis(200),
+        ..Faults::default()
+    };
     let network = FaultyProxy::start(receiver.address, faults).await;
     let start = Instant::now();
     let (links, _node) = sender(network.address, 1, 5000, &MailboxConfig::default());
     receiver.expect(1..=5000).await;
-    timeout(LIMIT, links.flushed()).await.expect("everything is acknowledged");
+    timeout(LIMIT, links.flushed())
+        .await
+        .expect("everything is acknowledged");
     // With one message per round trip, this would take half an hour.
-    assert!(start.elapsed() < Duration::from_secs(20), "delivery took {:?}", start.elapsed());
+    assert!(
+        start.elapsed() < Duration::from_secs(20),
+        "delivery took {:?}",
+        start.elapsed()
+    );
 }
 
 /// A slow receiver on a lossy network still gets every message.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_slow_reader_gets_everything() {
-    let receiver = receiver(&MailboxConfig { inbox_capacity: 16, ..config() }).await;
-    let network = FaultyProxy::start(receiver.address, Faults { loss: 5, ..Faults::default() }).await;
+    let receiver = receiver(&MailboxConfig {
+        inbox_capacity: 16,
+        ..config()
+    })
+    .await;
+    let network = FaultyProxy::start(
+        receiver.address,
+        Faults {
+            loss: 5,
+            ..Faults::default()
+        },
+    )
+    .await;
     let (_links, _node) = sender(network.address, 1, 300, &config());
     for expected in 1..=300 {
         sleep(Duration::from_millis(1)).await;
@@ -110,15 +152,25 @@ async fn receiver_survives_a_connection_storm() {
                 sleep(Duration::from_millis(id as u64 % 20)).await;
                 return;
             }
-            timeout(LIMIT, node.join()).await.expect("the sender finishes").expect("the sender succeeds");
-            timeout(LIMIT, links.flushed()).await.expect("everything is acknowledged");
+            timeout(LIMIT, node.join())
+                .await
+                .expect("the sender finishes")
+                .expect("the sender succeeds");
+            timeout(LIMIT, links.flushed())
+                .await
+                .expect("everything is acknowledged");
         });
     }
     let mut last: BTreeMap<i64, i64> = BTreeMap::new();
-    let complete =
-        |last: &BTreeMap<i64, i64>| (0..SENDERS).filter(|id| id % 5 != 0).all(|id| last.get(&id) == Some(&EACH));
+    let complete = |last: &BTreeMap<i64, i64>| {
+        (0..SENDERS)
+            .filter(|id| id % 5 != 0)
+            .all(|id| last.get(&id) == Some(&EACH))
+    };
     while !complete(&last) {
-        let got = timeout(LIMIT, receiver.received.receive()).await.expect("a message arrives");
+        let got = timeout(LIMIT, receiver.received.receive())
+            .await
+            .expect("a message arrives");
         let (id, number) = (got / 1000, got % 1000);
         let before = last.insert(id, number).unwrap_or(0);
         assert_eq!(number, before + 1, "message of sender {id} is out of order");
@@ -132,10 +184,19 @@ async fn receiver_survives_a_connection_storm() {
 async fn aborted_sections_neither_send_nor_consume_messages() {
     const LAST: i64 = 600;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let network = FaultyProxy::start(listener.local_addr().unwrap(), Faults { loss: 20, ..Faults::default() }).await;
+    let network = FaultyProxy::start(
+        listener.local_addr().unwrap(),
+        Faults {
+            loss: 20,
+            ..Faults::default()
+        },
+    )
+    .await;
     let addresses = BTreeMap::from([(1, network.address)]);
-    let mut inbox: Mailboxes<i64, i64> = Mailboxes::open(Some(listener), [1], &addresses, &config()).unwrap();
-    let mut outbox: Mailboxes<i64, i64> = Mailboxes::open(None::<Listener>, [0], &addresses, &config()).unwrap();
+    let mut inbox: Mailboxes<i64, i64> =
+        Mailboxes::open(Some(listener), [1], &addresses, &config()).unwrap();
+    let mut outbox: Mailboxes<i64, i64> =
+        Mailboxes::open(None::<Listener>, [0], &addresses, &config()).unwrap();
     let sending = tokio::spawn(async move {
         let (mut rng, mut next) = (fastrand::Rng::with_seed(1), 1);
         while next <= LAST {
@@ -160,7 +221,9 @@ async fn aborted_sections_neither_send_nor_consume_messages() {
         while got.last().is_none_or(|last| *last < LAST) {
             let (count, aborts) = (rng.u8(..4), rng.u8(..3) == 0);
             let step = conformance::commit(|section| {
-                let some: Vec<i64> = (0..count).map(|_| inbox.read(section, &1)).collect::<Result<_, _>>()?;
+                let some: Vec<i64> = (0..count)
+                    .map(|_| inbox.read(section, &1))
+                    .collect::<Result<_, _>>()?;
                 if aborts {
                     Err(Abort::Retry)
                 } else {
@@ -180,7 +243,12 @@ async fn aborted_sections_neither_send_nor_consume_messages() {
 
 /// Returns the listener and address book of each of three nodes, and the faulty proxies through which they reach each
 /// other.
-async fn three_nodes(faults: Faults) -> (Vec<(TcpListener, BTreeMap<i64, SocketAddr>)>, Vec<FaultyProxy>) {
+async fn three_nodes(
+    faults: Faults,
+) -> (
+    Vec<(TcpListener, BTreeMap<i64, SocketAddr>)>,
+    Vec<FaultyProxy>,
+) {
     let (mut nodes, mut networks, mut real) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..3 {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -190,7 +258,14 @@ async fn three_nodes(faults: Faults) -> (Vec<(TcpListener, BTreeMap<i64, SocketA
     for (me, (_, addresses)) in nodes.iter_mut().enumerate() {
         for (other, address) in real.iter().enumerate() {
             let network = FaultyProxy::start(*address, faults).await;
-            addresses.insert(other as i64, if other == me { *address } else { network.address });
+            addresses.insert(
+                other as i64,
+                if other == me {
+                    *address
+                } else {
+                    network.address
+                },
+            );
             networks.push(network);
         }
     }
@@ -202,13 +277,27 @@ async fn three_nodes(faults: Faults) -> (Vec<(TcpListener, BTreeMap<i64, SocketA
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replicas_agree_over_bad_networks() {
     const EACH: i64 = 15;
-    let (nodes, crdt_networks) = three_nodes(Faults { loss: 30, ..Faults::default() }).await;
-    let crdts = CrdtConfig { retry: Duration::from_millis(10), mailbox: config(), ..CrdtConfig::default() };
+    let (nodes, crdt_networks) = three_nodes(Faults {
+        loss: 30,
+        ..Faults::default()
+    })
+    .await;
+    let crdts = CrdtConfig {
+        retry: Duration::from_millis(10),
+        mailbox: config(),
+        ..CrdtConfig::default()
+    };
     let counters: Vec<Replica<PnCounter>> = (0..)
         .zip(nodes)
-        .map(|(me, (listener, addresses))| Replica::open(me, Some(listener), &addresses, &crdts).unwrap())
+        .map(|(me, (listener, addresses))| {
+            Replica::open(me, Some(listener), &addresses, &crdts).unwrap()
+        })
         .collect();
-    let (nodes, networks) = three_nodes(Faults { loss: 30, ..Faults::default() }).await;
+    let (nodes, networks) = three_nodes(Faults {
+        loss: 30,
+        ..Faults::default()
+    })
+    .await;
     let agreement = ReplicatedConfig {
         retry: Duration::from_millis(5),
         patience: Duration::from_millis(100),
@@ -217,7 +306,9 @@ async fn replicas_agree_over_bad_networks() {
     };
     let variables: Vec<Replicated<i64, i64>> = (0..)
         .zip(nodes)
-        .map(|(me, (listener, addresses))| Replicated::open(me, listener, &addresses, 0, &agreement).unwrap())
+        .map(|(me, (listener, addresses))| {
+            Replicated::open(me, listener, &addresses, 0, &agreement).unwrap()
+        })
         .collect();
     let mut adders = JoinSet::new();
     for (counter, variable) in counters.iter().zip(&variables) {
@@ -226,7 +317,8 @@ async fn replicas_agree_over_bad_networks() {
             for _ in 0..EACH {
                 // Update both in one section, which is retried until it commits.
                 let both = |section: &mut Section| {
-                    let (counted, value) = (counter.read(section, &())?, variable.read(section, &())?);
+                    let (counted, value) =
+                        (counter.read(section, &())?, variable.read(section, &())?);
                     counter.write(section, &(), counted + 1)?;
                     variable.write(section, &(), value + 1)
                 };
@@ -246,15 +338,22 @@ async fn replicas_agree_over_bad_networks() {
             all[round % all.len()].faults.lock().partitioned = false;
         }
     });
-    timeout(LIMIT, adders.join_all()).await.expect("every node finishes its increments");
+    timeout(LIMIT, adders.join_all())
+        .await
+        .expect("every node finishes its increments");
     let agreed = async {
-        while counters.iter().any(|c| c.load().unwrap() != 3 * EACH) || variables.iter().any(|v| v.load() != 3 * EACH) {
+        while counters.iter().any(|c| c.load().unwrap() != 3 * EACH)
+            || variables.iter().any(|v| v.load() != 3 * EACH)
+        {
             sleep(Duration::from_millis(2)).await;
         }
     };
     let in_time = timeout(LIMIT, agreed).await.is_ok();
-    let seen: Vec<_> =
-        counters.iter().map(|c| c.load().unwrap()).chain(variables.iter().map(Replicated::load)).collect();
+    let seen: Vec<_> = counters
+        .iter()
+        .map(|c| c.load().unwrap())
+        .chain(variables.iter().map(Replicated::load))
+        .collect();
     assert!(in_time, "{seen:?}");
     partitioner.abort();
 }
@@ -264,14 +363,33 @@ async fn replicas_agree_over_bad_networks() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn connections_made_at_once_do_not_disturb_each_other() {
     const LAST: i64 = 2000;
-    let faults = Faults { delay: Duration::from_millis(30), ..Faults::default() };
-    let listeners = [TcpListener::bind("127.0.0.1:0").await.unwrap(), TcpListener::bind("127.0.0.1:0").await.unwrap()];
-    let real = listeners.each_ref().map(|listener| listener.local_addr().unwrap());
-    let networks = [FaultyProxy::start(real[0], faults).await, FaultyProxy::start(real[1], faults).await];
+    let faults = Faults {
+        delay: Duration::from_millis(30),
+        ..Faults::default()
+    };
+    let listeners = [
+        TcpListener::bind("127.0.0.1:0").await.unwrap(),
+        TcpListener::bind("127.0.0.1:0").await.unwrap(),
+    ];
+    let real = listeners
+        .each_ref()
+        .map(|listener| listener.local_addr().unwrap());
+    let networks = [
+        FaultyProxy::start(real[0], faults).await,
+        FaultyProxy::start(real[1], faults).await,
+    ];
     let mut nodes = Vec::new();
     for (me, listener) in (0..).zip(listeners) {
         let addresses = BTreeMap::from([(0, networks[0].address), (1, networks[1].address)]);
-        nodes.push(Mailboxes::<i64, i64>::open(Some(listener), [me], &addresses, &MailboxConfig::default()).unwrap());
+        nodes.push(
+            Mailboxes::<i64, i64>::open(
+                Some(listener),
+                [me],
+                &addresses,
+                &MailboxConfig::default(),
+            )
+            .unwrap(),
+        );
     }
     let mut exchanges = JoinSet::new();
     // Keep both nodes alive until the end: a node that has received everything must still acknowledge it.
@@ -279,17 +397,24 @@ async fn connections_made_at_once_do_not_disturb_each_other() {
         let mut outbox = links.clone();
         exchanges.spawn(async move {
             for n in 1..=LAST {
-                while conformance::commit(|s| outbox.write(s, &(1 - me), n)).await.is_err() {
+                while conformance::commit(|s| outbox.write(s, &(1 - me), n))
+                    .await
+                    .is_err()
+                {
                     sleep(Duration::from_millis(1)).await;
                 }
             }
-            timeout(LIMIT, outbox.flushed()).await.expect("everything is acknowledged");
+            timeout(LIMIT, outbox.flushed())
+                .await
+                .expect("everything is acknowledged");
         });
         let mut inbox = links;
         exchanges.spawn(async move {
             for n in 1..=LAST {
                 let got = loop {
-                    match timeout(LIMIT, conformance::commit(|s| inbox.read(s, &me))).await.expect("the read finishes")
+                    match timeout(LIMIT, conformance::commit(|s| inbox.read(s, &me)))
+                        .await
+                        .expect("the read finishes")
                     {
                         Ok(got) => break got,
                         Err(_) => sleep(Duration::from_millis(1)).await,
@@ -299,10 +424,17 @@ async fn connections_made_at_once_do_not_disturb_each_other() {
             }
         });
     }
-    timeout(LIMIT, exchanges.join_all()).await.expect("everything is exchanged");
-    let connections = networks.each_ref().map(|n| n.connections.load(Ordering::Relaxed));
+    timeout(LIMIT, exchanges.join_all())
+        .await
+        .expect("everything is exchanged");
+    let connections = networks
+        .each_ref()
+        .map(|n| n.connections.load(Ordering::Relaxed));
     // Each node connects at most once. A node that is late reuses its peer's connection.
-    assert!(connections.iter().all(|count| *count <= 1), "{connections:?}");
+    assert!(
+        connections.iter().all(|count| *count <= 1),
+        "{connections:?}"
+    );
 }
 
 /// Runs a proxy that creates half-open connections.
@@ -312,7 +444,10 @@ async fn connections_made_at_once_do_not_disturb_each_other() {
 async fn half_open(listener: TcpListener, to: SocketAddr) {
     let mut connections = JoinSet::new();
     for number in 0u64.. {
-        let (mut from, _) = listener.accept().await.expect("the proxy accepts a connection");
+        let (mut from, _) = listener
+            .accept()
+            .await
+            .expect("the proxy accepts a connection");
         let mut into = TcpStream::connect(to).await.expect("the receiver listens");
         let life = Duration::from_micros(3_000 + number * 7_919 % 15_000);
         connections.spawn(async move {
@@ -326,7 +461,10 @@ async fn half_open(listener: TcpListener, to: SocketAddr) {
 /// A sender reconnects while messages on its old connection are still in flight. None is reordered or duplicated.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn a_new_connection_fences_the_old_one() {
-    let config = MailboxConfig { reconnect_after: Duration::from_micros(200), ..MailboxConfig::default() };
+    let config = MailboxConfig {
+        reconnect_after: Duration::from_micros(200),
+        ..MailboxConfig::default()
+    };
     let receiver = receiver(&config).await;
     let between = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = between.local_addr().unwrap();
@@ -334,6 +472,8 @@ async fn a_new_connection_fences_the_old_one() {
     let count = scale(30_000, 500_000);
     let (links, _node) = sender(address, 1, count, &config);
     receiver.expect(1..=count).await;
-    timeout(LIMIT, links.flushed()).await.expect("everything is acknowledged in the end");
+    timeout(LIMIT, links.flushed())
+        .await
+        .expect("everything is acknowledged in the end");
     receiver.expect_nothing().await;
 }

@@ -39,7 +39,8 @@ macro_rules! run {
 "#;
 
 /// The Rust closures for models that have an operator as a constant, by model name.
-const OPERATOR_ARGUMENTS: &[(&str, &str)] = &[("raftkv", "|keys, from, to| Ok(keys.between(from, to))")];
+const OPERATOR_ARGUMENTS: &[(&str, &str)] =
+    &[("raftkv", "|keys, from, to| Ok(keys.between(from, to))")];
 
 /// The prefix of an outcome line, which distinguishes it from the models' own output.
 const RESULT: &str = "=> ";
@@ -54,13 +55,17 @@ struct Program {
 #[track_caller]
 fn run(name: &str, programs: &[Program]) -> Vec<(String, String)> {
     let scratch = Scratch::new(env!("CARGO_TARGET_TMPDIR"), name);
-    let mut main = format!("const SECONDS: u64 = {SECONDS};\nconst RESULT: &str = {RESULT:?};\n{RUN}");
+    let mut main =
+        format!("const SECONDS: u64 = {SECONDS};\nconst RESULT: &str = {RESULT:?};\n{RUN}");
     let mut runs = String::new();
     for Program { name, rust } in programs {
         scratch.write(&format!("src/{name}.rs"), rust);
         let _ = writeln!(main, "mod {name};");
         let operator = operator_argument(name).unwrap_or_default();
-        let _ = writeln!(runs, "    all.push(tokio::spawn(async {{ run!({name} {operator}) }}));");
+        let _ = writeln!(
+            runs,
+            "    all.push(tokio::spawn(async {{ run!({name} {operator}) }}));"
+        );
     }
     let _ = writeln!(
         main,
@@ -70,17 +75,30 @@ fn run(name: &str, programs: &[Program]) -> Vec<(String, String)> {
     scratch.write("src/main.rs", &main);
     let built = scratch.build();
     assert!(built.status.success(), "{}", text(&built));
-    let ran = Command::new(scratch.program()).output().expect("the program runs");
+    let ran = Command::new(scratch.program())
+        .output()
+        .expect("the program runs");
     let output = text(&ran);
-    let results = output.lines().filter_map(|l| l.strip_prefix(RESULT)?.split_once(": "));
-    let results: Vec<_> = results.map(|(name, outcome)| (name.to_owned(), outcome.to_owned())).collect();
-    assert_eq!(results.len(), programs.len(), "not every model has an outcome:\n{output}");
+    let results = output
+        .lines()
+        .filter_map(|l| l.strip_prefix(RESULT)?.split_once(": "));
+    let results: Vec<_> = results
+        .map(|(name, outcome)| (name.to_owned(), outcome.to_owned()))
+        .collect();
+    assert_eq!(
+        results.len(),
+        programs.len(),
+        "not every model has an outcome:\n{output}"
+    );
     results
 }
 
 /// Returns the Rust closure for the model's operator constant, or `None` if it has no such constant.
 fn operator_argument(model: &str) -> Option<&'static str> {
-    OPERATOR_ARGUMENTS.iter().find(|(name, _)| *name == model).map(|(_, operator)| *operator)
+    OPERATOR_ARGUMENTS
+        .iter()
+        .find(|(name, _)| *name == model)
+        .map(|(_, operator)| *operator)
 }
 
 /// Compiles a model with the constants of its configuration, or else with the configuration text `fallback`.
@@ -95,38 +113,64 @@ fn program(path: &Path, name: &str, fallback: &str) -> Option<Program> {
         return None;
     }
     if rust.contains("pub fn checked()") || operator_argument(name).is_some() {
-        return Some(Program { name: name.to_owned(), rust });
+        return Some(Program {
+            name: name.to_owned(),
+            rust,
+        });
     }
     let temporary = tempfile::tempdir().expect("a directory can be made");
-    let (model, constants) = (temporary.path().join("model.tla"), temporary.path().join("model.cfg"));
+    let (model, constants) = (
+        temporary.path().join("model.tla"),
+        temporary.path().join("model.cfg"),
+    );
     let text = fs::read_to_string(path).expect("the model is readable");
-    let text = OPERATORS.iter().fold(text, |text, (from, to)| text.replace(from, to));
+    let text = OPERATORS
+        .iter()
+        .fold(text, |text, (from, to)| text.replace(from, to));
     fs::write(&model, text).expect("a file can be written");
     fs::write(&constants, fallback).expect("a file can be written");
-    let rust =
-        config.include(directory).compile_file(&model).expect("the model compiles with the fallback constants").rust;
+    let rust = config
+        .include(directory)
+        .compile_file(&model)
+        .expect("the model compiles with the fallback constants")
+        .rust;
     assert!(
         rust.contains("pub fn checked()"),
         "a constant of {name} has no value: add a `constants` line to the fixture"
     );
-    Some(Program { name: name.to_owned(), rust })
+    Some(Program {
+        name: name.to_owned(),
+        rust,
+    })
 }
 
 #[test]
 fn the_models_of_the_tests_run_in_one_process() {
     let examples = sample(endless_examples(), 2);
-    let mut programs: Vec<Program> = examples.iter().filter_map(|path| program(path, name(path), "")).collect();
+    let mut programs: Vec<Program> = examples
+        .iter()
+        .filter_map(|path| program(path, name(path), ""))
+        .collect();
     for fixture in sample(["models", "compile"].into_iter().flat_map(Fixture::all), 1) {
-        let constants = fixture.expected("constants").map_or(String::new(), |values| format!("CONSTANTS {values}"));
+        let constants = fixture
+            .expected("constants")
+            .map_or(String::new(), |values| format!("CONSTANTS {values}"));
         // A constant that the configuration replaces with an operator has no value in Rust.
         if constants.contains("<-") {
             continue;
         }
         programs.extend(program(&fixture.path, &fixture.name, &constants));
     }
-    assert!(programs.len() > scale(1, 40), "only {} models were found", programs.len());
+    assert!(
+        programs.len() > scale(1, 40),
+        "only {} models were found",
+        programs.len()
+    );
     let outcomes = run("one_process", &programs);
-    let failures: Vec<_> = outcomes.iter().filter(|(_, outcome)| outcome.starts_with("fails")).collect();
+    let failures: Vec<_> = outcomes
+        .iter()
+        .filter(|(_, outcome)| outcome.starts_with("fails"))
+        .collect();
     assert!(failures.is_empty(), "{failures:#?}");
 }
 
@@ -151,9 +195,16 @@ CONSTANTS
 /// Returns [`CONFIGURATION`] without the names that a model defines. As in TLC, a value would override the definition.
 fn constants_for(model: &Path) -> String {
     let text = fs::read_to_string(model).expect("the model is readable");
-    let is_defined = |name: &str| text.lines().any(|line| line.trim_start().starts_with(&format!("{name} ==")));
+    let is_defined = |name: &str| {
+        text.lines()
+            .any(|line| line.trim_start().starts_with(&format!("{name} ==")))
+    };
     let entries = CONFIGURATION.lines().flat_map(|line| line.split("  "));
-    let entries = entries.filter(|entry| !entry.split_once(" = ").is_some_and(|(name, _)| is_defined(name)));
+    let entries = entries.filter(|entry| {
+        !entry
+            .split_once(" = ")
+            .is_some_and(|(name, _)| is_defined(name))
+    });
     entries.collect::<Vec<_>>().join("\n")
 }
 
@@ -169,10 +220,22 @@ const OPERATORS: &[(&str, &str)] = &[
 
 /// The PGo models that are expected to fail, with the reason. They fail in TLC too.
 const EXPECTED_FAILURES: &[(&str, &str)] = &[
-    ("pgo_test_files_pcalgen_resourceaccessboundbywith", "adds to a variable that has no value"),
-    ("pgo_test_files_pcalgen_mappingmacronestedwithexpansion", "adds to a variable that has no value"),
-    ("pgo_test_files_pcalgen_bug_195_simple", "changes an element of a variable that has no value"),
-    ("pgo_test_files_general_procedurespaghetti", "adds to a variable that has no value"),
+    (
+        "pgo_test_files_pcalgen_resourceaccessboundbywith",
+        "adds to a variable that has no value",
+    ),
+    (
+        "pgo_test_files_pcalgen_mappingmacronestedwithexpansion",
+        "adds to a variable that has no value",
+    ),
+    (
+        "pgo_test_files_pcalgen_bug_195_simple",
+        "changes an element of a variable that has no value",
+    ),
+    (
+        "pgo_test_files_general_procedurespaghetti",
+        "adds to a variable that has no value",
+    ),
 ];
 
 /// Recursively collects the models in `directory`, sorted.
@@ -198,9 +261,18 @@ fn the_models_of_pgo_run_in_one_process() {
     models(&checkout, &mut paths);
     let mut programs: Vec<Program> = Vec::new();
     for path in &paths {
-        let inside = path.strip_prefix(&checkout).expect("the model is inside the checkout").with_extension("");
-        let name = inside.display().to_string().replace(|c: char| !c.is_ascii_alphanumeric(), "_").to_lowercase();
-        let Some(program) = program(path, &name, &constants_for(path)) else { continue };
+        let inside = path
+            .strip_prefix(&checkout)
+            .expect("the model is inside the checkout")
+            .with_extension("");
+        let name = inside
+            .display()
+            .to_string()
+            .replace(|c: char| !c.is_ascii_alphanumeric(), "_")
+            .to_lowercase();
+        let Some(program) = program(path, &name, &constants_for(path)) else {
+            continue;
+        };
         // The checkout contains duplicates of some models.
         if programs.iter().all(|p| p.rust != program.rust) {
             programs.push(program);
@@ -208,9 +280,13 @@ fn the_models_of_pgo_run_in_one_process() {
     }
     assert!(!programs.is_empty(), "{} has no models", checkout.display());
     let outcomes = run("one_process_pgo", &programs);
-    outcomes.iter().for_each(|(name, outcome)| println!("{name}: {outcome}"));
+    outcomes
+        .iter()
+        .for_each(|(name, outcome)| println!("{name}: {outcome}"));
     let expected = |name: &str| EXPECTED_FAILURES.iter().any(|(model, _)| name == *model);
-    let failures: Vec<_> =
-        outcomes.iter().filter(|(name, outcome)| outcome.starts_with("fails") != expected(name)).collect();
+    let failures: Vec<_> = outcomes
+        .iter()
+        .filter(|(name, outcome)| outcome.starts_with("fails") != expected(name))
+        .collect();
     assert!(failures.is_empty(), "{failures:#?}");
 }

@@ -40,10 +40,17 @@ impl Process {
     fn check_output(&mut self, wait: Duration) {
         let until = Instant::now() + wait;
         loop {
-            match self.lines.recv_timeout(until.saturating_duration_since(Instant::now())) {
+            match self
+                .lines
+                .recv_timeout(until.saturating_duration_since(Instant::now()))
+            {
                 Ok(line) => {
                     self.count += 1;
-                    assert_eq!(line, self.count.to_string(), "a message was lost, duplicated or reordered");
+                    assert_eq!(
+                        line,
+                        self.count.to_string(),
+                        "a message was lost, duplicated or reordered"
+                    );
                 }
                 Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => return,
             }
@@ -62,9 +69,15 @@ impl Pair {
         // Find free ports by binding and releasing them. Another program is unlikely to take them before the processes
         // do.
         let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").expect("a port is free"));
-        let addresses = listeners.each_ref().map(|l| l.local_addr().expect("the listener has an address"));
+        let addresses = listeners
+            .each_ref()
+            .map(|l| l.local_addr().expect("the listener has an address"));
         let rng = fastrand::Rng::with_seed(seed);
-        Self { directory: tempfile::tempdir().expect("a directory can be made"), addresses, rng }
+        Self {
+            directory: tempfile::tempdir().expect("a directory can be made"),
+            addresses,
+            rng,
+        }
     }
 
     fn file(&self, id: usize) -> PathBuf {
@@ -74,8 +87,13 @@ impl Pair {
     /// Starts process `id`, and asserts that it recovers the `printed` numbers that it reported before it crashed.
     fn start(&self, id: usize, last: i64, printed: i64) -> Process {
         let mut command = Command::new(env!("CARGO_BIN_EXE_courier"));
-        command.arg(id.to_string()).arg(self.file(id)).arg(last.to_string());
-        command.args(self.addresses.map(|a| a.to_string())).stdout(Stdio::piped());
+        command
+            .arg(id.to_string())
+            .arg(self.file(id))
+            .arg(last.to_string());
+        command
+            .args(self.addresses.map(|a| a.to_string()))
+            .stdout(Stdio::piped());
         let mut child = command.spawn().expect("the process starts");
         let output = BufReader::new(child.stdout.take().expect("the stream is piped"));
         let (sender, lines) = channel();
@@ -86,14 +104,28 @@ impl Pair {
                 }
             }
         });
-        let mut process = Process { child, lines, count: 0 };
-        let first = process.lines.recv_timeout(LIMIT).unwrap_or_else(|e| panic!("node {id} does not start: {e}"));
-        let recovered = first.strip_prefix("found ").expect("the first line lists the recovered numbers");
-        let recovered: Vec<i64> =
-            recovered.split_whitespace().map(|n| n.parse().expect("the process prints numbers")).collect();
+        let mut process = Process {
+            child,
+            lines,
+            count: 0,
+        };
+        let first = process
+            .lines
+            .recv_timeout(LIMIT)
+            .unwrap_or_else(|e| panic!("node {id} does not start: {e}"));
+        let recovered = first
+            .strip_prefix("found ")
+            .expect("the first line lists the recovered numbers");
+        let recovered: Vec<i64> = recovered
+            .split_whitespace()
+            .map(|n| n.parse().expect("the process prints numbers"))
+            .collect();
         process.count = recovered.len() as i64;
         let is_right = recovered.iter().copied().eq(1..=process.count);
-        assert!(is_right, "node {id}: a message was lost, duplicated or reordered: {recovered:?}");
+        assert!(
+            is_right,
+            "node {id}: a message was lost, duplicated or reordered: {recovered:?}"
+        );
         assert!(
             process.count >= printed,
             "node {id}: {printed} messages were printed, but only {} recovered",
@@ -108,16 +140,29 @@ impl Pair {
         let numbered = |n: u64| PathBuf::from(format!("{}.segment{n}", path.display()));
         let directory = fs::read_dir(self.directory.path()).expect("the directory exists");
         let count = directory.flatten().count() as u64 * 1000;
-        let last = (0..count).rev().map(numbered).find(|p| p.exists()).unwrap_or_else(|| path.clone());
+        let last = (0..count)
+            .rev()
+            .map(numbered)
+            .find(|p| p.exists())
+            .unwrap_or_else(|| path.clone());
         let length = self.rng.usize(1..=30);
-        let mut file = fs::OpenOptions::new().append(true).open(last).expect("the log exists");
-        file.write_all(&[7; 30][..length]).expect("the file can be written");
+        let mut file = fs::OpenOptions::new()
+            .append(true)
+            .open(last)
+            .expect("the log exists");
+        file.write_all(&[7; 30][..length])
+            .expect("the file can be written");
     }
 }
 
 #[test]
 fn messages_survive_crashes_of_both_ends() {
-    let number = |name: &str, default| std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(default);
+    let number = |name: &str, default| {
+        std::env::var(name)
+            .ok()
+            .and_then(|n| n.parse().ok())
+            .unwrap_or(default)
+    };
     let (deaths, seed) = (number("DEATHS", scale(20, 60)), number("SEED", 42));
     println!("seed {seed}");
     let mut pair = Pair::new(seed);
@@ -126,11 +171,18 @@ fn messages_survive_crashes_of_both_ends() {
     let (mut both, mut torn) = (0, 0);
     for _ in 0..deaths {
         let pause = Duration::from_micros(pair.rng.u64(..60_000));
-        processes.iter_mut().flatten().for_each(|process| process.check_output(pause / 2));
+        processes
+            .iter_mut()
+            .flatten()
+            .for_each(|process| process.check_output(pause / 2));
         // Raise the limit, so that restarted processes have more numbers to send.
         last += pair.rng.i64(0..100);
         let which = pair.rng.usize(..4);
-        let dead = if which == 3 { vec![0, 1] } else { vec![which % 2] };
+        let dead = if which == 3 {
+            vec![0, 1]
+        } else {
+            vec![which % 2]
+        };
         both += usize::from(dead.len() == 2);
         let mut printed = [0; 2];
         for id in &dead {
@@ -155,19 +207,42 @@ fn messages_survive_crashes_of_both_ends() {
         *process = Some(pair.start(id, last, printed));
     }
     let start = Instant::now();
-    while processes.iter().flatten().any(|process| process.count < last) {
-        assert!(start.elapsed() < LIMIT, "messages are lost: {:?}", processes.map(|p| p.map(|p| p.count)));
-        processes.iter_mut().flatten().for_each(|process| process.check_output(Duration::from_millis(20)));
+    while processes
+        .iter()
+        .flatten()
+        .any(|process| process.count < last)
+    {
+        assert!(
+            start.elapsed() < LIMIT,
+            "messages are lost: {:?}",
+            processes.map(|p| p.map(|p| p.count))
+        );
+        processes
+            .iter_mut()
+            .flatten()
+            .for_each(|process| process.check_output(Duration::from_millis(20)));
     }
-    processes.iter_mut().flatten().for_each(|process| process.check_output(Duration::from_millis(100)));
-    assert!(processes.iter().flatten().all(|process| process.count == last), "there are too many messages");
+    processes
+        .iter_mut()
+        .flatten()
+        .for_each(|process| process.check_output(Duration::from_millis(100)));
+    assert!(
+        processes
+            .iter()
+            .flatten()
+            .all(|process| process.count == last),
+        "there are too many messages"
+    );
     println!(
         "seed {seed}: {deaths} crashes, {both} of both ends, {torn} torn tails; {last} messages each way, once and in order"
     );
 }
 
 fn config() -> MailboxConfig {
-    MailboxConfig { reconnect_after: Duration::from_millis(1), ..MailboxConfig::default() }
+    MailboxConfig {
+        reconnect_after: Duration::from_millis(1),
+        ..MailboxConfig::default()
+    }
 }
 
 type Links = Mailboxes<i64, i64>;
@@ -180,18 +255,35 @@ struct Node {
 
 impl Node {
     /// Opens the mailboxes of node `id`. In these tests only node 1 has a listener.
-    fn open(file: &Path, id: i64, listener: Option<TcpListener>, book: &BTreeMap<i64, SocketAddr>) -> Self {
-        let wal = Wal::open(file, &WalConfig { compact_at: 4096, ..WalConfig::default() }).expect("the log opens");
+    fn open(
+        file: &Path,
+        id: i64,
+        listener: Option<TcpListener>,
+        book: &BTreeMap<i64, SocketAddr>,
+    ) -> Self {
+        let wal = Wal::open(
+            file,
+            &WalConfig {
+                compact_at: 4096,
+                ..WalConfig::default()
+            },
+        )
+        .expect("the log opens");
         let listener = listener.map(|listener| {
-            listener.set_nonblocking(true).expect("the listener can be made non-blocking");
+            listener
+                .set_nonblocking(true)
+                .expect("the listener can be made non-blocking");
             tokio::net::TcpListener::from_std(listener).expect("tokio accepts the listener")
         });
-        let links = Links::durable(listener, [id], book, &config(), &wal, "net").expect("the mailboxes open");
+        let links = Links::durable(listener, [id], book, &config(), &wal, "net")
+            .expect("the mailboxes open");
         Self { links, wal }
     }
 
     async fn send(&mut self, to: i64, number: i64) {
-        conformance::commit(|s| self.links.write(s, &to, number)).await.expect("the send commits");
+        conformance::commit(|s| self.links.write(s, &to, number))
+            .await
+            .expect("the send commits");
     }
 
     async fn take(&mut self, at: i64) -> i64 {
@@ -208,7 +300,9 @@ impl Node {
 
     /// Waits until every sent message is acknowledged.
     async fn wait_for_acks(&self) {
-        timeout(LIMIT, self.links.flushed()).await.expect("everything is acknowledged");
+        timeout(LIMIT, self.links.flushed())
+            .await
+            .expect("everything is acknowledged");
     }
 
     /// Flushes and closes the log.
@@ -226,7 +320,10 @@ impl Node {
 /// Returns a listener for node 1 and an address book that contains its address.
 fn listen() -> (TcpListener, BTreeMap<i64, SocketAddr>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
-    let book = BTreeMap::from([(1, listener.local_addr().expect("the listener has an address"))]);
+    let book = BTreeMap::from([(
+        1,
+        listener.local_addr().expect("the listener has an address"),
+    )]);
     (listener, book)
 }
 
@@ -260,7 +357,8 @@ async fn unacknowledged_messages_are_resent_after_a_restart() {
 #[tokio::test]
 async fn stale_incarnation_is_rejected() {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let [sender_log, copy, receiver_log] = ["here", "copy", "there"].map(|name| directory.path().join(name));
+    let [sender_log, copy, receiver_log] =
+        ["here", "copy", "there"].map(|name| directory.path().join(name));
     let (listener, book) = listen();
     let mut receiver = Node::open(&receiver_log, 1, Some(listener), &book);
     let mut sender = Node::open(&sender_log, 0, None, &book);
@@ -287,13 +385,23 @@ async fn volatile_peer_is_rejected() {
     let directory = tempfile::tempdir().expect("a directory can be made");
     let (listener, book) = listen();
     let mut receiver = Node::open(&directory.path().join("there"), 1, Some(listener), &book);
-    let mut volatile = Links::open(None::<Listener>, [0], &book, &config()).expect("the mailboxes open");
-    conformance::commit(|s| volatile.write(s, &1, 1)).await.expect("the send commits");
+    let mut volatile =
+        Links::open(None::<Listener>, [0], &book, &config()).expect("the mailboxes open");
+    conformance::commit(|s| volatile.write(s, &1, 1))
+        .await
+        .expect("the send commits");
     receiver.expect_nothing(1).await;
-    let config = MailboxConfig { delivery: Delivery::Durable, ..config() };
-    let error =
-        Links::open(None::<Listener>, [0], &book, &config).err().expect("durable mailboxes without a log are rejected");
-    assert!(error.to_string().contains("durable mailboxes need a log"), "{error}");
+    let config = MailboxConfig {
+        delivery: Delivery::Durable,
+        ..config()
+    };
+    let error = Links::open(None::<Listener>, [0], &book, &config)
+        .err()
+        .expect("durable mailboxes without a log are rejected");
+    assert!(
+        error.to_string().contains("durable mailboxes need a log"),
+        "{error}"
+    );
 }
 
 /// The configuration file selects durable delivery. A program that opens the other kind of mailboxes gets an error.
@@ -302,10 +410,16 @@ async fn configuration_selects_durable_mailboxes() {
     let directory = tempfile::tempdir().expect("a directory can be made");
     let text = "local = [0]\nlog = \"0.wal\"\n[[mailbox]]\nindex = 0\naddress = \"127.0.0.1:0\"\n[mailboxes]\n";
     let parse = |text: &str| {
-        NodeConfig::<i64>::parse(text, directory.path().join("node.toml")).expect("the configuration is valid")
+        NodeConfig::<i64>::parse(text, directory.path().join("node.toml"))
+            .expect("the configuration is valid")
     };
-    let (volatile, durable) = (parse(text), parse(&format!("{text}delivery = \"durable\"\n")));
-    let wal = durable.open_log(&WalConfig::default()).expect("the log opens");
+    let (volatile, durable) = (
+        parse(text),
+        parse(&format!("{text}delivery = \"durable\"\n")),
+    );
+    let wal = durable
+        .open_log(&WalConfig::default())
+        .expect("the log opens");
     let error = durable
         .open::<i64>(Identity::default())
         .await
@@ -320,12 +434,20 @@ async fn configuration_selects_durable_mailboxes() {
         .expect("the configuration is volatile")
         .to_string();
     assert!(error.contains("add `delivery = \"durable\"`"), "{error}");
-    let links = durable.durable::<i64>(Identity::default(), &wal).await.expect("the mailboxes open");
+    let links = durable
+        .durable::<i64>(Identity::default(), &wal)
+        .await
+        .expect("the mailboxes open");
     let mut node = Node { links, wal };
     node.send(0, 7).await;
     node.close().await;
-    let wal = durable.open_log(&WalConfig::default()).expect("the log opens again");
-    let links = durable.durable::<i64>(Identity::default(), &wal).await.expect("the mailboxes reopen");
+    let wal = durable
+        .open_log(&WalConfig::default())
+        .expect("the log opens again");
+    let links = durable
+        .durable::<i64>(Identity::default(), &wal)
+        .await
+        .expect("the mailboxes reopen");
     assert_eq!(Node { links, wal }.take(0).await, 7);
 }
 
@@ -346,9 +468,17 @@ async fn acknowledged_messages_are_compacted_away() {
         }
     }
     sender.wait_for_acks().await;
-    let files = fs::read_dir(directory.path()).expect("the directory exists").flatten();
+    let files = fs::read_dir(directory.path())
+        .expect("the directory exists")
+        .flatten();
     // Compaction may delete a file before its size is read.
-    let size: u64 = files.filter_map(|file| file.metadata().ok()).map(|file| file.len()).sum();
+    let size: u64 = files
+        .filter_map(|file| file.metadata().ok())
+        .map(|file| file.len())
+        .sum();
     // Without compaction, 5,000 records in each log would take half a megabyte.
-    assert!(size < 100 << 10, "the logs still take {size} bytes after all messages were consumed");
+    assert!(
+        size < 100 << 10,
+        "the logs still take {size} bytes after all messages were consumed"
+    );
 }

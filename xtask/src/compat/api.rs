@@ -20,15 +20,20 @@ pub(super) const MOVED: [(&str, &str); 2] = [
 ];
 
 /// Renamed types that occurred in public signatures but that no other crate could name: the definition, and the old name.
-const UNNAMEABLE: [(&str, &str); 2] =
-    [("mpcal_compiler::ir::trees::CheckableModel", "Asked"), ("mpcal_compiler::middle::infer::TypedModel", "Typed")];
+const UNNAMEABLE: [(&str, &str); 2] = [
+    ("mpcal_compiler::ir::trees::CheckableModel", "Asked"),
+    ("mpcal_compiler::middle::infer::TypedModel", "Typed"),
+];
 
 /// Returns the lines of the given crates. A type that was renamed keeps the name under which `frozen` lists it, provided
 /// that a re-export or an alias of that name is left.
 pub(super) fn list(crates: &[Value], frozen: &BTreeSet<String>) -> BTreeSet<String> {
     let is_frozen = |path: &str, kind: &str| {
         let start = format!("{path} {kind}");
-        frozen.range(start.clone()..).next().is_some_and(|line| line.starts_with(&start))
+        frozen
+            .range(start.clone()..)
+            .next()
+            .is_some_and(|line| line.starts_with(&start))
     };
     let (mut renamed, mut exported) = (HashMap::new(), Vec::new());
     let no_renames = HashMap::new();
@@ -59,7 +64,9 @@ pub(super) fn list(crates: &[Value], frozen: &BTreeSet<String>) -> BTreeSet<Stri
     let mut lines = BTreeSet::new();
     for (krate, found) in crates.iter().zip(exported) {
         let mut api = Api::new(krate, &renamed);
-        found.iter().for_each(|(path, item)| api.describe(path, item));
+        found
+            .iter()
+            .for_each(|(path, item)| api.describe(path, item));
         lines.append(&mut api.lines);
     }
     // A moved module counts only while its old path re-exports it.
@@ -79,7 +86,11 @@ struct Api<'k> {
 
 impl<'k> Api<'k> {
     fn new(krate: &'k Value, renamed: &'k HashMap<String, String>) -> Self {
-        Self { krate, signatures: Signatures { krate, renamed }, lines: BTreeSet::new() }
+        Self {
+            krate,
+            signatures: Signatures { krate, renamed },
+            lines: BTreeSet::new(),
+        }
     }
 
     /// Returns the item with the given id, or JSON `null` if the item belongs to another crate.
@@ -98,7 +109,11 @@ impl<'k> Api<'k> {
 
     /// Collects the public items of a module and its submodules, following re-exports.
     fn walk(&self, path: &str, module: &Value, found: &mut Vec<(String, &'k Value)>) {
-        for item in self.all(&module["inner"]["module"]["items"]).into_iter().filter(|item| is_public(item)) {
+        for item in self
+            .all(&module["inner"]["module"]["items"])
+            .into_iter()
+            .filter(|item| is_public(item))
+        {
             let (name, item) = match variant(&item["inner"]) {
                 ("use", import) => match self.item(&import["id"]) {
                     Value::Null => (&import["name"], item),
@@ -129,25 +144,43 @@ impl<'k> Api<'k> {
             "use" if inner["is_glob"] == true => "::*".to_owned(),
             "struct" | "variant" => {
                 let (shape, fields) = variant(&inner["kind"]);
-                let fields = self.all(if fields.is_array() { fields } else { &fields["fields"] });
+                let fields = self.all(if fields.is_array() {
+                    fields
+                } else {
+                    &fields["fields"]
+                });
                 let is_visible = |field: &Value| kind == "variant" || is_public(field);
                 let is_closed = fields.iter().all(|field| is_visible(field));
-                let visible: Vec<_> = fields.into_iter().filter(|field| is_visible(field)).collect();
+                let visible: Vec<_> = fields
+                    .into_iter()
+                    .filter(|field| is_visible(field))
+                    .collect();
                 let names = self.members(path, item, &visible, is_closed);
-                format!("{generics}{}", names.map_or_else(String::new, |names| format!(" {shape} {names}")))
+                format!(
+                    "{generics}{}",
+                    names.map_or_else(String::new, |names| format!(" {shape} {names}"))
+                )
             }
             "enum" => {
                 let names = self.members(path, item, &self.all(&inner["variants"]), true);
                 format!("{generics} {}", names.unwrap_or_default())
             }
             "trait" => {
-                let (supertraits, all) = (signatures.bounds(&inner["bounds"]), self.all(&inner["items"]));
-                all.iter().for_each(|member| self.describe(&format!("{path}::{}", text(&member["name"])), member));
+                let (supertraits, all) = (
+                    signatures.bounds(&inner["bounds"]),
+                    self.all(&inner["items"]),
+                );
+                all.iter().for_each(|member| {
+                    self.describe(&format!("{path}::{}", text(&member["name"])), member)
+                });
                 if inner["is_dyn_compatible"] == true {
                     self.lines.insert(format!("{path} is dyn compatible"));
                 }
                 self.implementations(path, &inner["implementations"], true);
-                format!("{generics}: {supertraits} requires {}", names(all.into_iter().filter(|m| is_required(m))))
+                format!(
+                    "{generics}: {supertraits} requires {}",
+                    names(all.into_iter().filter(|m| is_required(m)))
+                )
             }
             _ => String::new(),
         };
@@ -155,14 +188,26 @@ impl<'k> Api<'k> {
         if inner["header"]["is_const"] == true {
             self.lines.insert(format!("{path} is const"));
         }
-        self.lines.insert(format!("{path} {kind}{rest}").trim_end().to_owned());
+        self.lines
+            .insert(format!("{path} {kind}{rest}").trim_end().to_owned());
     }
 
     /// Adds a line for each field or variant in `members`. Returns their names if the type is exhaustive, so that a
     /// caller can rely on there being no other members.
-    fn members(&mut self, path: &str, owner: &Value, members: &[&Value], is_closed: bool) -> Option<String> {
-        members.iter().for_each(|member| self.describe(&format!("{path}::{}", text(&member["name"])), member));
-        let is_exhaustive = is_closed && !items(&owner["attrs"]).iter().any(|attribute| attribute == "non_exhaustive");
+    fn members(
+        &mut self,
+        path: &str,
+        owner: &Value,
+        members: &[&Value],
+        is_closed: bool,
+    ) -> Option<String> {
+        members.iter().for_each(|member| {
+            self.describe(&format!("{path}::{}", text(&member["name"])), member)
+        });
+        let is_exhaustive = is_closed
+            && !items(&owner["attrs"])
+                .iter()
+                .any(|attribute| attribute == "non_exhaustive");
         is_exhaustive.then(|| names(members.iter().copied()))
     }
 
@@ -170,12 +215,18 @@ impl<'k> Api<'k> {
     fn implementations(&mut self, path: &str, ids: &Value, is_trait: bool) {
         for block in self.all(ids).into_iter().map(|item| &item["inner"]["impl"]) {
             let signatures = &self.signatures;
-            let (generics, target) = (signatures.generics(&block["generics"]), signatures.of(&block["for"]));
+            let (generics, target) = (
+                signatures.generics(&block["generics"]),
+                signatures.of(&block["for"]),
+            );
             let members = self.all(&block["items"]);
             if block["trait"].is_null() {
                 // The bounds of the block are part of each method's signature.
-                let owner =
-                    if target.contains('<') { format!("{path} (impl{generics} {target})") } else { path.to_owned() };
+                let owner = if target.contains('<') {
+                    format!("{path} (impl{generics} {target})")
+                } else {
+                    path.to_owned()
+                };
                 for member in members.into_iter().filter(|member| is_public(member)) {
                     self.describe(&format!("{owner}::{}", text(&member["name"])), member);
                 }
@@ -184,22 +235,38 @@ impl<'k> Api<'k> {
             let name = signatures.path(&block["trait"]);
             let is_private = |id: &Value| !self.item(id).is_null() && !is_public(self.item(id));
             // An implementation for a type of this crate is listed under that type.
-            let is_listed_elsewhere = is_trait && !self.item(&block["for"]["resolved_path"]["id"]).is_null();
-            let is_internal =
-                is_private(&block["trait"]["id"]) || ["StructuralPartialEq", "TrivialClone", "Drop"].contains(&&*name);
-            if !block["blanket_impl"].is_null() || block["is_negative"] == true || is_internal || is_listed_elsewhere {
+            let is_listed_elsewhere =
+                is_trait && !self.item(&block["for"]["resolved_path"]["id"]).is_null();
+            let is_internal = is_private(&block["trait"]["id"])
+                || ["StructuralPartialEq", "TrivialClone", "Drop"].contains(&&*name);
+            if !block["blanket_impl"].is_null()
+                || block["is_negative"] == true
+                || is_internal
+                || is_listed_elsewhere
+            {
                 continue;
             }
             if block["is_synthetic"] == true {
-                self.lines.extend(AUTO_TRAITS.contains(&&*name).then(|| format!("{path} is {name}")));
+                self.lines.extend(
+                    AUTO_TRAITS
+                        .contains(&&*name)
+                        .then(|| format!("{path} is {name}")),
+                );
                 continue;
             }
             let types = members.iter().filter_map(|member| {
                 let value = member["inner"].get("assoc_type")?;
-                Some(format!("; {} = {}", text(&member["name"]), signatures.of(&value["type"])))
+                Some(format!(
+                    "; {} = {}",
+                    text(&member["name"]),
+                    signatures.of(&value["type"])
+                ))
             });
             let types: BTreeSet<String> = types.collect();
-            self.lines.insert(format!("{path} impl{generics} {name} for {target}{}", String::from_iter(types)));
+            self.lines.insert(format!(
+                "{path} impl{generics} {name} for {target}{}",
+                String::from_iter(types)
+            ));
         }
     }
 }

@@ -20,7 +20,8 @@ pub(crate) type Files = Vec<(String, PathBuf)>;
 /// The environment variable that makes this program act as rustdoc. Its value is the output directory.
 pub(crate) const OUTPUT: &str = "XTASK_RUSTDOC_OUTPUT";
 
-const JSON: &str = "-Zunstable-options --output-format=json --document-private-items --document-hidden-items";
+const JSON: &str =
+    "-Zunstable-options --output-format=json --document-private-items --document-hidden-items";
 
 /// Describes the libraries of the working tree, with warnings as errors. `cargo` has no arguments yet.
 pub(crate) fn current(mut cargo: Command) -> Result<Files> {
@@ -30,8 +31,11 @@ pub(crate) fn current(mut cargo: Command) -> Result<Files> {
     }
     fs::create_dir_all(&output)?;
     // Cargo may replace the running program while it builds the workspace.
-    let program = output.join("rustdoc").with_extension(env::consts::EXE_EXTENSION);
-    fs::hard_link(env::current_exe()?, &program).or_else(|_| fs::copy(env::current_exe()?, &program).map(drop))?;
+    let program = output
+        .join("rustdoc")
+        .with_extension(env::consts::EXE_EXTENSION);
+    fs::hard_link(env::current_exe()?, &program)
+        .or_else(|_| fs::copy(env::current_exe()?, &program).map(drop))?;
     cargo.args(["test", "--workspace", "--doc", "--locked", "--quiet"]);
     run(cargo.env("RUSTDOC", program).env(OUTPUT, &output))?;
     Ok(files(published()?, &output))
@@ -43,7 +47,8 @@ pub(super) fn exported(workspace: &Path) -> Result<Files> {
     names.retain(|name| workspace.join(name).is_dir());
     let mut doc = cargo_in(workspace);
     // Cargo cannot tell the crates of an exported commit from the current ones, so they must not share a directory.
-    doc.env("CARGO_TARGET_DIR", workspace.join("target")).env("RUSTC_BOOTSTRAP", "1");
+    doc.env("CARGO_TARGET_DIR", workspace.join("target"))
+        .env("RUSTC_BOOTSTRAP", "1");
     doc.args(["doc", "--lib", "--no-deps", "--all-features"]);
     doc.args(names.iter().map(|name| format!("--package={name}")));
     run(doc.env("RUSTDOCFLAGS", format!("{JSON} --cap-lints=allow")))?;
@@ -51,15 +56,26 @@ pub(super) fn exported(workspace: &Path) -> Result<Files> {
 }
 
 fn files(names: Vec<String>, directory: &Path) -> Files {
-    let file = |name: &str| directory.join(name.replace('-', "_")).with_extension("json");
-    names.into_iter().map(|name| (name.clone(), file(&name))).collect()
+    let file = |name: &str| {
+        directory
+            .join(name.replace('-', "_"))
+            .with_extension("json")
+    };
+    names
+        .into_iter()
+        .map(|name| (name.clone(), file(&name)))
+        .collect()
 }
 
 /// Returns the names of the Cargo features of the package in `directory`.
 pub(super) fn features(directory: &Path) -> Result<Vec<String>> {
     let manifest: toml::Table = fs::read_to_string(directory.join("Cargo.toml"))?.parse()?;
     let features = manifest.get("features").and_then(toml::Value::as_table);
-    Ok(features.into_iter().flat_map(toml::Table::keys).cloned().collect())
+    Ok(features
+        .into_iter()
+        .flat_map(toml::Table::keys)
+        .cloned()
+        .collect())
 }
 
 /// Runs rustdoc with the arguments that cargo has passed for a crate's doctests, and writes JSON to `output`.
@@ -78,9 +94,17 @@ pub(crate) fn stand_in(output: OsString) -> Result<()> {
     }
     // The workspace enables every feature that has dependencies, but not the others.
     let directory = env::var_os("CARGO_MANIFEST_DIR").context("cargo names the directory")?;
-    rustdoc.args(features(directory.as_ref())?.iter().map(|feature| format!("--cfg=feature=\"{feature}\"")));
+    rustdoc.args(
+        features(directory.as_ref())?
+            .iter()
+            .map(|feature| format!("--cfg=feature=\"{feature}\"")),
+    );
     // The JSON format is unstable.
-    rustdoc.env("RUSTC_BOOTSTRAP", "1").args(JSON.split(' ')).args(["-Dwarnings", "--out-dir"]).arg(output);
+    rustdoc
+        .env("RUSTC_BOOTSTRAP", "1")
+        .args(JSON.split(' '))
+        .args(["-Dwarnings", "--out-dir"])
+        .arg(output);
     ensure!(rustdoc.status()?.success(), "cannot document {package}");
     Ok(())
 }

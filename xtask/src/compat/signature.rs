@@ -17,7 +17,9 @@ pub(super) struct Signatures<'k> {
 /// Returns the name and the content of a serialized enum variant.
 pub(super) fn variant(value: &Value) -> (&str, &Value) {
     let entry = value.as_object().and_then(|object| object.iter().next());
-    entry.map_or((text(value), &Value::Null), |(name, content)| (name, content))
+    entry.map_or((text(value), &Value::Null), |(name, content)| {
+        (name, content)
+    })
 }
 
 /// Returns the content of a JSON string, or `""` for any other value.
@@ -32,11 +34,17 @@ pub(super) fn items(value: &Value) -> &[Value] {
 
 /// Returns the path at which an item is defined. Unlike its id, the path is the same in the JSON of every crate.
 pub(super) fn definition_path(krate: &Value, id: &Value) -> String {
-    join(&krate["paths"][id.to_string()]["path"], "::", |segment| text(segment).to_owned())
+    join(&krate["paths"][id.to_string()]["path"], "::", |segment| {
+        text(segment).to_owned()
+    })
 }
 
 fn join(list: &Value, separator: &str, each: impl Fn(&Value) -> String) -> String {
-    items(list).iter().map(each).collect::<Vec<_>>().join(separator)
+    items(list)
+        .iter()
+        .map(each)
+        .collect::<Vec<_>>()
+        .join(separator)
 }
 
 /// Returns `text` between `before` and `after`, or an empty string if `text` is empty.
@@ -51,7 +59,13 @@ fn around(before: &str, text: &str, after: &str) -> String {
 impl Signatures<'_> {
     /// Prints a type.
     pub(super) fn of(&self, t: &Value) -> String {
-        let mutable = |inner: &Value| if inner["is_mutable"] == true { "mut " } else { "" };
+        let mutable = |inner: &Value| {
+            if inner["is_mutable"] == true {
+                "mut "
+            } else {
+                ""
+            }
+        };
         match variant(t) {
             ("", _) => String::new(),
             ("resolved_path", path) => self.path(path),
@@ -62,15 +76,30 @@ impl Signatures<'_> {
             ("impl_trait", bounds) => format!("impl {}", self.bounds(bounds)),
             ("dyn_trait", object) => {
                 let traits = join(&object["traits"], " + ", |t| self.path(&t["trait"]));
-                format!("dyn {traits}{}", around(" + ", text(&object["lifetime"]), ""))
+                format!(
+                    "dyn {traits}{}",
+                    around(" + ", text(&object["lifetime"]), "")
+                )
             }
             ("borrowed_ref", r) => {
-                format!("&{}{}{}", around("", text(&r["lifetime"]), " "), mutable(r), self.of(&r["type"]))
+                format!(
+                    "&{}{}{}",
+                    around("", text(&r["lifetime"]), " "),
+                    mutable(r),
+                    self.of(&r["type"])
+                )
             }
-            ("raw_pointer", pointer) => format!("*{}{}", mutable(pointer), self.of(&pointer["type"])),
+            ("raw_pointer", pointer) => {
+                format!("*{}{}", mutable(pointer), self.of(&pointer["type"]))
+            }
             ("function_pointer", pointer) => format!("fn{}", self.function(pointer)),
             ("qualified_path", path) => {
-                format!("{}::{}{}", self.of(&path["self_type"]), text(&path["name"]), self.arguments(&path["args"]))
+                format!(
+                    "{}::{}{}",
+                    self.of(&path["self_type"]),
+                    text(&path["name"]),
+                    self.arguments(&path["args"])
+                )
             }
             _ => t.to_string(),
         }
@@ -101,12 +130,23 @@ impl Signatures<'_> {
                 )
             }
             (_, list) => {
-                let given = items(&list["args"]).iter().map(|argument| self.term(argument));
-                let constraints = items(&list["constraints"]).iter().map(|c| match variant(&c["binding"]) {
-                    ("equality", term) => format!("{} = {}", text(&c["name"]), self.term(term)),
-                    (_, bounds) => format!("{}: {}", text(&c["name"]), self.bounds(bounds)),
-                });
-                around("<", &given.chain(constraints).collect::<Vec<_>>().join(", "), ">")
+                let given = items(&list["args"])
+                    .iter()
+                    .map(|argument| self.term(argument));
+                let constraints =
+                    items(&list["constraints"])
+                        .iter()
+                        .map(|c| match variant(&c["binding"]) {
+                            ("equality", term) => {
+                                format!("{} = {}", text(&c["name"]), self.term(term))
+                            }
+                            (_, bounds) => format!("{}: {}", text(&c["name"]), self.bounds(bounds)),
+                        });
+                around(
+                    "<",
+                    &given.chain(constraints).collect::<Vec<_>>().join(", "),
+                    ">",
+                )
             }
         }
     }
@@ -122,7 +162,15 @@ impl Signatures<'_> {
     pub(super) fn bounds(&self, bounds: &Value) -> String {
         join(bounds, " + ", |bound| match variant(bound) {
             ("trait_bound", bound) => {
-                format!("{}{}", if bound["modifier"] == "maybe" { "?" } else { "" }, self.path(&bound["trait"]))
+                format!(
+                    "{}{}",
+                    if bound["modifier"] == "maybe" {
+                        "?"
+                    } else {
+                        ""
+                    },
+                    self.path(&bound["trait"])
+                )
             }
             ("outlives", lifetime) => text(lifetime).to_owned(),
             _ => bound.to_string(),
@@ -131,27 +179,55 @@ impl Signatures<'_> {
 
     /// Prints generic parameters, followed by the predicates of the `where` clause.
     pub(super) fn generics(&self, generics: &Value) -> String {
-        let declared = items(&generics["params"]).iter().filter(|p| p["kind"]["type"]["is_synthetic"] != true);
+        let declared = items(&generics["params"])
+            .iter()
+            .filter(|p| p["kind"]["type"]["is_synthetic"] != true);
         let parameters = declared.map(|parameter| {
             let (name, (_, kind)) = (text(&parameter["name"]), variant(&parameter["kind"]));
             let bounds = self.bounds(&kind["bounds"]) + &self.of(&kind["type"]);
-            format!("{name}{}{}", around(": ", &bounds, ""), around(" = ", &self.of(&kind["default"]), ""))
+            format!(
+                "{name}{}{}",
+                around(": ", &bounds, ""),
+                around(" = ", &self.of(&kind["default"]), "")
+            )
         });
-        let predicates = items(&generics["where_predicates"]).iter().map(|predicate| match variant(predicate) {
-            ("bound_predicate", p) => format!("where {}: {}", self.of(&p["type"]), self.bounds(&p["bounds"])),
-            _ => predicate.to_string(),
-        });
-        around("<", &parameters.chain(predicates).collect::<Vec<_>>().join(", "), ">")
+        let predicates =
+            items(&generics["where_predicates"])
+                .iter()
+                .map(|predicate| match variant(predicate) {
+                    ("bound_predicate", p) => format!(
+                        "where {}: {}",
+                        self.of(&p["type"]),
+                        self.bounds(&p["bounds"])
+                    ),
+                    _ => predicate.to_string(),
+                });
+        around(
+            "<",
+            &parameters.chain(predicates).collect::<Vec<_>>().join(", "),
+            ">",
+        )
     }
 
     pub(super) fn function(&self, function: &Value) -> String {
         let (signature, header) = (&function["sig"], &function["header"]);
         let inputs = join(&signature["inputs"], ", ", |input| {
-            format!("{}{}", if input[0] == "self" { "self: " } else { "" }, self.of(&input[1]))
+            format!(
+                "{}{}",
+                if input[0] == "self" { "self: " } else { "" },
+                self.of(&input[1])
+            )
         });
         let qualifiers = [("is_async", " async"), ("is_unsafe", " unsafe")];
-        let qualifiers: String = qualifiers.iter().filter(|(flag, _)| header[flag] == true).map(|q| q.1).collect();
+        let qualifiers: String = qualifiers
+            .iter()
+            .filter(|(flag, _)| header[flag] == true)
+            .map(|q| q.1)
+            .collect();
         let output = around(" -> ", &self.of(&signature["output"]), "");
-        format!("{}({inputs}){output}{qualifiers}", self.generics(&function["generics"]))
+        format!(
+            "{}({inputs}){output}{qualifiers}",
+            self.generics(&function["generics"])
+        )
     }
 }

@@ -27,25 +27,73 @@ pub(super) const LIBRARY: &str = "TLA_LIBRARY";
 
 /// The file inputs, as (environment variable, default path within the checkouts directory, how to obtain it).
 const PATHS: [(&str, &str, &str); 15] = [
-    (EXAMPLES, "Examples", "clone https://github.com/tlaplus/Examples"),
-    (TLAPLUS, "tlaplus", "clone https://github.com/tlaplus/tlaplus"),
+    (
+        EXAMPLES,
+        "Examples",
+        "clone https://github.com/tlaplus/Examples",
+    ),
+    (
+        TLAPLUS,
+        "tlaplus",
+        "clone https://github.com/tlaplus/tlaplus",
+    ),
     (RAFT, "raft", "clone https://github.com/etcd-io/raft"),
-    (TLA_MC, "tla-mc/bin/tla-mc", "run `cargo install tla-mc --root tla-mc` in the directory of the checkouts"),
+    (
+        TLA_MC,
+        "tla-mc/bin/tla-mc",
+        "run `cargo install tla-mc --root tla-mc` in the directory of the checkouts",
+    ),
     (PGO, "pgo", "clone https://github.com/DistCompiler/pgo"),
-    ("PORCUPINE_CHECKOUT", "porcupine", "clone https://github.com/anishathalye/porcupine"),
-    ("VSCODE_TLAPLUS_CHECKOUT", "vscode-tlaplus", "clone https://github.com/tlaplus/vscode-tlaplus"),
-    ("PUBLIC_PLUSCAL", "Examples/specifications", "clone https://github.com/tlaplus/Examples"),
-    (LIBRARY, "tlapm/library", "clone https://github.com/tlaplus/tlapm"),
-    ("TLA_CORPUS", "Examples/specifications", "clone https://github.com/tlaplus/Examples"),
+    (
+        "PORCUPINE_CHECKOUT",
+        "porcupine",
+        "clone https://github.com/anishathalye/porcupine",
+    ),
+    (
+        "VSCODE_TLAPLUS_CHECKOUT",
+        "vscode-tlaplus",
+        "clone https://github.com/tlaplus/vscode-tlaplus",
+    ),
+    (
+        "PUBLIC_PLUSCAL",
+        "Examples/specifications",
+        "clone https://github.com/tlaplus/Examples",
+    ),
+    (
+        LIBRARY,
+        "tlapm/library",
+        "clone https://github.com/tlaplus/tlapm",
+    ),
+    (
+        "TLA_CORPUS",
+        "Examples/specifications",
+        "clone https://github.com/tlaplus/Examples",
+    ),
     (
         "SANY_CORPUS",
         "tlaplus/tlatools/org.lamport.tlatools/test/tla2sany/corpus",
         "clone https://github.com/tlaplus/tlaplus",
     ),
-    ("PLUSCAL_TESTS", "tlaplus/tlatools/org.lamport.tlatools/test-model", "clone https://github.com/tlaplus/tlaplus"),
-    (COMMUNITY, "CommunityModules/modules", "clone https://github.com/tlaplus/CommunityModules"),
-    (OVERRIDES, "CommunityModules-deps.jar", "download it from https://github.com/tlaplus/CommunityModules/releases"),
-    (RECENT_JAR, "tla2tools.jar", "download the newest from https://github.com/tlaplus/tlaplus/releases"),
+    (
+        "PLUSCAL_TESTS",
+        "tlaplus/tlatools/org.lamport.tlatools/test-model",
+        "clone https://github.com/tlaplus/tlaplus",
+    ),
+    (
+        COMMUNITY,
+        "CommunityModules/modules",
+        "clone https://github.com/tlaplus/CommunityModules",
+    ),
+    (
+        OVERRIDES,
+        "CommunityModules-deps.jar",
+        "download it from https://github.com/tlaplus/CommunityModules/releases",
+    ),
+    (
+        RECENT_JAR,
+        "tla2tools.jar",
+        "download the newest from https://github.com/tlaplus/tlaplus/releases",
+    ),
 ];
 
 /// The program inputs, as (program, Debian package that provides it).
@@ -59,7 +107,8 @@ const PROGRAMS: [(&str, &str); 5] = [
 
 /// Returns `true` if `name` is an input that a corpus test may request.
 pub(super) fn is_known(name: &str) -> bool {
-    PATHS.iter().any(|(variable, ..)| *variable == name) || PROGRAMS.iter().any(|(program, _)| *program == name)
+    PATHS.iter().any(|(variable, ..)| *variable == name)
+        || PROGRAMS.iter().any(|(program, _)| *program == name)
 }
 
 /// Returns the absolute paths of the named file inputs, and checks that Java and the named programs are installed.
@@ -75,20 +124,35 @@ pub(super) fn locate<'a>(
         names.insert(RECENT_JAR);
     }
     let unknown = names.iter().filter(|name| !is_known(name));
-    let mut missing: Vec<_> = unknown.map(|name| format!("{name}: add it to xtask/src/corpus/inputs.rs")).collect();
+    let mut missing: Vec<_> = unknown
+        .map(|name| format!("{name}: add it to xtask/src/corpus/inputs.rs"))
+        .collect();
     let mut variables = BTreeMap::new();
-    for (variable, default, source) in PATHS.into_iter().filter(|(variable, ..)| names.contains(variable)) {
+    for (variable, default, source) in PATHS
+        .into_iter()
+        .filter(|(variable, ..)| names.contains(variable))
+    {
         let given = env::var_os(variable).unwrap_or_else(|| checkouts.join(default).into());
         // Tests run in the directories of their crates.
-        let paths = env::split_paths(&given).map(path::absolute).collect::<Result<Vec<_>, _>>()?;
+        let paths = env::split_paths(&given)
+            .map(path::absolute)
+            .collect::<Result<Vec<_>, _>>()?;
         for path in paths.iter().filter(|path| !path.exists()) {
-            missing.push(format!("{variable}: {} does not exist; {source}", path.display()));
+            missing.push(format!(
+                "{variable}: {} does not exist; {source}",
+                path.display()
+            ));
         }
         variables.insert(variable, env::join_paths(paths)?);
     }
-    for (program, package) in PROGRAMS.into_iter().filter(|(program, _)| names.contains(program)) {
+    for (program, package) in PROGRAMS
+        .into_iter()
+        .filter(|(program, _)| names.contains(program))
+    {
         if Command::new(program).arg("--version").output().is_err() {
-            missing.push(format!("{program}: not found on the PATH; on Debian, install {package}"));
+            missing.push(format!(
+                "{program}: not found on the PATH; on Debian, install {package}"
+            ));
         }
     }
     ensure!(
@@ -111,11 +175,20 @@ impl Inputs {
     ///
     /// # Errors
     /// Returns `Err` if any input is missing, as [`locate`] does.
-    pub(super) fn find<'a>(checkouts: &Path, names: impl Iterator<Item = &'a String>) -> Result<Self> {
+    pub(super) fn find<'a>(
+        checkouts: &Path,
+        names: impl Iterator<Item = &'a String>,
+    ) -> Result<Self> {
         let variables = locate(checkouts, names.map(String::as_str))?;
         let jar = tools::jar()?;
-        ensure!(jar.is_file(), "TLA2TOOLS_JAR names {}, which is not a file", jar.display());
-        for overrides in ["CommunityModules.jar", "CommunityModules-deps.jar"].map(|name| jar.with_file_name(name)) {
+        ensure!(
+            jar.is_file(),
+            "TLA2TOOLS_JAR names {}, which is not a file",
+            jar.display()
+        );
+        for overrides in ["CommunityModules.jar", "CommunityModules-deps.jar"]
+            .map(|name| jar.with_file_name(name))
+        {
             ensure!(
                 !overrides.exists(),
                 "TLC 2.15 would load {}, which is in the same directory as its jar, and fail: move one of the two jars",
@@ -132,15 +205,24 @@ impl Inputs {
 
     /// Returns the environment variables for a test that needs the inputs in `needs`.
     pub(super) fn variables(&self, needs: &[String]) -> BTreeMap<&'static str, OsString> {
-        let recent = self.variables.get(RECENT_JAR).filter(|_| needs.iter().any(|name| name == OVERRIDES));
+        let recent = self
+            .variables
+            .get(RECENT_JAR)
+            .filter(|_| needs.iter().any(|name| name == OVERRIDES));
         let mut variables = self.variables.clone();
         variables.retain(|variable, _| needs.iter().any(|name| name == variable));
-        if let (Some(library), Some(community)) = (variables.get(LIBRARY), variables.get(COMMUNITY)) {
+        if let (Some(library), Some(community)) = (variables.get(LIBRARY), variables.get(COMMUNITY))
+        {
             let directories = env::split_paths(library).chain(env::split_paths(community));
-            variables
-                .insert(LIBRARY, env::join_paths(directories).expect("paths from `split_paths` can be joined again"));
+            variables.insert(
+                LIBRARY,
+                env::join_paths(directories).expect("paths from `split_paths` can be joined again"),
+            );
         }
-        variables.insert("TLA2TOOLS_JAR", recent.cloned().unwrap_or_else(|| self.jar.clone().into()));
+        variables.insert(
+            "TLA2TOOLS_JAR",
+            recent.cloned().unwrap_or_else(|| self.jar.clone().into()),
+        );
         variables
     }
 }

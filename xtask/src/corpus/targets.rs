@@ -57,8 +57,16 @@ impl Step {
 }
 
 /// Runs the steps, and prints the table of targets.
-pub(super) fn run(steps: &[Step], options: &Options, checkouts: &Path, job_count: usize) -> Result<()> {
-    let paths = inputs::locate(checkouts, steps.iter().flat_map(|step| step.needs()).copied())?;
+pub(super) fn run(
+    steps: &[Step],
+    options: &Options,
+    checkouts: &Path,
+    job_count: usize,
+) -> Result<()> {
+    let paths = inputs::locate(
+        checkouts,
+        steps.iter().flat_map(|step| step.needs()).copied(),
+    )?;
     let session = Session::new(options, paths, job_count)?;
     let mut rows = Vec::new();
     for step in steps {
@@ -78,13 +86,31 @@ pub(super) fn run(steps: &[Step], options: &Options, checkouts: &Path, job_count
     }
     println!("| what | target | measured | met |\n| --- | --- | --- | --- |");
     for row in &rows {
-        let met = if row.is_correct && row.is_fast { "yes" } else { "no" };
-        println!("| {} | {} | {} | {met} |", row.subject, row.target, row.measured);
+        let met = if row.is_correct && row.is_fast {
+            "yes"
+        } else {
+            "no"
+        };
+        println!(
+            "| {} | {} | {} | {met} |",
+            row.subject, row.target, row.measured
+        );
     }
     if !options.only.is_empty() {
-        println!("These figures cover only the models that match {:?}.", options.only);
+        println!(
+            "These figures cover only the models that match {:?}.",
+            options.only
+        );
     }
-    let missed: Vec<_> = rows.iter().filter(|row| !row.is_correct).map(|row| row.subject).collect();
-    ensure!(missed.is_empty(), "a correctness target is missed for {}", missed.join("; "));
+    let missed: Vec<_> = rows
+        .iter()
+        .filter(|row| !row.is_correct)
+        .map(|row| row.subject)
+        .collect();
+    ensure!(
+        missed.is_empty(),
+        "a correctness target is missed for {}",
+        missed.join("; ")
+    );
     Ok(())
 }

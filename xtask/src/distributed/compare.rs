@@ -41,24 +41,49 @@ pub(super) struct Arguments {
 impl Arguments {
     pub(super) fn run(&self, session: &Session, random: &mut fastrand::Rng) -> Result<()> {
         let most = self.processes.iter().copied().max().unwrap_or(1);
-        let network = self.delay.map_or(Ok(Network::loopback()), |delay| Network::with_delay(most, delay))?;
+        let network = self.delay.map_or(Ok(Network::loopback()), |delay| {
+            Network::with_delay(most, delay)
+        })?;
         let (mut differences, mut own_count, mut public_count) = (Vec::new(), 0, 0);
         for example in examples()?.iter().filter(|_| !self.only_public) {
-            for module in models(example)?.into_iter().filter(|module| module.with_extension("cfg").is_file()) {
-                let model = Model { configuration: module.with_extension("cfg"), module };
-                own_count += usize::from(self.compare(session, &network, &model, 0.0, &mut differences)?);
+            for module in models(example)?
+                .into_iter()
+                .filter(|module| module.with_extension("cfg").is_file())
+            {
+                let model = Model {
+                    configuration: module.with_extension("cfg"),
+                    module,
+                };
+                own_count +=
+                    usize::from(self.compare(session, &network, &model, 0.0, &mut differences)?);
             }
         }
         if let Some(checkout) = &self.examples {
             let mut left = public_models(session, checkout)?;
             while public_count < self.count && !left.is_empty() {
                 let model = left.swap_remove(random.usize(..left.len()));
-                public_count += usize::from(self.compare(session, &network, &model, MIN_STATES, &mut differences)?);
+                public_count += usize::from(self.compare(
+                    session,
+                    &network,
+                    &model,
+                    MIN_STATES,
+                    &mut differences,
+                )?);
             }
         }
-        println!("compared {own_count} examples and {public_count} public models with {:?} processes", self.processes);
-        ensure!(differences.is_empty(), "these results differ:\n{}", differences.join("\n"));
-        ensure!(self.examples.is_none() || public_count == self.count, "too few public models: raise `--model-limit`");
+        println!(
+            "compared {own_count} examples and {public_count} public models with {:?} processes",
+            self.processes
+        );
+        ensure!(
+            differences.is_empty(),
+            "these results differ:\n{}",
+            differences.join("\n")
+        );
+        ensure!(
+            self.examples.is_none() || public_count == self.count,
+            "too few public models: raise `--model-limit`"
+        );
         Ok(())
     }
 
@@ -71,26 +96,50 @@ impl Arguments {
         min_states: f64,
         differences: &mut Vec<String>,
     ) -> Result<bool> {
-        let name = model.configuration.file_stem().unwrap_or_default().to_string_lossy();
-        let single =
-            Run::start(session, model, None, &["--threads", "1", "--max-time", &self.model_limit])?.finish()?;
+        let name = model
+            .configuration
+            .file_stem()
+            .unwrap_or_default()
+            .to_string_lossy();
+        let single = Run::start(
+            session,
+            model,
+            None,
+            &["--threads", "1", "--max-time", &self.model_limit],
+        )?
+        .finish()?;
         let expected = single.essence();
-        if !single.has_verdict() || (single.number("/distinct") < min_states && single.report["error"].is_null()) {
+        if !single.has_verdict()
+            || (single.number("/distinct") < min_states && single.report["error"].is_null())
+        {
             println!("{name}: left out: {expected}");
             return Ok(false);
         }
         let before = differences.len();
         for count in &self.processes {
-            let several = Run::start(session, model, Some((network, *count)), &["--threads", "1"])?.finish()?;
+            let several = Run::start(session, model, Some((network, *count)), &["--threads", "1"])?
+                .finish()?;
             if several.message.contains("cannot run on several processes") {
                 println!("{name}: left out: it needs a single process");
                 return Ok(false);
             }
-            if several.essence() != expected || several.report["vacuity"] != single.report["vacuity"] {
-                differences.push(format!("{name}, {count} processes: {}; one: {expected}", several.essence()));
+            if several.essence() != expected
+                || several.report["vacuity"] != single.report["vacuity"]
+            {
+                differences.push(format!(
+                    "{name}, {count} processes: {}; one: {expected}",
+                    several.essence()
+                ));
             }
         }
-        println!("{name}: {}: {expected}", if differences.len() == before { "equal" } else { "DIFFERS" });
+        println!(
+            "{name}: {}: {expected}",
+            if differences.len() == before {
+                "equal"
+            } else {
+                "DIFFERS"
+            }
+        );
         Ok(true)
     }
 }
@@ -99,26 +148,43 @@ impl Arguments {
 /// that runs commands or draws random numbers are left out.
 fn public_models(session: &Session, checkout: &Path) -> Result<Vec<Model>> {
     repository::run(
-        Command::new("cp").arg("-R").arg(super::existing(checkout)?.join("specifications")).arg(&session.directory),
+        Command::new("cp")
+            .arg("-R")
+            .arg(super::existing(checkout)?.join("specifications"))
+            .arg(&session.directory),
     )?;
     let (mut found, mut directories) = (Vec::new(), vec![session.directory.join("specifications")]);
     while let Some(directory) = directories.pop() {
         let files = entries(&directory)?;
         directories.extend(files.iter().filter(|path| path.is_dir()).cloned());
-        let Ok(manifest) = fs::read(directory.join("manifest.json")) else { continue };
-        let is_impure = |text: String| {
-            ["IOExec", "IOEnvExec", "RandomElement", "RandomSubset"].iter().any(|word| text.contains(word))
+        let Ok(manifest) = fs::read(directory.join("manifest.json")) else {
+            continue;
         };
-        let mut modules = files.iter().filter(|path| path.extension().is_some_and(|extension| extension == "tla"));
+        let is_impure = |text: String| {
+            ["IOExec", "IOEnvExec", "RandomElement", "RandomSubset"]
+                .iter()
+                .any(|word| text.contains(word))
+        };
+        let mut modules = files
+            .iter()
+            .filter(|path| path.extension().is_some_and(|extension| extension == "tla"));
         if modules.any(|path| fs::read_to_string(path).is_ok_and(is_impure)) {
             continue;
         }
         let manifest: Value = serde_json::from_slice(&manifest)?;
-        let path = |entry: &Value| entry["path"].as_str().map(|path| session.directory.join(path)).context("no path");
+        let path = |entry: &Value| {
+            entry["path"]
+                .as_str()
+                .map(|path| session.directory.join(path))
+                .context("no path")
+        };
         for module in manifest["modules"].as_array().into_iter().flatten() {
             for entry in module["models"].as_array().into_iter().flatten() {
                 if entry["mode"] == "exhaustive search" {
-                    found.push(Model { module: path(module)?, configuration: path(entry)? });
+                    found.push(Model {
+                        module: path(module)?,
+                        configuration: path(entry)?,
+                    });
                 }
             }
         }

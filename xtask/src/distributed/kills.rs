@@ -14,24 +14,50 @@ use super::Session;
 const EXIT_LIMIT: Duration = Duration::from_secs(45);
 
 /// Kills one process in each of `kill_count` searches.
-pub(super) fn run(session: &Session, model: &Model, kill_count: usize, random: &mut fastrand::Rng) -> Result<()> {
+pub(super) fn run(
+    session: &Session,
+    model: &Model,
+    kill_count: usize,
+    random: &mut fastrand::Rng,
+) -> Result<()> {
     let (checkpoint, network) = (session.directory.join("search.states"), Network::loopback());
     let start = |count: usize| {
-        let flags = ["--threads", "1", "--checkpoint", "search.states", "--resume"];
-        Run::start(session, model, Some((&network, count)), &flags[..flags.len() - usize::from(!checkpoint.exists())])
+        let flags = [
+            "--threads",
+            "1",
+            "--checkpoint",
+            "search.states",
+            "--resume",
+        ];
+        Run::start(
+            session,
+            model,
+            Some((&network, count)),
+            &flags[..flags.len() - usize::from(!checkpoint.exists())],
+        )
     };
     let results = |outcome: &Outcome| {
-        let counts = outcome.report["error"].is_null().then(|| outcome.report["generated"].clone());
+        let counts = outcome.report["error"]
+            .is_null()
+            .then(|| outcome.report["generated"].clone());
         (outcome.essence(), counts, outcome.report["vacuity"].clone())
     };
     let single = Run::start(session, model, None, &[])?.finish()?;
-    ensure!(single.has_verdict(), "the model has no verdict on one process: {}", single.essence());
+    ensure!(
+        single.has_verdict(),
+        "the model has no verdict on one process: {}",
+        single.essence()
+    );
     let mut longest_ms = (start(2)?.finish()?.seconds * 1000.0) as usize;
     let mut done = 0;
     while done < kill_count {
         // The file is missing if the last search has ended before its first checkpoint.
         let _ = fs::remove_file(&checkpoint);
-        let (count, later_count, moment) = (random.usize(2..=4), random.usize(1..=4), random.usize(..=longest_ms));
+        let (count, later_count, moment) = (
+            random.usize(2..=4),
+            random.usize(1..=4),
+            random.usize(..=longest_ms),
+        );
         let (mut run, victim) = (start(count)?, random.usize(..count));
         if run.wait_for(Duration::from_millis(moment as u64))? {
             ensure!(moment > 0, "the model is too small to be killed");
@@ -39,14 +65,29 @@ pub(super) fn run(session: &Session, model: &Model, kill_count: usize, random: &
             continue;
         }
         run.children[victim].kill()?;
-        ensure!(run.wait_for(EXIT_LIMIT)?, "the other processes still run {EXIT_LIMIT:?} after the kill");
+        ensure!(
+            run.wait_for(EXIT_LIMIT)?,
+            "the other processes still run {EXIT_LIMIT:?} after the kill"
+        );
         let killed = run.finish()?;
         if killed.has_verdict() {
-            ensure!(results(&killed) == results(&single), "a false result after a kill: {}", killed.essence());
+            ensure!(
+                results(&killed) == results(&single),
+                "a false result after a kill: {}",
+                killed.essence()
+            );
             continue;
         }
-        ensure!(victim == 0 || killed.codes[0] == Some(2), "process 0 has exited with {:?}", killed.codes[0]);
-        let action = if checkpoint.exists() { "resumed" } else { "no checkpoint yet, restarted" };
+        ensure!(
+            victim == 0 || killed.codes[0] == Some(2),
+            "process 0 has exited with {:?}",
+            killed.codes[0]
+        );
+        let action = if checkpoint.exists() {
+            "resumed"
+        } else {
+            "no checkpoint yet, restarted"
+        };
         let resumed = start(later_count)?.finish()?;
         done += 1;
         let essence = resumed.essence();

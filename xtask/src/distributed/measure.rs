@@ -11,13 +11,31 @@ const NO_SPILLING: &str = "1000TB";
 
 /// Runs an ordinary search with `threads` threads, and one on `count` processes with one thread each.
 fn both(session: &Session, model: &Model, threads: &str, count: usize) -> Result<[Outcome; 2]> {
-    let single = Run::start(session, model, None, &["--memory", NO_SPILLING, "--threads", threads])?.finish()?;
+    let single = Run::start(
+        session,
+        model,
+        None,
+        &["--memory", NO_SPILLING, "--threads", threads],
+    )?
+    .finish()?;
     let network = Network::loopback();
     let cluster = Some((&network, count));
-    let several = Run::start(session, model, cluster, &["--memory", NO_SPILLING, "--threads", "1"])?.finish()?;
+    let several = Run::start(
+        session,
+        model,
+        cluster,
+        &["--memory", NO_SPILLING, "--threads", "1"],
+    )?
+    .finish()?;
     let [expected, found] = [&single, &several].map(Outcome::essence);
-    ensure!(single.has_verdict() && found == expected, "one process: {expected}; {count} processes: {found}");
-    println!("{expected}: {:.1} s on one process, {:.1} s on {count}", single.seconds, several.seconds);
+    ensure!(
+        single.has_verdict() && found == expected,
+        "one process: {expected}; {count} processes: {found}"
+    );
+    println!(
+        "{expected}: {:.1} s on one process, {:.1} s on {count}",
+        single.seconds, several.seconds
+    );
     Ok([single, several])
 }
 
@@ -36,10 +54,19 @@ fn print_traffic(outcome: &Outcome) {
 pub(super) fn memory(session: &Session, model: &Model, count: usize) -> Result<()> {
     let [single, several] = both(session, model, "1", count)?;
     print_traffic(&several);
-    let (one, largest) = (single.peaks[0], several.peaks.iter().copied().max().unwrap_or(0));
-    ensure!(one > 0, "cannot measure memory: the search is too short, or there is no /proc");
+    let (one, largest) = (
+        single.peaks[0],
+        several.peaks.iter().copied().max().unwrap_or(0),
+    );
+    ensure!(
+        one > 0,
+        "cannot measure memory: the search is too short, or there is no /proc"
+    );
     let mebibytes: Vec<_> = several.peaks.iter().map(|bytes| bytes >> 20).collect();
-    println!("peak resident memory: {} MiB for one process, {mebibytes:?} MiB for {count}", one >> 20);
+    println!(
+        "peak resident memory: {} MiB for one process, {mebibytes:?} MiB for {count}",
+        one >> 20
+    );
     let share = 100.0 * largest as f64 / one as f64;
     println!("the largest needs {share:.1} % of one's memory (target for 4 processes and 10^8 states: at most 35 %)");
     Ok(())
@@ -55,7 +82,11 @@ pub(super) fn speed(session: &Session, model: &Model, repetitions: usize) -> Res
         }
     }
     shares.sort_by(f64::total_cmp);
-    let (worst, median, best) = (shares[0], shares[shares.len() / 2], shares[shares.len() - 1]);
+    let (worst, median, best) = (
+        shares[0],
+        shares[shares.len() / 2],
+        shares[shares.len() - 1],
+    );
     println!("two processes have {median:.0} % of the speed of two threads ({worst:.0} to {best:.0} %; target: 60 %)");
     Ok(())
 }

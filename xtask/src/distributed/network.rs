@@ -22,41 +22,70 @@ pub(super) struct Network {
 }
 
 fn execute(arguments: &str) -> Result<()> {
-    let output = Command::new("ip").args(arguments.split(' ')).output().context("a delay needs Linux and iproute2")?;
+    let output = Command::new("ip")
+        .args(arguments.split(' '))
+        .output()
+        .context("a delay needs Linux and iproute2")?;
     let message = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "`ip {arguments}` failed: {}; a delay needs root", message.trim());
+    ensure!(
+        output.status.success(),
+        "`ip {arguments}` failed: {}; a delay needs root",
+        message.trim()
+    );
     Ok(())
 }
 
 /// Returns the relay's address for a process in a namespace, and the address of the process itself.
 pub(super) fn route(process: u8) -> [SocketAddr; 2] {
-    [(RELAY_HOST, PORT + u16::from(process)), (process + 1, PORT)].map(|(host, port)| ([192, 0, 2, host], port).into())
+    [(RELAY_HOST, PORT + u16::from(process)), (process + 1, PORT)]
+        .map(|(host, port)| ([192, 0, 2, host], port).into())
 }
 
 impl Network {
     pub(super) fn loopback() -> Self {
-        Self { namespaces: Vec::new(), relay: None }
+        Self {
+            namespaces: Vec::new(),
+            relay: None,
+        }
     }
 
     /// Creates namespaces for `count` processes, between which bytes take `delay_ms` milliseconds.
     pub(super) fn with_delay(count: usize, delay_ms: u64) -> Result<Self> {
-        ensure!(count < RELAY_HOST.into(), "at most {} processes can have a namespace", RELAY_HOST - 1);
+        ensure!(
+            count < RELAY_HOST.into(),
+            "at most {} processes can have a namespace",
+            RELAY_HOST - 1
+        );
         let mut network = Self::loopback();
         let hub = network.add_namespace()?;
         execute(&format!("-n {hub} link add name hub type bridge"))?;
-        execute(&format!("-n {hub} address add 192.0.2.{RELAY_HOST}/24 dev hub"))?;
+        execute(&format!(
+            "-n {hub} address add 192.0.2.{RELAY_HOST}/24 dev hub"
+        ))?;
         execute(&format!("-n {hub} link set dev hub up"))?;
         for host in 1..=count {
             let own = network.add_namespace()?;
-            execute(&format!("-n {hub} link add name port{host} type veth peer name eth0 netns {own}"))?;
+            execute(&format!(
+                "-n {hub} link add name port{host} type veth peer name eth0 netns {own}"
+            ))?;
             execute(&format!("-n {hub} link set dev port{host} master hub up"))?;
             execute(&format!("-n {own} address add 192.0.2.{host}/24 dev eth0"))?;
             execute(&format!("-n {own} link set dev eth0 up"))?;
         }
         let mut relay = in_namespace(&hub, &std::env::current_exe()?);
-        relay.args(["distributed", "relay", &count.to_string(), &delay_ms.to_string()]);
-        let relay = network.relay.insert(relay.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?);
-        let greeting = relay.stdout.take().and_then(|output| BufReader::new(output).lines().next());
+        relay.args([
+            "distributed",
+            "relay",
+            &count.to_string(),
+            &delay_ms.to_string(),
+        ]);
+        let relay = network
+            .relay
+            .insert(relay.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?);
+        let greeting = relay
+            .stdout
+            .take()
+            .and_then(|output| BufReader::new(output).lines().next());
         greeting.context("the relay has not started")??;
         Ok(network)
     }
@@ -71,18 +100,25 @@ impl Network {
     /// Returns the text of the hosts file for each of `count` processes.
     pub(super) fn hosts(&self, count: usize) -> Result<Vec<String>> {
         if self.relay.is_some() {
-            let line = |own: u8, other: u8| format!("{}\n", route(other)[usize::from(own == other)]);
-            return Ok((0..count as u8).map(|own| (0..count as u8).map(|other| line(own, other)).collect()).collect());
+            let line =
+                |own: u8, other: u8| format!("{}\n", route(other)[usize::from(own == other)]);
+            return Ok((0..count as u8)
+                .map(|own| (0..count as u8).map(|other| line(own, other)).collect())
+                .collect());
         }
         let listeners = (0..count).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)));
         let listeners = listeners.collect::<Result<Vec<_>, _>>()?;
-        let lines = listeners.iter().map(|listener| Ok(format!("{}\n", listener.local_addr()?)));
+        let lines = listeners
+            .iter()
+            .map(|listener| Ok(format!("{}\n", listener.local_addr()?)));
         Ok(vec![lines.collect::<Result<String>>()?; count])
     }
 
     /// Returns a command that runs `program` in the place of `process`.
     pub(super) fn command(&self, process: usize, program: &Path) -> Command {
-        self.namespaces.get(process + 1).map_or_else(|| Command::new(program), |name| in_namespace(name, program))
+        self.namespaces
+            .get(process + 1)
+            .map_or_else(|| Command::new(program), |name| in_namespace(name, program))
     }
 }
 
@@ -96,7 +132,11 @@ impl Drop for Network {
     fn drop(&mut self) {
         // Waiting closes the relay's standard input, which ends it.
         let _ = self.relay.as_mut().map(Child::wait);
-        for error in self.namespaces.iter().filter_map(|name| execute(&format!("netns delete {name}")).err()) {
+        for error in self
+            .namespaces
+            .iter()
+            .filter_map(|name| execute(&format!("netns delete {name}")).err())
+        {
             eprintln!("warning: {error}");
         }
     }

@@ -14,7 +14,10 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(30);
 
 /// Forwards the connections to the first address of each route to its second, until standard input ends. Prints a line
 /// once it listens.
-pub(super) fn run(routes: impl Iterator<Item = [SocketAddr; 2]>, delay: Duration) -> io::Result<()> {
+pub(super) fn run(
+    routes: impl Iterator<Item = [SocketAddr; 2]>,
+    delay: Duration,
+) -> io::Result<()> {
     for [own, target] in routes {
         let listener = TcpListener::bind(own)?;
         thread::spawn(move || {
@@ -35,14 +38,19 @@ fn join(client: &TcpStream, target: SocketAddr, delay: Duration) -> io::Result<(
             connected => break connected?,
         }
     };
-    [client, &server].into_iter().try_for_each(|socket| socket.set_nodelay(true))?;
+    [client, &server]
+        .into_iter()
+        .try_for_each(|socket| socket.set_nodelay(true))?;
     thread::scope(|scope| {
         for (mut from, mut to) in [(client, &server), (&server, client)] {
             let (sender, receiver) = mpsc::sync_channel::<(Instant, Vec<u8>)>(MAX_CHUNKS);
             scope.spawn(move || {
                 let mut buffer = vec![0; 1 << 16];
                 while let Ok(len @ 1..) = from.read(&mut buffer) {
-                    if sender.send((Instant::now() + delay, buffer[..len].to_vec())).is_err() {
+                    if sender
+                        .send((Instant::now() + delay, buffer[..len].to_vec()))
+                        .is_err()
+                    {
                         break;
                     }
                 }
@@ -53,7 +61,11 @@ fn join(client: &TcpStream, target: SocketAddr, delay: Duration) -> io::Result<(
                     to.write_all(&bytes)
                 };
                 let forwarded = receiver.into_iter().try_for_each(forward);
-                to.shutdown(if forwarded.is_ok() { Shutdown::Write } else { Shutdown::Both })
+                to.shutdown(if forwarded.is_ok() {
+                    Shutdown::Write
+                } else {
+                    Shutdown::Both
+                })
             });
         }
     });

@@ -41,16 +41,27 @@ pub(super) struct Outcome {
 
 impl Outcome {
     pub(super) fn number(&self, pointer: &str) -> f64 {
-        self.report.pointer(pointer).and_then(Value::as_f64).unwrap_or(0.0)
+        self.report
+            .pointer(pointer)
+            .and_then(Value::as_f64)
+            .unwrap_or(0.0)
     }
 
     /// Returns the results that must not depend on the number of processes. The counts of a search that stops at a
     /// violation depend on its order.
     pub(super) fn essence(&self) -> String {
-        let Value::Object(report) = &self.report else { return format!("no report: {}", self.message) };
+        let Value::Object(report) = &self.report else {
+            return format!("no report: {}", self.message);
+        };
         match (report["error"].as_str(), report["complete"] == true) {
-            (Some(error), _) => format!("{error}, in {} states", report["behaviour"].as_array().map_or(0, Vec::len)),
-            (None, true) => format!("no error, {} distinct states, depth {}", report["distinct"], report["depth"]),
+            (Some(error), _) => format!(
+                "{error}, in {} states",
+                report["behaviour"].as_array().map_or(0, Vec::len)
+            ),
+            (None, true) => format!(
+                "no error, {} distinct states, depth {}",
+                report["distinct"], report["depth"]
+            ),
             (None, false) => "incomplete".to_owned(),
         }
     }
@@ -68,8 +79,16 @@ impl<'s> Run<'s> {
         cluster: Option<(&Network, usize)>,
         flags: &[&str],
     ) -> Result<Self> {
-        let texts = cluster.map(|(network, count)| network.hosts(count)).transpose()?.unwrap_or_default();
-        let mut run = Self { session, children: Vec::new(), peaks: Vec::new(), start: Instant::now() };
+        let texts = cluster
+            .map(|(network, count)| network.hosts(count))
+            .transpose()?
+            .unwrap_or_default();
+        let mut run = Self {
+            session,
+            children: Vec::new(),
+            peaks: Vec::new(),
+            start: Instant::now(),
+        };
         for process in 0..cluster.map_or(1, |(_, count)| count) {
             let mut command = cluster.map_or_else(
                 || Command::new(&session.checker),
@@ -81,12 +100,25 @@ impl<'s> Run<'s> {
             if let Some(text) = texts.get(process) {
                 let hosts = session.directory.join(format!("{process}.hosts"));
                 fs::write(&hosts, text)?;
-                command.arg("--hosts").arg(&hosts).args(["--process", &process.to_string(), "--connect-timeout", "30"]);
+                command.arg("--hosts").arg(&hosts).args([
+                    "--process",
+                    &process.to_string(),
+                    "--connect-timeout",
+                    "30",
+                ]);
             }
-            let output = |extension| File::create(session.directory.join(format!("{process}.{extension}")));
+            let output =
+                |extension| File::create(session.directory.join(format!("{process}.{extension}")));
             command.args(flags).current_dir(&session.directory);
-            command.stdin(Stdio::null()).stdout(output("json")?).stderr(output("log")?);
-            run.children.push(command.spawn().with_context(|| format!("cannot run {}", session.checker.display()))?);
+            command
+                .stdin(Stdio::null())
+                .stdout(output("json")?)
+                .stderr(output("log")?);
+            run.children.push(
+                command
+                    .spawn()
+                    .with_context(|| format!("cannot run {}", session.checker.display()))?,
+            );
             run.peaks.push(0);
         }
         Ok(run)
@@ -105,7 +137,10 @@ impl<'s> Run<'s> {
             if is_over || start.elapsed() >= limit {
                 return Ok(is_over);
             }
-            ensure!(Instant::now() < self.session.end, "the time limit was reached: raise `--minutes`");
+            ensure!(
+                Instant::now() < self.session.end,
+                "the time limit was reached: raise `--minutes`"
+            );
             if last_note.elapsed() > Duration::from_secs(15) {
                 last_note = Instant::now();
                 println!("    {}", self.last_message());
@@ -123,9 +158,20 @@ impl<'s> Run<'s> {
     pub(super) fn finish(mut self) -> Result<Outcome> {
         self.wait_for(Duration::MAX)?;
         let seconds = self.start.elapsed().as_secs_f64();
-        let report = serde_json::from_slice(&fs::read(self.session.directory.join("0.json"))?).unwrap_or_default();
-        let codes = self.children.iter_mut().map(|child| Ok(child.wait()?.code())).collect::<Result<_>>()?;
-        Ok(Outcome { report, codes, message: self.last_message(), peaks: self.peaks.clone(), seconds })
+        let report = serde_json::from_slice(&fs::read(self.session.directory.join("0.json"))?)
+            .unwrap_or_default();
+        let codes = self
+            .children
+            .iter_mut()
+            .map(|child| Ok(child.wait()?.code()))
+            .collect::<Result<_>>()?;
+        Ok(Outcome {
+            report,
+            codes,
+            message: self.last_message(),
+            peaks: self.peaks.clone(),
+            seconds,
+        })
     }
 }
 

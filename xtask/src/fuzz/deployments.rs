@@ -38,18 +38,28 @@ impl Deployments {
                 return Ok(MutantOutcome::DoesNotCompile);
             }
 
-            let mut fuzzer = self.command(&root().join(mutants::TARGET).join("debug").join(PROGRAM));
-            let status = fuzzer.args(selections).status().context("cannot run the fuzzer")?;
+            let mut fuzzer =
+                self.command(&root().join(mutants::TARGET).join("debug").join(PROGRAM));
+            let status = fuzzer
+                .args(selections)
+                .status()
+                .context("cannot run the fuzzer")?;
             if status.code() == Some(DIFFERENCE) {
                 return Ok(MutantOutcome::Killed("the fuzzer".to_owned()));
             }
 
-            ensure!(status.success(), "the fuzzer failed without finding a difference: {status}");
+            ensure!(
+                status.success(),
+                "the fuzzer failed without finding a difference: {status}"
+            );
             Ok(MutantOutcome::Survived(None))
         })
     }
 
     fn command(&self, program: &Path) -> Command {
-        command(program, &format!("{} {} {}", self.seed, self.model_count, self.seconds))
+        command(
+            program,
+            &format!("{} {} {}", self.seed, self.model_count, self.seconds),
+        )
     }
 }

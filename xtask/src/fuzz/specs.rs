@@ -47,12 +47,15 @@ struct Campaign {
 impl Specs {
     /// Runs the fuzzer. Returns `Err` if it finds a difference that `verify` does not warn of.
     pub(super) fn run(&self) -> Result<()> {
-        let jar = std::env::var_os(JAR_VARIABLE)
-            .with_context(|| format!("set {JAR_VARIABLE} to the tla2tools.jar of the newest tlaplus/tlaplus"))?;
+        let jar = std::env::var_os(JAR_VARIABLE).with_context(|| {
+            format!("set {JAR_VARIABLE} to the tla2tools.jar of the newest tlaplus/tlaplus")
+        })?;
         let checker = match &self.checker {
             Some(checker) => std::path::absolute(checker)?,
             None => {
-                run(&mut cargo("build --quiet --locked --release --package mpcal-build"))?;
+                run(&mut cargo(
+                    "build --quiet --locked --release --package mpcal-build",
+                ))?;
                 target_directory().join("release/mpcal-build")
             }
         };
@@ -60,7 +63,12 @@ impl Specs {
         let start = Instant::now();
         let scratch = target_directory().join(format!("fuzz/specs-{}", self.seed));
         let tlc = Tlc::new(std::path::absolute(jar)?, scratch.join("java"));
-        let mut campaign = Campaign { checker, routes: self.routes.clone(), tlc, tally: BTreeMap::new() };
+        let mut campaign = Campaign {
+            checker,
+            routes: self.routes.clone(),
+            tlc,
+            tally: BTreeMap::new(),
+        };
         let mut difference_count = 0;
 
         let seeds = self.seed..self.seed.saturating_add(self.count);
@@ -95,16 +103,23 @@ impl Campaign {
     fn compare(&mut self, case: &Case, directory: &Path) -> Result<Option<String>> {
         self.write(case, directory)?;
         let routes = self.routes.iter().filter(|route| route.applies_to(case));
-        let results: Vec<_> = routes.map(|route| route.run(&self.checker, directory)).collect::<Result<_>>()?;
+        let results: Vec<_> = routes
+            .map(|route| route.run(&self.checker, directory))
+            .collect::<Result<_>>()?;
 
         let mut expected = self.tlc.check(directory)?;
-        let is_silent = |result: &RouteResult, expected| !result.agrees_with(expected, case) && !result.has_warning;
+        let is_silent = |result: &RouteResult, expected| {
+            !result.agrees_with(expected, case) && !result.has_warning
+        };
         if results.iter().any(|result| is_silent(result, expected)) {
             // Only TLC's own command can confirm a difference, since a shared JVM retains state.
             expected = self.tlc.check_alone(directory)?;
             self.count("checked again on a new JVM");
         }
-        ensure!(expected != Outcome::Inconclusive, "TLC has no verdict: see tlc.txt");
+        ensure!(
+            expected != Outcome::Inconclusive,
+            "TLC has no verdict: see tlc.txt"
+        );
 
         self.count("specifications");
         self.count(format!("verdict: {}", expected.name()));
@@ -117,13 +132,19 @@ impl Campaign {
         if results.iter().any(|result| result.has_resumed) {
             self.count("stopped at a checkpoint and resumed");
         }
-        if results.iter().any(|result| result.has_warning && !result.agrees_with(expected, case)) {
+        if results
+            .iter()
+            .any(|result| result.has_warning && !result.agrees_with(expected, case))
+        {
             self.count("differences with a warning");
         }
 
         let differing = results.iter().filter(|result| is_silent(result, expected));
-        let differing: Vec<_> = differing.map(|result| format!("{:?} {:?}", result.route, result.outcome)).collect();
-        Ok((!differing.is_empty()).then(|| format!("TLC {expected:?}, but {}", differing.join(", "))))
+        let differing: Vec<_> = differing
+            .map(|result| format!("{:?} {:?}", result.route, result.outcome))
+            .collect();
+        Ok((!differing.is_empty())
+            .then(|| format!("TLC {expected:?}, but {}", differing.join(", "))))
     }
 
     fn write(&self, case: &Case, directory: &Path) -> Result<()> {
@@ -135,8 +156,15 @@ impl Campaign {
         fs::write(directory.join("M.cfg"), &case.configuration)?;
 
         if case.is_mpcal {
-            let translated = Command::new(&self.checker).args(["tla", "M.tla"]).current_dir(directory).output()?;
-            ensure!(translated.status.success(), "{}", String::from_utf8_lossy(&translated.stderr));
+            let translated = Command::new(&self.checker)
+                .args(["tla", "M.tla"])
+                .current_dir(directory)
+                .output()?;
+            ensure!(
+                translated.status.success(),
+                "{}",
+                String::from_utf8_lossy(&translated.stderr)
+            );
         }
         Ok(())
     }

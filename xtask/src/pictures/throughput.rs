@@ -24,7 +24,11 @@ const BAR: usize = 12;
 /// Returns the chart as SVG. `text` is a Markdown document that contains the table.
 pub(super) fn chart(text: &str) -> Result<String> {
     let rows = rows(text)?;
-    let max_rate = rows.iter().flat_map(|(_, rates)| rates).copied().fold(0.0, f64::max);
+    let max_rate = rows
+        .iter()
+        .flat_map(|(_, rates)| rates)
+        .copied()
+        .fold(0.0, f64::max);
     let group = BAR * (SYSTEMS.len() + 1);
     let height = TOP + rows.len() * group;
     let mut out = format!(
@@ -34,15 +38,33 @@ pub(super) fn chart(text: &str) -> Result<String> {
 "#
     );
     for (n, (_, name, colour)) in SYSTEMS.iter().enumerate() {
-        writeln!(out, r#"<text x="{}" y="46"><tspan fill="{colour}">■</tspan> {name}</text>"#, LEFT + n * 130)?;
+        writeln!(
+            out,
+            r#"<text x="{}" y="46"><tspan fill="{colour}">■</tspan> {name}</text>"#,
+            LEFT + n * 130
+        )?;
     }
     for (n, (load, rates)) in rows.iter().enumerate() {
         let top = TOP + n * group;
-        writeln!(out, r#"<text x="{}" y="{}" text-anchor="end">{load}</text>"#, LEFT - 8, top + 2 * BAR - 2)?;
+        writeln!(
+            out,
+            r#"<text x="{}" y="{}" text-anchor="end">{load}</text>"#,
+            LEFT - 8,
+            top + 2 * BAR - 2
+        )?;
         for (n, (rate, (_, _, colour))) in rates.iter().zip(SYSTEMS).enumerate() {
             let (y, width) = (top + n * BAR, (rate / max_rate * LONGEST).round() as usize);
-            writeln!(out, r#"<rect x="{LEFT}" y="{y}" width="{width}" height="{}" fill="{colour}"/>"#, BAR - 1)?;
-            writeln!(out, r#"<text x="{}" y="{}" font-size="10">{rate:.0}</text>"#, LEFT + width + 4, y + BAR - 3)?;
+            writeln!(
+                out,
+                r#"<rect x="{LEFT}" y="{y}" width="{width}" height="{}" fill="{colour}"/>"#,
+                BAR - 1
+            )?;
+            writeln!(
+                out,
+                r#"<text x="{}" y="{}" font-size="10">{rate:.0}</text>"#,
+                LEFT + width + 4,
+                y + BAR - 3
+            )?;
         }
     }
     Ok(out + "</svg>\n")
@@ -53,10 +75,21 @@ fn rows(text: &str) -> Result<Vec<(&str, Vec<f64>)>> {
     let mut rows = Vec::new();
     for line in text.lines().filter_map(|line| line.strip_prefix('|')) {
         let cells: Vec<_> = line.split('|').map(str::trim).collect();
-        let Some(load) = cells[0].strip_suffix(": per second") else { continue };
-        let rates: Option<_> = SYSTEMS.iter().map(|(column, ..)| cells.get(*column)?.parse::<f64>().ok()).collect();
-        rows.push((load, rates.with_context(|| format!("expected a number for each system in `{line}`"))?));
+        let Some(load) = cells[0].strip_suffix(": per second") else {
+            continue;
+        };
+        let rates: Option<_> = SYSTEMS
+            .iter()
+            .map(|(column, ..)| cells.get(*column)?.parse::<f64>().ok())
+            .collect();
+        rows.push((
+            load,
+            rates.with_context(|| format!("expected a number for each system in `{line}`"))?,
+        ));
     }
-    ensure!(!rows.is_empty(), "the table of `cargo xtask compare-etcd` is missing");
+    ensure!(
+        !rows.is_empty(),
+        "the table of `cargo xtask compare-etcd` is missing"
+    );
     Ok(rows)
 }

@@ -10,11 +10,20 @@ pub(super) fn print(out: &Printer, system: &Specification, sources: &Sources, in
     let print_row = |code, name: &str, body, [distinct, generated]: [u64; 2]| {
         let name = name.rsplit('!').next().unwrap_or(name);
         let declared = location(sources, declaration(sources, name, body).unwrap_or(body));
-        out.info(code, &format!("<{name} {declared}>: {distinct}:{generated}"));
-        out.info(Code::CoverageCount, &format!("  {}: {generated}", location(sources, body)));
+        out.info(
+            code,
+            &format!("<{name} {declared}>: {distinct}:{generated}"),
+        );
+        out.info(
+            Code::CoverageCount,
+            &format!("  {}: {generated}", location(sources, body)),
+        );
     };
 
-    out.info(Code::CoverageStart, &format!("The coverage statistics at {}", now()));
+    out.info(
+        Code::CoverageStart,
+        &format!("The coverage statistics at {}", now()),
+    );
     if let Some((name, body)) = system.initial_predicate() {
         print_row(Code::CoverageInitial, name, body, initial);
     }
@@ -38,7 +47,9 @@ fn declaration(sources: &Sources, name: &str, body: Span) -> Option<Span> {
             rest = rest.split_once(')')?.1;
         }
 
-        let is_defined = ["==", "≜"].iter().any(|sign| rest.trim_start().starts_with(sign));
+        let is_defined = ["==", "≜"]
+            .iter()
+            .any(|sign| rest.trim_start().starts_with(sign));
         is_defined.then(|| file.span(start..before.len() - rest.len()))
     })
 }

@@ -27,10 +27,20 @@ pub(super) struct Extent {
 }
 
 /// Explores the states within `extent` again, and writes their graph to `path` in the DOT language.
-pub(super) fn graph(system: &Specification, extent: Extent, path: &Path, style: DotStyle) -> Result<(), String> {
+pub(super) fn graph(
+    system: &Specification,
+    extent: Extent,
+    path: &Path,
+    style: DotStyle,
+) -> Result<(), String> {
     let worker = system.worker().map_err(|e| e.0)?;
-    let initial = system.without_effects(|| system.initial()).map_err(|e| e.0)?;
-    let initial = initial.chunks(system.width().max(1)).map(<[u32]>::to_vec).collect();
+    let initial = system
+        .without_effects(|| system.initial())
+        .map_err(|e| e.0)?;
+    let initial = initial
+        .chunks(system.width().max(1))
+        .map(<[u32]>::to_vec)
+        .collect();
     let write = || {
         crate::destinations::check(path)?;
         let mut out = BufWriter::new(File::create(path)?);
@@ -38,12 +48,17 @@ pub(super) fn graph(system: &Specification, extent: Extent, path: &Path, style: 
         if style.is_colorized {
             writeln!(out, "edge [colorscheme=\"paired12\"]")?;
         }
-        writeln!(out, "nodesep=0.35;\nsubgraph cluster_graph {{\ncolor=\"white\";")?;
+        writeln!(
+            out,
+            "nodesep=0.35;\nsubgraph cluster_graph {{\ncolor=\"white\";"
+        )?;
         write_nodes_and_edges(worker, initial, extent, style, &mut out)?;
         writeln!(out, "}}\n}}")?;
         out.flush()
     };
-    system.without_effects(write).map_err(|error| error.to_string())
+    system
+        .without_effects(write)
+        .map_err(|error| error.to_string())
 }
 
 /// Explores the states within `extent` breadth-first, and writes them with the edges between them. States that a
@@ -66,12 +81,22 @@ fn write_nodes_and_edges(
             }
         }
     };
-    initial.into_iter().for_each(|state| _ = number(worker.key(&state), state, &mut queue));
-    let (initial_count, mut is_written, mut written_count, mut edges) = (queue.len(), Vec::new(), 0, Vec::new());
-    while let Some(state) = queue.pop_front().filter(|_| written_count < extent.state_count) {
+    initial
+        .into_iter()
+        .for_each(|state| _ = number(worker.key(&state), state, &mut queue));
+    let (initial_count, mut is_written, mut written_count, mut edges) =
+        (queue.len(), Vec::new(), 0, Vec::new());
+    while let Some(state) = queue
+        .pop_front()
+        .filter(|_| written_count < extent.state_count)
+    {
         let (from, mut steps) = (is_written.len(), Vec::new());
         let is_expanded = written_count < extent.expanded_count;
-        let status = is_expanded.then(|| worker.steps(&state, &mut |action, next| steps.push((action, next.to_vec()))));
+        let status = is_expanded.then(|| {
+            worker.steps(&state, &mut |action, next| {
+                steps.push((action, next.to_vec()))
+            })
+        });
         is_written.push(status != Some(Ok(StateStatus::Excluded)));
         if !is_written[from] {
             continue;
@@ -80,27 +105,53 @@ fn write_nodes_and_edges(
 
         let variables = worker.variables(&state);
         Component::check_exportable(&variables).map_err(io::Error::other)?;
-        let lines: Vec<_> = variables.iter().map(|variable| format!("/\\ {variable}")).collect();
-        let filled = if from < initial_count { ",style = filled" } else { "" };
-        writeln!(out, "{from} [label=\"{}\"{filled}];", escaped(&lines.join("\n")))?;
+        let lines: Vec<_> = variables
+            .iter()
+            .map(|variable| format!("/\\ {variable}"))
+            .collect();
+        let filled = if from < initial_count {
+            ",style = filled"
+        } else {
+            ""
+        };
+        writeln!(
+            out,
+            "{from} [label=\"{}\"{filled}];",
+            escaped(&lines.join("\n"))
+        )?;
         for (action, next) in steps {
             let label = worker.describe(&state, action).1;
             edges.push((from, number(worker.key(&next), next, &mut queue), label));
         }
     }
     let mut colours = HashMap::new();
-    for (from, to, label) in edges.iter().filter(|(_, to, _)| is_written.get(*to) == Some(&true)) {
+    for (from, to, label) in edges
+        .iter()
+        .filter(|(_, to, _)| is_written.get(*to) == Some(&true))
+    {
         let unused = colours.len() % COLOUR_COUNT + 1;
-        let colour = colours.entry(action_name(label)).or_insert(unused).to_string();
+        let colour = colours
+            .entry(action_name(label))
+            .or_insert(unused)
+            .to_string();
         let colour = if style.is_colorized { &colour } else { "black" };
-        let label = if style.has_action_labels { escaped(label) } else { String::new() };
-        writeln!(out, "{from} -> {to} [label=\"{label}\",color=\"{colour}\",fontcolor=\"{colour}\"];")?;
+        let label = if style.has_action_labels {
+            escaped(label)
+        } else {
+            String::new()
+        };
+        writeln!(
+            out,
+            "{from} -> {to} [label=\"{label}\",color=\"{colour}\",fontcolor=\"{colour}\"];"
+        )?;
     }
     Ok(())
 }
 
 fn escaped(text: &str) -> String {
-    text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
+    text.replace('\\', "\\\\")
+        .replace('"', "\\\"")
+        .replace('\n', "\\n")
 }
 
 /// Returns the name in a label such as `Send(1, 2)`.
@@ -109,18 +160,34 @@ fn action_name(label: &str) -> &str {
 }
 
 /// Returns the content of a file with the counterexample of `verdict`, or `None` if there is no counterexample.
-pub(super) fn trace(system: &Specification, verdict: &Verdict, format: TraceFormat) -> Option<Result<Vec<u8>, String>> {
+pub(super) fn trace(
+    system: &Specification,
+    verdict: &Verdict,
+    format: TraceFormat,
+) -> Option<Result<Vec<u8>, String>> {
     let counterexample = system.counterexample(verdict)?;
-    let names = verdict.states().first()?.components.iter().map(|variable| &*variable.name);
+    let names = verdict
+        .states()
+        .first()?
+        .components
+        .iter()
+        .map(|variable| &*variable.name);
 
     Some(counterexample.and_then(|counterexample| match format {
         TraceFormat::Json => {
             let names: Vec<_> = names.collect();
-            Ok(json!({ "counterexample": to_json(&counterexample), "vars": names }).to_string().into_bytes())
+            Ok(
+                json!({ "counterexample": to_json(&counterexample), "vars": names })
+                    .to_string()
+                    .into_bytes(),
+            )
         }
         TraceFormat::Binary => {
             let names = Value::Set(names.map(|name| Value::Str(name.into())).collect());
-            system.serialize(&Value::record([("counterexample", counterexample), ("vars", names)]))
+            system.serialize(&Value::record([
+                ("counterexample", counterexample),
+                ("vars", names),
+            ]))
         }
     }))
 }

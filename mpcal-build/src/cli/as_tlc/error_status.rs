@@ -8,7 +8,12 @@ use super::flags::Flags;
 use super::messages::Status;
 
 /// The sets that TLC implements in its standard modules, as an error message names them.
-const MODULE_SETS: [&str; 4] = [" is in Nat:", " is in Int:", " is in STRING:", " is in Seq("];
+const MODULE_SETS: [&str; 4] = [
+    " is in Nat:",
+    " is in Int:",
+    " is in STRING:",
+    " is in Seq(",
+];
 
 /// The operators of modules whose errors TLC reports like those of the language's own operators.
 const PLAIN_OPERATORS: [&str; 2] = ["IsFiniteSet", "TLCGet"];
@@ -28,7 +33,9 @@ pub(super) fn of_invariant(system: &Specification, flags: &Flags, failure: &Fail
     }
 
     // TLC expands the predecessor again to get a call stack. An error on the way replaces the exit code.
-    let repeated = is_breadth_first(flags).then(|| system.error_in_sibling_steps()).flatten();
+    let repeated = is_breadth_first(flags)
+        .then(|| system.error_in_sibling_steps())
+        .flatten();
     match repeated.filter(|failure| !is_incomplete_state(failure)) {
         Some(failure) => of_cause(system, &failure),
         None => Status::InvariantEvaluation,
@@ -46,7 +53,8 @@ pub(super) fn of_step(system: &Specification, flags: &Flags, failure: &Failure) 
 
 /// Returns the exit code that breadth-first search has for the cause of an error.
 pub(super) fn of_cause(system: &Specification, failure: &Failure) -> Status {
-    let is_temporal = matches!(failure, Failure::Evaluation(name, _) if &**name == "a temporal formula");
+    let is_temporal =
+        matches!(failure, Failure::Evaluation(name, _) if &**name == "a temporal formula");
 
     if Specification::is_failed_assertion(failure) {
         Status::Assertion
@@ -80,12 +88,13 @@ fn is_raised_by_module(system: &Specification, failure: &Failure) -> bool {
 
     match system.failed_term(failure).map(|term| &term.kind) {
         // An argument of another type never reaches these operators.
-        Some(TermKind::Builtin(Add | Subtract | Multiply | Divide | Modulo | Power | Negate | Interval, _)) => {
-            !message.contains("expected an integer")
-        }
-        Some(TermKind::Builtin(builtin, _)) => {
-            operators().any(|own| own.builtin == *builtin && own.is_override && !PLAIN_OPERATORS.contains(&own.name))
-        }
+        Some(TermKind::Builtin(
+            Add | Subtract | Multiply | Divide | Modulo | Power | Negate | Interval,
+            _,
+        )) => !message.contains("expected an integer"),
+        Some(TermKind::Builtin(builtin, _)) => operators().any(|own| {
+            own.builtin == *builtin && own.is_override && !PLAIN_OPERATORS.contains(&own.name)
+        }),
         _ => false,
     }
 }

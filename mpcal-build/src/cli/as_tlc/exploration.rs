@@ -16,12 +16,17 @@ use super::verdict::Outcome;
 const MODEL_VALUE: &str = "_model_";
 
 fn module_name(path: &Path) -> String {
-    path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
+    path.file_stem()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned()
 }
 
 /// Returns the file for the module. `-teSpecOutDir` can name a directory or the file itself.
 pub(super) fn path(flags: &Flags) -> PathBuf {
-    let seconds = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_secs());
+    let seconds = SystemTime::UNIX_EPOCH
+        .elapsed()
+        .map_or(0, |time| time.as_secs());
     let name = format!("{}_TTrace_{seconds}.tla", module_name(&flags.module));
     match &flags.exploration_path {
         Some(file) if file.extension().is_some_and(|extension| extension == "tla") => file.clone(),
@@ -32,31 +37,64 @@ pub(super) fn path(flags: &Flags) -> PathBuf {
 
 /// Returns the text of the file at `path`, or `None` if there is no counterexample.
 pub(super) fn module(outcome: &Outcome<'_>, path: &Path) -> Option<Result<String, String>> {
-    let Outcome { system, compilation, report, flags, .. } = *outcome;
+    let Outcome {
+        system,
+        compilation,
+        report,
+        flags,
+        ..
+    } = *outcome;
     let without_alias = system.without_alias(report);
     let states = without_alias.as_deref().unwrap_or(report.verdict.states());
     if let Err(cause) = State::check_exportable(states) {
         return Some(Err(cause));
     }
 
-    let variables: Vec<_> = states.first()?.components.iter().map(|variable| &*variable.name).collect();
+    let variables: Vec<_> = states
+        .first()?
+        .components
+        .iter()
+        .map(|variable| &*variable.name)
+        .collect();
     let (len, back_to) = match report.verdict {
         Verdict::Unmet(_, _, Some(back_to)) => (states.len() - 1, back_to + 1),
-        Verdict::Unmet(_, _, None) | Verdict::Violated(..) | Verdict::Holds => (states.len(), states.len()),
+        Verdict::Unmet(_, _, None) | Verdict::Violated(..) | Verdict::Holds => {
+            (states.len(), states.len())
+        }
     };
 
     let mut model_values = BTreeSet::new();
-    let records: Vec<_> = states[..len].iter().map(|state| record(state, &mut model_values)).collect();
+    let records: Vec<_> = states[..len]
+        .iter()
+        .map(|state| record(state, &mut model_values))
+        .collect();
     let records = records.join(",\n    ");
-    let declarations = lines(&model_values, |name| format!("CONSTANT {MODEL_VALUE}{name}"));
-    let assignments = lines(&model_values, |name| format!("CONSTANT {MODEL_VALUE}{name} = {name}"));
+    let declarations = lines(&model_values, |name| {
+        format!("CONSTANT {MODEL_VALUE}{name}")
+    });
+    let assignments = lines(&model_values, |name| {
+        format!("CONSTANT {MODEL_VALUE}{name} = {name}")
+    });
 
-    let fields = variables.iter().map(|name| format!("{name} |-> {name}")).collect::<Vec<_>>().join(",\n    ");
-    let initial = lines(&variables, |name| format!("    /\\ {name} = _trace[1].{name}"));
-    let next = lines(&variables, |name| format!("    /\\ {name}' = _trace[_position'].{name}"));
+    let fields = variables
+        .iter()
+        .map(|name| format!("{name} |-> {name}"))
+        .collect::<Vec<_>>()
+        .join(",\n    ");
+    let initial = lines(&variables, |name| {
+        format!("    /\\ {name} = _trace[1].{name}")
+    });
+    let next = lines(&variables, |name| {
+        format!("    /\\ {name}' = _trace[_position'].{name}")
+    });
     let (formula, check) = match report.verdict {
-        Verdict::Unmet(..) => (format!("_prop == <>[](_position # {len})"), "PROPERTY _prop"),
-        Verdict::Violated(..) | Verdict::Holds => (format!("_inv == _position # {len}"), "INVARIANT _inv"),
+        Verdict::Unmet(..) => (
+            format!("_prop == <>[](_position # {len})"),
+            "PROPERTY _prop",
+        ),
+        Verdict::Violated(..) | Verdict::Holds => {
+            (format!("_inv == _position # {len}"), "INVARIANT _inv")
+        }
     };
 
     let name = module_name(path);
@@ -103,10 +141,17 @@ fn lines<T>(items: impl IntoIterator<Item = T>, line: impl Fn(T) -> String) -> S
 }
 
 fn record(state: &State, model_values: &mut BTreeSet<String>) -> String {
-    let fields = state.components.iter().filter_map(|variable| match &variable.value {
-        ComponentValue::Value(value) => Some(format!("{} |-> {}", variable.name, renamed(value, model_values))),
-        ComponentValue::Process(..) => None,
-    });
+    let fields = state
+        .components
+        .iter()
+        .filter_map(|variable| match &variable.value {
+            ComponentValue::Value(value) => Some(format!(
+                "{} |-> {}",
+                variable.name,
+                renamed(value, model_values)
+            )),
+            ComponentValue::Process(..) => None,
+        });
     format!("[{}]", fields.collect::<Vec<_>>().join(", "))
 }
 
@@ -120,8 +165,11 @@ fn renamed(value: &Value, found: &mut BTreeSet<String>) -> Value {
         }
         Value::Set(set) => Value::Set(set.iter().map(|element| renamed(element, found)).collect()),
         Value::Seq(items) => Value::Seq(items.iter().map(|item| renamed(item, found)).collect()),
-        Value::Function(function) => {
-            Value::function(function.iter().map(|(key, value)| (renamed(&key, found), renamed(value, found))).collect())
-        }
+        Value::Function(function) => Value::function(
+            function
+                .iter()
+                .map(|(key, value)| (renamed(&key, found), renamed(value, found)))
+                .collect(),
+        ),
     }
 }

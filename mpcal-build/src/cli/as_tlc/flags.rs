@@ -71,9 +71,15 @@ const IGNORED_WITH_VALUE: [&str; 4] = ["-fp", "-fpmem", "-fpbits", "-jar"];
 
 /// The flags of TLC that are not implemented, each with what to do instead.
 const REFUSED: [(&str, &str); 4] = [
-    ("-postCondition", "list the operator under POSTCONDITION in the configuration"),
+    (
+        "-postCondition",
+        "list the operator under POSTCONDITION in the configuration",
+    ),
     ("-loadTrace", "run TLC itself"),
-    ("-debugger", "use `mpcal-build walk` to step through the specification"),
+    (
+        "-debugger",
+        "use `mpcal-build walk` to step through the specification",
+    ),
     ("-messagesAsErrors", "run TLC itself"),
 ];
 
@@ -144,8 +150,15 @@ impl Flags {
     /// Parses the arguments. Fails with a message if one is unknown, malformed or not implemented.
     pub(super) fn parse(arguments: &[String]) -> Result<Self, String> {
         // As in TLC, each run has a different seed unless one is given.
-        let seed = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_nanos() as i64);
-        let mut flags = Self { workers: 1, depth: 100, seed, ..Self::default() };
+        let seed = SystemTime::UNIX_EPOCH
+            .elapsed()
+            .map_or(0, |time| time.as_nanos() as i64);
+        let mut flags = Self {
+            workers: 1,
+            depth: 100,
+            seed,
+            ..Self::default()
+        };
 
         // Java reads two variables before its arguments, and one after them.
         flags.properties.read_variable("JAVA_TOOL_OPTIONS");
@@ -157,32 +170,58 @@ impl Flags {
         flags.properties.read_variable("_JAVA_OPTIONS");
         flags.apply_properties()?;
 
-        flags.library.extend(std::env::var_os("TLA_LIBRARY").iter().flat_map(std::env::split_paths));
+        flags.library.extend(
+            std::env::var_os("TLA_LIBRARY")
+                .iter()
+                .flat_map(std::env::split_paths),
+        );
         flags.library.retain(|path| path.is_dir());
         if flags.module.as_os_str().is_empty() && !flags.wants_help {
             return Err("Missing input TLA+ module.".to_owned());
         }
-        let needs_breadth_first =
-            flags.dump.is_some() || flags.dot.is_some() || flags.recover.is_some() || flags.continues;
+        let needs_breadth_first = flags.dump.is_some()
+            || flags.dot.is_some()
+            || flags.recover.is_some()
+            || flags.continues;
         if needs_breadth_first && (flags.walks.is_some() || flags.depth_first.is_some()) {
-            return Err("-continue, -dump and -recover cannot be combined with -simulate or -dfid.".to_owned());
+            return Err(
+                "-continue, -dump and -recover cannot be combined with -simulate or -dfid."
+                    .to_owned(),
+            );
         }
         Ok(flags)
     }
 
     fn apply_properties(&mut self) -> Result<(), String> {
         self.properties.check()?;
-        self.library.splice(0..0, self.properties.get("TLA-Library").into_iter().flat_map(std::env::split_paths));
-        if let Some(seconds) = self.properties.get("tlc2.TLC.stopAfter").filter(|seconds| *seconds != "-1") {
-            self.stop_after = Some(Duration::from_secs(number("-Dtlc2.TLC.stopAfter", seconds)?));
+        self.library.splice(
+            0..0,
+            self.properties
+                .get("TLA-Library")
+                .into_iter()
+                .flat_map(std::env::split_paths),
+        );
+        if let Some(seconds) = self
+            .properties
+            .get("tlc2.TLC.stopAfter")
+            .filter(|seconds| *seconds != "-1")
+        {
+            self.stop_after = Some(Duration::from_secs(number(
+                "-Dtlc2.TLC.stopAfter",
+                seconds,
+            )?));
         }
 
         if self.uses_stack() {
             if self.recover.is_some() {
-                return Err("-recover cannot be combined with StateDeque, which has no checkpoints.".to_owned());
+                return Err(
+                    "-recover cannot be combined with StateDeque, which has no checkpoints."
+                        .to_owned(),
+                );
             }
             if std::mem::take(&mut self.saves_checkpoints) {
-                self.warnings.push("-checkpoint has no effect, because StateDeque has no checkpoints.");
+                self.warnings
+                    .push("-checkpoint has no effect, because StateDeque has no checkpoints.");
             }
             self.workers = 1;
         }
@@ -196,7 +235,8 @@ impl Flags {
 
     /// Returns `true` if a counterexample is written as a trace exploration module.
     pub(super) fn generates_exploration(&self) -> bool {
-        self.wants_exploration.unwrap_or(self.exploration_path.is_some())
+        self.wants_exploration
+            .unwrap_or(self.exploration_path.is_some())
     }
 
     /// Returns the copy of the state graph that `-dump dot,snapshot` asks for.
@@ -209,7 +249,12 @@ impl Flags {
     pub(super) fn outputs(&self) -> impl Iterator<Item = PathBuf> + '_ {
         let graph = self.dot.iter().map(|(path, _)| path);
         let traces = self.traces.iter().map(|(path, _)| path);
-        graph.chain(traces).chain(&self.dump).chain(&self.user_file).cloned().chain(self.snapshot())
+        graph
+            .chain(traces)
+            .chain(&self.dump)
+            .chain(&self.user_file)
+            .cloned()
+            .chain(self.snapshot())
     }
 
     /// Applies `flag`, and takes its values from `rest`.
@@ -217,12 +262,21 @@ impl Flags {
         match flag {
             "-config" => {
                 let name = rest.value(flag)?;
-                self.configuration = Some(if name.ends_with(".tla") { name.into() } else { with_suffix(name, ".cfg") });
+                self.configuration = Some(if name.ends_with(".tla") {
+                    name.into()
+                } else {
+                    with_suffix(name, ".cfg")
+                });
             }
             "-workers" => {
-                let count =
-                    if rest.take_if(|value| value == "auto").is_some() { processors() } else { rest.number(flag)? };
-                self.workers = Some(count).filter(|count| *count > 0).ok_or("-workers needs at least one worker.")?;
+                let count = if rest.take_if(|value| value == "auto").is_some() {
+                    processors()
+                } else {
+                    rest.number(flag)?
+                };
+                self.workers = Some(count)
+                    .filter(|count| *count > 0)
+                    .ok_or("-workers needs at least one worker.")?;
             }
             "-deadlock" => self.allows_deadlock = true,
             "-inv" => self.invariants.push(rest.value(flag)?.to_owned()),
@@ -236,7 +290,11 @@ impl Flags {
             "-depth" => self.depth = u64::try_from(rest.number::<i64>(flag)?).unwrap_or(u64::MAX),
             "-seed" => self.seed = rest.number(flag)?,
             "-dfid" => self.depth_first = Some(rest.number::<u64>(flag)?.saturating_sub(1)),
-            "-coverage" => self.coverage = Some(Duration::from_secs(rest.number::<u64>(flag)?.saturating_mul(60))),
+            "-coverage" => {
+                self.coverage = Some(Duration::from_secs(
+                    rest.number::<u64>(flag)?.saturating_mul(60),
+                ))
+            }
             "-generateSpecTE" => {
                 rest.take_if(|value| value == "nomonolith");
                 self.wants_exploration = Some(true);
@@ -252,26 +310,47 @@ impl Flags {
             "-tool" => self.is_tool = true,
             "-nowarning" => self.hides_warnings = true,
             "-suppressMessages" => {
-                let codes = rest.value(flag)?.split(',').map(|code| number(flag, code.trim()));
-                self.suppressed.extend(codes.collect::<Result<Vec<u32>, _>>()?);
+                let codes = rest
+                    .value(flag)?
+                    .split(',')
+                    .map(|code| number(flag, code.trim()));
+                self.suppressed
+                    .extend(codes.collect::<Result<Vec<u32>, _>>()?);
             }
             "-h" | "-help" | "--help" => self.wants_help = true,
-            "-cp" | "-classpath" => self.library.extend(std::env::split_paths(rest.value(flag)?)),
+            "-cp" | "-classpath" => self
+                .library
+                .extend(std::env::split_paths(rest.value(flag)?)),
             _ if flag.eq_ignore_ascii_case("-dumpTrace") => self.read_trace(rest)?,
-            _ if flag.eq_ignore_ascii_case("-noGenerateSpecTE") || flag.eq_ignore_ascii_case("-noTE") => {
+            _ if flag.eq_ignore_ascii_case("-noGenerateSpecTE")
+                || flag.eq_ignore_ascii_case("-noTE") =>
+            {
                 self.wants_exploration.get_or_insert(false);
             }
-            _ if IGNORED.iter().any(|ignored| ignored.eq_ignore_ascii_case(flag)) || flag.starts_with("-X") => {}
+            _ if IGNORED
+                .iter()
+                .any(|ignored| ignored.eq_ignore_ascii_case(flag))
+                || flag.starts_with("-X") => {}
             _ if IGNORED_WITH_VALUE.contains(&flag) => _ = rest.value(flag)?,
             _ if flag.starts_with("-D") => self.properties.read(flag),
             _ if flag.starts_with('-') => {
-                return Err(match REFUSED.iter().find(|(refused, _)| refused.eq_ignore_ascii_case(flag)) {
-                    Some((_, advice)) => format!("{flag} is not implemented: {advice}."),
-                    None => format!("unrecognized option: {flag}"),
-                });
+                return Err(
+                    match REFUSED
+                        .iter()
+                        .find(|(refused, _)| refused.eq_ignore_ascii_case(flag))
+                    {
+                        Some((_, advice)) => format!("{flag} is not implemented: {advice}."),
+                        None => format!("unrecognized option: {flag}"),
+                    },
+                );
             }
             name if self.module.as_os_str().is_empty() => self.module = with_suffix(name, ".tla"),
-            name => return Err(format!("more than one input file: {} and {name}", self.module.display())),
+            name => {
+                return Err(format!(
+                    "more than one input file: {} and {name}",
+                    self.module.display()
+                ))
+            }
         }
         Ok(())
     }
@@ -280,12 +359,16 @@ impl Flags {
     fn read_unapplied(&mut self, flag: &str, rest: &mut Arguments<'_>) -> Result<(), String> {
         let warning = match flag {
             "-lncheck" if rest.value(flag)?.eq_ignore_ascii_case("off") => {
-                return Err("-lncheck off is not implemented: remove the PROPERTY entries.".to_owned());
+                return Err(
+                    "-lncheck off is not implemented: remove the PROPERTY entries.".to_owned(),
+                );
             }
             "-maxSetSize" if rest.number::<u64>(flag)? < MAX_SET_SIZE => {
                 "-maxSetSize has no effect: a larger set is not an error."
             }
-            "-aril" if rest.number::<i64>(flag)? != 0 => "-aril has no effect: the walks depend only on -seed.",
+            "-aril" if rest.number::<i64>(flag)? != 0 => {
+                "-aril has no effect: the walks depend only on -seed."
+            }
             "-view" => "-view has no effect: use ALIAS to change how states are printed.",
             _ => return Ok(()),
         };
@@ -297,7 +380,11 @@ impl Flags {
         let format = match &*rest.value("-dumpTrace")?.to_lowercase() {
             "json" => TraceFormat::Json,
             "tlc" => TraceFormat::Binary,
-            other => return Err(format!("-dumpTrace {other} is not implemented: use json or tlc.")),
+            other => {
+                return Err(format!(
+                    "-dumpTrace {other} is not implemented: use json or tlc."
+                ))
+            }
         };
         self.traces.push((rest.value("-dumpTrace")?.into(), format));
         Ok(())
@@ -305,9 +392,19 @@ impl Flags {
 
     fn read_simulation(&mut self, rest: &mut Arguments<'_>) -> Result<(), String> {
         self.walks = Some(u64::MAX);
-        let has_options = |value: &str| ["num=", "file=", "stats=", "sched="].iter().any(|key| value.contains(key));
-        for option in rest.take_if(has_options).into_iter().flat_map(|options| options.split(',')) {
-            let count = option.strip_prefix("num=").ok_or(format!("-simulate {option} is not implemented."))?;
+        let has_options = |value: &str| {
+            ["num=", "file=", "stats=", "sched="]
+                .iter()
+                .any(|key| value.contains(key))
+        };
+        for option in rest
+            .take_if(has_options)
+            .into_iter()
+            .flat_map(|options| options.split(','))
+        {
+            let count = option
+                .strip_prefix("num=")
+                .ok_or(format!("-simulate {option} is not implemented."))?;
             self.walks = Some(number("-simulate num=", count)?);
         }
         Ok(())
@@ -361,13 +458,17 @@ impl<'a> Arguments<'a> {
 }
 
 fn number<T: FromStr>(flag: &str, text: &str) -> Result<T, String> {
-    text.parse().map_err(|_| format!("{flag} needs a number, but was given {text}."))
+    text.parse()
+        .map_err(|_| format!("{flag} needs a number, but was given {text}."))
 }
 
 /// Returns the invariant `TLCGet("level") < bound`, in a form that needs no module to be extended.
 fn level_bound(bound: i32) -> String {
     let instances = "__Levels == INSTANCE TLC __Numbers == INSTANCE Naturals";
-    format!("LET {instances} IN __Numbers!<(__Levels!TLCGet(\"level\"), {})", bound.max(0))
+    format!(
+        "LET {instances} IN __Numbers!<(__Levels!TLCGet(\"level\"), {})",
+        bound.max(0)
+    )
 }
 
 fn with_suffix(name: &str, suffix: &str) -> PathBuf {

@@ -16,10 +16,12 @@ pub(super) fn delegate(arguments: &[String]) -> Option<ExitCode> {
     }
 
     match real_java() {
-        Some(java) => Some(run(Command::new(&java).args(env::args_os().skip(1))).unwrap_or_else(|error| {
-            eprintln!("error: cannot run {}: {error}", java.display());
-            ExitCode::FAILURE
-        })),
+        Some(java) => Some(
+            run(Command::new(&java).args(env::args_os().skip(1))).unwrap_or_else(|error| {
+                eprintln!("error: cannot run {}: {error}", java.display());
+                ExitCode::FAILURE
+            }),
+        ),
         None if is_tlc => None,
         None if arguments == ["-version"] => {
             // An editor asks for the version before each check.
@@ -39,9 +41,18 @@ fn real_java() -> Option<PathBuf> {
     let home = env::var_os("JAVA_HOME").map(|home| PathBuf::from(home).join("bin"));
     let path = env::var_os("PATH").unwrap_or_default();
 
-    let directories = home.into_iter().chain(env::split_paths(&path)).filter(|directory| directory.is_absolute());
-    let mut candidates = directories.map(|directory| directory.join("java").with_extension(env::consts::EXE_EXTENSION));
-    candidates.find(|java| java.is_file() && same_file::is_same_file(java, &own).is_ok_and(|is_own| !is_own))
+    let directories = home
+        .into_iter()
+        .chain(env::split_paths(&path))
+        .filter(|directory| directory.is_absolute());
+    let mut candidates = directories.map(|directory| {
+        directory
+            .join("java")
+            .with_extension(env::consts::EXE_EXTENSION)
+    });
+    candidates.find(|java| {
+        java.is_file() && same_file::is_same_file(java, &own).is_ok_and(|is_own| !is_own)
+    })
 }
 
 /// Replaces this process, so that the editor's signals reach Java.
@@ -52,6 +63,9 @@ fn run(command: &mut Command) -> std::io::Result<ExitCode> {
 
 #[cfg(not(unix))]
 fn run(command: &mut Command) -> std::io::Result<ExitCode> {
-    let code = command.status()?.code().and_then(|code| u8::try_from(code).ok());
+    let code = command
+        .status()?
+        .code()
+        .and_then(|code| u8::try_from(code).ok());
     Ok(code.map_or(ExitCode::FAILURE, ExitCode::from))
 }

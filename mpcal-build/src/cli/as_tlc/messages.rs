@@ -101,7 +101,11 @@ pub(super) struct Printer {
 
 impl Printer {
     pub(super) fn new(is_tool: bool, hides_warnings: bool, suppressed: Vec<u32>) -> Self {
-        Self { is_tool, hides_warnings, suppressed }
+        Self {
+            is_tool,
+            hides_warnings,
+            suppressed,
+        }
     }
 
     /// Prints text that is not a numbered message.
@@ -115,7 +119,10 @@ impl Printer {
             return;
         }
         self.line(&match self.is_tool {
-            true => format!("@!@!@STARTMSG {code}:{} @!@!@\n{text}\n@!@!@ENDMSG {code} @!@!@", class as u32),
+            true => format!(
+                "@!@!@STARTMSG {code}:{} @!@!@\n{text}\n@!@!@ENDMSG {code} @!@!@",
+                class as u32
+            ),
             false => format!("{prefix}{text}"),
         });
     }
@@ -158,23 +165,41 @@ impl Printer {
     pub(super) fn initial_states(&self, generated: u64, distinct: u64) {
         let (plural, now) = (if generated == 1 { "" } else { "s" }, now());
         let (code, counts) = match generated == distinct {
-            true => (Code::InitialStates, format!("{generated} distinct state{plural} generated")),
+            true => (
+                Code::InitialStates,
+                format!("{generated} distinct state{plural} generated"),
+            ),
             false => (
                 Code::InitialStatesWithDuplicates,
                 format!("{generated} state{plural} generated, with {distinct} of them distinct"),
             ),
         };
-        self.info(code, &format!("Finished computing initial states: {counts} at {now}."));
+        self.info(
+            code,
+            &format!("Finished computing initial states: {counts} at {now}."),
+        );
     }
 
     pub(super) fn progress(&self, progress: &Progress) {
-        let Progress { phase, generated, distinct, depth, left, elapsed } = *progress;
-        let start = format!("Progress({depth}) at {}: {} states generated", now(), grouped(generated));
+        let Progress {
+            phase,
+            generated,
+            distinct,
+            depth,
+            left,
+            elapsed,
+        } = *progress;
+        let start = format!(
+            "Progress({depth}) at {}: {} states generated",
+            now(),
+            grouped(generated)
+        );
         if phase == Phase::Walks {
             let text = format!("{start}, -1 distinct states found, -1 states left on queue.");
             return self.info(Code::ProgressSimulation, &text);
         }
-        let rate = |count: u64| grouped((count as f64 * 60.0 / elapsed.as_secs_f64().max(0.001)) as u64);
+        let rate =
+            |count: u64| grouped((count as f64 * 60.0 / elapsed.as_secs_f64().max(0.001)) as u64);
         let text = format!(
             "{start} ({} s/min), {} distinct states found ({} ds/min), {} states left on queue.",
             rate(generated),
@@ -193,13 +218,19 @@ impl Printer {
             (0, minutes) => format!("{minutes:02}min {:02}s", seconds % 60),
             (hours, minutes) => format!("{hours:02}h {minutes:02}min"),
         };
-        self.info(Code::Finished, &format!("Finished in {duration} at ({})", now()));
+        self.info(
+            Code::Finished,
+            &format!("Finished in {duration} at ({})", now()),
+        );
     }
 }
 
 /// Returns the date and time in UTC, as in `2026-04-01 13:05:00`.
 pub(super) fn now() -> String {
-    humantime::format_rfc3339_seconds(SystemTime::now()).to_string().replace('T', " ").replace('Z', "")
+    humantime::format_rfc3339_seconds(SystemTime::now())
+        .to_string()
+        .replace('T', " ")
+        .replace('Z', "")
 }
 
 /// Formats a number with a comma between groups of three digits.
@@ -214,8 +245,12 @@ fn grouped(number: u64) -> String {
 pub(super) fn extent(sources: &Sources, span: Span) -> (&str, [usize; 4]) {
     let file = sources.file(span);
     let span = file.origin(span);
-    let ((line, column), (end_line, after)) = (file.line_column(span.start), file.line_column(span.end));
-    (file.file_name().trim_end_matches(".tla"), [line, column, end_line, after.saturating_sub(1).max(1)])
+    let ((line, column), (end_line, after)) =
+        (file.line_column(span.start), file.line_column(span.end));
+    (
+        file.file_name().trim_end_matches(".tla"),
+        [line, column, end_line, after.saturating_sub(1).max(1)],
+    )
 }
 
 /// Formats a span as in `line 1, col 9 to line 2, col 4 of module M`.
@@ -226,12 +261,26 @@ pub(super) fn location(sources: &Sources, span: Span) -> String {
 
 /// Returns the text of a diagnostic without its location.
 pub(super) fn describe(d: &Diagnostic) -> String {
-    let parts = [Some(&d.message), Some(&d.primary.text).filter(|text| !text.is_empty()), d.help.as_ref()];
-    parts.into_iter().flatten().map(String::as_str).collect::<Vec<_>>().join("; ")
+    let parts = [
+        Some(&d.message),
+        Some(&d.primary.text).filter(|text| !text.is_empty()),
+        d.help.as_ref(),
+    ];
+    parts
+        .into_iter()
+        .flatten()
+        .map(String::as_str)
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 /// Returns the text of a diagnostic, after its file and line.
 pub(super) fn describe_at(sources: &Sources, d: &Diagnostic) -> String {
     let file = sources.file(d.primary.span);
-    format!("{}:{}: {}", file.path, file.line(d.primary.span.start), describe(d))
+    format!(
+        "{}:{}: {}",
+        file.path,
+        file.line(d.primary.span.start),
+        describe(d)
+    )
 }

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 /// The switches that change TLC's result and are not implemented, each with what to do instead.
 const REFUSED_SWITCHES: [(&str, &str); 7] = [
-    ("tlc2.tool.impl.ModelConfig.nosymmetry", "remove SYMMETRY from the configuration"),
+    (
+        "tlc2.tool.impl.ModelConfig.nosymmetry",
+        "remove SYMMETRY from the configuration",
+    ),
     ("tlc2.tool.impl.Tool.probabilistic", "use -simulate"),
     ("tlc2.tool.Simulator.rl", "run TLC itself"),
     ("tlc2.tool.Simulator.rlaction", "run TLC itself"),
@@ -52,12 +55,14 @@ impl Properties {
     }
 
     fn is_on(&self, name: &str) -> bool {
-        self.get(name).is_some_and(|value| value.eq_ignore_ascii_case("true"))
+        self.get(name)
+            .is_some_and(|value| value.eq_ignore_ascii_case("true"))
     }
 
     /// Returns `true` if the queue of states is a stack. TLC's other queues are all first in, first out.
     pub(super) fn selects_stack(&self) -> bool {
-        self.get("tlc2.tool.queue.IStateQueue") == Some("StateDeque") && !self.is_on("tlc2.tool.ModelChecker.BAQueue")
+        self.get("tlc2.tool.queue.IStateQueue") == Some("StateDeque")
+            && !self.is_on("tlc2.tool.ModelChecker.BAQueue")
     }
 
     /// Returns `true` if `TLCGet("action")` names the action in an exhaustive search too.
@@ -67,9 +72,12 @@ impl Properties {
 
     /// Fails if a property would change TLC's result, and is not implemented.
     pub(super) fn check(&self) -> Result<(), String> {
-        let switch = REFUSED_SWITCHES.into_iter().find(|(name, _)| self.is_on(name));
+        let switch = REFUSED_SWITCHES
+            .into_iter()
+            .find(|(name, _)| self.is_on(name));
         let mut lists = [(UNCACHED, ""), (OVERRIDES, OVERRIDES)].into_iter();
-        let list = lists.find(|(name, default)| self.get(name).is_some_and(|value| value != *default));
+        let list =
+            lists.find(|(name, default)| self.get(name).is_some_and(|value| value != *default));
 
         match switch.or(list.map(|(name, _)| (name, "run TLC itself"))) {
             Some((name, advice)) => Err(format!("-D{name} is not implemented: {advice}.")),

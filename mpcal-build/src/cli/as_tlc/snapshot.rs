@@ -26,7 +26,11 @@ impl Snapshots {
     /// Returns `None` unless the flags ask for snapshots.
     pub(super) fn new(flags: &Flags) -> Option<Self> {
         let (_, style) = flags.dot.as_ref()?;
-        Some(Self { path: flags.snapshot()?, style: *style, due: Mutex::new(Instant::now()) })
+        Some(Self {
+            path: flags.snapshot()?,
+            style: *style,
+            due: Mutex::new(Instant::now()),
+        })
     }
 
     /// Writes a snapshot if one is due. A failure is reported when the command ends.
@@ -38,7 +42,13 @@ impl Snapshots {
         }
 
         let expanded_count = progress.distinct.saturating_sub(progress.left);
-        let written = self.replace(system, Extent { state_count: progress.distinct, expanded_count });
+        let written = self.replace(
+            system,
+            Extent {
+                state_count: progress.distinct,
+                expanded_count,
+            },
+        );
         destinations::record(&self.path.display().to_string(), written);
 
         *due = Instant::now() + PAUSE_FACTOR * start.elapsed();
@@ -46,12 +56,16 @@ impl Snapshots {
 
     /// Returns `true` if the file is missing or an earlier graph. The search may yet read any other file.
     fn is_replaceable(&self) -> bool {
-        let Ok(metadata) = self.path.symlink_metadata() else { return true };
+        let Ok(metadata) = self.path.symlink_metadata() else {
+            return true;
+        };
 
         let mut start = [0; GRAPH_HEADER.len()];
         metadata.is_file()
             && !metadata.permissions().readonly()
-            && File::open(&self.path).and_then(|mut file| file.read_exact(&mut start)).is_ok()
+            && File::open(&self.path)
+                .and_then(|mut file| file.read_exact(&mut start))
+                .is_ok()
             && start == GRAPH_HEADER.as_bytes()
     }
 
@@ -59,8 +73,12 @@ impl Snapshots {
     fn replace(&self, system: &Specification, extent: Extent) -> io::Result<()> {
         destinations::check(&self.path)?;
 
-        let temporary = self.path.with_added_extension(format!("{}.partial", std::process::id()));
+        let temporary = self
+            .path
+            .with_added_extension(format!("{}.partial", std::process::id()));
         let written = dump::graph(system, extent, &temporary, self.style).map_err(io::Error::other);
-        written.and_then(|()| fs::rename(&temporary, &self.path)).inspect_err(|_| _ = fs::remove_file(&temporary))
+        written
+            .and_then(|()| fs::rename(&temporary, &self.path))
+            .inspect_err(|_| _ = fs::remove_file(&temporary))
     }
 }

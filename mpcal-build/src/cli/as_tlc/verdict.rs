@@ -28,26 +28,47 @@ pub(super) struct TracePrinter<'o> {
 
 impl<'o> Outcome<'o> {
     fn traces(&self) -> TracePrinter<'o> {
-        let Self { system, compilation, flags, out, .. } = *self;
-        TracePrinter { system, compilation, flags, out }
+        let Self {
+            system,
+            compilation,
+            flags,
+            out,
+            ..
+        } = *self;
+        TracePrinter {
+            system,
+            compilation,
+            flags,
+            out,
+        }
     }
 
     /// Prints the verdict with its counterexample, and returns the exit code. This also checks the postconditions.
     pub(super) fn print_verdict(&self) -> Status {
         let status = match &self.report.verdict {
             Verdict::Holds => return self.conclude(),
-            Verdict::Violated(failure, states) => self.traces().print_violation(failure.as_ref(), states),
+            Verdict::Violated(failure, states) => {
+                self.traces().print_violation(failure.as_ref(), states)
+            }
             Verdict::Unmet(name, states, back_to) => {
-                self.out.error(Code::TemporalPropertyViolated, &format!("Temporal property {name} was violated.\n"));
+                self.out.error(
+                    Code::TemporalPropertyViolated,
+                    &format!("Temporal property {name} was violated.\n"),
+                );
                 if !states.is_empty() {
-                    self.out.error(Code::Counterexample, "The following behavior constitutes a counter-example:\n");
+                    self.out.error(
+                        Code::Counterexample,
+                        "The following behavior constitutes a counter-example:\n",
+                    );
                 }
                 if let Some((back_to, (last, others))) = back_to.zip(states.split_last()) {
                     self.traces().print_states(others);
-                    self.out.back_to_state(back_to + 1, &self.traces().action(last));
+                    self.out
+                        .back_to_state(back_to + 1, &self.traces().action(last));
                 } else if !states.is_empty() {
                     self.traces().print_states(states);
-                    self.out.state(Code::Stuttering, states.len() + 1, "Stuttering");
+                    self.out
+                        .state(Code::Stuttering, states.len() + 1, "Stuttering");
                 }
                 if self.system.is_safety_property(name) {
                     Status::Safety
@@ -64,25 +85,49 @@ impl<'o> Outcome<'o> {
 
     /// Returns `true` if the postconditions hold, and prints the first that fails otherwise.
     fn check_postconditions(&self) -> bool {
-        let Self { system, report, out, .. } = *self;
-        let Err(failure) = system.check_postconditions(report) else { return true };
+        let Self {
+            system,
+            report,
+            out,
+            ..
+        } = *self;
+        let Err(failure) = system.check_postconditions(report) else {
+            return true;
+        };
 
         let at = |name: &str| {
-            let all =
-                self.traces().spec().into_iter().flat_map(|spec| spec.postconditions.iter().chain(&spec.possibilities));
-            let body = all.filter(|named| *named.name == *name).find_map(|named| self.traces().body(&named.term));
-            let span = body.map(|body| Span { start: body.location.start, end: body.location.end });
-            span.map(|span| format!(" at {}", location(self.compilation.sources(), span))).unwrap_or_default()
+            let all = self
+                .traces()
+                .spec()
+                .into_iter()
+                .flat_map(|spec| spec.postconditions.iter().chain(&spec.possibilities));
+            let body = all
+                .filter(|named| *named.name == *name)
+                .find_map(|named| self.traces().body(&named.term));
+            let span = body.map(|body| Span {
+                start: body.location.start,
+                end: body.location.end,
+            });
+            span.map(|span| format!(" at {}", location(self.compilation.sources(), span)))
+                .unwrap_or_default()
         };
         match &failure {
             Failure::Invariant(name) => {
-                out.error(Code::PostconditionFalse, &format!("Postcondition {name}{} is false.", at(name)));
+                out.error(
+                    Code::PostconditionFalse,
+                    &format!("Postcondition {name}{} is false.", at(name)),
+                );
             }
             Failure::Evaluation(name, cause) => {
-                let text = format!("Evaluating postcondition {name}{} failed.\n{cause}", at(name));
+                let text = format!(
+                    "Evaluating postcondition {name}{} failed.\n{cause}",
+                    at(name)
+                );
                 out.error(Code::PostconditionFailed, &text);
             }
-            Failure::Property(..) | Failure::Step(_) => out.error(Code::PostconditionFailed, &failure.to_string()),
+            Failure::Property(..) | Failure::Step(_) => {
+                out.error(Code::PostconditionFailed, &failure.to_string())
+            }
         }
         false
     }
@@ -91,7 +136,13 @@ impl<'o> Outcome<'o> {
     fn conclude(&self) -> Status {
         let Self { report, out, .. } = *self;
         if report.is_out_of_memory() {
-            out.error(Code::OutOfMemory, &format!("The search stopped: {}", report.stop_reason().unwrap_or_default()));
+            out.error(
+                Code::OutOfMemory,
+                &format!(
+                    "The search stopped: {}",
+                    report.stop_reason().unwrap_or_default()
+                ),
+            );
             return Status::Error;
         }
         if report.incomplete && limits::is_interrupted() {
@@ -117,12 +168,30 @@ impl<'o> Outcome<'o> {
     /// Prints the final counts. `left` is the number of unexplored states.
     pub(super) fn print_statistics(&self, left: u64) {
         let Self { out, flags, .. } = *self;
-        let Report { generated, distinct, depth, elapsed, is_by_walks, .. } = *self.report;
-        let phase = if is_by_walks { Phase::Walks } else { Phase::States };
+        let Report {
+            generated,
+            distinct,
+            depth,
+            elapsed,
+            is_by_walks,
+            ..
+        } = *self.report;
+        let phase = if is_by_walks {
+            Phase::Walks
+        } else {
+            Phase::States
+        };
         let is_complete = matches!(self.report.verdict, Verdict::Holds) && !self.report.incomplete;
         let left = if is_complete { 0 } else { left };
         if is_by_walks || (out.is_tool && flags.depth_first.is_none()) {
-            out.progress(&Progress { phase, generated, distinct, depth, left, elapsed });
+            out.progress(&Progress {
+                phase,
+                generated,
+                distinct,
+                depth,
+                left,
+                elapsed,
+            });
         }
         let counts = format!("{generated} states generated, {distinct} distinct states found");
         if is_by_walks {
@@ -132,8 +201,14 @@ impl<'o> Outcome<'o> {
         } else if flags.depth_first.is_some() {
             out.info(Code::StatisticsDepthFirst, &format!("{counts}."));
         } else {
-            out.info(Code::Statistics, &format!("{counts}, {left} states left on queue."));
-            out.info(Code::Depth, &format!("The depth of the complete state graph search is {depth}."));
+            out.info(
+                Code::Statistics,
+                &format!("{counts}, {left} states left on queue."),
+            );
+            out.info(
+                Code::Depth,
+                &format!("The depth of the complete state graph search is {depth}."),
+            );
         }
     }
 }
@@ -145,35 +220,64 @@ impl<'o> TracePrinter<'o> {
         let is_invariant = |name: &str| system.has_failed_as_invariant(name);
 
         let (code, text, status) = match (failure, states) {
-            (None, _) => (Code::Deadlock, "Deadlock reached.".to_owned(), Status::Deadlock),
+            (None, _) => (
+                Code::Deadlock,
+                "Deadlock reached.".to_owned(),
+                Status::Deadlock,
+            ),
             (Some(Failure::Invariant(name)), [initial]) => {
                 let (code, what, status) = match is_invariant(name) {
-                    true => (Code::InvariantViolatedInitially, "Invariant", Status::Safety),
-                    false => (Code::PropertyViolatedInitially, "Property", Status::Liveness),
+                    true => (
+                        Code::InvariantViolatedInitially,
+                        "Invariant",
+                        Status::Safety,
+                    ),
+                    false => (
+                        Code::PropertyViolatedInitially,
+                        "Property",
+                        Status::Liveness,
+                    ),
                 };
                 let state = variables(initial, None);
-                self.out.error(code, &format!("{what} {name} is violated by the initial state:\n{state}"));
+                self.out.error(
+                    code,
+                    &format!("{what} {name} is violated by the initial state:\n{state}"),
+                );
                 return status;
             }
-            (Some(Failure::Invariant(name)), _) => {
-                (Code::InvariantViolated, format!("Invariant {name} is violated."), Status::Safety)
-            }
-            (Some(Failure::Property(name, _)), _) => {
-                (Code::ActionPropertyViolated, format!("Action property {name} is violated."), Status::Liveness)
-            }
+            (Some(Failure::Invariant(name)), _) => (
+                Code::InvariantViolated,
+                format!("Invariant {name} is violated."),
+                Status::Safety,
+            ),
+            (Some(Failure::Property(name, _)), _) => (
+                Code::ActionPropertyViolated,
+                format!("Action property {name} is violated."),
+                Status::Liveness,
+            ),
             (Some(failure @ Failure::Evaluation(name, _)), [initial])
                 if name.starts_with("the initial condition")
                     || is_invariant(name)
                     || system.has_failed_as_constraint(name) =>
             {
                 let state = variables(initial, None);
-                let text = format!("{failure}{}\nWhile working on the initial state:\n{state}", self.link(failure));
+                let text = format!(
+                    "{failure}{}\nWhile working on the initial state:\n{state}",
+                    self.link(failure)
+                );
                 self.out.error(Code::InitialStateFailed, &text);
                 return error_status::of_initial_state(flags);
             }
             (Some(failure @ Failure::Evaluation(name, cause)), _) if is_invariant(name) => {
-                let text = format!("Evaluating invariant {name} failed.\n{cause}{}", self.link(failure));
-                (Code::InvariantFailed, text, error_status::of_invariant(system, flags, failure))
+                let text = format!(
+                    "Evaluating invariant {name} failed.\n{cause}{}",
+                    self.link(failure)
+                );
+                (
+                    Code::InvariantFailed,
+                    text,
+                    error_status::of_invariant(system, flags, failure),
+                )
             }
             (Some(failure @ (Failure::Evaluation(..) | Failure::Step(_))), _) => {
                 let (code, text) = self.describe_error(failure);
@@ -187,7 +291,8 @@ impl<'o> TracePrinter<'o> {
         };
         self.out.error(code, &text);
         if !states.is_empty() {
-            self.out.error(Code::BehaviourUpToHere, "The behavior up to this point is:");
+            self.out
+                .error(Code::BehaviourUpToHere, "The behavior up to this point is:");
             self.print_states(states);
         }
         status
@@ -197,11 +302,13 @@ impl<'o> TracePrinter<'o> {
     fn describe_error(&self, failure: &Failure) -> (Code, String) {
         let message = failure.to_string();
         match (failure, message.split_once("assertion failed: ")) {
-            (Failure::Evaluation(name, cause), _) if self.is_action_property(name) => {
-                (Code::ActionPropertyFailed, format!("Evaluating action property {name} failed.\n{cause}"))
-            }
+            (Failure::Evaluation(name, cause), _) if self.is_action_property(name) => (
+                Code::ActionPropertyFailed,
+                format!("Evaluating action property {name} failed.\n{cause}"),
+            ),
             (_, Some((_, argument))) => {
-                let lead = "The first argument of Assert evaluated to FALSE; the second argument was:";
+                let lead =
+                    "The first argument of Assert evaluated to FALSE; the second argument was:";
                 (Code::AssertionFailed, format!("{lead}\n{argument}"))
             }
             (_, None) => (Code::General, message),
@@ -210,17 +317,34 @@ impl<'o> TracePrinter<'o> {
 
     /// With `-tool`, returns a further line with the position of an error, in the form that editors turn into a link.
     fn link(&self, failure: &Failure) -> String {
-        let Some(term) = self.system.failed_term(failure).filter(|_| self.out.is_tool) else { return String::new() };
+        let Some(term) = self
+            .system
+            .failed_term(failure)
+            .filter(|_| self.out.is_tool)
+        else {
+            return String::new();
+        };
 
-        let span = Span { start: term.location.start, end: term.location.end };
-        let (module, [line, column, end_line, end_column]) = extent(self.compilation.sources(), span);
-        format!("\nLine {line}, column {column} to line {end_line}, column {end_column} in {module}")
+        let span = Span {
+            start: term.location.start,
+            end: term.location.end,
+        };
+        let (module, [line, column, end_line, end_column]) =
+            extent(self.compilation.sources(), span);
+        format!(
+            "\nLine {line}, column {column} to line {end_line}, column {end_column} in {module}"
+        )
     }
 
     /// Returns `true` if `name` is an entry of `PROPERTY` that has no liveness part.
     fn is_action_property(&self, name: &str) -> bool {
-        self.spec().is_some_and(|spec| spec.properties.iter().any(|named| *named.name == *name))
-            && !self.system.properties().iter().any(|liveness| *liveness.name == *name)
+        self.spec()
+            .is_some_and(|spec| spec.properties.iter().any(|named| *named.name == *name))
+            && !self
+                .system
+                .properties()
+                .iter()
+                .any(|liveness| *liveness.name == *name)
     }
 
     fn spec(&self) -> Option<&'o Spec> {
@@ -229,20 +353,32 @@ impl<'o> TracePrinter<'o> {
 
     /// Returns the body of the definition that `term` uses, or `None` if it is not the use of a definition.
     fn body(&self, term: &Term) -> Option<&'o Term> {
-        let TermKind::Call(definition, _) = &term.kind else { return None };
+        let TermKind::Call(definition, _) = &term.kind else {
+            return None;
+        };
         Some(&self.spec()?.definitions.get(definition.0 as usize)?.body)
     }
 
     fn print_states(&self, states: &[State]) {
         for (n, state) in states.iter().enumerate() {
-            let earlier = n.checked_sub(1).filter(|_| self.flags.shows_only_changes).map(|before| &states[before]);
-            self.out.state(Code::State, n + 1, &format!("{}\n{}", self.action(state), variables(state, earlier)));
+            let earlier = n
+                .checked_sub(1)
+                .filter(|_| self.flags.shows_only_changes)
+                .map(|before| &states[before]);
+            self.out.state(
+                Code::State,
+                n + 1,
+                &format!("{}\n{}", self.action(state), variables(state, earlier)),
+            );
         }
     }
 
     /// Describes the step that led to `state`, as in `<Send(1) line 5, col 9 to line 6, col 20 of module M>`.
     fn action(&self, state: &State) -> String {
-        state.step.as_ref().map_or_else(|| "<Initial predicate>".to_owned(), |(_, label)| self.heading(label))
+        state.step.as_ref().map_or_else(
+            || "<Initial predicate>".to_owned(),
+            |(_, label)| self.heading(label),
+        )
     }
 
     /// Returns the body of the action's definition, which is the location that TLC gives for the step `label`.
@@ -252,8 +388,16 @@ impl<'o> TracePrinter<'o> {
             return Some(span);
         }
         // An action that the configuration names is located at its name.
-        let body = self.spec()?.definitions.iter().find(|definition| *definition.name == *label).map(|d| &d.body);
-        Some(body.map_or(span, |body| Span { start: body.location.start, end: body.location.end }))
+        let body = self
+            .spec()?
+            .definitions
+            .iter()
+            .find(|definition| *definition.name == *label)
+            .map(|d| &d.body);
+        Some(body.map_or(span, |body| Span {
+            start: body.location.start,
+            end: body.location.end,
+        }))
     }
 
     fn heading(&self, label: &str) -> String {
@@ -266,7 +410,16 @@ impl<'o> TracePrinter<'o> {
 
 /// Formats a state as a conjunction with one line per variable. Variables that equal those of `earlier` are left out.
 fn variables(state: &State, earlier: Option<&State>) -> String {
-    let bullet = if state.components.len() == 1 { "" } else { "/\\ " };
-    let changed = state.components.iter().filter(|new| earlier.is_none_or(|old| !old.components.contains(new)));
-    changed.map(|variable| format!("{bullet}{variable}\n")).collect()
+    let bullet = if state.components.len() == 1 {
+        ""
+    } else {
+        "/\\ "
+    };
+    let changed = state
+        .components
+        .iter()
+        .filter(|new| earlier.is_none_or(|old| !old.components.contains(new)));
+    changed
+        .map(|variable| format!("{bullet}{variable}\n"))
+        .collect()
 }

@@ -3,7 +3,10 @@
 use std::path::Path;
 use std::sync::Mutex;
 
-use mpcal_check::{Explanation, InteractiveStepper, Interpreted, Specification, SpecificationOptions, State, System};
+use mpcal_check::{
+    Explanation, InteractiveStepper, Interpreted, Specification, SpecificationOptions, State,
+    System,
+};
 use mpcal_compiler::eval::Program;
 use mpcal_compiler::{mentions_mpcal_block, Compilation, Sources, SpecCompilation};
 use mpcal_view::{Document, Live, Origin};
@@ -76,29 +79,50 @@ impl Loader<'_> {
     pub(super) fn load(&self) -> Result<Model, (Exit, String)> {
         let slot = Mutex::new(None);
         let keep = |loaded: Result<(Checker, &Sources), String>| {
-            let exit =
-                loaded.as_ref().map_or_else(|why| report::model_error(self.format, self.file, why), |_| Exit::Success);
+            let exit = loaded.as_ref().map_or_else(
+                |why| report::model_error(self.format, self.file, why),
+                |_| Exit::Success,
+            );
             let model = loaded.map(|(checker, sources)| Model {
                 checker,
                 sources: sources.clone(),
                 scope: Scope::read(self.file, self.config, sources),
             });
-            *slot.lock().expect("no thread panics while it holds the lock") = Some(model);
+            *slot
+                .lock()
+                .expect("no thread panics while it holds the lock") = Some(model);
             exit
         };
         let archetypes = |compilation: &Compilation| -> Result<Exit, Refusal> {
             let system = Engine::Automatic.interpreted(compilation, None)?;
             let checker = system.and_then(|system| {
-                Ok(Checker::Archetypes(Box::new((system, Program::of(compilation)?.with_environment(compilation)?))))
+                Ok(Checker::Archetypes(Box::new((
+                    system,
+                    Program::of(compilation)?.with_environment(compilation)?,
+                ))))
             });
-            Ok(keep(checker.map(|checker| (checker, compilation.sources()))))
+            Ok(keep(
+                checker.map(|checker| (checker, compilation.sources())),
+            ))
         };
         let plain = |compilation: &SpecCompilation, _: Option<&Refusal>| {
-            keep(self.specification(compilation).map(|system| (Checker::Plain(system), compilation.sources())))
+            keep(
+                self.specification(compilation)
+                    .map(|system| (Checker::Plain(system), compilation.sources())),
+            )
         };
-        let exit = route::route(self.file, self.config, self.engine, self.format, archetypes, plain);
+        let exit = route::route(
+            self.file,
+            self.config,
+            self.engine,
+            self.format,
+            archetypes,
+            plain,
+        );
         let loaded = slot.into_inner().ok().flatten();
-        loaded.unwrap_or_else(|| Err(self.diagnostics())).map_err(|text| (exit, text))
+        loaded
+            .unwrap_or_else(|| Err(self.diagnostics()))
+            .map_err(|text| (exit, text))
     }
 
     fn specification(&self, compilation: &SpecCompilation) -> Result<Specification, String> {
@@ -107,7 +131,9 @@ impl Loader<'_> {
         let system = Specification::new(compilation, options).map_err(|error| error.to_string())?;
         match system.has_behaviour() {
             true => Ok(system),
-            false => Err("there are no steps to take: the configuration has no `SPECIFICATION`".to_owned()),
+            false => Err(
+                "there are no steps to take: the configuration has no `SPECIFICATION`".to_owned(),
+            ),
         }
     }
 
@@ -118,10 +144,13 @@ impl Loader<'_> {
             let (source, configuration) = (config.source(file)?, config.configuration_of(file)?);
             let compilation = config.compilation(file)?;
             let configuration = configuration.or_else(|| route::bundled_configuration(&source));
-            Ok::<_, crate::Error>(match mentions_mpcal_block(&source) && compilation.checkable_model().is_none() {
-                true => compilation.report(false),
-                false => route::compile_checkable(&source, configuration.as_ref(), config).report(false),
-            })
+            Ok::<_, crate::Error>(
+                match mentions_mpcal_block(&source) && compilation.checkable_model().is_none() {
+                    true => compilation.report(false),
+                    false => route::compile_checkable(&source, configuration.as_ref(), config)
+                        .report(false),
+                },
+            )
         };
         let text = render().unwrap_or_else(|error| error.to_string());
         if text.trim().is_empty() {
@@ -135,14 +164,23 @@ impl Model {
     /// Starts a walk, whose first choices are the initial states.
     pub(super) fn walk(&self) -> Result<Walk, String> {
         let walk = match &self.checker {
-            Checker::Archetypes(own) => InteractiveStepper::new(&own.0).map(Box::new).map(Walk::Archetypes),
-            Checker::Plain(system) => InteractiveStepper::new(system).map(Box::new).map(Walk::Plain),
+            Checker::Archetypes(own) => InteractiveStepper::new(&own.0)
+                .map(Box::new)
+                .map(Walk::Archetypes),
+            Checker::Plain(system) => InteractiveStepper::new(system)
+                .map(Box::new)
+                .map(Walk::Plain),
         };
         walk.map_err(|error| error.to_string())
     }
 
     /// Calls `look` with a page that has the states `behaviour`.
-    fn with_page<T>(&self, file: &Path, behaviour: &[State], look: impl FnOnce(Page<'_>) -> T) -> T {
+    fn with_page<T>(
+        &self,
+        file: &Path,
+        behaviour: &[State],
+        look: impl FnOnce(Page<'_>) -> T,
+    ) -> T {
         let model = match &self.checker {
             Checker::Archetypes(own) => page::Model::Archetypes(&own.1),
             Checker::Plain(system) => page::Model::Plain(system),
@@ -180,6 +218,9 @@ impl Model {
         behaviour: &[State],
         expression: &str,
     ) -> Result<mpcal_values::Value, String> {
-        self.scope.evaluate(expression, self.with_page(file, behaviour, |page| page.variables()))
+        self.scope.evaluate(
+            expression,
+            self.with_page(file, behaviour, |page| page.variables()),
+        )
     }
 }

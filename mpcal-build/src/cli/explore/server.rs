@@ -61,18 +61,29 @@ impl Server {
         let mut secret = [0; 16];
         getrandom::fill(&mut secret).map_err(|error| io::Error::other(error.to_string()))?;
         let token = format!("{:032x}", u128::from_le_bytes(secret));
-        let gate = Arc::new(Gate { port: listener.local_addr()?.port(), token });
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_io().enable_time().build()?;
+        let gate = Arc::new(Gate {
+            port: listener.local_addr()?.port(),
+            token,
+        });
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_io()
+            .enable_time()
+            .build()?;
         let listener = runtime.block_on(async { tokio::net::TcpListener::from_std(listener) })?;
         let (sender, requests) = mpsc::channel();
         let accepting = accept(listener, gate.clone(), sender);
-        std::thread::Builder::new().name("http".to_owned()).spawn(move || runtime.block_on(accepting))?;
+        std::thread::Builder::new()
+            .name("http".to_owned())
+            .spawn(move || runtime.block_on(accepting))?;
         Ok(Self { gate, requests })
     }
 
     /// Returns the address of the page, with the token.
     pub(super) fn url(&self) -> String {
-        format!("http://127.0.0.1:{}/?token={}", self.gate.port, self.gate.token)
+        format!(
+            "http://127.0.0.1:{}/?token={}",
+            self.gate.port, self.gate.token
+        )
     }
 
     /// Calls `answer` for each authorized request, on this thread.
@@ -84,7 +95,11 @@ impl Server {
     }
 }
 
-async fn accept(listener: tokio::net::TcpListener, gate: Arc<Gate>, session: mpsc::Sender<Exchange>) {
+async fn accept(
+    listener: tokio::net::TcpListener,
+    gate: Arc<Gate>,
+    session: mpsc::Sender<Exchange>,
+) {
     loop {
         let Ok((stream, _)) = listener.accept().await else {
             sleep(ACCEPT_DELAY).await;
@@ -93,10 +108,19 @@ async fn accept(listener: tokio::net::TcpListener, gate: Arc<Gate>, session: mps
         let (gate, session) = (gate.clone(), session.clone());
         let service = service_fn(move |request| {
             let (gate, session) = (gate.clone(), session.clone());
-            async move { Ok::<_, Infallible>(response(serve(&gate, &session, request).await.unwrap_or_else(|own| own))) }
+            async move {
+                Ok::<_, Infallible>(response(
+                    serve(&gate, &session, request)
+                        .await
+                        .unwrap_or_else(|own| own),
+                ))
+            }
         });
         let mut builder = http1::Builder::new();
-        builder.timer(TokioTimer::new()).header_read_timeout(READ_TIMEOUT).max_buf_size(MAX_REQUEST_BYTES);
+        builder
+            .timer(TokioTimer::new())
+            .header_read_timeout(READ_TIMEOUT)
+            .max_buf_size(MAX_REQUEST_BYTES);
         tokio::spawn(builder.serve_connection(TokioIo::new(stream), service));
     }
 }
@@ -114,10 +138,16 @@ async fn serve(
     let request = match (request.method(), request.uri().path()) {
         (&Method::GET, "/") => Request::Page,
         (&Method::POST, "/api") => {
-            let body = timeout(READ_TIMEOUT, Limited::new(request.into_body(), MAX_REQUEST_BYTES).collect()).await;
+            let body = timeout(
+                READ_TIMEOUT,
+                Limited::new(request.into_body(), MAX_REQUEST_BYTES).collect(),
+            )
+            .await;
             match body.map_err(|_| refuse(408, "the request took too long to arrive"))? {
                 Ok(body) => Request::Call(body.to_bytes().to_vec()),
-                Err(error) if error.is::<LengthLimitError>() => return Err(refuse(413, "the request exceeds 64 KiB")),
+                Err(error) if error.is::<LengthLimitError>() => {
+                    return Err(refuse(413, "the request exceeds 64 KiB"))
+                }
                 Err(_) => return Err(refuse(400, "the request is incomplete")),
             }
         }
@@ -131,28 +161,43 @@ async fn serve(
 
 impl Gate {
     fn check(&self, request: &hyper::Request<Incoming>) -> Result<(), Reply> {
-        let text = |name: &str| request.headers().get(name).map(|value| value.to_str().unwrap_or_default());
+        let text = |name: &str| {
+            request
+                .headers()
+                .get(name)
+                .map(|value| value.to_str().unwrap_or_default())
+        };
         // A browser leaves out the default port.
         let is_own = |host: &str| {
             let (name, port) = host.split_once(':').unwrap_or((host, "80"));
             matches!(name, "127.0.0.1" | "localhost") && port.parse() == Ok(self.port)
         };
-        let host =
-            text("host").filter(|host| is_own(host)).ok_or_else(|| refuse(403, "the host is not this server"))?;
+        let host = text("host")
+            .filter(|host| is_own(host))
+            .ok_or_else(|| refuse(403, "the host is not this server"))?;
         if text("origin").is_some_and(|origin| origin.strip_prefix("http://") != Some(host)) {
             return Err(refuse(403, "the request comes from another site"));
         }
         let token = match *request.method() {
-            Method::GET => {
-                request.uri().query().and_then(|all| all.split('&').find_map(|own| own.strip_prefix("token=")))
-            }
+            Method::GET => request
+                .uri()
+                .query()
+                .and_then(|all| all.split('&').find_map(|own| own.strip_prefix("token="))),
             _ => text("x-mpcal-token"),
         };
         // The comparison takes the same time wherever the tokens differ.
-        let difference = |token: &str| token.bytes().zip(self.token.bytes()).fold(0, |all, (a, b)| all | (a ^ b));
+        let difference = |token: &str| {
+            token
+                .bytes()
+                .zip(self.token.bytes())
+                .fold(0, |all, (a, b)| all | (a ^ b))
+        };
         match token.is_some_and(|token| token.len() == self.token.len() && difference(token) == 0) {
             true => Ok(()),
-            false => Err(refuse(403, "the token is missing or wrong: open the address that `explore` has printed")),
+            false => Err(refuse(
+                403,
+                "the token is missing or wrong: open the address that `explore` has printed",
+            )),
         }
     }
 }
@@ -161,12 +206,15 @@ fn response(reply: Reply) -> Response<Full<Bytes>> {
     let (status, kind, body) = match reply {
         Reply::Page(html) => (200, "text/html; charset=utf-8", html),
         Reply::Json(json) => (200, "application/json", json),
-        Reply::Refused(status, error) => {
-            (status, "application/json", serde_json::json!({ "error": error }).to_string())
-        }
+        Reply::Refused(status, error) => (
+            status,
+            "application/json",
+            serde_json::json!({ "error": error }).to_string(),
+        ),
     };
     let mut response = Response::new(Full::new(Bytes::from(body)));
-    *response.status_mut() = StatusCode::from_u16(status).expect("each status is a constant of this command");
+    *response.status_mut() =
+        StatusCode::from_u16(status).expect("each status is a constant of this command");
     let headers = response.headers_mut();
     for (name, value) in [
         (header::CONTENT_TYPE, kind),

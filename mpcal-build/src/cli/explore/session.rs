@@ -34,8 +34,17 @@ impl<'s> Session<'s> {
     pub(super) fn new(loader: Loader<'s>) -> Result<Self, Exit> {
         let stamps = stamps(&loader);
         let model = loader.load().map_err(|(exit, _)| exit)?;
-        let walk = model.walk().map_err(|error| report::model_error(loader.format, loader.file, &error))?;
-        let mut session = Self { loader, stamps, model, walk, path: Vec::new(), live: Live::default() };
+        let walk = model
+            .walk()
+            .map_err(|error| report::model_error(loader.format, loader.file, &error))?;
+        let mut session = Self {
+            loader,
+            stamps,
+            model,
+            walk,
+            path: Vec::new(),
+            live: Live::default(),
+        };
         if session.walk.choices().len() == 1 {
             session.take(0);
         }
@@ -57,8 +66,14 @@ impl<'s> Session<'s> {
 
     fn call(&mut self, call: &Value) -> Result<Reply, Reply> {
         let invalid = |message: &str| Reply::Refused(400, message.to_owned());
-        let number = |name: &str| call[name].as_i64().ok_or_else(|| invalid(&format!("`{name}` must be an integer")));
-        let index = |name: &str| usize::try_from(number(name)?).map_err(|_| invalid(&format!("`{name}` is negative")));
+        let number = |name: &str| {
+            call[name]
+                .as_i64()
+                .ok_or_else(|| invalid(&format!("`{name}` must be an integer")))
+        };
+        let index = |name: &str| {
+            usize::try_from(number(name)?).map_err(|_| invalid(&format!("`{name}` is negative")))
+        };
         let revision = || Ok::<_, Reply>(index("revision")? as u64);
         match call["op"].as_str() {
             Some("poll") => {
@@ -68,7 +83,10 @@ impl<'s> Session<'s> {
                 }
             }
             Some("take" | "back") if revision()? != self.live.revision => {
-                return Err(Reply::Refused(409, "the run has changed since this page was loaded".to_owned()));
+                return Err(Reply::Refused(
+                    409,
+                    "the run has changed since this page was loaded".to_owned(),
+                ));
             }
             Some("take") if self.take(index("choice")?) => {}
             Some("take") => return Err(invalid("there is no such choice")),
@@ -80,17 +98,21 @@ impl<'s> Session<'s> {
                     .map_err(|error| invalid(&error))?;
             }
             Some("evaluate") => {
-                let expression = call["expression"].as_str().ok_or_else(|| invalid("`expression` must be a string"))?;
+                let expression = call["expression"]
+                    .as_str()
+                    .ok_or_else(|| invalid("`expression` must be a string"))?;
                 let (behaviour, step) = (self.walk.behaviour(), index("step")?);
                 // A failed step is on the page, but has no state of its own.
                 let states = &behaviour[..behaviour.len().min(step.saturating_add(1))];
                 if states.is_empty() || step > behaviour.len() {
                     return Err(invalid("there is no such step"));
                 }
-                return Ok(Reply::Json(match self.model.evaluate(self.loader.file, states, expression) {
-                    Ok(value) => json!({ "value": Json(value) }).to_string(),
-                    Err(error) => json!({ "error": error }).to_string(),
-                }));
+                return Ok(Reply::Json(
+                    match self.model.evaluate(self.loader.file, states, expression) {
+                        Ok(value) => json!({ "value": Json(value) }).to_string(),
+                        Err(error) => json!({ "error": error }).to_string(),
+                    },
+                ));
             }
             _ => return Err(invalid("`op` must be `take`, `back`, `poll` or `evaluate`")),
         }
@@ -98,7 +120,8 @@ impl<'s> Session<'s> {
     }
 
     fn document(&self) -> Document {
-        self.model.document(self.loader.file, &self.walk, self.live.clone())
+        self.model
+            .document(self.loader.file, &self.walk, self.live.clone())
     }
 
     /// Takes the step with the index `choice`. Returns `false` if there is none.
@@ -107,9 +130,15 @@ impl<'s> Session<'s> {
         if !self.walk.take(choice) {
             return false;
         }
-        let rank = choices[..choice].iter().filter(|other| other.step == choices[choice].step).count();
+        let rank = choices[..choice]
+            .iter()
+            .filter(|other| other.step == choices[choice].step)
+            .count();
         self.path.truncate(length);
-        self.path.push(Taken { state: choices.swap_remove(choice), rank });
+        self.path.push(Taken {
+            state: choices.swap_remove(choice),
+            rank,
+        });
         self.touch();
         true
     }
@@ -139,34 +168,68 @@ impl<'s> Session<'s> {
         }
         self.stamps = stamps;
         self.touch();
-        let loaded = self.loader.load().map_err(|(_, text)| text).and_then(|model| Ok((model.walk()?, model)));
+        let loaded = self
+            .loader
+            .load()
+            .map_err(|(_, text)| text)
+            .and_then(|model| Ok((model.walk()?, model)));
         match loaded {
-            Ok((walk, model)) => (self.walk, self.model, self.live.diagnostics) = (walk, model, None),
+            Ok((walk, model)) => {
+                (self.walk, self.model, self.live.diagnostics) = (walk, model, None)
+            }
             Err(diagnostics) => {
                 self.live.diagnostics = Some(diagnostics);
                 return;
             }
         }
-        let repeated = self.path.iter().take_while(|taken| repeat(&mut self.walk, taken)).count();
-        self.live.notice = Some(match self.path.get(repeated).map(|taken| taken.state.step.as_ref()) {
-            None => "reloaded".to_owned(),
-            Some(None) => "reloaded; the model has no initial state".to_owned(),
-            Some(Some(step)) => {
-                format!("reloaded; step {}, {}, is no longer possible", repeated + 1, report::step(step))
-            }
-        });
+        let repeated = self
+            .path
+            .iter()
+            .take_while(|taken| repeat(&mut self.walk, taken))
+            .count();
+        self.live.notice = Some(
+            match self
+                .path
+                .get(repeated)
+                .map(|taken| taken.state.step.as_ref())
+            {
+                None => "reloaded".to_owned(),
+                Some(None) => "reloaded; the model has no initial state".to_owned(),
+                Some(Some(step)) => {
+                    format!(
+                        "reloaded; step {}, {}, is no longer possible",
+                        repeated + 1,
+                        report::step(step)
+                    )
+                }
+            },
+        );
     }
 }
 
 /// Takes the choice with the same process and label as `taken` that is most like it. Returns `false` if there is none.
 fn repeat(walk: &mut Walk, taken: &Taken) -> bool {
     let choices = walk.choices();
-    let candidates = choices.iter().enumerate().filter(|(_, choice)| choice.step == taken.state.step);
-    let likeness = |choice: &State| choice.components.iter().filter(|own| taken.state.components.contains(own)).count();
-    let best = candidates.enumerate().max_by_key(|(rank, (_, choice))| (likeness(choice), *rank == taken.rank));
+    let candidates = choices
+        .iter()
+        .enumerate()
+        .filter(|(_, choice)| choice.step == taken.state.step);
+    let likeness = |choice: &State| {
+        choice
+            .components
+            .iter()
+            .filter(|own| taken.state.components.contains(own))
+            .count()
+    };
+    let best = candidates
+        .enumerate()
+        .max_by_key(|(rank, (_, choice))| (likeness(choice), *rank == taken.rank));
     best.is_some_and(|(_, (choice, _))| walk.take(choice))
 }
 
 fn stamps(loader: &Loader<'_>) -> Stamps {
-    watch::file_stamps(&watch::directories(&[loader.file.to_owned()], loader.config))
+    watch::file_stamps(&watch::directories(
+        &[loader.file.to_owned()],
+        loader.config,
+    ))
 }

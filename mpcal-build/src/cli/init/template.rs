@@ -35,28 +35,55 @@ impl Template {
     /// Returns the path and the text of each file of a new crate called `name`.
     pub(super) fn files(self, name: &str, origin: &Origin) -> Vec<(String, String)> {
         let [model, configuration, main] = match self {
-            Self::Counter => [include_str!("counter.tla"), include_str!("counter.cfg"), include_str!("main.rs.txt")],
-            Self::Lock => [include_str!("locksvc.tla"), include_str!("locksvc.cfg"), include_str!("locksvc.rs.txt")],
-            Self::Queue => [include_str!("dqueue.tla"), include_str!("dqueue.cfg"), include_str!("dqueue.rs.txt")],
-            Self::Raft => [include_str!("raft.tla"), include_str!("raft.cfg"), include_str!("raft.rs.txt")],
+            Self::Counter => [
+                include_str!("counter.tla"),
+                include_str!("counter.cfg"),
+                include_str!("main.rs.txt"),
+            ],
+            Self::Lock => [
+                include_str!("locksvc.tla"),
+                include_str!("locksvc.cfg"),
+                include_str!("locksvc.rs.txt"),
+            ],
+            Self::Queue => [
+                include_str!("dqueue.tla"),
+                include_str!("dqueue.cfg"),
+                include_str!("dqueue.rs.txt"),
+            ],
+            Self::Raft => [
+                include_str!("raft.tla"),
+                include_str!("raft.cfg"),
+                include_str!("raft.rs.txt"),
+            ],
         };
         let mut files = vec![
             ("Cargo.toml".to_owned(), self.manifest(name, origin)),
             (self.model(), model.to_owned()),
             (format!("{}.cfg", self.stem()), configuration.to_owned()),
-            ("build.rs".to_owned(), format!(include_str!("build.rs.txt"), self.model())),
+            (
+                "build.rs".to_owned(),
+                format!(include_str!("build.rs.txt"), self.model()),
+            ),
             ("src/main.rs".to_owned(), main.to_owned()),
             (".gitignore".to_owned(), "target\nstates\n".to_owned()),
         ];
         if self == Self::Counter {
-            files.push(("tests/simulated.rs".to_owned(), include_str!("simulated.rs.txt").to_owned()));
+            files.push((
+                "tests/simulated.rs".to_owned(),
+                include_str!("simulated.rs.txt").to_owned(),
+            ));
         }
         files
     }
 
     fn manifest(self, name: &str, origin: &Origin) -> String {
-        let [runtime, build, check] = ["mpcal-runtime", "mpcal-build", "mpcal-check"].map(|c| origin.dependency(c));
-        let features = if self == Self::Counter { "" } else { r#", features = ["deploy"]"# };
+        let [runtime, build, check] =
+            ["mpcal-runtime", "mpcal-build", "mpcal-check"].map(|c| origin.dependency(c));
+        let features = if self == Self::Counter {
+            ""
+        } else {
+            r#", features = ["deploy"]"#
+        };
         format!(
             r#"[package]
 name = "{name}"

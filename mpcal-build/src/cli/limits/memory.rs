@@ -34,7 +34,9 @@ pub(in crate::cli) fn guard(report: impl FnOnce(&str) -> i32 + Send + 'static) {
         return;
     }
 
-    let Some(initial) = available_memory() else { return };
+    let Some(initial) = available_memory() else {
+        return;
+    };
     let threshold = MIN_FREE_BYTES.min(initial / 8);
 
     // The search can run without a watchdog.

@@ -40,11 +40,16 @@ pub(super) fn supervise() -> Option<Counts> {
     let mut arguments = env::args_os();
     let mut command = Command::new(env::current_exe().ok()?);
     command.arg0(arguments.next()?).args(arguments);
-    command.env(SUPERVISOR, format!("/proc/{}/fd/{}", process::id(), file.as_raw_fd()));
+    command.env(
+        SUPERVISOR,
+        format!("/proc/{}/fd/{}", process::id(), file.as_raw_fd()),
+    );
 
     let mut child = command.spawn().ok()?;
     forward_interrupts(Pid::from_raw(child.id() as i32));
-    let Ok(status) = child.wait() else { process::exit(Exit::Usage as i32) };
+    let Ok(status) = child.wait() else {
+        process::exit(Exit::Usage as i32)
+    };
 
     if !is_abort(status) {
         process::exit(status.code().unwrap_or(128 + status.signal().unwrap_or(0)));
@@ -73,7 +78,12 @@ fn forward_interrupts(child: Pid) {
 
 /// Passes `counts` to the supervisor, if there is one. After a failure, the supervisor has older counts.
 pub(super) fn publish(counts: Counts) {
-    let Some(path) = env::var_os(SUPERVISOR) else { return };
+    let Some(path) = env::var_os(SUPERVISOR) else {
+        return;
+    };
     let words = counts.map(u64::to_le_bytes);
-    let _ = File::options().write(true).open(path).and_then(|file| file.write_all_at(words.as_flattened(), 0));
+    let _ = File::options()
+        .write(true)
+        .open(path)
+        .and_then(|file| file.write_all_at(words.as_flattened(), 0));
 }

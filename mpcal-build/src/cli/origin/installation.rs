@@ -29,7 +29,11 @@ impl Installation {
 
     /// Returns the root of the package or of the repository, which contains `Cargo.lock`.
     pub(super) fn root(&self) -> PathBuf {
-        self.sources.parent().filter(|_| !self.is_packaged).unwrap_or(&self.sources).to_owned()
+        self.sources
+            .parent()
+            .filter(|_| !self.is_packaged)
+            .unwrap_or(&self.sources)
+            .to_owned()
     }
 
     pub(super) fn origin(&self) -> Result<Origin, PathError> {
@@ -44,23 +48,45 @@ impl Installation {
             return Err(path_error(&root, "the checkout that this tool was built from is missing")
                 .with_help("clone the mpcal repository and pass its path with `--mpcal DIR` or in MPCAL_SOURCE"));
         };
-        let found = self.installed_revision(abbreviated).or_else(|| fetched_revision(&database, abbreviated));
+        let found = self
+            .installed_revision(abbreviated)
+            .or_else(|| fetched_revision(&database, abbreviated));
         let (url, revision) = found.ok_or_else(|| {
-            let executable = self.executable.as_deref().unwrap_or(Path::new("mpcal-build"));
-            path_error(executable, "this tool was installed from git, but cargo has no record of the repository's URL")
-                .with_help(format!("pass `--mpcal URL#{abbreviated}`, or set MPCAL_SOURCE to that value"))
+            let executable = self
+                .executable
+                .as_deref()
+                .unwrap_or(Path::new("mpcal-build"));
+            path_error(
+                executable,
+                "this tool was installed from git, but cargo has no record of the repository's URL",
+            )
+            .with_help(format!(
+                "pass `--mpcal URL#{abbreviated}`, or set MPCAL_SOURCE to that value"
+            ))
         })?;
-        Ok(Origin::Git { url: without_credentials(&url), revision })
+        Ok(Origin::Git {
+            url: without_credentials(&url),
+            revision,
+        })
     }
 
     /// Returns the URL and the commit that `cargo install` has recorded next to the directory `bin`, in a key such as
     /// `mpcal-build 0.1.0 (git+URL?branch=main#COMMIT)`.
     fn installed_revision(&self, abbreviated: &str) -> Option<(String, String)> {
-        let records = self.executable.as_ref()?.parent()?.with_file_name(".crates.toml");
+        let records = self
+            .executable
+            .as_ref()?
+            .parent()?
+            .with_file_name(".crates.toml");
         let records: toml::Table = fs::read_to_string(records).ok()?.parse().ok()?;
         records.get("v1")?.as_table()?.keys().find_map(|package| {
-            let (_, source) = package.strip_prefix("mpcal-build ")?.strip_suffix(')')?.split_once("(git+")?;
-            let (url, commit) = source.rsplit_once('#').filter(|(_, commit)| commit.starts_with(abbreviated))?;
+            let (_, source) = package
+                .strip_prefix("mpcal-build ")?
+                .strip_suffix(')')?
+                .split_once("(git+")?;
+            let (url, commit) = source
+                .rsplit_once('#')
+                .filter(|(_, commit)| commit.starts_with(abbreviated))?;
             Some((url.split('?').next()?.to_owned(), commit.to_owned()))
         })
     }
@@ -68,10 +94,18 @@ impl Installation {
 
 /// Returns cargo's bare clone and the abbreviated commit, if `root` is `git/checkouts/REPOSITORY/COMMIT` in its cache.
 fn git_database(root: &Path) -> Option<(PathBuf, &str)> {
-    let commit = root.file_name()?.to_str().filter(|name| name.chars().all(|c| c.is_ascii_hexdigit()))?;
+    let commit = root
+        .file_name()?
+        .to_str()
+        .filter(|name| name.chars().all(|c| c.is_ascii_hexdigit()))?;
     let repository = root.parent()?;
-    let checkouts = repository.parent().filter(|path| path.ends_with("git/checkouts"))?;
-    Some((checkouts.with_file_name("db").join(repository.file_name()?), commit))
+    let checkouts = repository
+        .parent()
+        .filter(|path| path.ends_with("git/checkouts"))?;
+    Some((
+        checkouts.with_file_name("db").join(repository.file_name()?),
+        commit,
+    ))
 }
 
 /// Returns the URL and the commit from the last fetch into `database`, for an executable that has been moved. The commit
@@ -79,17 +113,29 @@ fn git_database(root: &Path) -> Option<(PathBuf, &str)> {
 fn fetched_revision(database: &Path, abbreviated: &str) -> Option<(String, String)> {
     // Each line has a commit, a flag, and `URL` or `branch 'main' of URL`.
     let fetched = fs::read_to_string(database.join("FETCH_HEAD")).ok()?;
-    let url = fetched.split_whitespace().find(|word| word.contains("://"))?;
-    let commit = fetched.lines().filter_map(|line| line.split('\t').next()).find(|c| c.starts_with(abbreviated));
+    let url = fetched
+        .split_whitespace()
+        .find(|word| word.contains("://"))?;
+    let commit = fetched
+        .lines()
+        .filter_map(|line| line.split('\t').next())
+        .find(|c| c.starts_with(abbreviated));
     Some((url.to_owned(), commit.unwrap_or(abbreviated).to_owned()))
 }
 
 /// Removes a password or an access token from an HTTP URL, because users publish their `Cargo.toml`.
 fn without_credentials(url: &str) -> String {
-    let Some((scheme, rest)) = url.split_once("://").filter(|(scheme, _)| scheme.starts_with("http")) else {
+    let Some((scheme, rest)) = url
+        .split_once("://")
+        .filter(|(scheme, _)| scheme.starts_with("http"))
+    else {
         return url.to_owned();
     };
-    let host = rest.split('/').next().and_then(|authority| authority.rfind('@')).map_or(0, |at| at + 1);
+    let host = rest
+        .split('/')
+        .next()
+        .and_then(|authority| authority.rfind('@'))
+        .map_or(0, |at| at + 1);
     format!("{scheme}://{}", &rest[host..])
 }
 
@@ -105,7 +151,9 @@ mod tests {
     /// Returns the origin of a tool that was installed from git, given one file in cargo's home directory.
     fn from_git(file: &str, text: &str) -> Result<String, String> {
         let home = tempfile::tempdir().unwrap();
-        let sources = home.path().join("git/checkouts/mpcal-b8e7/c7d97eb/mpcal-build");
+        let sources = home
+            .path()
+            .join("git/checkouts/mpcal-b8e7/c7d97eb/mpcal-build");
         for name in super::super::CRATES {
             fs::create_dir_all(sources.with_file_name(name)).unwrap();
             fs::write(sources.with_file_name(name).join("Cargo.toml"), "").unwrap();
@@ -113,8 +161,15 @@ mod tests {
         fs::create_dir_all(home.path().join("git/db/mpcal-b8e7")).unwrap();
         fs::write(home.path().join(file), text).unwrap();
         let executable = Some(home.path().join("bin/mpcal-build"));
-        let origin = Installation { sources, is_packaged: false, executable }.origin();
-        origin.map(|origin| origin.dependency("mpcal-runtime")).map_err(|error| error.help.unwrap())
+        let origin = Installation {
+            sources,
+            is_packaged: false,
+            executable,
+        }
+        .origin();
+        origin
+            .map(|origin| origin.dependency("mpcal-runtime"))
+            .map_err(|error| error.help.unwrap())
     }
 
     fn record(source: &str) -> String {
@@ -136,29 +191,59 @@ mod tests {
     #[test]
     fn a_moved_executable_finds_the_url_in_cargos_clone() {
         for (fetched, revision) in [(COMMIT, COMMIT), ("0123456789", "c7d97eb")] {
-            let found = from_git("git/db/mpcal-b8e7/FETCH_HEAD", &format!("{fetched}\t\tbranch 'x' of file:///m\n"));
-            assert_eq!(found, Ok(format!("git = \"file:///m\", rev = \"{revision}\"")));
+            let found = from_git(
+                "git/db/mpcal-b8e7/FETCH_HEAD",
+                &format!("{fetched}\t\tbranch 'x' of file:///m\n"),
+            );
+            assert_eq!(
+                found,
+                Ok(format!("git = \"file:///m\", rev = \"{revision}\""))
+            );
         }
     }
 
     #[test]
     fn cargos_cache_is_never_a_path_dependency() {
-        for text in [record("git+file:///other#0123456789"), record("path+file:///m"), "not TOML".to_owned()] {
-            assert!(from_git(".crates.toml", &text).is_err_and(|help| help.contains("--mpcal URL#c7d97eb")));
+        for text in [
+            record("git+file:///other#0123456789"),
+            record("path+file:///m"),
+            "not TOML".to_owned(),
+        ] {
+            assert!(from_git(".crates.toml", &text)
+                .is_err_and(|help| help.contains("--mpcal URL#c7d97eb")));
         }
     }
 
     #[test]
     fn a_package_gives_its_version() {
-        let installation = Installation { is_packaged: true, ..Installation::current() };
-        assert_eq!(installation.origin().unwrap(), Origin::Version(env!("CARGO_PKG_VERSION").to_owned()));
+        let installation = Installation {
+            is_packaged: true,
+            ..Installation::current()
+        };
+        assert_eq!(
+            installation.origin().unwrap(),
+            Origin::Version(env!("CARGO_PKG_VERSION").to_owned())
+        );
     }
 
     #[test]
     fn a_checkout_gives_its_path_while_it_exists() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize().unwrap();
-        assert_eq!(Installation::current().origin().unwrap(), Origin::Checkout(root));
-        let moved = Installation { sources: "/no/such/mpcal-build".into(), ..Installation::current() };
-        assert!(moved.origin().unwrap_err().help.is_some_and(|help| help.contains("--mpcal DIR")));
+        let root = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("..")
+            .canonicalize()
+            .unwrap();
+        assert_eq!(
+            Installation::current().origin().unwrap(),
+            Origin::Checkout(root)
+        );
+        let moved = Installation {
+            sources: "/no/such/mpcal-build".into(),
+            ..Installation::current()
+        };
+        assert!(moved
+            .origin()
+            .unwrap_err()
+            .help
+            .is_some_and(|help| help.contains("--mpcal DIR")));
     }
 }

@@ -22,13 +22,20 @@ pub(super) struct Actions<'m> {
 
 impl<'m> Actions<'m> {
     pub(super) fn new(system: Option<&'m Specification>, spec: Option<&Spec>) -> Self {
-        Self { system, finder: spec.and_then(PathFinder::new), lanes: Vec::new() }
+        Self {
+            system,
+            finder: spec.and_then(PathFinder::new),
+            lanes: Vec::new(),
+        }
     }
 
     /// Returns the path of a step of `action`, such as `Send(1)`.
     fn path(&mut self, action: &str, before: &[Component], after: &[Component]) -> Option<Path> {
         let finder = self.finder.as_mut()?;
-        let values = finder.variables().iter().map(|name| Some([value_of(before, name)?, value_of(after, name)?]));
+        let values = finder
+            .variables()
+            .iter()
+            .map(|name| Some([value_of(before, name)?, value_of(after, name)?]));
         let values: Vec<_> = values.collect::<Option<_>>()?;
         finder.path(action.split('(').next()?, &values)
     }
@@ -48,35 +55,65 @@ impl<'m> Actions<'m> {
         }
         let counters = program_counters(&next.components);
         if self.lanes.is_empty() {
-            let mut lane = |id: &Value| (id.clone(), run.lane(format!("Process {id}"), Some(id.clone()), None));
+            let mut lane = |id: &Value| {
+                (
+                    id.clone(),
+                    run.lane(format!("Process {id}"), Some(id.clone()), None),
+                )
+            };
             self.lanes = counters.iter().map(|(id, _)| lane(id)).collect();
         }
-        let Some((_, action)) = &next.step else { return step };
-        let span = self.system.map_or_else(|| locate(listing.sources, action), |system| system.action_span(action));
+        let Some((_, action)) = &next.step else {
+            return step;
+        };
+        let span = self.system.map_or_else(
+            || locate(listing.sources, action),
+            |system| system.action_span(action),
+        );
         let span = span.map(|span| listing.span(run, span));
         // TLC's name for an action also has its location.
-        let name =
-            action.split_once(" line ").filter(|_| action.contains(" of module ")).map_or(&**action, |own| own.0);
+        let name = action
+            .split_once(" line ")
+            .filter(|_| action.contains(" of module "))
+            .map_or(&**action, |own| own.0);
         step.label = Some(run.label(name, span));
         if let Some(path) = self.path(name, before, &next.components) {
-            step.branches =
-                path.decisions.into_iter().filter_map(|(arm, own)| branch(run, listing, arm, own)).collect();
+            step.branches = path
+                .decisions
+                .into_iter()
+                .filter_map(|(arm, own)| branch(run, listing, arm, own))
+                .collect();
             step.chosen = path.witnesses;
         }
         let earlier = program_counters(before);
-        let mut moved = counters.iter().filter(|counter| !earlier.contains(counter)).map(|(id, _)| id);
+        let mut moved = counters
+            .iter()
+            .filter(|counter| !earlier.contains(counter))
+            .map(|(id, _)| id);
         let only_moved = moved.next().filter(|_| moved.next().is_none());
-        let is_actor = |id: &Value| only_moved.map_or_else(|| name.ends_with(&format!("({id})")), |moved| moved == id);
+        let is_actor = |id: &Value| {
+            only_moved.map_or_else(|| name.ends_with(&format!("({id})")), |moved| moved == id)
+        };
         // A process that stays at its label is the only one there, or is the action's argument.
-        let mut at_label = earlier.iter().filter(|(_, label)| *label == name).map(|(id, _)| id);
+        let mut at_label = earlier
+            .iter()
+            .filter(|(_, label)| *label == name)
+            .map(|(id, _)| id);
         let only_there = at_label.next().filter(|_| at_label.next().is_none());
         let actor = self.lanes.iter().find(|(id, _)| is_actor(id));
-        step.lane = actor.or_else(|| self.lanes.iter().find(|(id, _)| Some(id) == only_there)).map(|(_, lane)| *lane);
+        step.lane = actor
+            .or_else(|| self.lanes.iter().find(|(id, _)| Some(id) == only_there))
+            .map(|(_, lane)| *lane);
         step
     }
 }
 
-fn branch(run: &mut Run, listing: &Listing<'_>, arm: Location, decision: Decision) -> Option<Branch> {
+fn branch(
+    run: &mut Run,
+    listing: &Listing<'_>,
+    arm: Location,
+    decision: Decision,
+) -> Option<Branch> {
     let span = |Location { start, end }| Span { start, end };
     let decision = match decision {
         Decision::Condition(at, holds) => eval::Decision::Condition(span(at), holds),
@@ -118,9 +155,18 @@ fn program_counters(state: &[Component]) -> Vec<(Value, &str)> {
 /// Returns the span in an action such as `Send line 7, col 1 to line 9, col 20 of module M`.
 fn locate(sources: &Sources, action: &str) -> Option<Span> {
     let (range, module) = action.rsplit_once(" of module ")?;
-    let file = sources.files().find(|file| file.file_name().strip_suffix(".tla") == Some(module))?;
-    let numbers = range.rsplit([' ', ',']).filter_map(|word| word.parse::<usize>().ok());
-    let [end_column, end_line, column, line] = numbers.take(4).collect::<Vec<_>>()[..] else { return None };
+    let file = sources
+        .files()
+        .find(|file| file.file_name().strip_suffix(".tla") == Some(module))?;
+    let numbers = range
+        .rsplit([' ', ','])
+        .filter_map(|word| word.parse::<usize>().ok());
+    let [end_column, end_line, column, line] = numbers.take(4).collect::<Vec<_>>()[..] else {
+        return None;
+    };
     let start = file.from_utf16(line.checked_sub(1)?, column.checked_sub(1)?);
-    Some(Span { start, end: file.from_utf16(end_line.checked_sub(1)?, end_column) })
+    Some(Span {
+        start,
+        end: file.from_utf16(end_line.checked_sub(1)?, end_column),
+    })
 }

@@ -20,20 +20,29 @@ impl Page<'_> {
             Verdict::Holds => Outcome::new(OutcomeKind::Incomplete, conclusion),
             Verdict::Violated(failure, _) => {
                 self.extend(states);
-                failure.as_ref().map_or_else(deadlock, |failure| self.failure(failure, explanation))
+                failure
+                    .as_ref()
+                    .map_or_else(deadlock, |failure| self.failure(failure, explanation))
             }
             Verdict::Unmet(name, _, back_to) => {
                 self.extend(states);
-                let mut outcome = Outcome::new(OutcomeKind::Liveness, &format!("property {name} is violated"));
+                let mut outcome = Outcome::new(
+                    OutcomeKind::Liveness,
+                    &format!("property {name} is violated"),
+                );
                 outcome.cycle = back_to.or(self.run.last());
                 outcome.span = self.listing.definition(&mut self.run, name);
                 outcome
             }
         };
-        outcome.details.extend(Some(report.standstill.join("\n")).filter(|text| !text.is_empty()));
-        self.run.fact("states generated", report.generated.to_string());
+        outcome
+            .details
+            .extend(Some(report.standstill.join("\n")).filter(|text| !text.is_empty()));
+        self.run
+            .fact("states generated", report.generated.to_string());
         if !report.is_by_walks {
-            self.run.fact("distinct states", report.distinct.to_string());
+            self.run
+                .fact("distinct states", report.distinct.to_string());
         }
         // Next to a counterexample, the depth of the search would be taken for its length.
         if states.is_empty() {
@@ -49,28 +58,40 @@ impl Page<'_> {
         explain: &dyn Fn(&str, &[u32]) -> Option<Explanation>,
     ) -> Outcome {
         match (walk.failure(), walk.end()) {
-            (Some(failure @ Failure::Invariant(name)), _) => {
-                self.failure(failure, walk.state_vector().and_then(|state| explain(name, state)).as_ref())
-            }
+            (Some(failure @ Failure::Invariant(name)), _) => self.failure(
+                failure,
+                walk.state_vector()
+                    .and_then(|state| explain(name, state))
+                    .as_ref(),
+            ),
             // The step that violates an action property is among the choices.
-            (Some(Failure::Property(name, _)), _) => {
-                Outcome::new(OutcomeKind::Property, &format!("a step from the last state violates the property {name}"))
-            }
+            (Some(Failure::Property(name, _)), _) => Outcome::new(
+                OutcomeKind::Property,
+                &format!("a step from the last state violates the property {name}"),
+            ),
             (Some(failure), _) => self.failure(failure, None),
             (None, Some(End::Deadlock)) => deadlock(),
             (None, Some(End::Done)) => Outcome::new(OutcomeKind::Ok, "the behaviour has ended"),
-            (None, Some(End::Excluded)) => Outcome::new(OutcomeKind::Ok, "a constraint excludes the last state"),
+            (None, Some(End::Excluded)) => {
+                Outcome::new(OutcomeKind::Ok, "a constraint excludes the last state")
+            }
             (None, None) => Outcome::new(OutcomeKind::Incomplete, "no error so far"),
         }
     }
 
     /// Returns the outcome for a failure in the last state. If a step from that state fails, appends that step.
-    pub(in crate::cli) fn failure(&mut self, failure: &Failure, explanation: Option<&Explanation>) -> Outcome {
+    pub(in crate::cli) fn failure(
+        &mut self,
+        failure: &Failure,
+        explanation: Option<&Explanation>,
+    ) -> Outcome {
         let text = failure.to_string();
         let kind = match failure {
             Failure::Invariant(_) => OutcomeKind::Invariant,
             Failure::Property(..) => OutcomeKind::Property,
-            Failure::Step(_) | Failure::Evaluation(..) if text.contains("assertion failed") => OutcomeKind::Assertion,
+            Failure::Step(_) | Failure::Evaluation(..) if text.contains("assertion failed") => {
+                OutcomeKind::Assertion
+            }
             Failure::Step(_) | Failure::Evaluation(..) => OutcomeKind::Error,
         };
         let mut outcome = Outcome::new(kind, &text);
@@ -83,14 +104,20 @@ impl Page<'_> {
         if matches!(failure, Failure::Step(_)) {
             self.append_failed_step(&text, &mut outcome);
         }
-        explanation.into_iter().for_each(|explanation| self.explain(explanation, &mut outcome));
+        explanation
+            .into_iter()
+            .for_each(|explanation| self.explain(explanation, &mut outcome));
         outcome
     }
 
     /// Appends the step from the last state that fails with `message`, if it can be found.
     pub(super) fn append_failed_step(&mut self, message: &str, outcome: &mut Outcome) {
-        let Narrator::Processes(processes) = &self.narrator else { return };
-        if let Some(step) = processes.failed_step(&mut self.run, &self.listing, &self.state, message) {
+        let Narrator::Processes(processes) = &self.narrator else {
+            return;
+        };
+        if let Some(step) =
+            processes.failed_step(&mut self.run, &self.listing, &self.state, message)
+        {
             outcome.span = step.span.or(outcome.span);
             self.run.push(step);
         }
@@ -99,8 +126,15 @@ impl Page<'_> {
     /// Explains in `outcome` why the last state of an MPCal model violates the invariant `name`. Returns `false` if it
     /// does not.
     pub(in crate::cli) fn explain_last_state(&mut self, name: &str, outcome: &mut Outcome) -> bool {
-        let Narrator::Processes(processes) = &self.narrator else { return false };
-        let Some(found) = processes.program.explain(name, &processes.state(&self.state).view()) else { return false };
+        let Narrator::Processes(processes) = &self.narrator else {
+            return false;
+        };
+        let Some(found) = processes
+            .program
+            .explain(name, &processes.state(&self.state).view())
+        else {
+            return false;
+        };
         self.explain(&Explanation::new(found, self.listing.sources), outcome);
         true
     }
@@ -108,9 +142,22 @@ impl Page<'_> {
     pub(super) fn explain(&mut self, explanation: &Explanation, outcome: &mut Outcome) {
         for (at, step) in explanation.steps.iter().enumerate() {
             let span = self.listing.span(&mut self.run, step.excerpt.span);
-            let operands = explanation.values.iter().filter(|_| at + 1 == explanation.steps.len());
-            let bindings = step.bindings.iter().chain(&step.values).chain(operands).cloned();
-            outcome.explanation.push(Reason::new(step.excerpt.text.clone(), span, step.holds, bindings));
+            let operands = explanation
+                .values
+                .iter()
+                .filter(|_| at + 1 == explanation.steps.len());
+            let bindings = step
+                .bindings
+                .iter()
+                .chain(&step.values)
+                .chain(operands)
+                .cloned();
+            outcome.explanation.push(Reason::new(
+                step.excerpt.text.clone(),
+                span,
+                step.holds,
+                bindings,
+            ));
             outcome.span = outcome.span.or(Some(span));
         }
     }

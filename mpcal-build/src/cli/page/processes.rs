@@ -28,7 +28,13 @@ pub(super) struct Processes<'m> {
 impl<'m> Processes<'m> {
     pub(super) fn new(program: &'m Program) -> Self {
         let finder = PathFinder::new(program);
-        Self { program, finder, processes: Vec::new(), paths: HashMap::new(), described: None }
+        Self {
+            program,
+            finder,
+            processes: Vec::new(),
+            paths: HashMap::new(),
+            described: None,
+        }
     }
 
     pub(super) fn describe(
@@ -43,7 +49,11 @@ impl<'m> Processes<'m> {
             let first = self.program.initial().into_iter().flatten().next();
             for process in first.into_iter().flat_map(|state| state.processes) {
                 let name = name(self.program, &process);
-                self.processes.push((name.clone(), run.lane(name, process.id().cloned(), None), process));
+                self.processes.push((
+                    name.clone(),
+                    run.lane(name, process.id().cloned(), None),
+                    process,
+                ));
             }
         }
         let actor = next.step.as_ref().and_then(|(name, _)| self.position(name));
@@ -56,14 +66,24 @@ impl<'m> Processes<'m> {
         let Some(actor) = actor else { return step };
         let (program, process) = (self.program, &self.processes[actor].2);
         let script: Option<Vec<_>> = logged.map(|accesses| {
-            let mapped = accesses.iter().filter(|access| program.mapped(process, access).is_some());
+            let mapped = accesses
+                .iter()
+                .filter(|access| program.mapped(process, access).is_some());
             mapped.filter_map(|access| access.value.clone()).collect()
         });
         let (old, new) = (globals(before), globals(&next.components));
-        let paths = self.paths.entry(actor).or_insert_with(|| self.finder.paths(&old, process, script.as_deref()));
-        let target = next.components.get(new.len() + actor).map(|component| &component.value);
+        let paths = self
+            .paths
+            .entry(actor)
+            .or_insert_with(|| self.finder.paths(&old, process, script.as_deref()));
+        let target = next
+            .components
+            .get(new.len() + actor)
+            .map(|component| &component.value);
         let fits = |path: &&Path, is_exact: bool| {
-            let (Ok(transition), Some(ComponentValue::Process(label, variables))) = (&path.result, target) else {
+            let (Ok(transition), Some(ComponentValue::Process(label, variables))) =
+                (&path.result, target)
+            else {
                 return false;
             };
             let own = || program.variables(&transition.process);
@@ -72,11 +92,18 @@ impl<'m> Processes<'m> {
                 && (!is_exact || own().eq(variables.iter().map(|(name, value)| (&**name, value))))
         };
         // Generated code may keep other values than the interpreter in variables that are no longer needed.
-        if let Some(path) =
-            [true, false].into_iter().find_map(|is_exact| paths.iter().find(|path| fits(path, is_exact)))
+        if let Some(path) = [true, false]
+            .into_iter()
+            .find_map(|is_exact| paths.iter().find(|path| fits(path, is_exact)))
         {
             narrate(run, listing, program, path, &mut step);
-            self.described = Some((actor, path.result.as_ref().ok().map(|transition| transition.process.clone())));
+            self.described = Some((
+                actor,
+                path.result
+                    .as_ref()
+                    .ok()
+                    .map(|transition| transition.process.clone()),
+            ));
         }
         if let Some(logged) = logged {
             let access = |logged| {
@@ -86,7 +113,10 @@ impl<'m> Processes<'m> {
             };
             step.accesses = logged.iter().filter_map(access).collect();
         }
-        step.is_crash |= next.step.as_ref().is_some_and(|(_, label)| is_crash_name(label));
+        step.is_crash |= next
+            .step
+            .as_ref()
+            .is_some_and(|(_, label)| is_crash_name(label));
         step
     }
 
@@ -100,11 +130,21 @@ impl<'m> Processes<'m> {
             actor
         });
         let offset = self.program.globals().count();
-        for (n, (component, (.., process))) in next.components.iter().skip(offset).zip(&mut self.processes).enumerate()
+        for (n, (component, (.., process))) in next
+            .components
+            .iter()
+            .skip(offset)
+            .zip(&mut self.processes)
+            .enumerate()
         {
             let is_current = found == Some(n) || before.get(offset + n) == Some(component);
-            if let (false, ComponentValue::Process(label, variables)) = (is_current, &component.value) {
-                let variables: Vec<_> = variables.iter().map(|(name, value)| (&**name, value.clone())).collect();
+            if let (false, ComponentValue::Process(label, variables)) =
+                (is_current, &component.value)
+            {
+                let variables: Vec<_> = variables
+                    .iter()
+                    .map(|(name, value)| (&**name, value.clone()))
+                    .collect();
                 self.program.restore(process, label, &variables);
             }
         }
@@ -113,23 +153,43 @@ impl<'m> Processes<'m> {
 
     /// Returns the last state, whose components are `state`, as the interpreter represents it.
     pub(super) fn state(&self, state: &[Component]) -> eval::State {
-        let processes = self.processes.iter().map(|(.., process)| process.clone()).collect();
-        eval::State { globals: globals(state), processes }
+        let processes = self
+            .processes
+            .iter()
+            .map(|(.., process)| process.clone())
+            .collect();
+        eval::State {
+            globals: globals(state),
+            processes,
+        }
     }
 
     fn position(&self, name: &str) -> Option<usize> {
         self.processes.iter().position(|(own, ..)| own == name)
     }
 
-    pub(super) fn untaken_step(&self, run: &mut Run, listing: &Listing<'_>, name: &str, label: &str) -> Step {
+    pub(super) fn untaken_step(
+        &self,
+        run: &mut Run,
+        listing: &Listing<'_>,
+        name: &str,
+        label: &str,
+    ) -> Step {
         let mut step = Step::default();
         let actor = self.position(name).map(|actor| &self.processes[actor]);
         let span = actor.and_then(|(.., process)| match process.label() == label {
             true => self.finder.current_section(process),
-            false => self.finder.sections(process).find(|(own, _)| *own == label).map(|(_, span)| span),
+            false => self
+                .finder
+                .sections(process)
+                .find(|(own, _)| *own == label)
+                .map(|(_, span)| span),
         });
         let span = span.map(|span| listing.span(run, span));
-        (step.lane, step.label) = (actor.map(|(_, lane, _)| *lane), Some(run.label(label, span)));
+        (step.lane, step.label) = (
+            actor.map(|(_, lane, _)| *lane),
+            Some(run.label(label, span)),
+        );
         step
     }
 
@@ -141,36 +201,70 @@ impl<'m> Processes<'m> {
         state: &[Component],
         message: &str,
     ) -> Option<Step> {
-        let is_named = |(name, ..): &&(String, LaneId, Process)| message.starts_with(&format!("{name} at "));
+        let is_named =
+            |(name, ..): &&(String, LaneId, Process)| message.starts_with(&format!("{name} at "));
         let globals = globals(state);
-        self.processes.iter().filter(is_named).chain(&self.processes).find_map(|(name, _, process)| {
-            let path = self.finder.paths(&globals, process, None).into_iter().find(|path| path.result.is_err())?;
-            let mut step = self.untaken_step(run, listing, name, process.label());
-            narrate(run, listing, self.program, &path, &mut step);
-            // The step does not commit, so its accesses send and receive nothing.
-            step.accesses.retain(|access| access.is_mapped);
-            step.accesses.iter_mut().for_each(|access| (access.is_mapped, access.effect) = (false, None));
-            step.chosen.clear();
-            step.span = path.result.err()?.at.map(|span| listing.span(run, span));
-            (step.kind, step.text) = (Some(StepKind::Failed), Some(message.to_owned()));
-            Some(step)
-        })
+        self.processes
+            .iter()
+            .filter(is_named)
+            .chain(&self.processes)
+            .find_map(|(name, _, process)| {
+                let path = self
+                    .finder
+                    .paths(&globals, process, None)
+                    .into_iter()
+                    .find(|path| path.result.is_err())?;
+                let mut step = self.untaken_step(run, listing, name, process.label());
+                narrate(run, listing, self.program, &path, &mut step);
+                // The step does not commit, so its accesses send and receive nothing.
+                step.accesses.retain(|access| access.is_mapped);
+                step.accesses
+                    .iter_mut()
+                    .for_each(|access| (access.is_mapped, access.effect) = (false, None));
+                step.chosen.clear();
+                step.span = path.result.err()?.at.map(|span| listing.span(run, span));
+                (step.kind, step.text) = (Some(StepKind::Failed), Some(message.to_owned()));
+                Some(step)
+            })
     }
 
     /// Returns the values of the components that differ between `before` and `after`.
-    fn values(&self, run: &mut Run, before: &[Component], after: &[Component]) -> Vec<(mpcal_view::VariableId, Value)> {
+    fn values(
+        &self,
+        run: &mut Run,
+        before: &[Component],
+        after: &[Component],
+    ) -> Vec<(mpcal_view::VariableId, Value)> {
         let mut values = BTreeMap::new();
-        for (at, component) in after.iter().enumerate().filter(|(at, component)| before.get(*at) != Some(component)) {
+        for (at, component) in after
+            .iter()
+            .enumerate()
+            .filter(|(at, component)| before.get(*at) != Some(component))
+        {
             match &component.value {
-                ComponentValue::Value(value) => _ = values.insert(run.variable(&component.name, None), value.clone()),
+                ComponentValue::Value(value) => {
+                    _ = values.insert(run.variable(&component.name, None), value.clone())
+                }
                 ComponentValue::Process(label, variables) => {
-                    let lane = self.position(&component.name).map(|actor| self.processes[actor].1);
+                    let lane = self
+                        .position(&component.name)
+                        .map(|actor| self.processes[actor].1);
                     values.insert(run.variable("pc", lane), Value::Str(label.as_str().into()));
                     // The variables of a procedure that has returned look as they do in the translation.
-                    if let Some(ComponentValue::Process(_, earlier)) = before.get(at).map(|earlier| &earlier.value) {
-                        values.extend(earlier.iter().map(|(name, _)| (run.variable(name, lane), Value::DEFAULT_INIT)));
+                    if let Some(ComponentValue::Process(_, earlier)) =
+                        before.get(at).map(|earlier| &earlier.value)
+                    {
+                        values.extend(
+                            earlier
+                                .iter()
+                                .map(|(name, _)| (run.variable(name, lane), Value::DEFAULT_INIT)),
+                        );
                     }
-                    values.extend(variables.iter().map(|(name, value)| (run.variable(name, lane), value.clone())));
+                    values.extend(
+                        variables
+                            .iter()
+                            .map(|(name, value)| (run.variable(name, lane), value.clone())),
+                    );
                 }
             }
         }
@@ -180,21 +274,36 @@ impl<'m> Processes<'m> {
 
 /// Adds the branches and accesses of `path` to `step`.
 fn narrate(run: &mut Run, listing: &Listing<'_>, program: &Program, path: &Path, step: &mut Step) {
-    step.branches = path.decisions.iter().map(|(arm, decision)| listing.branch(run, *arm, decision)).collect();
+    step.branches = path
+        .decisions
+        .iter()
+        .map(|(arm, decision)| listing.branch(run, *arm, decision))
+        .collect();
     step.chosen.clone_from(&path.witnesses);
     for own in &path.accesses {
-        let mut access = Access::new(own.is_write, &own.parameter, own.indices.clone(), own.value.clone());
-        let global = own.global.as_ref().and_then(|(at, value)| Some((program.globals().nth(*at)?, value)));
+        let mut access = Access::new(
+            own.is_write,
+            &own.parameter,
+            own.indices.clone(),
+            own.value.clone(),
+        );
+        let global = own
+            .global
+            .as_ref()
+            .and_then(|(at, value)| Some((program.globals().nth(*at)?, value)));
         access.effect = global.map(|(name, value)| (run.variable(name, None), value.clone()));
         access.is_mapped = own.is_mapped;
         step.accesses.push(access);
-        step.is_crash |=
-            !own.is_write && own.value == Value::Bool(true) && (own.is_crash || is_crash_name(&own.parameter));
+        step.is_crash |= !own.is_write
+            && own.value == Value::Bool(true)
+            && (own.is_crash || is_crash_name(&own.parameter));
     }
 }
 
 fn is_crash_name(name: &str) -> bool {
-    CRASH_NAMES.iter().any(|known| name.eq_ignore_ascii_case(known))
+    CRASH_NAMES
+        .iter()
+        .any(|known| name.eq_ignore_ascii_case(known))
 }
 
 fn globals(state: &[Component]) -> Vec<Value> {
@@ -207,23 +316,43 @@ fn globals(state: &[Component]) -> Vec<Value> {
 
 /// Returns `true` if `transition` changes the global variables from `old` to `new`.
 fn leads_to(transition: &Transition, old: &[Value], new: &[Value]) -> bool {
-    let written = |at: u16| transition.globals.iter().find(|(own, _)| *own == at).map(|(_, value)| value);
-    (0..).zip(old.iter().zip(new)).all(|(at, (old, new))| written(at).unwrap_or(old) == new)
+    let written = |at: u16| {
+        transition
+            .globals
+            .iter()
+            .find(|(own, _)| *own == at)
+            .map(|(_, value)| value)
+    };
+    (0..)
+        .zip(old.iter().zip(new))
+        .all(|(at, (old, new))| written(at).unwrap_or(old) == new)
 }
 
 /// Returns the name of a process as the checker shows it, such as `Client(1)`.
 pub(super) fn name(program: &Program, process: &Process) -> String {
     let archetype = program.archetype(process);
-    process.id().map_or_else(|| archetype.to_owned(), |id| format!("{archetype}({id})"))
+    process
+        .id()
+        .map_or_else(|| archetype.to_owned(), |id| format!("{archetype}({id})"))
 }
 
 /// Converts a state of the interpreter to the components that the checker shows.
 pub(super) fn components(program: &Program, state: &eval::State) -> Vec<Component> {
     let globals = program.globals().zip(&state.globals);
-    let globals = globals.map(|(name, value)| (name.to_owned(), ComponentValue::Value(value.clone())));
+    let globals =
+        globals.map(|(name, value)| (name.to_owned(), ComponentValue::Value(value.clone())));
     let processes = state.processes.iter().map(|process| {
-        let variables = program.variables(process).map(|(name, value)| (name.to_owned(), value.clone())).collect();
-        (name(program, process), ComponentValue::Process(process.label().to_owned(), variables))
+        let variables = program
+            .variables(process)
+            .map(|(name, value)| (name.to_owned(), value.clone()))
+            .collect();
+        (
+            name(program, process),
+            ComponentValue::Process(process.label().to_owned(), variables),
+        )
     });
-    globals.chain(processes).map(|(name, value)| Component { name, value }).collect()
+    globals
+        .chain(processes)
+        .map(|(name, value)| Component { name, value })
+        .collect()
 }

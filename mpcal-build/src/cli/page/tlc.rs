@@ -24,14 +24,21 @@ pub(in crate::cli) fn write(
     format: MessageFormat,
 ) -> Result<(), Exit> {
     let unreadable = |error| report::file_error(format, &error);
-    let (compilation, source) =
-        (config.compilation(file).map_err(unreadable)?, config.source(file).map_err(unreadable)?);
+    let (compilation, source) = (
+        config.compilation(file).map_err(unreadable)?,
+        config.source(file).map_err(unreadable)?,
+    );
     let behaviour = counterexample::behaviour(output);
     let document = with_stack(|| {
         let (printed, outcome) = (states(&behaviour), outcome(&behaviour, output));
         of_model(file, &compilation, &printed, outcome.clone()).unwrap_or_else(|| {
             let configuration = config.configuration_of(file).ok().flatten();
-            of_specification(file, &config.spec_compilation(source, configuration, true), &printed, outcome)
+            of_specification(
+                file,
+                &config.spec_compilation(source, configuration, true),
+                &printed,
+                outcome,
+            )
         })
     });
     super::write(path, &document, format)
@@ -53,10 +60,17 @@ fn states(behaviour: &Behaviour) -> Vec<State> {
 fn outcome(behaviour: &Behaviour, output: &str) -> Outcome {
     let text = behaviour.errors.join("\n");
     let kind = match text.lines().next() {
-        None if counterexample::explain(output, &Origins::default(), &Source::new("", "")) == Verdict::Fine => {
+        None if counterexample::explain(output, &Origins::default(), &Source::new("", ""))
+            == Verdict::Fine =>
+        {
             return Outcome::new(OutcomeKind::Ok, "TLC found no error");
         }
-        None => return Outcome::new(OutcomeKind::Incomplete, "TLC's output ends before its verdict"),
+        None => {
+            return Outcome::new(
+                OutcomeKind::Incomplete,
+                "TLC's output ends before its verdict",
+            )
+        }
         Some(_) if behaviour.cycle.is_some() => OutcomeKind::Liveness,
         Some(first) if first.starts_with("Invariant ") => OutcomeKind::Invariant,
         Some(first) if first.starts_with("Action property ") => OutcomeKind::Property,
@@ -70,28 +84,69 @@ fn outcome(behaviour: &Behaviour, output: &str) -> Outcome {
 }
 
 /// Returns the page in terms of the MPCal model, or `None` if the interpreter cannot follow the `printed` states.
-fn of_model(file: &Path, compilation: &Compilation, printed: &[State], mut outcome: Outcome) -> Option<Document> {
-    let program = Program::of(compilation).ok()?.with_environment(compilation).ok()?;
+fn of_model(
+    file: &Path,
+    compilation: &Compilation,
+    printed: &[State],
+    mut outcome: Outcome,
+) -> Option<Document> {
+    let program = Program::of(compilation)
+        .ok()?
+        .with_environment(compilation)
+        .ok()?;
     let (first, rest) = printed.split_first()?;
-    let mut state = program.initial().ok()?.into_iter().find(|state| agrees(&program, state, first))?;
-    let mut page = Page::new(file, Origin::Tlc, compilation.sources(), Model::Archetypes(&program));
-    page.extend(&[State { step: None, components: processes::components(&program, &state) }]);
+    let mut state = program
+        .initial()
+        .ok()?
+        .into_iter()
+        .find(|state| agrees(&program, state, first))?;
+    let mut page = Page::new(
+        file,
+        Origin::Tlc,
+        compilation.sources(),
+        Model::Archetypes(&program),
+    );
+    page.extend(&[State {
+        step: None,
+        components: processes::components(&program, &state),
+    }]);
     for next in rest {
-        let action = next.step.as_ref().and_then(|(_, action)| action.split([' ', '(']).next()).unwrap_or_default();
-        let label = compilation.origins().and_then(|origins| origins.labels.get(action)).map(|origin| &origin.label);
+        let action = next
+            .step
+            .as_ref()
+            .and_then(|(_, action)| action.split([' ', '(']).next())
+            .unwrap_or_default();
+        let label = compilation
+            .origins()
+            .and_then(|origins| origins.labels.get(action))
+            .map(|origin| &origin.label);
         let mut actors: Vec<_> = state.processes.iter().enumerate().collect();
         actors.sort_by_key(|(_, process)| label.is_none_or(|label| label != process.label()));
         let (actor, after) = actors.into_iter().find_map(|(n, process)| {
-            let mut successors = program.run(&state.globals, process).ways.into_iter().map(|transition| {
-                let mut after = state.clone();
-                transition.globals.into_iter().for_each(|(at, value)| after.globals[usize::from(at)] = value);
-                after.processes[n] = transition.process;
-                after
-            });
-            Some((process, successors.find(|after| agrees(&program, after, next))?))
+            let mut successors =
+                program
+                    .run(&state.globals, process)
+                    .ways
+                    .into_iter()
+                    .map(|transition| {
+                        let mut after = state.clone();
+                        transition
+                            .globals
+                            .into_iter()
+                            .for_each(|(at, value)| after.globals[usize::from(at)] = value);
+                        after.processes[n] = transition.process;
+                        after
+                    });
+            Some((
+                process,
+                successors.find(|after| agrees(&program, after, next))?,
+            ))
         })?;
         let step = Some((processes::name(&program, actor), actor.label().to_owned()));
-        page.extend(&[State { step, components: processes::components(&program, &after) }]);
+        page.extend(&[State {
+            step,
+            components: processes::components(&program, &after),
+        }]);
         state = after;
     }
     let summary = outcome.summary.clone();
@@ -105,18 +160,41 @@ fn of_model(file: &Path, compilation: &Compilation, printed: &[State], mut outco
 }
 
 /// Returns the page that shows the `printed` states as those of a plain specification.
-fn of_specification(file: &Path, compilation: &SpecCompilation, printed: &[State], mut outcome: Outcome) -> Document {
-    let mut page = Page::new(file, Origin::Tlc, compilation.sources(), Model::Printed(compilation.spec()));
+fn of_specification(
+    file: &Path,
+    compilation: &SpecCompilation,
+    printed: &[State],
+    mut outcome: Outcome,
+) -> Document {
+    let mut page = Page::new(
+        file,
+        Origin::Tlc,
+        compilation.sources(),
+        Model::Printed(compilation.spec()),
+    );
     page.extend(printed);
     let explain = || {
-        let (spec, last, name) = (compilation.spec()?, printed.last()?, violated_invariant(&outcome.summary)?);
-        let invariant = spec.invariants.iter().find(|invariant| *invariant.name == *name)?;
-        let values: Vec<_> =
-            spec.variables.iter().map(|name| actions::value_of(&last.components, name).cloned()).collect();
+        let (spec, last, name) = (
+            compilation.spec()?,
+            printed.last()?,
+            violated_invariant(&outcome.summary)?,
+        );
+        let invariant = spec
+            .invariants
+            .iter()
+            .find(|invariant| *invariant.name == *name)?;
+        let values: Vec<_> = spec
+            .variables
+            .iter()
+            .map(|name| actions::value_of(&last.components, name).cloned())
+            .collect();
         mpcal_eval::explain(spec, &[&invariant.term], &[], &values)
     };
     if let Some(found) = explain() {
-        page.explain(&Explanation::new(found, compilation.sources()), &mut outcome);
+        page.explain(
+            &Explanation::new(found, compilation.sources()),
+            &mut outcome,
+        );
     }
     page.run.finish(outcome)
 }
@@ -127,11 +205,19 @@ fn violated_invariant(summary: &str) -> Option<&str> {
 
 /// Returns `true` if the translation's variables in `state` have the values that TLC has printed.
 fn agrees(program: &Program, state: &eval::State, printed: &State) -> bool {
-    let value = |name: &str| printed.components.iter().find(|own| own.name == name).map(|own| &own.value);
+    let value = |name: &str| {
+        printed
+            .components
+            .iter()
+            .find(|own| own.name == name)
+            .map(|own| &own.value)
+    };
     // An `ALIAS` can hide variables, and then the state is unknown.
     program.globals().all(|name| value(name).is_some())
         && program
             .translated(&state.view(), true)
             .into_iter()
-            .all(|(name, own)| value(name).is_none_or(|printed| *printed == ComponentValue::Value(own)))
+            .all(|(name, own)| {
+                value(name).is_none_or(|printed| *printed == ComponentValue::Value(own))
+            })
 }

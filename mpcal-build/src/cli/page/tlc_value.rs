@@ -26,14 +26,25 @@ impl<'t> Parser<'t> {
 
     fn word(&mut self) -> Option<&'t str> {
         let text = self.rest.trim_start();
-        let is_end = |(at, c): &(usize, char)| !(c.is_alphanumeric() || *c == '_' || (*at == 0 && *c == '-'));
-        let (word, rest) = text.split_at(text.char_indices().find(is_end).map_or(text.len(), |(at, _)| at));
+        let is_end = |(at, c): &(usize, char)| {
+            !(c.is_alphanumeric() || *c == '_' || (*at == 0 && *c == '-'))
+        };
+        let (word, rest) = text.split_at(
+            text.char_indices()
+                .find(is_end)
+                .map_or(text.len(), |(at, _)| at),
+        );
         self.rest = rest;
         Some(word).filter(|word| !word.is_empty())
     }
 
     /// Parses the items of a list up to and including `close`.
-    fn list<T>(&mut self, separator: &str, close: &str, item: impl Fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
+    fn list<T>(
+        &mut self,
+        separator: &str,
+        close: &str,
+        item: impl Fn(&mut Self) -> Option<T>,
+    ) -> Option<Vec<T>> {
         let mut items = Vec::new();
         while self.eat(close).is_none() {
             if !items.is_empty() {
@@ -49,16 +60,29 @@ impl<'t> Parser<'t> {
         if depth > MAX_DEPTH {
             None
         } else if self.eat("<<").is_some() {
-            Some(Value::Seq(self.list(",", ">>", inner)?.into_iter().collect()))
+            Some(Value::Seq(
+                self.list(",", ">>", inner)?.into_iter().collect(),
+            ))
         } else if self.eat("{").is_some() {
-            Some(Value::Set(self.list(",", "}", inner)?.into_iter().collect()))
+            Some(Value::Set(
+                self.list(",", "}", inner)?.into_iter().collect(),
+            ))
         } else if self.eat("[").is_some() {
-            let field =
-                |own: &mut Self| Some((Value::Str(own.word()?.into()), own.eat("|->").and_then(|()| inner(own))?));
-            Some(Value::function(self.list(",", "]", field)?.into_iter().collect()))
+            let field = |own: &mut Self| {
+                Some((
+                    Value::Str(own.word()?.into()),
+                    own.eat("|->").and_then(|()| inner(own))?,
+                ))
+            };
+            Some(Value::function(
+                self.list(",", "]", field)?.into_iter().collect(),
+            ))
         } else if self.eat("(").is_some() {
-            let entry = |own: &mut Self| Some((inner(own)?, own.eat(":>").and_then(|()| inner(own))?));
-            Some(Value::function(self.list("@@", ")", entry)?.into_iter().collect()))
+            let entry =
+                |own: &mut Self| Some((inner(own)?, own.eat(":>").and_then(|()| inner(own))?));
+            Some(Value::function(
+                self.list("@@", ")", entry)?.into_iter().collect(),
+            ))
         } else if self.eat("\"").is_some() {
             self.string()
         } else {
@@ -70,7 +94,11 @@ impl<'t> Parser<'t> {
         let word = self.word()?;
         Some(match (word, word.parse::<i64>()) {
             (_, Ok(low)) if self.eat("..").is_some() => {
-                let high = self.word()?.parse::<i64>().ok().filter(|high| high.saturating_sub(low) < MAX_INTERVAL)?;
+                let high = self
+                    .word()?
+                    .parse::<i64>()
+                    .ok()
+                    .filter(|high| high.saturating_sub(low) < MAX_INTERVAL)?;
                 Value::Set((low..=high).map(Value::Int).collect())
             }
             (_, Ok(number)) => Value::Int(number),

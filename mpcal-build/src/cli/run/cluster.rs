@@ -38,25 +38,51 @@ struct Entry {
 
 impl File {
     pub(super) fn read(path: &Path) -> Result<Self, PathError> {
-        let nodes = fs::read_to_string(path).map_err(|error| error.to_string()).and_then(|text| parse(&text));
-        Ok(Self { path: path.to_owned(), nodes: nodes.map_err(|message| path_error(path, message))? })
+        let nodes = fs::read_to_string(path)
+            .map_err(|error| error.to_string())
+            .and_then(|text| parse(&text));
+        Ok(Self {
+            path: path.to_owned(),
+            nodes: nodes.map_err(|message| path_error(path, message))?,
+        })
     }
 }
 
 fn parse(text: &str) -> Result<Vec<Entry>, String> {
-    let file: toml::Table = text.parse().map_err(|error: toml::de::Error| error.to_string().trim_end().to_owned())?;
-    let tables = file.get("node").and_then(toml::Value::as_array).filter(|tables| !tables.is_empty());
+    let file: toml::Table = text
+        .parse()
+        .map_err(|error: toml::de::Error| error.to_string().trim_end().to_owned())?;
+    let tables = file
+        .get("node")
+        .and_then(toml::Value::as_array)
+        .filter(|tables| !tables.is_empty());
     let mut names = BTreeSet::new();
     let entry = |table: &toml::Value| {
-        let text = |key| table.get(key).and_then(toml::Value::as_str).map(str::to_owned);
-        let name = text("name").filter(|name| !name.is_empty()).ok_or("a `[[node]]` table has no `name`")?;
+        let text = |key| {
+            table
+                .get(key)
+                .and_then(toml::Value::as_str)
+                .map(str::to_owned)
+        };
+        let name = text("name")
+            .filter(|name| !name.is_empty())
+            .ok_or("a `[[node]]` table has no `name`")?;
         if !names.insert(name.clone()) {
             return Err(format!("two nodes have the name `{name}`"));
         }
         let has_data = table.get("data").or(file.get("data")).is_some();
-        Ok(Entry { name, address: text("address"), metrics: text("metrics"), has_data })
+        Ok(Entry {
+            name,
+            address: text("address"),
+            metrics: text("metrics"),
+            has_data,
+        })
     };
-    tables.ok_or("the cluster file has no `[[node]]` table")?.iter().map(entry).collect()
+    tables
+        .ok_or("the cluster file has no `[[node]]` table")?
+        .iter()
+        .map(entry)
+        .collect()
 }
 
 /// A cluster that is ready to start.
@@ -79,10 +105,16 @@ pub(super) struct Node {
 
 impl Cluster {
     /// Creates the data directory. Without a `file`, also writes a cluster file for free loopback ports into it.
-    pub(super) fn prepare(program: PathBuf, file: Option<File>, data: Option<PathBuf>) -> Result<Self, PathError> {
+    pub(super) fn prepare(
+        program: PathBuf,
+        file: Option<File>,
+        data: Option<PathBuf>,
+    ) -> Result<Self, PathError> {
         let overrides_data = data.is_some();
         let (file, data, lock) = match file {
-            Some(file) if !overrides_data && file.nodes.iter().all(|node| node.has_data) => (file, None, None),
+            Some(file) if !overrides_data && file.nodes.iter().all(|node| node.has_data) => {
+                (file, None, None)
+            }
             Some(file) => (file, Some(data_directory(data)?), None),
             None => {
                 let (text, nodes) = on_free_ports(&program)?;
@@ -93,18 +125,30 @@ impl Cluster {
             }
         };
         let node = |entry: Entry| Node {
-            data: data.as_ref().filter(|_| overrides_data || !entry.has_data).map(|d| d.join(file_name(&entry.name))),
+            data: data
+                .as_ref()
+                .filter(|_| overrides_data || !entry.has_data)
+                .map(|d| d.join(file_name(&entry.name))),
             address: entry.address.unwrap_or_default(),
             name: entry.name,
         };
         let nodes = file.nodes.into_iter().map(node).collect();
-        Ok(Self { program, file: file.path, data, nodes, _lock: lock })
+        Ok(Self {
+            program,
+            file: file.path,
+            data,
+            nodes,
+            _lock: lock,
+        })
     }
 
     /// Returns the command that starts `node`.
     pub(super) fn command(&self, node: &Node) -> Command {
         let mut command = Command::new(&self.program);
-        command.arg("--cluster").arg(&self.file).args(["--node", &node.name]);
+        command
+            .arg("--cluster")
+            .arg(&self.file)
+            .args(["--node", &node.name]);
         if let Some(data) = &node.data {
             command.arg("--data").arg(data);
         }
@@ -115,14 +159,21 @@ impl Cluster {
 /// Creates the directory `named`, or else a temporary directory that outlives this process.
 fn data_directory(named: Option<PathBuf>) -> Result<PathBuf, PathError> {
     match named {
-        Some(path) => fs::create_dir_all(&path).map(|()| path.clone()).map_err(|e| path_error(&path, e.to_string())),
+        Some(path) => fs::create_dir_all(&path)
+            .map(|()| path.clone())
+            .map_err(|e| path_error(&path, e.to_string())),
         None => {
             let mut builder = tempfile::Builder::new();
             #[cfg(unix)]
             builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
-            builder.prefix("mpcal-run-").tempdir().map(tempfile::TempDir::keep).map_err(|error| {
-                path_error(&std::env::temp_dir(), error.to_string()).with_help("name a directory with `--data DIR`")
-            })
+            builder
+                .prefix("mpcal-run-")
+                .tempdir()
+                .map(tempfile::TempDir::keep)
+                .map_err(|error| {
+                    path_error(&std::env::temp_dir(), error.to_string())
+                        .with_help("name a directory with `--data DIR`")
+                })
         }
     }
 }
@@ -138,44 +189,71 @@ fn file_name(name: &str) -> String {
 
 fn write_locked(path: &Path, text: &str) -> Result<fs::File, PathError> {
     let failed = |error: std::io::Error| path_error(path, error.to_string());
-    let mut file = fs::File::options().write(true).create(true).truncate(false).open(path).map_err(failed)?;
+    let mut file = fs::File::options()
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .open(path)
+        .map_err(failed)?;
     // On Windows, a lock would also keep the nodes from reading the file.
     if cfg!(unix) && matches!(file.try_lock(), Err(TryLockError::WouldBlock)) {
-        return Err(path_error(path, "another `mpcal-build run` is using this directory")
-            .with_help("stop that cluster, or pass another `--data DIR`"));
+        return Err(
+            path_error(path, "another `mpcal-build run` is using this directory")
+                .with_help("stop that cluster, or pass another `--data DIR`"),
+        );
     }
-    file.set_len(0).and_then(|()| file.write_all(text.as_bytes())).map_err(failed)?;
+    file.set_len(0)
+        .and_then(|()| file.write_all(text.as_bytes()))
+        .map_err(failed)?;
     Ok(file)
 }
 
 /// Asks the program for a cluster file with a random base port, until all of the file's ports are free.
 fn on_free_ports(program: &Path) -> Result<(String, Vec<Entry>), PathError> {
     let is_free = |address: &String| {
-        let port = address.parse::<SocketAddr>().ok().map(|address| address.port());
+        let port = address
+            .parse::<SocketAddr>()
+            .ok()
+            .map(|address| address.port());
         port.is_none_or(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok())
     };
     let random = RandomState::new();
     for attempt in 0..ATTEMPTS {
         let base_port = u64::from(PORTS.start) + random.hash_one(attempt) % PORTS.len() as u64;
         let (text, nodes) = print_cluster(program, base_port)?;
-        if nodes.iter().flat_map(|node| node.address.iter().chain(&node.metrics)).all(is_free) {
+        if nodes
+            .iter()
+            .flat_map(|node| node.address.iter().chain(&node.metrics))
+            .all(is_free)
+        {
             return Ok((text, nodes));
         }
     }
-    Err(path_error(program, "found no free ports on 127.0.0.1").with_help("choose the ports in a `--cluster FILE`"))
+    Err(path_error(program, "found no free ports on 127.0.0.1")
+        .with_help("choose the ports in a `--cluster FILE`"))
 }
 
 fn print_cluster(program: &Path, base_port: u64) -> Result<(String, Vec<Entry>), PathError> {
     let mut command = Command::new(program);
-    command.args(["--print-cluster", "--base-port", &base_port.to_string()]).stderr(Stdio::inherit());
-    let output = command.output().map_err(|error| path_error(program, format!("cannot start the program: {error}")))?;
+    command
+        .args(["--print-cluster", "--base-port", &base_port.to_string()])
+        .stderr(Stdio::inherit());
+    let output = command
+        .output()
+        .map_err(|error| path_error(program, format!("cannot start the program: {error}")))?;
     if !output.status.success() {
-        return Err(path_error(program, format!("`--print-cluster` failed with {}", output.status)));
+        return Err(path_error(
+            program,
+            format!("`--print-cluster` failed with {}", output.status),
+        ));
     }
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     let nodes = parse(&text).map_err(|message| {
-        path_error(program, format!("`--print-cluster` printed no cluster file: {message}"))
-            .with_help("the program's `main` must call `model::deployment().main()`")
+        path_error(
+            program,
+            format!("`--print-cluster` printed no cluster file: {message}"),
+        )
+        .with_help("the program's `main` must call `model::deployment().main()`")
     })?;
     Ok((text, nodes))
 }

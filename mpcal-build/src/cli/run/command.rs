@@ -30,11 +30,24 @@ pub(super) enum Command {
 impl Command {
     /// Parses a line that is not blank. `names` holds the names of the nodes, which may contain spaces.
     pub(super) fn parse(line: &str, names: &[&str]) -> Result<Self, String> {
-        let (verb, rest) = line.trim().split_once(char::is_whitespace).unwrap_or((line.trim(), ""));
+        let (verb, rest) = line
+            .trim()
+            .split_once(char::is_whitespace)
+            .unwrap_or((line.trim(), ""));
         let rest = rest.trim_start();
-        let alone = |command| if rest.is_empty() { Ok(command) } else { Err(format!("`{verb}` takes no argument")) };
-        let find =
-            |wanted| names.iter().position(|name| *name == wanted).ok_or_else(|| unknown_node(verb, wanted, names));
+        let alone = |command| {
+            if rest.is_empty() {
+                Ok(command)
+            } else {
+                Err(format!("`{verb}` takes no argument"))
+            }
+        };
+        let find = |wanted| {
+            names
+                .iter()
+                .position(|name| *name == wanted)
+                .ok_or_else(|| unknown_node(verb, wanted, names))
+        };
         let node = || find(rest);
         match verb {
             "status" => alone(Self::Status),
@@ -48,21 +61,34 @@ impl Command {
             },
             "restart" => node().map(Self::Restart),
             "send" => Self::send(rest, names),
-            _ => Err(format!("there is no command `{verb}`; type `help` for a list")),
+            _ => Err(format!(
+                "there is no command `{verb}`; type `help` for a list"
+            )),
         }
     }
 
     fn send(arguments: &str, names: &[&str]) -> Result<Self, String> {
         let request_for = |(node, name): (usize, &&str)| {
             let rest = arguments.strip_prefix(name)?;
-            (rest.is_empty() || rest.starts_with(char::is_whitespace)).then(|| (node, rest.trim_start()))
+            (rest.is_empty() || rest.starts_with(char::is_whitespace))
+                .then(|| (node, rest.trim_start()))
         };
-        let Some((node, request)) = names.iter().enumerate().filter_map(request_for).min_by_key(|(_, r)| r.len())
+        let Some((node, request)) = names
+            .iter()
+            .enumerate()
+            .filter_map(request_for)
+            .min_by_key(|(_, r)| r.len())
         else {
-            return Err(unknown_node("send", arguments.split_whitespace().next().unwrap_or_default(), names));
+            return Err(unknown_node(
+                "send",
+                arguments.split_whitespace().next().unwrap_or_default(),
+                names,
+            ));
         };
         // A word before the JSON selects one of the node's request queues.
-        let after_queue = request.split_once(char::is_whitespace).filter(|_| !request.starts_with(['{', '[', '"']));
+        let after_queue = request
+            .split_once(char::is_whitespace)
+            .filter(|_| !request.starts_with(['{', '[', '"']));
         match serde_json::from_str::<serde_json::Value>(after_queue.map_or(request, |(_, json)| json)) {
             Ok(_) => Ok(Self::Send(node, request.to_owned())),
             Err(error) => Err(format!(
@@ -73,7 +99,11 @@ impl Command {
 }
 
 fn unknown_node(verb: &str, name: &str, names: &[&str]) -> String {
-    let problem = if name.is_empty() { format!("`{verb}` needs a node") } else { format!("there is no node `{name}`") };
+    let problem = if name.is_empty() {
+        format!("`{verb}` needs a node")
+    } else {
+        format!("there is no node `{name}`")
+    };
     format!("{problem}; the nodes are {}", names.join(", "))
 }
 
@@ -88,8 +118,14 @@ mod tests {
     #[test]
     fn the_longest_name_is_the_node() {
         assert_eq!(parse("  kill  a 1\r"), Ok(Command::Kill(1)));
-        assert_eq!(parse("send a 1 [1, 2]"), Ok(Command::Send(1, "[1, 2]".to_owned())));
-        assert_eq!(parse("send b 2.requests 5"), Ok(Command::Send(2, "2.requests 5".to_owned())));
+        assert_eq!(
+            parse("send a 1 [1, 2]"),
+            Ok(Command::Send(1, "[1, 2]".to_owned()))
+        );
+        assert_eq!(
+            parse("send b 2.requests 5"),
+            Ok(Command::Send(2, "2.requests 5".to_owned()))
+        );
         assert_eq!(parse("send a 12"), Ok(Command::Send(0, "12".to_owned())));
     }
 
@@ -103,7 +139,11 @@ mod tests {
             ("quit now", "`quit` takes no argument"),
             ("crash a", "there is no command `crash`"),
         ] {
-            assert!(parse(line).is_err_and(|error| error.starts_with(message)), "{line}: {:?}", parse(line));
+            assert!(
+                parse(line).is_err_and(|error| error.starts_with(message)),
+                "{line}: {:?}",
+                parse(line)
+            );
         }
     }
 }

@@ -28,19 +28,33 @@ pub(super) struct Console {
 impl Console {
     /// Returns the console of the supervisor, with room in the prefix for each of the `names`.
     pub(super) fn new(names: &[&str], format: MessageFormat) -> Self {
-        let width = names.iter().map(|name| name.chars().count()).fold("run".len(), usize::max);
-        Self { name: "run".to_owned(), width, colour: 1, format }
+        let width = names
+            .iter()
+            .map(|name| name.chars().count())
+            .fold("run".len(), usize::max);
+        Self {
+            name: "run".to_owned(),
+            width,
+            colour: 1,
+            format,
+        }
     }
 
     /// Returns the console of the node with the given name and position in the cluster.
     pub(super) fn of_node(&self, name: &str, index: usize) -> Self {
-        Self { name: name.to_owned(), colour: 32 + index % 5, ..*self }
+        Self {
+            name: name.to_owned(),
+            colour: 32 + index % 5,
+            ..*self
+        }
     }
 
     /// Prints a report of the supervisor.
     pub(super) fn report(&self, text: &str) {
         match self.format {
-            MessageFormat::Human => text.lines().for_each(|line| self.print(Stream::Stderr, line)),
+            MessageFormat::Human => text
+                .lines()
+                .for_each(|line| self.print(Stream::Stderr, line)),
             MessageFormat::Json => crate::cli::report::note(self.format, text),
         }
     }
@@ -54,10 +68,17 @@ impl Console {
     }
 
     fn write(&self, mut output: impl Write + IsTerminal, line: &str) -> io::Result<()> {
-        let Self { name, width, colour, format } = self;
+        let Self {
+            name,
+            width,
+            colour,
+            format,
+        } = self;
         let text = match format {
             MessageFormat::Json => format!("{}\n", json!({ "node": name, "line": line })),
-            MessageFormat::Human if output.is_terminal() && std::env::var_os("NO_COLOR").is_none() => {
+            MessageFormat::Human
+                if output.is_terminal() && std::env::var_os("NO_COLOR").is_none() =>
+            {
                 format!("\x1b[{colour}m{name:width$} |\x1b[0m {line}\n")
             }
             MessageFormat::Human => format!("{name:width$} | {line}\n"),

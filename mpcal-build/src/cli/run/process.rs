@@ -35,16 +35,32 @@ impl Process {
     pub(super) fn spawn(mut command: Command, console: &Console) -> io::Result<Self> {
         command.env("MPCAL_STATUS_PROMPT", STATUS_PROMPT);
         let group = Group::create_for(&mut command)?;
-        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+        let mut child = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()?;
         let (Some(mut stdin), Some(stdout), Some(stderr)) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take())
         else {
             unreachable!("all three streams are piped");
         };
-        let ((requests, queued), (printer, printing)) = (mpsc::channel::<String>(), mpsc::channel());
-        let process = Self { child, group, requests, is_ready: Arc::default(), printing, has_prompted: Arc::default() };
+        let ((requests, queued), (printer, printing)) =
+            (mpsc::channel::<String>(), mpsc::channel());
+        let process = Self {
+            child,
+            group,
+            requests,
+            is_ready: Arc::default(),
+            printing,
+            has_prompted: Arc::default(),
+        };
         // A node that does not read its input must not block the supervisor.
-        thread::Builder::new().spawn(move || queued.iter().try_for_each(|request| writeln!(stdin, "{request}")))?;
+        thread::Builder::new().spawn(move || {
+            queued
+                .iter()
+                .try_for_each(|request| writeln!(stdin, "{request}"))
+        })?;
         process.forward(stdout, Stream::Stdout, console.clone(), printer.clone())?;
         process.forward(stderr, Stream::Stderr, console.clone(), printer)?;
         Ok(process)
@@ -62,14 +78,23 @@ impl Process {
         let has_prompted = self.has_prompted.clone();
         let print_lines = move || {
             let (mut pipe, mut bytes) = (BufReader::new(pipe), Vec::new());
-            while pipe.by_ref().take(MAX_LINE).read_until(b'\n', &mut bytes).is_ok_and(|length| length > 0) {
+            while pipe
+                .by_ref()
+                .take(MAX_LINE)
+                .read_until(b'\n', &mut bytes)
+                .is_ok_and(|length| length > 0)
+            {
                 let line = String::from_utf8_lossy(&bytes);
                 match line.trim_end_matches(['\n', '\r']) {
                     STATUS_PROMPT => has_prompted.store(true, Ordering::Release),
                     line => console.print(stream, line),
                 }
                 // "Address already in use" must not count.
-                if stream == Stream::Stderr && line.split(|c: char| !c.is_alphanumeric()).any(|word| word == "ready") {
+                if stream == Stream::Stderr
+                    && line
+                        .split(|c: char| !c.is_alphanumeric())
+                        .any(|word| word == "ready")
+                {
                     is_ready.store(true, Ordering::Relaxed);
                 }
                 bytes.clear();
@@ -157,8 +182,16 @@ impl Group {
         use std::os::unix::process::CommandExt;
 
         let mut shell = Command::new("/bin/sh");
-        shell.args(["-c", "trap '' HUP INT TERM; read line; kill -s KILL 0"]).process_group(0);
-        let group = Self(shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?);
+        shell
+            .args(["-c", "trap '' HUP INT TERM; read line; kill -s KILL 0"])
+            .process_group(0);
+        let group = Self(
+            shell
+                .stdin(Stdio::piped())
+                .stdout(Stdio::null())
+                .stderr(Stdio::null())
+                .spawn()?,
+        );
         command.process_group(i32::try_from(group.0.id()).map_err(io::Error::other)?);
         Ok(Some(group))
     }

@@ -42,8 +42,15 @@ pub(super) struct Build {
 
 impl Build {
     /// Builds the node program for `model`, and returns its path.
-    pub(super) fn program(&self, model: &Path, config: &Config, format: MessageFormat) -> Result<PathBuf, Exit> {
-        config.source(model).map_err(|error| report::file_error(format, &error))?;
+    pub(super) fn program(
+        &self,
+        model: &Path,
+        config: &Config,
+        format: MessageFormat,
+    ) -> Result<PathBuf, Exit> {
+        config
+            .source(model)
+            .map_err(|error| report::file_error(format, &error))?;
         let package = Package::around(model).filter(|_| !self.standalone);
         let built = match package.filter(|package| self.bin.is_some() || package.deploys(model)) {
             Some(package) if config.configuration.is_some() || self.mpcal.is_some() => {
@@ -58,21 +65,41 @@ impl Build {
         built.map_err(|error| error.report(format))
     }
 
-    fn build_package(&self, package: &Package, format: MessageFormat) -> Result<PathBuf, PathError> {
+    fn build_package(
+        &self,
+        package: &Package,
+        format: MessageFormat,
+    ) -> Result<PathBuf, PathError> {
         let manifest = package.manifest();
         let mut build = cargo::build_command(&manifest, format);
         // The crate's directory determines its toolchain and its cargo configuration.
-        build.current_dir(&package.root).args(self.release.then_some("--release"));
-        build.args(self.bin.as_ref().or(package.default_run.as_ref()).map(|name| format!("--bin={name}")));
+        build
+            .current_dir(&package.root)
+            .args(self.release.then_some("--release"));
+        build.args(
+            self.bin
+                .as_ref()
+                .or(package.default_run.as_ref())
+                .map(|name| format!("--bin={name}")),
+        );
         match &cargo::executables(&mut build, "run")?[..] {
             [program] => Ok(program.clone()),
-            [] => Err(path_error(&manifest, "cargo built no program from the model's crate")
-                .with_help("correct the crate, or pass `--standalone` to run the model without it")),
+            [] => Err(
+                path_error(&manifest, "cargo built no program from the model's crate").with_help(
+                    "correct the crate, or pass `--standalone` to run the model without it",
+                ),
+            ),
             several => {
-                let mut names: Vec<_> = several.iter().filter_map(|path| path.file_stem()?.to_str()).collect();
+                let mut names: Vec<_> = several
+                    .iter()
+                    .filter_map(|path| path.file_stem()?.to_str())
+                    .collect();
                 names.sort_unstable();
-                Err(path_error(&manifest, format!("the crate has several binaries: {}", names.join(", ")))
-                    .with_help("choose one with `--bin NAME`"))
+                Err(path_error(
+                    &manifest,
+                    format!("the crate has several binaries: {}", names.join(", ")),
+                )
+                .with_help("choose one with `--bin NAME`"))
             }
         }
     }
@@ -85,7 +112,11 @@ impl Build {
         format: MessageFormat,
     ) -> Result<PathBuf, PathError> {
         let origin = Origin::find(self.mpcal.as_deref())?;
-        let krate = GeneratedCrate::new("run", [model, config.configuration.as_deref().unwrap_or(model)], &origin)?;
+        let krate = GeneratedCrate::new(
+            "run",
+            [model, config.configuration.as_deref().unwrap_or(model)],
+            &origin,
+        )?;
         krate.write("Cargo.toml", &manifest(&krate.name, &origin))?;
         krate.write("src/main.rs", MAIN)?;
         krate.write("src/model.rs", rust)?;
@@ -100,8 +131,13 @@ impl Build {
 fn generate_rust(model: &Path, config: &Config, format: MessageFormat) -> Result<String, Exit> {
     let mut config = config.clone();
     config.deployment(true);
-    let compilation = report::compile(&config, model, format, |compilation| compilation.rust().is_some())?;
-    Ok(compilation.rust().expect("`compile` has checked the result").to_owned())
+    let compilation = report::compile(&config, model, format, |compilation| {
+        compilation.rust().is_some()
+    })?;
+    Ok(compilation
+        .rust()
+        .expect("`compile` has checked the result")
+        .to_owned())
 }
 
 fn manifest(name: &str, origin: &Origin) -> String {
@@ -132,12 +168,25 @@ struct Package {
 impl Package {
     fn around(model: &Path) -> Option<Self> {
         let directory = directory(model).canonicalize().ok()?;
-        let root = directory.ancestors().find(|root| root.join("Cargo.toml").is_file())?.to_owned();
+        let root = directory
+            .ancestors()
+            .find(|root| root.join("Cargo.toml").is_file())?
+            .to_owned();
         // Cargo reports a manifest that does not parse.
-        let Ok(manifest) = fs::read_to_string(root.join("Cargo.toml")).ok()?.parse::<toml::Table>() else {
-            return Some(Self { root, default_run: None });
+        let Ok(manifest) = fs::read_to_string(root.join("Cargo.toml"))
+            .ok()?
+            .parse::<toml::Table>()
+        else {
+            return Some(Self {
+                root,
+                default_run: None,
+            });
         };
-        let default_run = manifest.get("package")?.get("default-run").and_then(toml::Value::as_str).map(str::to_owned);
+        let default_run = manifest
+            .get("package")?
+            .get("default-run")
+            .and_then(toml::Value::as_str)
+            .map(str::to_owned);
         Some(Self { root, default_run })
     }
 
@@ -149,8 +198,13 @@ impl Package {
     fn deploys(&self, model: &Path) -> bool {
         let mut sources = String::new();
         read_sources(&self.root.join("src"), &mut sources);
-        let [stem, name] = [model.file_stem(), model.file_name()].map(|s| s.unwrap_or_default().to_string_lossy());
-        let mentions = [format!("\"{stem}\""), format!("\"{name}\""), format!("/{name}\"")];
+        let [stem, name] =
+            [model.file_stem(), model.file_name()].map(|s| s.unwrap_or_default().to_string_lossy());
+        let mentions = [
+            format!("\"{stem}\""),
+            format!("\"{name}\""),
+            format!("/{name}\""),
+        ];
         sources.contains("deployment()") && mentions.iter().any(|mention| sources.contains(mention))
     }
 }

@@ -89,12 +89,26 @@ struct Supervisor<'c> {
 pub(super) fn run(cluster: &Cluster, grace: Duration, format: MessageFormat) -> Exit {
     let events = match listen() {
         Ok(events) => events,
-        Err(message) => return report::error(format, None, &format!("cannot handle signals: {message}"), None),
+        Err(message) => {
+            return report::error(
+                format,
+                None,
+                &format!("cannot handle signals: {message}"),
+                None,
+            )
+        }
     };
-    let names: Vec<_> = cluster.nodes.iter().map(|node| node.name.as_str()).collect();
+    let names: Vec<_> = cluster
+        .nodes
+        .iter()
+        .map(|node| node.name.as_str())
+        .collect();
     let mut supervisor = Supervisor {
         cluster,
-        states: names.iter().map(|_| State::Down(Outcome::Stopped)).collect(),
+        states: names
+            .iter()
+            .map(|_| State::Down(Outcome::Stopped))
+            .collect(),
         console: Console::new(&names, format),
         names,
         grace,
@@ -116,22 +130,27 @@ pub(super) fn run(cluster: &Cluster, grace: Duration, format: MessageFormat) -> 
 fn listen() -> Result<Receiver<Event>, String> {
     let (sender, events) = mpsc::channel();
     let signals = sender.clone();
-    ctrlc::set_handler(move || drop(signals.send(Event::Signal))).map_err(|error| error.to_string())?;
+    ctrlc::set_handler(move || drop(signals.send(Event::Signal)))
+        .map_err(|error| error.to_string())?;
     let read_lines = move || {
         for line in io::stdin().lock().split(b'\n').map_while(Result::ok) {
             let _ = sender.send(Event::Line(String::from_utf8_lossy(&line).into_owned()));
         }
         let _ = sender.send(Event::EndOfInput);
     };
-    thread::Builder::new().spawn(read_lines).map_err(|error| error.to_string())?;
+    thread::Builder::new()
+        .spawn(read_lines)
+        .map_err(|error| error.to_string())?;
     Ok(events)
 }
 
 impl Supervisor<'_> {
     fn supervise(&mut self, events: &Receiver<Event>) {
-        self.console.report(&format!("cluster file: {}", self.cluster.file.display()));
+        self.console
+            .report(&format!("cluster file: {}", self.cluster.file.display()));
         if let Some(data) = &self.cluster.data {
-            self.console.report(&format!("data directory: {}", data.display()));
+            self.console
+                .report(&format!("data directory: {}", data.display()));
         }
         for node in self.nodes() {
             if !self.is_quitting {
@@ -143,7 +162,9 @@ impl Supervisor<'_> {
                 Ok(Event::Line(line)) if line.trim().is_empty() => {}
                 Ok(Event::Line(line)) => self.pending.push_back(line),
                 Ok(Event::EndOfInput) => self.has_input = false,
-                Ok(Event::Signal) if self.is_quitting => self.nodes().for_each(|node| self.kill(node, false)),
+                Ok(Event::Signal) if self.is_quitting => {
+                    self.nodes().for_each(|node| self.kill(node, false))
+                }
                 Ok(Event::Signal) => self.quit(),
                 Err(_) => {}
             }
@@ -151,17 +172,26 @@ impl Supervisor<'_> {
             if !self.has_started && self.is_settled() {
                 self.has_started = true;
                 if !self.is_over() {
-                    self.console.report("the cluster is up; type `help` for the commands, or Ctrl-C to stop");
+                    self.console.report(
+                        "the cluster is up; type `help` for the commands, or Ctrl-C to stop",
+                    );
                 }
             }
             while self.is_settled() {
-                let Some(line) = self.pending.pop_front() else { break };
-                if let Err(message) = Command::parse(&line, &self.names).and_then(|command| self.execute(command)) {
+                let Some(line) = self.pending.pop_front() else {
+                    break;
+                };
+                if let Err(message) =
+                    Command::parse(&line, &self.names).and_then(|command| self.execute(command))
+                {
                     self.console.report(&format!("error: {message}"));
                 }
             }
         }
-        let has_finished = self.states.iter().all(|state| matches!(state, State::Down(Outcome::Finished)));
+        let has_finished = self
+            .states
+            .iter()
+            .all(|state| matches!(state, State::Down(Outcome::Finished)));
         self.console.report(match (self.has_failed, has_finished) {
             (true, _) => "the cluster has stopped; a node has failed",
             (false, true) => "all nodes have finished",
@@ -175,7 +205,11 @@ impl Supervisor<'_> {
 
     /// Returns `true` if the next command can run.
     fn is_settled(&self) -> bool {
-        !self.is_quitting && self.states.iter().all(|s| matches!(s, State::Up(_, Phase::Running) | State::Down(_)))
+        !self.is_quitting
+            && self
+                .states
+                .iter()
+                .all(|s| matches!(s, State::Up(_, Phase::Running) | State::Down(_)))
     }
 
     /// Returns `true` if all nodes are down. The user can still start a node that a command has brought down.
@@ -206,7 +240,9 @@ impl Supervisor<'_> {
                 self.process(node)?;
                 self.stop(node, false);
             }
-            Command::Start(node) | Command::Restart(node) if self.process(node).is_err() => self.start(node),
+            Command::Start(node) | Command::Restart(node) if self.process(node).is_err() => {
+                self.start(node)
+            }
             Command::SetAside(node, ids) if self.process(node).is_err() => {
                 self.start_with(node, &["--set-aside", &ids])
             }
@@ -228,9 +264,17 @@ impl Supervisor<'_> {
     }
 
     fn print_status(&mut self) {
-        let width = self.names.iter().map(|name| name.chars().count()).max().unwrap_or_default();
+        let width = self
+            .names
+            .iter()
+            .map(|name| name.chars().count())
+            .max()
+            .unwrap_or_default();
         for (index, node) in self.cluster.nodes.iter().enumerate() {
-            let id = self.process(index).map(|process| format!("  pid {}", process.id())).unwrap_or_default();
+            let id = self
+                .process(index)
+                .map(|process| format!("  pid {}", process.id()))
+                .unwrap_or_default();
             self.console.report(&format!(
                 "{:width$}  {:8}  {}{id}",
                 node.name,
@@ -257,15 +301,27 @@ impl Supervisor<'_> {
 
         let program = command.get_program().to_string_lossy().into_owned();
         match Process::spawn(command, &self.console.of_node(name, node)) {
-            Ok(process) => self.states[node] = State::Up(process, Phase::Starting { since: Instant::now() }),
+            Ok(process) => {
+                self.states[node] = State::Up(
+                    process,
+                    Phase::Starting {
+                        since: Instant::now(),
+                    },
+                )
+            }
             Err(error) => self.fail(node, &format!("cannot start {program}: {error}")),
         }
     }
 
     fn stop(&mut self, node: usize, restarts: bool) {
-        if let State::Up(process, phase @ (Phase::Starting { .. } | Phase::Running)) = &mut self.states[node] {
+        if let State::Up(process, phase @ (Phase::Starting { .. } | Phase::Running)) =
+            &mut self.states[node]
+        {
             process.terminate();
-            *phase = Phase::Stopping { since: Instant::now(), restarts };
+            *phase = Phase::Stopping {
+                since: Instant::now(),
+                restarts,
+            };
         }
     }
 
@@ -279,13 +335,15 @@ impl Supervisor<'_> {
     fn quit(&mut self) {
         self.is_quitting = true;
         if !self.is_over() {
-            self.console.report("stopping all nodes; press Ctrl-C to kill them");
+            self.console
+                .report("stopping all nodes; press Ctrl-C to kill them");
         }
         self.nodes().for_each(|node| self.stop(node, false));
     }
 
     fn fail(&mut self, node: usize, reason: &str) {
-        self.console.report(&format!("{} has failed: {reason}", self.names[node]));
+        self.console
+            .report(&format!("{} has failed: {reason}", self.names[node]));
         self.states[node] = State::Down(Outcome::Failed);
         self.has_failed = true;
         if !self.has_started && !self.is_quitting {
@@ -295,7 +353,9 @@ impl Supervisor<'_> {
 
     /// Advances the state of a node if it has exited, become ready or exceeded a time limit.
     fn poll(&mut self, node: usize) {
-        let (name, State::Up(process, phase)) = (self.names[node], &mut self.states[node]) else { return };
+        let (name, State::Up(process, phase)) = (self.names[node], &mut self.states[node]) else {
+            return;
+        };
         if let Some(status) = process.exit_status() {
             let phase = *phase;
             return self.exited(node, phase, status);
@@ -303,20 +363,28 @@ impl Supervisor<'_> {
         match *phase {
             Phase::Starting { .. } if process.is_ready() => *phase = Phase::Running,
             Phase::Starting { since } if since.elapsed() > READY_LIMIT => {
-                self.console.report(&format!("{name} has not logged that it is ready; assuming that it is"));
+                self.console.report(&format!(
+                    "{name} has not logged that it is ready; assuming that it is"
+                ));
                 *phase = Phase::Running;
             }
             Phase::Stopping { since, restarts } if since.elapsed() > self.grace => {
-                self.console.report(&format!("{name} has not stopped within {:?}", self.grace));
+                self.console
+                    .report(&format!("{name} has not stopped within {:?}", self.grace));
                 self.kill(node, restarts);
             }
-            Phase::Starting { .. } | Phase::Running | Phase::Stopping { .. } | Phase::Dying { .. } => {}
+            Phase::Starting { .. }
+            | Phase::Running
+            | Phase::Stopping { .. }
+            | Phase::Dying { .. } => {}
         }
     }
 
     fn exited(&mut self, node: usize, phase: Phase, status: ExitStatus) {
         let (outcome, verb, restarts) = match phase {
-            Phase::Starting { .. } | Phase::Running if status.success() => (Outcome::Finished, "has finished", false),
+            Phase::Starting { .. } | Phase::Running if status.success() => {
+                (Outcome::Finished, "has finished", false)
+            }
             Phase::Stopping { restarts, .. } if status.success() || was_terminated(status) => {
                 (Outcome::Stopped, "has stopped", restarts)
             }
@@ -336,7 +404,8 @@ impl Supervisor<'_> {
 /// Returns `true` if [`Process::terminate`] has ended the process outright, as it does before a node handles signals.
 fn was_terminated(status: ExitStatus) -> bool {
     #[cfg(unix)]
-    return std::os::unix::process::ExitStatusExt::signal(&status) == Some(nix::sys::signal::Signal::SIGTERM as i32);
+    return std::os::unix::process::ExitStatusExt::signal(&status)
+        == Some(nix::sys::signal::Signal::SIGTERM as i32);
     #[cfg(not(unix))]
     return !status.success();
 }

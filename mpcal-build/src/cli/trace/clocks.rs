@@ -33,8 +33,13 @@ impl VectorClocks {
         let clock = self.current.entry(process.to_owned()).or_default();
         *clock.entry(process.to_owned()).or_default() += 1;
         for access in accesses.iter().filter(|access| !access.is_write) {
-            let key = access.value.as_ref().map(|value| (access.index.to_string(), value.to_string()));
-            let last_write = key.and_then(|key| self.last_writes.get(&key)).filter(|(writer, _)| writer != process);
+            let key = access
+                .value
+                .as_ref()
+                .map(|value| (access.index.to_string(), value.to_string()));
+            let last_write = key
+                .and_then(|key| self.last_writes.get(&key))
+                .filter(|(writer, _)| writer != process);
             for (other, count) in last_write.iter().flat_map(|(_, known)| known) {
                 let known = clock.entry(other.clone()).or_default();
                 *known = (*known).max(*count);
@@ -43,7 +48,8 @@ impl VectorClocks {
         for access in accesses.iter().filter(|access| access.is_write) {
             if let Some(value) = &access.value {
                 let key = (access.index.to_string(), value.to_string());
-                self.last_writes.insert(key, (process.to_owned(), clock.clone()));
+                self.last_writes
+                    .insert(key, (process.to_owned(), clock.clone()));
             }
         }
         clock

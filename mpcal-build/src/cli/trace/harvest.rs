@@ -45,21 +45,31 @@ impl Harvest {
         for run in 1..=self.runs {
             let directory = self.directory.join(run.to_string());
             let status = self.run_once(&directory);
-            let status = status.map_err(|e| report::error(format, Some(&directory), &e.to_string(), None))?;
+            let status = status
+                .map_err(|e| report::error(format, Some(&directory), &e.to_string(), None))?;
             let mut recording = read(std::slice::from_ref(&directory), format)?;
-            recording.processes.sort_by_key(|process| (process.archetype.clone(), process.id.to_string()));
+            recording
+                .processes
+                .sort_by_key(|process| (process.archetype.clone(), process.id.to_string()));
             let steps = |step: &mpcal_check::trace::Step| (step.label.clone(), step.accesses());
-            let all = recording.processes.iter().map(|process| process.steps.iter().map(steps).collect::<Vec<_>>());
+            let all = recording
+                .processes
+                .iter()
+                .map(|process| process.steps.iter().map(steps).collect::<Vec<_>>());
             let (all, count) = (all.collect::<Vec<_>>(), recording.len());
-            let same = distinct_runs.iter().find(|(_, other)| *other == all).map(|(first, _)| *first);
+            let same = distinct_runs
+                .iter()
+                .find(|(_, other)| *other == all)
+                .map(|(first, _)| *first);
             let line = match same {
                 _ if !status.success() => {
                     exit = Exit::Failure;
                     format!("run {run}: {count} steps; the command failed: {status}\n")
                 }
                 Some(first) => {
-                    fs::remove_dir_all(&directory)
-                        .map_err(|e| report::error(format, Some(&directory), &e.to_string(), None))?;
+                    fs::remove_dir_all(&directory).map_err(|e| {
+                        report::error(format, Some(&directory), &e.to_string(), None)
+                    })?;
                     format!("run {run}: same as run {first}\n")
                 }
                 None => format!("run {run}: {count} steps\n"),
@@ -84,10 +94,16 @@ impl Harvest {
             ));
         }
         fs::create_dir_all(logs)?;
-        let [program, arguments @ ..] = &self.command[..] else { return Err(io::ErrorKind::InvalidInput.into()) };
+        let [program, arguments @ ..] = &self.command[..] else {
+            return Err(io::ErrorKind::InvalidInput.into());
+        };
         let logs = logs.canonicalize()?;
         let mut command = Command::new(program);
-        let started = command.args(arguments).env("MPCAL_STEP_LOG", &logs).stdout(Stdio::null()).spawn();
+        let started = command
+            .args(arguments)
+            .env("MPCAL_STEP_LOG", &logs)
+            .stdout(Stdio::null())
+            .spawn();
         let mut child = started.inspect_err(|_| drop(fs::remove_dir(&logs)))?;
         loop {
             if let Some(status) = child.try_wait()? {
@@ -108,5 +124,8 @@ fn random_duration(max_millis: u64) -> Duration {
 
 /// Sends a signal to the child with the `kill` program. Does nothing on a platform without that program.
 fn signal(child: &Child, name: &str) {
-    let _ = Command::new("kill").args([name, &child.id().to_string()]).stderr(Stdio::null()).status();
+    let _ = Command::new("kill")
+        .args([name, &child.id().to_string()])
+        .stderr(Stdio::null())
+        .status();
 }

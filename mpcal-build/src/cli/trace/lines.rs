@@ -15,16 +15,23 @@ use crate::cli::values::{from_json, to_json};
 /// Formats a recorded step as one line of JSON. `archetype` and `id` identify the process that took the step. `extra`
 /// is a JSON object whose fields are copied into the line.
 pub(super) fn format_step(archetype: &str, id: &Value, step: &Step, extra: &Json) -> String {
-    let accesses = step.accesses().into_iter().map(|Access { parameter, is_write, index, value }| {
-        let mut access = json!({ if is_write { "write" } else { "read" }: &*parameter });
-        if !is_empty_index(&index) {
-            access["index"] = to_json(&index, true);
-        }
-        if let Some(value) = value {
-            access["value"] = to_json(&value, true);
-        }
-        access
-    });
+    let accesses = step.accesses().into_iter().map(
+        |Access {
+             parameter,
+             is_write,
+             index,
+             value,
+         }| {
+            let mut access = json!({ if is_write { "write" } else { "read" }: &*parameter });
+            if !is_empty_index(&index) {
+                access["index"] = to_json(&index, true);
+            }
+            if let Some(value) = value {
+                access["value"] = to_json(&value, true);
+            }
+            access
+        },
+    );
     let mut line = json!({
         "archetype": archetype, "id": to_json(id, true), "label": &*step.label, "accesses": accesses.collect::<Vec<_>>(),
     });
@@ -53,24 +60,40 @@ fn is_empty_index(index: &Value) -> bool {
 /// Fails if a line is not a valid step, or if the operations of one process overlap.
 pub(super) fn read(files: &[(String, Vec<u8>)]) -> Result<Vec<ProcessLog>, String> {
     let mut processes: Vec<ProcessLog> = Vec::new();
-    let lines = files
-        .iter()
-        .flat_map(|(name, bytes)| (1..).zip(bytes.split(|byte| *byte == b'\n')).map(move |line| (name, line)));
+    let lines = files.iter().flat_map(|(name, bytes)| {
+        (1..)
+            .zip(bytes.split(|byte| *byte == b'\n'))
+            .map(move |line| (name, line))
+    });
     for (name, (number, line)) in lines.filter(|(_, (_, line))| !line.trim_ascii().is_empty()) {
         let at_line = |message: String| format!("{name}:{number}: {message}");
-        let fields: Map<String, Json> = serde_json::from_slice(line).map_err(|e| at_line(e.to_string()))?;
+        let fields: Map<String, Json> =
+            serde_json::from_slice(line).map_err(|e| at_line(e.to_string()))?;
         if fields.contains_key("refused") {
             continue;
         }
         let (archetype, id, step) = parse_step(&fields).map_err(at_line)?;
-        let existing = processes.iter().position(|existing| existing.archetype == archetype && existing.id == id);
+        let existing = processes
+            .iter()
+            .position(|existing| existing.archetype == archetype && existing.id == id);
         let at = existing.unwrap_or_else(|| {
-            processes.push(ProcessLog { archetype, id, steps: Vec::new(), was_killed: false });
+            processes.push(ProcessLog {
+                archetype,
+                id,
+                steps: Vec::new(),
+                was_killed: false,
+            });
             processes.len() - 1
         });
         processes[at].steps.push(step);
     }
-    for ProcessLog { archetype, id, steps, was_killed } in &mut processes {
+    for ProcessLog {
+        archetype,
+        id,
+        steps,
+        was_killed,
+    } in &mut processes
+    {
         steps.sort_by_key(|step| (step.time, step.called));
         // An operation that never returned may or may not have taken effect, like the last step of a killed process.
         *was_killed = steps.last().is_some_and(has_not_returned);
@@ -79,8 +102,13 @@ pub(super) fn read(files: &[(String, Vec<u8>)]) -> Result<Vec<ProcessLog>, Strin
                 "{archetype}({id}) has several operations that never returned: record the operations after the first under a new process id"
             ));
         }
-        if steps.windows(2).any(|pair| pair[1].called.is_some_and(|called| called < pair[0].time)) {
-            return Err(format!("{archetype}({id}) has overlapping operations: record them as two processes"));
+        if steps
+            .windows(2)
+            .any(|pair| pair[1].called.is_some_and(|called| called < pair[0].time))
+        {
+            return Err(format!(
+                "{archetype}({id}) has overlapping operations: record them as two processes"
+            ));
         }
     }
     Ok(processes)
@@ -93,17 +121,35 @@ fn has_not_returned(step: &Step) -> bool {
 /// Fails if `fields` has a key that is not in `allowed`, which catches misspellings.
 fn expect_only(fields: &Map<String, Json>, allowed: &[&str]) -> Result<(), String> {
     match fields.keys().find(|name| !allowed.contains(&name.as_str())) {
-        Some(unknown) => Err(format!("unknown field `{unknown}`, expected one of {}", allowed.join(", "))),
+        Some(unknown) => Err(format!(
+            "unknown field `{unknown}`, expected one of {}",
+            allowed.join(", ")
+        )),
         None => Ok(()),
     }
 }
 
 /// Parses one JSON object into the archetype, the process id and the step.
 fn parse_step(fields: &Map<String, Json>) -> Result<(String, Value, Step), String> {
-    expect_only(fields, &["archetype", "id", "label", "called", "time", "accesses", "clock"])?;
+    expect_only(
+        fields,
+        &[
+            "archetype",
+            "id",
+            "label",
+            "called",
+            "time",
+            "accesses",
+            "clock",
+        ],
+    )?;
     let field = |name: &str| fields.get(name).filter(|value| !value.is_null());
     let required = |name: &str| field(name).ok_or_else(|| format!("`{name}` is missing"));
-    let text = |name: &str| required(name)?.as_str().ok_or_else(|| format!("`{name}` is not a string"));
+    let text = |name: &str| {
+        required(name)?
+            .as_str()
+            .ok_or_else(|| format!("`{name}` is not a string"))
+    };
     let time = |name: &str| match field(name).map(Json::as_i64) {
         Some(None) => Err(format!("`{name}` is not an integer number of nanoseconds")),
         Some(time) => Ok(time),
@@ -117,26 +163,46 @@ fn parse_step(fields: &Map<String, Json>) -> Result<(String, Value, Step), Strin
     if called.is_some_and(|called| called > time) {
         return Err("the operation's return `time` is earlier than its `called` time".to_owned());
     }
-    let accesses = required("accesses")?.as_array().ok_or("`accesses` is not an array")?;
-    let accesses = accesses.iter().map(parse_access).collect::<Result<Vec<_>, _>>()?;
+    let accesses = required("accesses")?
+        .as_array()
+        .ok_or("`accesses` is not an array")?;
+    let accesses = accesses
+        .iter()
+        .map(parse_access)
+        .collect::<Result<Vec<_>, _>>()?;
     if let Some(access) = accesses.iter().find(|access| access.value.is_none()) {
         if called.is_some() && (access.is_write || time != Step::NEVER) {
             return Err(format!("{access} has no `value`"));
         }
     }
     let id = from_json(required("id")?)?;
-    Ok((text("archetype")?.to_owned(), id, Step::new(text("label")?, called, time, &accesses)))
+    Ok((
+        text("archetype")?.to_owned(),
+        id,
+        Step::new(text("label")?, called, time, &accesses),
+    ))
 }
 
 fn parse_access(json: &Json) -> Result<Access, String> {
-    let fields = json.as_object().ok_or_else(|| format!("`{json}` is not an object"))?;
+    let fields = json
+        .as_object()
+        .ok_or_else(|| format!("`{json}` is not an object"))?;
     expect_only(fields, &["read", "write", "index", "value"])?;
     let (parameter, is_write) = match (&json["read"], &json["write"]) {
         (Json::String(read), Json::Null) => (read, false),
         (Json::Null, Json::String(write)) => (write, true),
-        _ => return Err(format!("`{json}` must have either `read` or `write`, with the name of a parameter")),
+        _ => {
+            return Err(format!(
+                "`{json}` must have either `read` or `write`, with the name of a parameter"
+            ))
+        }
     };
     let value = |name: &str| fields.get(name).map(from_json).transpose();
     let index = value("index")?.unwrap_or_else(|| Value::Seq(Seq::new()));
-    Ok(Access { parameter: parameter.as_str().into(), is_write, index, value: value("value")? })
+    Ok(Access {
+        parameter: parameter.as_str().into(),
+        is_write,
+        index,
+        value: value("value")?,
+    })
 }

@@ -10,7 +10,9 @@ use mpcal_check::trace::{Divergence, ProcessLog, Recording, Step, StepId, Valida
 use mpcal_check::{Failure, State};
 use mpcal_compiler::eval::Program;
 use mpcal_compiler::Compilation;
-use mpcal_view::{Access, Document, Fault, FaultKind, LaneId, Origin, Outcome, OutcomeKind, Run, StepKind};
+use mpcal_view::{
+    Access, Document, Fault, FaultKind, LaneId, Origin, Outcome, OutcomeKind, Run, StepKind,
+};
 
 use crate::cli::page::{Model, Page};
 
@@ -26,7 +28,13 @@ fn name(log: &ProcessLog) -> String {
 
 /// Returns the time of `step` in seconds since the first step of `recording`.
 fn clock(recording: &Recording) -> impl Fn(&Step) -> Option<f64> {
-    let first = recording.processes.iter().filter_map(|log| log.steps.first()).map(|step| step.time).min().unwrap_or(0);
+    let first = recording
+        .processes
+        .iter()
+        .filter_map(|log| log.steps.first())
+        .map(|step| step.time)
+        .min()
+        .unwrap_or(0);
     move |step| (step.time != Step::NEVER).then(|| step.time.saturating_sub(first) as f64 / 1e9)
 }
 
@@ -37,7 +45,10 @@ fn mark_restart(run: &mut Run, lane: Option<LaneId>, process: &str, index: usize
 }
 
 fn note_omitted(run: &mut Run, first: usize, last: usize) {
-    for (end, count) in [("first", first), ("last", last)].into_iter().filter(|(_, count)| *count > 0) {
+    for (end, count) in [("first", first), ("last", last)]
+        .into_iter()
+        .filter(|(_, count)| *count > 0)
+    {
         run.fact("steps", format!("the {end} {count} are not shown"));
     }
 }
@@ -56,14 +67,25 @@ pub(super) fn of_recording(recording: &Recording) -> Document {
     run.push(mpcal_view::Step::default());
     for (lane, log, logged) in &steps[omitted..] {
         let mut step = mpcal_view::Step::default();
-        (step.lane, step.label, step.time) = (Some(*lane), Some(run.label(&logged.label, None)), clock(logged));
-        step.accesses = logged.accesses().iter().filter_map(Access::logged).collect();
+        (step.lane, step.label, step.time) = (
+            Some(*lane),
+            Some(run.label(&logged.label, None)),
+            clock(logged),
+        );
+        step.accesses = logged
+            .accesses()
+            .iter()
+            .filter_map(Access::logged)
+            .collect();
         let index = run.push(step);
         if logged.starts_again {
             mark_restart(&mut run, Some(*lane), &name(log), index);
         }
     }
-    run.finish(Outcome::new(OutcomeKind::Incomplete, "the recorded steps, not checked against a model"))
+    run.finish(Outcome::new(
+        OutcomeKind::Incomplete,
+        "the recorded steps, not checked against a model",
+    ))
 }
 
 /// Returns the page of a validation. `summary` is the verdict as text.
@@ -71,14 +93,24 @@ pub(super) fn of_validation(
     file: &Path,
     compilation: &Compilation,
     recording: &Recording,
-    Validation { verdict, origins, messages, .. }: &Validation,
+    Validation {
+        verdict,
+        origins,
+        messages,
+        ..
+    }: &Validation,
     summary: &str,
 ) -> Result<Document, String> {
     let mut program = Program::of(compilation)?;
     if program.has_opaque_sets() {
         program = program.with_opaque_values(&recording.opaque_values());
     }
-    let mut page = Page::new(file, Origin::Trace, compilation.sources(), Model::Archetypes(&program));
+    let mut page = Page::new(
+        file,
+        Origin::Trace,
+        compilation.sources(),
+        Model::Archetypes(&program),
+    );
     let (kind, behaviour) = match verdict {
         Verdict::Explained { behaviour, .. } => (OutcomeKind::Ok, behaviour),
         Verdict::Wrong { behaviour, .. } => (OutcomeKind::Invariant, behaviour),
@@ -89,29 +121,59 @@ pub(super) fn of_validation(
     // The index of the first state that may violate the invariant. Unrecorded steps may follow before one does.
     let violation = match verdict {
         Verdict::Wrong { steps, failure, .. } => {
-            let mut recorded = origins.iter().enumerate().filter(|(_, origin)| origin.is_some());
-            Some((steps.checked_sub(1).and_then(|last| recorded.nth(last)).map_or(0, |(at, _)| at), failure))
+            let mut recorded = origins
+                .iter()
+                .enumerate()
+                .filter(|(_, origin)| origin.is_some());
+            Some((
+                steps
+                    .checked_sub(1)
+                    .and_then(|last| recorded.nth(last))
+                    .map_or(0, |(at, _)| at),
+                failure,
+            ))
         }
         Verdict::Explained { .. } | Verdict::Unexplained(_) | Verdict::Open(_) => None,
     };
     let omitted = behaviour.len().saturating_sub(MAX_STEPS + 1);
-    let omitted = violation.map_or(omitted, |(at, _)| omitted.min(at.saturating_sub(MAX_STEPS / 2)));
-    note_omitted(&mut page.run, omitted, behaviour.len().saturating_sub(omitted + MAX_STEPS + 1));
+    let omitted = violation.map_or(omitted, |(at, _)| {
+        omitted.min(at.saturating_sub(MAX_STEPS / 2))
+    });
+    note_omitted(
+        &mut page.run,
+        omitted,
+        behaviour.len().saturating_sub(omitted + MAX_STEPS + 1),
+    );
     outcome.step = violation.map(|(at, _)| at - omitted);
     let (mut senders, mut positions) = (HashMap::<StepId, Vec<StepId>>::new(), HashMap::new());
-    messages.iter().for_each(|(send, receive)| senders.entry(*receive).or_default().push(*send));
+    messages
+        .iter()
+        .for_each(|(send, receive)| senders.entry(*receive).or_default().push(*send));
     let clock = clock(recording);
-    for (at, (state, origin)) in behaviour.iter().zip(origins).enumerate().skip(omitted).take(MAX_STEPS + 1) {
+    for (at, (state, origin)) in behaviour
+        .iter()
+        .zip(origins)
+        .enumerate()
+        .skip(omitted)
+        .take(MAX_STEPS + 1)
+    {
         if at == omitted {
-            page.extend(&[State { step: None, components: state.components.clone() }]);
+            page.extend(&[State {
+                step: None,
+                components: state.components.clone(),
+            }]);
         } else {
             let logged = origin.map(|id| (&recording.processes[id.process], id.step));
             let logged = logged.map(|(log, step)| (log, &log.steps[step]));
             let mut step = page.describe(state, logged.map(|(_, step)| step.accesses()).as_deref());
             step.time = logged.and_then(|(_, step)| clock(step));
-            step.text = logged.is_none().then(|| "not in the logs: the model needs this step".to_owned());
+            step.text = logged
+                .is_none()
+                .then(|| "not in the logs: the model needs this step".to_owned());
             let sends = origin.and_then(|id| senders.get(&id)).into_iter().flatten();
-            step.senders = sends.filter_map(|send| positions.get(send).copied()).collect();
+            step.senders = sends
+                .filter_map(|send| positions.get(send).copied())
+                .collect();
             let lane = step.lane;
             let index = page.take(step, state);
             positions.extend(origin.map(|id| (id, index)));
@@ -120,7 +182,8 @@ pub(super) fn of_validation(
             }
         }
         if let Some((first, Failure::Invariant(invariant))) = violation {
-            let is_due = (at == first || (at > first && origin.is_none())) && outcome.explanation.is_empty();
+            let is_due =
+                (at == first || (at > first && origin.is_none())) && outcome.explanation.is_empty();
             if is_due && page.explain_last_state(invariant, &mut outcome) {
                 outcome.step = page.run.last();
             }
@@ -133,23 +196,47 @@ pub(super) fn of_validation(
 }
 
 /// Appends the steps at and after `divergence`, and selects the likeliest cause in `outcome`.
-fn reject(page: &mut Page<'_>, recording: &Recording, divergence: &Divergence, outcome: &mut Outcome) {
+fn reject(
+    page: &mut Page<'_>,
+    recording: &Recording,
+    divergence: &Divergence,
+    outcome: &mut Outcome,
+) {
     // A search that has given up has not shown that the model rejects anything.
-    let kind = if outcome.kind == OutcomeKind::Rejected { StepKind::Rejected } else { StepKind::Unchecked };
+    let kind = if outcome.kind == OutcomeKind::Rejected {
+        StepKind::Rejected
+    } else {
+        StepKind::Unchecked
+    };
     let clock = clock(recording);
-    page.run.fact("matched steps", format!("{} of {}", divergence.explained, divergence.all));
+    page.run.fact(
+        "matched steps",
+        format!("{} of {}", divergence.explained, divergence.all),
+    );
     if page.run.last().is_none() {
         page.run.push(mpcal_view::Step::default());
     }
     for offset in 0..=STEPS_AFTER {
         for unmatched in &divergence.next {
-            let log = recording.processes.iter().find(|log| name(log) == unmatched.process);
-            let Some(logged) = log.and_then(|log| log.steps.get(unmatched.number - 1 + offset)) else { continue };
+            let log = recording
+                .processes
+                .iter()
+                .find(|log| name(log) == unmatched.process);
+            let Some(logged) = log.and_then(|log| log.steps.get(unmatched.number - 1 + offset))
+            else {
+                continue;
+            };
             let mut step = page.untaken_step(&unmatched.process, &logged.label);
             (step.kind, step.time) = (Some(StepKind::Unchecked), clock(logged));
-            step.accesses = logged.accesses().iter().filter_map(Access::logged).collect();
+            step.accesses = logged
+                .accesses()
+                .iter()
+                .filter_map(Access::logged)
+                .collect();
             // These steps are not in causal order, so only a rejected step receives, and none of them sends.
-            step.accesses.iter_mut().for_each(|access| access.is_mapped = offset == 0 && !access.is_write);
+            step.accesses
+                .iter_mut()
+                .for_each(|access| access.is_mapped = offset == 0 && !access.is_write);
             if offset > 0 {
                 page.run.push(step);
                 continue;
@@ -157,7 +244,10 @@ fn reject(page: &mut Page<'_>, recording: &Recording, divergence: &Divergence, o
             let (process, why) = (&unmatched.process, &unmatched.why);
             (step.kind, step.text, step.span) = (Some(kind), Some(why.clone()), page.line_in(why));
             if outcome.step.is_none() {
-                outcome.details.push(format!("step {} of {process}, {}: {why}", unmatched.number, unmatched.label));
+                outcome.details.push(format!(
+                    "step {} of {process}, {}: {why}",
+                    unmatched.number, unmatched.label
+                ));
                 outcome.span = step.span;
             }
             outcome.step = outcome.step.or(Some(page.run.push(step)));

@@ -25,12 +25,28 @@ pub(super) struct Meter {
 impl Meter {
     pub(super) fn new(format: MessageFormat) -> Self {
         let (is_terminal, now) = (io::stderr().is_terminal(), Instant::now());
-        Self { is_terminal, is_silent: !is_terminal && matches!(format, MessageFormat::Json), start: now, last: now }
+        Self {
+            is_terminal,
+            is_silent: !is_terminal && matches!(format, MessageFormat::Json),
+            start: now,
+            last: now,
+        }
     }
 
     /// Prints `progress`, unless the previous report is too recent.
-    pub(super) fn show(&mut self, Progress { explained, all, states }: Progress) {
-        let interval = if self.is_terminal { TERMINAL_INTERVAL } else { LOG_INTERVAL };
+    pub(super) fn show(
+        &mut self,
+        Progress {
+            explained,
+            all,
+            states,
+        }: Progress,
+    ) {
+        let interval = if self.is_terminal {
+            TERMINAL_INTERVAL
+        } else {
+            LOG_INTERVAL
+        };
         if self.is_silent || self.last.elapsed() < interval {
             return;
         }
@@ -38,8 +54,11 @@ impl Meter {
         let (percent, seconds) = (100 * explained / all.max(1), self.start.elapsed().as_secs());
         let line = format!("{explained} of {all} steps matched ({percent} %), {states} states visited, {seconds} s");
         // A closed terminal must not stop the search.
-        let _ =
-            if self.is_terminal { write!(io::stderr(), "\r\x1b[K{line}") } else { writeln!(io::stderr(), "{line}") };
+        let _ = if self.is_terminal {
+            write!(io::stderr(), "\r\x1b[K{line}")
+        } else {
+            writeln!(io::stderr(), "{line}")
+        };
     }
 }
 

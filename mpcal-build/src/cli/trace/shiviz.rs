@@ -22,8 +22,15 @@ pub(super) fn text(recording: &Recording) -> String {
     let (mut clocks, mut text) = (VectorClocks::default(), format!("{EXPRESSION}\n\n"));
     for (host, step) in steps {
         let clock = serde_json::json!(clocks.advance(&host, step));
-        let accesses: String = step.accesses().iter().map(|access| format!("; {access}")).collect();
-        text += &format!("{host} {clock}\n{}\n", event(&format!("{}{accesses}", step.label)));
+        let accesses: String = step
+            .accesses()
+            .iter()
+            .map(|access| format!("; {access}"))
+            .collect();
+        text += &format!(
+            "{host} {clock}\n{}\n",
+            event(&format!("{}{accesses}", step.label))
+        );
     }
     text
 }
@@ -48,5 +55,7 @@ fn host(process: &str) -> String {
 /// Escapes the characters that JavaScript treats as line terminators, so that an event stays on one line.
 fn event(text: &str) -> String {
     let endings = ['\n', '\r', '\u{2028}', '\u{2029}'];
-    endings.into_iter().fold(text.to_owned(), |text, c| text.replace(c, &c.escape_default().to_string()))
+    endings.into_iter().fold(text.to_owned(), |text, c| {
+        text.replace(c, &c.escape_default().to_string())
+    })
 }

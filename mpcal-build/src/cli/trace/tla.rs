@@ -46,34 +46,64 @@ pub(super) struct Tla {
 
 impl Tla {
     pub(super) fn run(&self, config: &Config, format: MessageFormat) -> Result<Exit, Exit> {
-        let fail = |message: &str, help: Option<&str>| report::error(format, Some(&self.file), message, help);
+        let fail = |message: &str, help: Option<&str>| {
+            report::error(format, Some(&self.file), message, help)
+        };
         let recording = self.logs.read(format)?;
-        let steps = || recording.processes.iter().flat_map(|process| &process.steps);
+        let steps = || {
+            recording
+                .processes
+                .iter()
+                .flat_map(|process| &process.steps)
+        };
         if steps().any(|step| step.starts_again) {
             return Err(fail("the logs contain a process that crashed and restarted, which `trace tla` does not support; use `trace check`", None));
         }
-        if steps().flat_map(Step::accesses).any(|access| access.value.is_none()) {
+        if steps()
+            .flat_map(Step::accesses)
+            .any(|access| access.value.is_none())
+        {
             return Err(fail(
                 "the logs omit a value that was too large to record, but TLC needs every value; use `trace check`",
                 None,
             ));
         }
         let compilation = report::compile(config, &self.file, format, |c| c.normal().is_some())?;
-        let following = compilation.trace_validation_model().map_err(|message| fail(&message, None))?;
-        let constants = compilation.configuration().map(|found| found.constants()).unwrap_or_default();
+        let following = compilation
+            .trace_validation_model()
+            .map_err(|message| fail(&message, None))?;
+        let constants = compilation
+            .configuration()
+            .map(|found| found.constants())
+            .unwrap_or_default();
         let constants = with_opaque_values(&constants, &recording);
         let module = module(&following, &recording).ok_or_else(|| {
-            let help = format!("add these lines after the comment that contains the model:\n{BEGIN}\n{END}");
-            fail("the model has no translation markers for `pcal.trans`", Some(&help))
+            let help = format!(
+                "add these lines after the comment that contains the model:\n{BEGIN}\n{END}"
+            );
+            fail(
+                "the model has no translation markers for `pcal.trans`",
+                Some(&help),
+            )
         })?;
-        let name = self.file.file_name().map(Path::new).ok_or_else(|| fail("not a valid file name", None))?;
+        let name = self
+            .file
+            .file_name()
+            .map(Path::new)
+            .ok_or_else(|| fail("not a valid file name", None))?;
         let path = self.directory.join(name);
-        if fs::canonicalize(&path).is_ok_and(|path| fs::canonicalize(&self.file).is_ok_and(|own| own == path)) {
-            return Err(fail("the generated module would overwrite the model", Some("pass another `--directory`")));
+        if fs::canonicalize(&path)
+            .is_ok_and(|path| fs::canonicalize(&self.file).is_ok_and(|own| own == path))
+        {
+            return Err(fail(
+                "the generated module would overwrite the model",
+                Some("pass another `--directory`"),
+            ));
         }
         let configuration = format!("SPECIFICATION Spec\n{constants}INVARIANT Unexplained\n");
         for (path, text) in [(path.with_extension("cfg"), configuration), (path, module)] {
-            let written = fs::create_dir_all(&self.directory).and_then(|()| crate::destinations::write(&path, text));
+            let written = fs::create_dir_all(&self.directory)
+                .and_then(|()| crate::destinations::write(&path, text));
             written.map_err(|e| report::error(format, Some(&path), &e.to_string(), None))?;
         }
         Ok(Exit::Success)
@@ -87,12 +117,22 @@ fn module(following: &TraceSpecification, recording: &Recording) -> Option<Strin
     let (before, rest) = following.text.split_once(BEGIN)?;
     let (translation, after) = rest.split_once(END)?;
     let (end, after) = after.split_once('\n')?;
-    let ids: Vec<_> = recording.processes.iter().map(|process| process.id.to_string()).collect();
+    let ids: Vec<_> = recording
+        .processes
+        .iter()
+        .map(|process| process.id.to_string())
+        .collect();
     let request_ids = short_request_ids(recording);
-    let steps: Vec<_> = recording.processes.iter().map(|process| steps(process, following, &request_ids)).collect();
+    let steps: Vec<_> = recording
+        .processes
+        .iter()
+        .map(|process| steps(process, following, &request_ids))
+        .collect();
     let (ids, steps) = (ids.join(", "), steps.join("\n    [] "));
     let recorded = format!("Recorded ==\n  [process \\in {{{ids}}} |->\n    CASE {steps}]\n");
-    Some(format!("{before}{recorded}{DEFINITIONS}\n{BEGIN}{translation}{END}{end}\n\n{UNEXPLAINED}{after}"))
+    Some(format!(
+        "{before}{recorded}{DEFINITIONS}\n{BEGIN}{translation}{END}{end}\n\n{UNEXPLAINED}{after}"
+    ))
 }
 
 /// Formats the recorded steps of a process as one arm of a TLA+ `CASE`.
@@ -101,7 +141,11 @@ fn module(following: &TraceSpecification, recording: &Recording) -> Option<Strin
 /// variables need not match the model's reads: the generated code may read such a variable once where the model reads
 /// it twice.
 fn steps(process: &ProcessLog, following: &TraceSpecification, request_ids: &RequestIds) -> String {
-    let is_mapped = |parameter: &str| following.mapped.contains(&(process.archetype.clone(), parameter.to_owned()));
+    let is_mapped = |parameter: &str| {
+        following
+            .mapped
+            .contains(&(process.archetype.clone(), parameter.to_owned()))
+    };
     let string = |text: &str| Value::Str(Str::from(text));
     let steps = process.steps.iter().map(|step| {
         let accesses = step.accesses();
@@ -118,7 +162,11 @@ fn steps(process: &ProcessLog, following: &TraceSpecification, request_ids: &Req
         });
         format!("[label |-> {}, accesses |-> <<{}>>]", string(&step.label), accesses.collect::<Vec<_>>().join(", "))
     });
-    format!("process = {} -> <<\n      {}>>", process.id, steps.collect::<Vec<_>>().join(",\n      "))
+    format!(
+        "process = {} -> <<\n      {}>>",
+        process.id,
+        steps.collect::<Vec<_>>().join(",\n      ")
+    )
 }
 
 /// Adds the recorded opaque values, as strings, to their sets in the text of the section `CONSTANTS`.
@@ -126,27 +174,43 @@ fn with_opaque_values(constants: &str, recording: &Recording) -> String {
     let values = recording.opaque_values();
     let extend = |line: &str| {
         let (name, samples) = line.strip_suffix('}')?.split_once(" = {")?;
-        let own = values.iter().filter(|value| opaque::set_of(value) == Some(name.trim()));
+        let own = values
+            .iter()
+            .filter(|value| opaque::set_of(value) == Some(name.trim()));
         let own = own.map(|value| for_tlc(value, &RequestIds::new()).to_string());
-        let all: Vec<_> =
-            Some(samples.to_owned()).filter(|samples| !samples.is_empty()).into_iter().chain(own).collect();
+        let all: Vec<_> = Some(samples.to_owned())
+            .filter(|samples| !samples.is_empty())
+            .into_iter()
+            .chain(own)
+            .collect();
         Some(format!("{name} = {{{}}}", all.join(", ")))
     };
-    constants.lines().map(|line| extend(line).unwrap_or_else(|| line.to_owned()) + "\n").collect()
+    constants
+        .lines()
+        .map(|line| extend(line).unwrap_or_else(|| line.to_owned()) + "\n")
+        .collect()
 }
 
 /// The replacement of each request id that exceeds TLC's 32-bit integers.
 type RequestIds = BTreeMap<i64, i64>;
 
 fn request_id(access: &Access) -> Option<i64> {
-    let Ok(Value::Int(id)) = access.value.as_ref()?.field("requestId") else { return None };
+    let Ok(Value::Int(id)) = access.value.as_ref()?.field("requestId") else {
+        return None;
+    };
     (!access.is_write).then_some(*id)
 }
 
 /// Maps the request ids that are too large for TLC to its largest unused integers, in the same order.
 fn short_request_ids(recording: &Recording) -> RequestIds {
-    let steps = recording.processes.iter().flat_map(|process| &process.steps);
-    let ids: BTreeSet<_> = steps.flat_map(Step::accesses).filter_map(|access| request_id(&access)).collect();
+    let steps = recording
+        .processes
+        .iter()
+        .flat_map(|process| &process.steps);
+    let ids: BTreeSet<_> = steps
+        .flat_map(Step::accesses)
+        .filter_map(|access| request_id(&access))
+        .collect();
 
     let max = i64::from(i32::MAX);
     let unused = (0..=max).rev().filter(|id| !ids.contains(id));
@@ -163,8 +227,11 @@ fn for_tlc(value: &Value, request_ids: &RequestIds) -> Value {
         Value::Bool(_) | Value::Str(_) | Value::Model(_) => value.clone(),
         Value::Set(elements) => Value::Set(elements.iter().map(convert).collect()),
         Value::Seq(items) => Value::Seq(items.iter().map(convert).collect()),
-        Value::Function(entries) => {
-            Value::function(entries.iter().map(|(key, entry)| (convert(&key), convert(entry))).collect())
-        }
+        Value::Function(entries) => Value::function(
+            entries
+                .iter()
+                .map(|(key, entry)| (convert(&key), convert(entry)))
+                .collect(),
+        ),
     }
 }

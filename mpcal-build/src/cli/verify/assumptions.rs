@@ -4,7 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mpcal_compiler::trees::{Argument, ExprKind, Initial, MappingMacro, Model, Standard, VariableId};
+use mpcal_compiler::trees::{
+    Argument, ExprKind, Initial, MappingMacro, Model, Standard, VariableId,
+};
 use mpcal_compiler::{Compilation, Span};
 use serde_json::{json, Value as Json};
 
@@ -34,13 +36,21 @@ pub(super) struct Scope<'s> {
 /// Returns the assumptions of a search. There are none for a model without generated nodes.
 pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumption> {
     let is_deployed = |model: &&Model| {
-        model.mapping_macros.iter().any(|mapping| mapping.standard.is_some())
+        model
+            .mapping_macros
+            .iter()
+            .any(|mapping| mapping.standard.is_some())
             || model.variables.iter().any(|variable| variable.is_durable)
-            || model.archetypes.iter().any(|archetype| archetype.is_durable)
+            || model
+                .archetypes
+                .iter()
+                .any(|archetype| archetype.is_durable)
             || scope.has_cluster
             || scope.crash_count > 0
     };
-    let Some(model) = compilation.model().filter(is_deployed) else { return Vec::new() };
+    let Some(model) = compilation.model().filter(is_deployed) else {
+        return Vec::new();
+    };
 
     let mut mappings = Vec::new();
     for process in &model.processes {
@@ -49,7 +59,13 @@ pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumpti
         }
     }
 
-    let mut finder = Finder { compilation, model, scope, mappings, found: Vec::new() };
+    let mut finder = Finder {
+        compilation,
+        model,
+        scope,
+        mappings,
+        found: Vec::new(),
+    };
     finder.crashes();
     finder.budgets();
     finder.requests();
@@ -62,13 +78,22 @@ pub(super) fn find(compilation: &Compilation, scope: &Scope<'_>) -> Vec<Assumpti
 
 /// Returns the lines that end the report, which are none if there is no assumption.
 pub(super) fn text(assumptions: &[Assumption]) -> String {
-    let heading = if assumptions.is_empty() { "" } else { "assumed, but not enforced in production:\n" };
-    let lines = assumptions.iter().map(|assumption| format!("    {}\n", assumption.message));
+    let heading = if assumptions.is_empty() {
+        ""
+    } else {
+        "assumed, but not enforced in production:\n"
+    };
+    let lines = assumptions
+        .iter()
+        .map(|assumption| format!("    {}\n", assumption.message));
     std::iter::once(heading.to_owned()).chain(lines).collect()
 }
 
 pub(super) fn json(assumptions: &[Assumption]) -> Json {
-    assumptions.iter().map(|Assumption { kind, message }| json!({ "kind": kind, "message": message })).collect()
+    assumptions
+        .iter()
+        .map(|Assumption { kind, message }| json!({ "kind": kind, "message": message }))
+        .collect()
 }
 
 struct Finder<'m> {
@@ -82,9 +107,15 @@ struct Finder<'m> {
 
 impl<'m> Finder<'m> {
     fn crashes(&mut self) {
-        let layout = if self.scope.has_cluster { "" } else { ", in the default layout" };
+        let layout = if self.scope.has_cluster {
+            ""
+        } else {
+            ", in the default layout"
+        };
         let message = match self.scope.crash_count {
-            0 if self.uses(Standard::Crash).is_empty() => "no node crashes (see `--crashes`)".to_owned(),
+            0 if self.uses(Standard::Crash).is_empty() => {
+                "no node crashes (see `--crashes`)".to_owned()
+            }
             0 => "processes crash only in the model's crash branches (see `--crashes`)".to_owned(),
             1 => format!("at most 1 node crash{layout}"),
             count => format!("at most {count} node crashes{layout}"),
@@ -93,10 +124,20 @@ impl<'m> Finder<'m> {
     }
 
     fn budgets(&mut self) {
-        let budgets: BTreeSet<_> = self.mappings.iter().filter_map(|(mapping, _)| mapping.budget).collect();
+        let budgets: BTreeSet<_> = self
+            .mappings
+            .iter()
+            .filter_map(|(mapping, _)| mapping.budget)
+            .collect();
         for budget in budgets {
             let macros = self.names(|mapping| mapping.budget == Some(budget));
-            self.add("budget", format!("the faults of {macros} stay within {}", self.declaration(budget)));
+            self.add(
+                "budget",
+                format!(
+                    "the faults of {macros} stay within {}",
+                    self.declaration(budget)
+                ),
+            );
         }
     }
 
@@ -108,7 +149,10 @@ impl<'m> Finder<'m> {
                 Argument::Value(count) => self.quote(count.span),
                 _ => continue,
             };
-            self.add("requests", format!("clients send requests as {clause} does, with the count {count}"));
+            self.add(
+                "requests",
+                format!("clients send requests as {clause} does, with the count {count}"),
+            );
         }
     }
 
@@ -119,15 +163,33 @@ impl<'m> Finder<'m> {
                 Some(_) => continue,
                 None => "may have blocked",
             };
-            self.add("capacity", format!("queues stay within {}, which {verb} a send", self.quote(mapping.span)));
+            self.add(
+                "capacity",
+                format!(
+                    "queues stay within {}, which {verb} a send",
+                    self.quote(mapping.span)
+                ),
+            );
         }
 
-        let unbounded = [Standard::ReliableLink, Standard::DurableLink, Standard::Broadcast];
+        let unbounded = [
+            Standard::ReliableLink,
+            Standard::DurableLink,
+            Standard::Broadcast,
+        ];
         let is_checked = |argument: &Argument| {
-            let Argument::Ref(link, ..) = argument else { return false };
-            self.scope.capacities.contains_key(&*self.model.variable(*link).name)
+            let Argument::Ref(link, ..) = argument else {
+                return false;
+            };
+            self.scope
+                .capacities
+                .contains_key(&*self.model.variable(*link).name)
         };
-        if unbounded.into_iter().flat_map(|link| self.uses(link)).all(|(_, argument)| is_checked(argument)) {
+        if unbounded
+            .into_iter()
+            .flat_map(|link| self.uses(link))
+            .all(|(_, argument)| is_checked(argument))
+        {
             return;
         }
 
@@ -141,13 +203,22 @@ impl<'m> Finder<'m> {
 
     fn timing(&mut self) {
         if !self.uses(Standard::Lease).is_empty() {
-            self.add("clocks", "clocks drift by at most the lease's `drift_percent`, and never stop".to_owned());
+            self.add(
+                "clocks",
+                "clocks drift by at most the lease's `drift_percent`, and never stop".to_owned(),
+            );
         }
     }
 
     fn user_code(&mut self) {
         for (mapping, _) in self.uses(Standard::Call) {
-            self.add("resource", format!("the service returns only the results of {}", self.quote(mapping.span)));
+            self.add(
+                "resource",
+                format!(
+                    "the service returns only the results of {}",
+                    self.quote(mapping.span)
+                ),
+            );
         }
 
         let own = self.names(|mapping| mapping.standard.is_none() && mapping.seam.is_none());
@@ -157,12 +228,22 @@ impl<'m> Finder<'m> {
     }
 
     fn absent_processes(&mut self) {
-        let plain = self.model.processes.iter().filter(|process| !self.model.is_instance(process));
+        let plain = self
+            .model
+            .processes
+            .iter()
+            .filter(|process| !self.model.is_instance(process));
         let mut names: Vec<&str> = plain.map(|process| &*process.name).collect();
         names.extend(self.scope.unplaced.iter().map(String::as_str));
 
         if !names.is_empty() {
-            self.add("process", format!("the environment plays the processes that no node runs: {}", names.join(", ")));
+            self.add(
+                "process",
+                format!(
+                    "the environment plays the processes that no node runs: {}",
+                    names.join(", ")
+                ),
+            );
         }
     }
 
@@ -174,12 +255,19 @@ impl<'m> Finder<'m> {
     }
 
     fn uses(&self, standard: Standard) -> Vec<(&'m MappingMacro, &'m Argument)> {
-        self.mappings.iter().copied().filter(|(mapping, _)| mapping.standard == Some(standard)).collect()
+        self.mappings
+            .iter()
+            .copied()
+            .filter(|(mapping, _)| mapping.standard == Some(standard))
+            .collect()
     }
 
     /// Lists the names of the applied mapping macros that `is_wanted` accepts.
     fn names(&self, is_wanted: impl Fn(&MappingMacro) -> bool) -> String {
-        let wanted = self.mappings.iter().filter(|(mapping, _)| is_wanted(mapping));
+        let wanted = self
+            .mappings
+            .iter()
+            .filter(|(mapping, _)| is_wanted(mapping));
         let names: BTreeSet<&str> = wanted.map(|(mapping, _)| &*mapping.name).collect();
         Vec::from_iter(names).join(", ")
     }
@@ -187,10 +275,14 @@ impl<'m> Finder<'m> {
     /// Returns a variable with its initial value, in which a lone constant has its configured value.
     fn declaration(&self, variable: VariableId) -> String {
         let variable = self.model.variable(variable);
-        let Initial::Value(initial) = &variable.initial else { return format!("`{}`", variable.name) };
+        let Initial::Value(initial) = &variable.initial else {
+            return format!("`{}`", variable.name);
+        };
 
         let mut value = self.excerpt(initial.span);
-        if let (ExprKind::Constant(_), Some(configuration)) = (&initial.kind, self.compilation.configuration()) {
+        if let (ExprKind::Constant(_), Some(configuration)) =
+            (&initial.kind, self.compilation.configuration())
+        {
             let configured = configuration.values().find(|(name, _)| *name == value);
             value = configured.map_or(value, |(_, configured)| configured.to_string());
         }
@@ -202,9 +294,18 @@ impl<'m> Finder<'m> {
     }
 
     fn excerpt(&self, span: Span) -> String {
-        let words: Vec<_> = self.compilation.sources().slice(span).split_whitespace().collect();
+        let words: Vec<_> = self
+            .compilation
+            .sources()
+            .slice(span)
+            .split_whitespace()
+            .collect();
         let line = words.join(" ");
-        let more = if line.chars().nth(MAX_QUOTE_LEN).is_some() { "…" } else { "" };
+        let more = if line.chars().nth(MAX_QUOTE_LEN).is_some() {
+            "…"
+        } else {
+            ""
+        };
         format!("{line:.MAX_QUOTE_LEN$}{more}")
     }
 }

@@ -43,7 +43,12 @@ pub(super) struct ClusterFlags {
     #[arg(long, value_name = "FILE", group = "cluster", requires = "process", conflicts_with_all = SINGLE)]
     hosts: Option<PathBuf>,
     /// The index of this process in the `--hosts` file, counted from 0.
-    #[arg(long, value_name = "I", requires = "hosts", conflicts_with = "processes")]
+    #[arg(
+        long,
+        value_name = "I",
+        requires = "hosts",
+        conflicts_with = "processes"
+    )]
     process: Option<usize>,
     /// Wait this long for the other processes to start. Defaults to 2 minutes.
     #[arg(long, value_name = "TIME", requires = "cluster", value_parser = parse_timeout)]
@@ -55,7 +60,9 @@ pub(super) struct ClusterFlags {
 
 fn parse_timeout(text: &str) -> Result<Duration, String> {
     let timeout = parse_duration(text).map_err(|error| error.to_string())?;
-    (timeout >= MIN_TIMEOUT).then_some(timeout).ok_or_else(|| "a timeout must be at least 1 second".to_owned())
+    (timeout >= MIN_TIMEOUT)
+        .then_some(timeout)
+        .ok_or_else(|| "a timeout must be at least 1 second".to_owned())
 }
 
 /// The processes that this one has started. Dropping the list ends those that still run.
@@ -109,7 +116,12 @@ impl ClusterFlags {
         match resume.filter(|file| !self.is_distributed() && distributed::is_checkpoint(file)) {
             Some(file) => {
                 let help = "add `--hosts`, or `--processes` with any number";
-                Err(report::error(format, Some(file), "this is the checkpoint of a distributed search", Some(help)))
+                Err(report::error(
+                    format,
+                    Some(file),
+                    "this is the checkpoint of a distributed search",
+                    Some(help),
+                ))
             }
             None => Ok(()),
         }
@@ -125,26 +137,40 @@ impl ClusterFlags {
     ) -> Result<(Report, serde_json::Value), Exit> {
         let mut children = Children::default();
         let cluster = match (&self.hosts, self.assignment()) {
-            (Some(file), _) => read_hosts(file).map(|addresses| Cluster::new(addresses, self.process.unwrap_or(0))),
+            (Some(file), _) => {
+                read_hosts(file).map(|addresses| Cluster::new(addresses, self.process.unwrap_or(0)))
+            }
             (None, Some(assignment)) => join_local(&assignment),
             (None, None) => start_local(self.local_count(), &mut children)
                 .map_err(|error| format!("cannot start {} processes: {error}", self.local_count())),
         };
-        let mut cluster = cluster.map_err(|message| report::error(format, self.hosts.as_deref(), &message, None))?;
+        let mut cluster = cluster
+            .map_err(|message| report::error(format, self.hosts.as_deref(), &message, None))?;
         cluster.connect_timeout = self.connect_timeout.unwrap_or(cluster.connect_timeout);
         cluster.peer_timeout = self.peer_timeout.unwrap_or(cluster.peer_timeout);
         let found = check(&cluster);
         super::progress::end();
         match found {
-            Ok(found) => found.map(|(report, usage)| (report, as_json(usage))).ok_or(Exit::Success),
+            Ok(found) => found
+                .map(|(report, usage)| (report, as_json(usage)))
+                .ok_or(Exit::Success),
             // Process 0 prints the same error.
             Err(_) if self.assignment().is_some() => Err(Exit::Usage),
             Err(distributed::Error::Search(error)) => Err(on_error(&error)),
             Err(error) => {
-                let help = "a search that has saved a `--checkpoint` continues from it with `--resume`";
+                let help =
+                    "a search that has saved a `--checkpoint` continues from it with `--resume`";
                 let help = matches!(error, distributed::Error::Peer(_)).then_some(help);
-                let shortage = children.end().into_iter().find_map(limits::memory::explain_exit);
-                Err(report::error(format, None, &shortage.unwrap_or_else(|| error.to_string()), help))
+                let shortage = children
+                    .end()
+                    .into_iter()
+                    .find_map(limits::memory::explain_exit);
+                Err(report::error(
+                    format,
+                    None,
+                    &shortage.unwrap_or_else(|| error.to_string()),
+                    help,
+                ))
             }
         }
     }
@@ -154,20 +180,31 @@ impl ClusterFlags {
 fn read_hosts(file: &Path) -> Result<Vec<String>, String> {
     crate::destinations::add_input(file).map_err(|error| error.to_string())?;
 
-    let (text, mut addresses) = (fs::read_to_string(file).map_err(|error| error.to_string())?, Vec::<String>::new());
+    let (text, mut addresses) = (
+        fs::read_to_string(file).map_err(|error| error.to_string())?,
+        Vec::<String>::new(),
+    );
     for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
         let address = line.split('#').next().unwrap_or_default().trim();
         let is_valid = |(host, port): (&str, &str)| {
-            !host.is_empty() && !host.contains(char::is_whitespace) && port.parse::<u16>().is_ok_and(|port| port > 0)
+            !host.is_empty()
+                && !host.contains(char::is_whitespace)
+                && port.parse::<u16>().is_ok_and(|port| port > 0)
         };
         if address.is_empty() {
             continue;
         } else if !address.rsplit_once(':').is_some_and(is_valid) {
-            return Err(format!("line {number}: expected `HOST:PORT`, such as `node1:7400`, found `{address}`"));
+            return Err(format!(
+                "line {number}: expected `HOST:PORT`, such as `node1:7400`, found `{address}`"
+            ));
         } else if addresses.iter().any(|known| known == address) {
-            return Err(format!("line {number}: {address} is listed twice: give each process its own port"));
+            return Err(format!(
+                "line {number}: {address} is listed twice: give each process its own port"
+            ));
         } else if addresses.len() == MAX_PROCESSES {
-            return Err(format!("line {number}: a search can have at most {MAX_PROCESSES} processes"));
+            return Err(format!(
+                "line {number}: a search can have at most {MAX_PROCESSES} processes"
+            ));
         }
         addresses.push(address.to_owned());
     }
@@ -176,8 +213,12 @@ fn read_hosts(file: &Path) -> Result<Vec<String>, String> {
 
 /// Starts all but the first of `count` processes, and returns the settings of the first.
 fn start_local(count: u16, children: &mut Children) -> io::Result<Cluster> {
-    let listeners = (0..count).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0))).collect::<io::Result<Vec<_>>>()?;
-    let addresses = listeners.iter().map(|listener| Ok(listener.local_addr()?.to_string()));
+    let listeners = (0..count)
+        .map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)))
+        .collect::<io::Result<Vec<_>>>()?;
+    let addresses = listeners
+        .iter()
+        .map(|listener| Ok(listener.local_addr()?.to_string()));
     let mut cluster = Cluster::new(addresses.collect::<io::Result<_>>()?, 0);
     for (process, listener) in listeners.into_iter().enumerate() {
         if process == 0 {
@@ -185,7 +226,10 @@ fn start_local(count: u16, children: &mut Children) -> io::Result<Cluster> {
             continue;
         }
         let mut command = Command::new(env::current_exe()?);
-        command.args(env::args_os().skip(1)).env(LOCAL_PROCESS, format!("{process} {}", cluster.addresses.join(" ")));
+        command.args(env::args_os().skip(1)).env(
+            LOCAL_PROCESS,
+            format!("{process} {}", cluster.addresses.join(" ")),
+        );
         children.0.push(command.stdin(as_input(listener)).spawn()?);
     }
     Ok(cluster)
@@ -195,7 +239,8 @@ fn start_local(count: u16, children: &mut Children) -> io::Result<Cluster> {
 fn join_local(assignment: &str) -> Result<Cluster, String> {
     let mut words = assignment.split(' ');
     let process = words.next().and_then(|index| index.parse().ok());
-    let process = process.ok_or_else(|| format!("{LOCAL_PROCESS} is reserved for `--processes`: unset it"))?;
+    let process = process
+        .ok_or_else(|| format!("{LOCAL_PROCESS} is reserved for `--processes`: unset it"))?;
     let mut cluster = Cluster::new(words.map(str::to_owned).collect(), process);
     cluster.listener = from_input();
     Ok(cluster)
@@ -208,7 +253,10 @@ fn as_input(listener: TcpListener) -> Stdio {
 
 #[cfg(unix)]
 fn from_input() -> Option<TcpListener> {
-    std::os::fd::AsFd::as_fd(&io::stdin()).try_clone_to_owned().ok().map(TcpListener::from)
+    std::os::fd::AsFd::as_fd(&io::stdin())
+        .try_clone_to_owned()
+        .ok()
+        .map(TcpListener::from)
 }
 
 /// Closes the socket, so that the new process can bind its address.
@@ -223,7 +271,14 @@ fn from_input() -> Option<TcpListener> {
 }
 
 fn as_json(
-    Usage { process_count, round_count, sent_states, sent_bytes, visited_bytes, .. }: Usage,
+    Usage {
+        process_count,
+        round_count,
+        sent_states,
+        sent_bytes,
+        visited_bytes,
+        ..
+    }: Usage,
 ) -> serde_json::Value {
     json!({
         "processes": process_count,

@@ -9,13 +9,24 @@ use serde_json::{json, Value as Json};
 const MAX_LISTED: usize = 10;
 
 /// Returns the lines for the findings and the open questions, which are none if there is nothing to say.
-pub(super) fn vacuity_text(Vacuity { findings, undecided, .. }: &Vacuity) -> String {
+pub(super) fn vacuity_text(
+    Vacuity {
+        findings,
+        undecided,
+        ..
+    }: &Vacuity,
+) -> String {
     let mut text = String::new();
     if !findings.is_empty() {
         text += &format!("{}:\n", count_of(findings.len(), "vacuity finding"));
     }
     for alike in findings.chunk_by(|one, other| one.kind == other.kind) {
-        text.extend(alike.iter().take(MAX_LISTED).map(|finding| format!("    {finding}\n")));
+        text.extend(
+            alike
+                .iter()
+                .take(MAX_LISTED)
+                .map(|finding| format!("    {finding}\n")),
+        );
         if alike.len() > MAX_LISTED {
             text += &format!(
                 "    and {} more of this kind, which `--message-format json` lists\n",
@@ -23,11 +34,21 @@ pub(super) fn vacuity_text(Vacuity { findings, undecided, .. }: &Vacuity) -> Str
             );
         }
     }
-    text.extend(undecided.iter().map(|question| format!("not checked for vacuity: {question}\n")));
+    text.extend(
+        undecided
+            .iter()
+            .map(|question| format!("not checked for vacuity: {question}\n")),
+    );
     text
 }
 
-pub(super) fn vacuity_json(Vacuity { findings, undecided, .. }: &Vacuity) -> Json {
+pub(super) fn vacuity_json(
+    Vacuity {
+        findings,
+        undecided,
+        ..
+    }: &Vacuity,
+) -> Json {
     let finding = |own: &VacuityFinding| json!({ "kind": own.kind.name(), "name": own.name, "message": own.message, "source": source(&own.excerpt) });
     json!({ "findings": findings.iter().map(finding).collect::<Json>(), "undecided": undecided })
 }
@@ -46,10 +67,21 @@ pub(super) fn explanation_json(Explanation { steps, values, .. }: &Explanation) 
     json!({ "steps": steps.iter().map(step).collect::<Json>(), "values": named(values) })
 }
 
-fn source(Excerpt { file, line, column, text, .. }: &Excerpt) -> Json {
+fn source(
+    Excerpt {
+        file,
+        line,
+        column,
+        text,
+        ..
+    }: &Excerpt,
+) -> Json {
     json!({ "path": file, "line": line, "column": column, "text": text })
 }
 
 fn named(values: &[(String, Value)]) -> Json {
-    values.iter().map(|(name, value)| json!({ "name": name, "value": value.to_string() })).collect()
+    values
+        .iter()
+        .map(|(name, value)| json!({ "name": name, "value": value.to_string() }))
+        .collect()
 }

@@ -48,9 +48,15 @@ impl Findings {
     /// Creates the findings of a search. `names` has all invariants and properties, including those in `liveness`.
     pub(super) fn new(report: Report, names: &[&str], liveness: &[Property]) -> Self {
         // Liveness can only be decided on the complete state graph.
-        let is_undecided = |name: &String| report.incomplete && liveness.iter().any(|p| *p.name == **name);
-        let (not_checked, checked) = names.iter().map(|name| (*name).to_owned()).partition(is_undecided);
-        let remark = names.is_empty().then_some("the configuration lists no invariant and no property");
+        let is_undecided =
+            |name: &String| report.incomplete && liveness.iter().any(|p| *p.name == **name);
+        let (not_checked, checked) = names
+            .iter()
+            .map(|name| (*name).to_owned())
+            .partition(is_undecided);
+        let remark = names
+            .is_empty()
+            .then_some("the configuration lists no invariant and no property");
         Self {
             report,
             checked,
@@ -72,7 +78,11 @@ impl Findings {
 
     /// Creates the findings of a run that stopped before its search could report. `counts` has the numbers of generated
     /// and of distinct states, and the depth.
-    pub(super) fn stopped(reason: String, [generated, distinct, depth]: [u64; 3], elapsed: Duration) -> Self {
+    pub(super) fn stopped(
+        reason: String,
+        [generated, distinct, depth]: [u64; 3],
+        elapsed: Duration,
+    ) -> Self {
         let report = Report {
             verdict: Verdict::Holds,
             generated,
@@ -85,22 +95,31 @@ impl Findings {
             unkept: None,
             elapsed,
         };
-        Self { remark: None, ..Self::new(report, &[], &[]) }
+        Self {
+            remark: None,
+            ..Self::new(report, &[], &[])
+        }
     }
 
     /// Creates the findings of a run that has found an assumption to be false, and has therefore explored no state.
     pub(super) fn false_assumption(message: &str, elapsed: Duration) -> Self {
         let mut findings = Self::stopped(String::new(), [0; 3], elapsed);
         findings.report.standstill.clear();
-        findings.report.verdict = Verdict::Violated(Some(Failure::Step(message.into())), Vec::new());
+        findings.report.verdict =
+            Verdict::Violated(Some(Failure::Step(message.into())), Vec::new());
         findings
     }
 
     /// Returns the human-readable report.
     pub(super) fn text(&self) -> String {
         let report = match (&self.vacuity, &self.explanation) {
-            (Some(vacuity), _) => format!("{:#}\n{}", self.report, diagnosis::vacuity_text(vacuity)),
-            (None, Some(explanation)) => format!("{}\nthe last state violates it here:\n{explanation}", self.report),
+            (Some(vacuity), _) => {
+                format!("{:#}\n{}", self.report, diagnosis::vacuity_text(vacuity))
+            }
+            (None, Some(explanation)) => format!(
+                "{}\nthe last state violates it here:\n{explanation}",
+                self.report
+            ),
             (None, None) => format!("{}\n", self.report),
         };
         let caveat = caveat(self.shown_warnings.len() + self.warnings.len());
@@ -110,14 +129,22 @@ impl Findings {
     /// Returns the report as the JSON object of `--message-format json`.
     pub(super) fn json(&self, sources: &Sources) -> serde_json::Value {
         let mut json = as_json(&self.report, &self.not_checked);
-        json["explanation"] = self.explanation.as_ref().map(diagnosis::explanation_json).into();
+        json["explanation"] = self
+            .explanation
+            .as_ref()
+            .map(diagnosis::explanation_json)
+            .into();
         json["vacuity"] = self.vacuity.as_ref().map(diagnosis::vacuity_json).into();
         json["assumptions"] = assumptions::json(&self.assumptions);
         if let Some(cluster) = &self.cluster {
             json["cluster"] = cluster.clone();
         }
-        json["warnings"] =
-            self.shown_warnings.iter().chain(&self.warnings).map(|d| report::as_json(sources, d)).collect();
+        json["warnings"] = self
+            .shown_warnings
+            .iter()
+            .chain(&self.warnings)
+            .map(|d| report::as_json(sources, d))
+            .collect();
         json
     }
 
@@ -143,7 +170,11 @@ impl Findings {
             }
             Verdict::Violated(..) | Verdict::Unmet(..) => return String::new(),
         }
-        let (so_far, how) = if self.report.is_exhaustive() { ("", "checked") } else { (" so far", "partly checked") };
+        let (so_far, how) = if self.report.is_exhaustive() {
+            ("", "checked")
+        } else {
+            (" so far", "partly checked")
+        };
         let mut text = format!("no error was found{so_far}");
         if let Some(remark) = self.remark {
             text += &format!("; {remark}");
@@ -162,7 +193,10 @@ impl Findings {
 fn caveat(warning_count: usize) -> String {
     match warning_count {
         0 => String::new(),
-        count => format!("TLC or the running system may behave differently: see the {}\n", count_of(count, "warning")),
+        count => format!(
+            "TLC or the running system may behave differently: see the {}\n",
+            count_of(count, "warning")
+        ),
     }
 }
 
@@ -170,7 +204,10 @@ fn caveat(warning_count: usize) -> String {
 fn as_json(report: &Report, not_checked: &[String]) -> serde_json::Value {
     let states = |states: &[State]| {
         let state = |state: &State| {
-            let step = state.step.as_ref().map(|(process, label)| json!({ "process": process, "label": label }));
+            let step = state
+                .step
+                .as_ref()
+                .map(|(process, label)| json!({ "process": process, "label": label }));
             let components: Vec<_> = state.components.iter().map(ToString::to_string).collect();
             json!({ "step": step, "state": components })
         };
@@ -178,11 +215,17 @@ fn as_json(report: &Report, not_checked: &[String]) -> serde_json::Value {
     };
     let (verdict, behaviour, back_to) = match &report.verdict {
         Verdict::Holds => (None, Vec::new(), None),
-        Verdict::Violated(None, behaviour) => (Some("deadlock".to_owned()), states(behaviour), None),
-        Verdict::Violated(Some(failure), behaviour) => (Some(failure.to_string()), states(behaviour), None),
-        Verdict::Unmet(name, behaviour, back_to) => {
-            (Some(format!("property {name} is violated")), states(behaviour), *back_to)
+        Verdict::Violated(None, behaviour) => {
+            (Some("deadlock".to_owned()), states(behaviour), None)
         }
+        Verdict::Violated(Some(failure), behaviour) => {
+            (Some(failure.to_string()), states(behaviour), None)
+        }
+        Verdict::Unmet(name, behaviour, back_to) => (
+            Some(format!("property {name} is violated")),
+            states(behaviour),
+            *back_to,
+        ),
     };
     json!({
         "error": verdict,

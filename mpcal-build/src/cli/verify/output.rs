@@ -24,24 +24,48 @@ pub(super) fn deliver(
     let found = &findings.report;
     report::show(sources, &findings.warnings, format);
     if let Err(cause) = State::check_exportable(found.verdict.states()) {
-        report::note(format, &format!("{cause}, so the counterexample shows only its start"));
+        report::note(
+            format,
+            &format!("{cause}, so the counterexample shows only its start"),
+        );
     }
 
     let advice = resume_advice(found, search).unwrap_or_default();
     if format == MessageFormat::Json && flags.checkpoint.is_none() && !advice.is_empty() {
         report::note(format, advice.trim_end());
     }
-    let printed = print_report(findings, sources, &(coverage(flags, found) + &advice), format);
+    let printed = print_report(
+        findings,
+        sources,
+        &(coverage(flags, found) + &advice),
+        format,
+    );
     // The files are written after the report is printed, so that a write error does not hide the verdict.
     if let Err(exit) = printed.and_then(|()| write_files(flags, findings, sources, format)) {
         return exit;
     }
     if let Some(error) = &found.unkept {
-        let what = if flags.dump.is_some() && flags.checkpoint.is_none() { "dump" } else { "checkpoint" };
-        return report::error(format, Some(&flags.file), &format!("cannot save the {what}: {error}"), None);
+        let what = if flags.dump.is_some() && flags.checkpoint.is_none() {
+            "dump"
+        } else {
+            "checkpoint"
+        };
+        return report::error(
+            format,
+            Some(&flags.file),
+            &format!("cannot save the {what}: {error}"),
+            None,
+        );
     }
     match found.verdict {
-        Verdict::Holds if findings.warnings.iter().any(|d| d.severity == Severity::Error) => Exit::Failure,
+        Verdict::Holds
+            if findings
+                .warnings
+                .iter()
+                .any(|d| d.severity == Severity::Error) =>
+        {
+            Exit::Failure
+        }
         Verdict::Holds if found.incomplete && limits::is_interrupted() => Exit::Interrupted,
         // The user did not ask for this stop, so a script must not take it for a success.
         Verdict::Holds if found.is_out_of_memory() => Exit::Usage,
@@ -64,36 +88,69 @@ pub(super) fn print_report(
 }
 
 /// Returns the page for `--html`.
-pub(super) fn page(flags: &Verify, findings: &Findings, sources: &Sources, model: Model<'_>) -> Document {
+pub(super) fn page(
+    flags: &Verify,
+    findings: &Findings,
+    sources: &Sources,
+    model: Model<'_>,
+) -> Document {
     let page = Page::new(&flags.file, Origin::Verify, sources, model);
-    let notes = findings.vacuity.as_ref().map(super::diagnosis::vacuity_text).unwrap_or_default();
+    let notes = findings
+        .vacuity
+        .as_ref()
+        .map(super::diagnosis::vacuity_text)
+        .unwrap_or_default();
     let notes = notes + &super::assumptions::text(&findings.assumptions);
-    let states = findings.without_alias.as_deref().unwrap_or(findings.report.verdict.states());
-    page.of_search(&findings.report, states, findings.explanation.as_ref(), &(findings.outcome() + &notes))
+    let states = findings
+        .without_alias
+        .as_deref()
+        .unwrap_or(findings.report.verdict.states());
+    page.of_search(
+        &findings.report,
+        states,
+        findings.explanation.as_ref(),
+        &(findings.outcome() + &notes),
+    )
 }
 
-fn write_files(flags: &Verify, findings: &Findings, sources: &Sources, format: MessageFormat) -> Result<(), Exit> {
+fn write_files(
+    flags: &Verify,
+    findings: &Findings,
+    sources: &Sources,
+    format: MessageFormat,
+) -> Result<(), Exit> {
     let fail = |file: &Path, cause: String| report::error(format, Some(file), &cause, None);
     let write = |file: &Path, text: String| {
         crate::destinations::write(file, text).map_err(|error| fail(file, error.to_string()))
     };
     if let Some(file) = &flags.itf {
-        State::check_exportable(findings.report.verdict.states()).map_err(|cause| fail(file, cause))?;
+        State::check_exportable(findings.report.verdict.states())
+            .map_err(|cause| fail(file, cause))?;
         let trace = itf::trace(&flags.file.display().to_string(), &findings.report);
         trace.map_or(Ok(()), |trace| write(file, format!("{trace:#}\n")))?;
     }
     if let Some(file) = &flags.html {
         match &findings.page {
             Some(document) => page::write(file, document, format)?,
-            None => page::write(file, &page(flags, findings, sources, Model::Printed(None)), format)?,
+            None => page::write(
+                file,
+                &page(flags, findings, sources, Model::Printed(None)),
+                format,
+            )?,
         }
     }
     if let Some(file) = &flags.test {
-        let test = replay::test(Path::new(&sources.model().path), &findings.report, &findings.environment_variables);
-        test.map_err(|cause| fail(file, cause))?.map_or(Ok(()), |test| write(file, test))?;
+        let test = replay::test(
+            Path::new(&sources.model().path),
+            &findings.report,
+            &findings.environment_variables,
+        );
+        test.map_err(|cause| fail(file, cause))?
+            .map_or(Ok(()), |test| write(file, test))?;
     }
     if let (Some(file), Some(dot)) = (&flags.graph, findings.dot.clone()) {
-        dot.and_then(|dot| graph::write(file, &dot)).map_err(|cause| fail(file, cause))?;
+        dot.and_then(|dot| graph::write(file, &dot))
+            .map_err(|cause| fail(file, cause))?;
     }
     Ok(())
 }
@@ -124,5 +181,7 @@ fn resume_advice(report: &Report, search: &SearchOptions) -> Option<String> {
     };
     let is_saved = report.incomplete && report.unkept.is_none() && file.exists();
     let file = file.display();
-    is_saved.then(|| format!("saved a checkpoint to {file}; add `{flags}--resume` to continue from it\n"))
+    is_saved.then(|| {
+        format!("saved a checkpoint to {file}; add `{flags}--resume` to continue from it\n")
+    })
 }

@@ -35,7 +35,8 @@ pub(super) fn apply(
 
     let file = config.source(path).map_err(unreadable)?;
     let constants: Vec<_> = constants.iter().map(String::as_str).collect();
-    let mut outline = ClusterOutline::parse(&file.text, path, &constants).map_err(|error| refuse(error.to_string()))?;
+    let mut outline = ClusterOutline::parse(&file.text, path, &constants)
+        .map_err(|error| refuse(error.to_string()))?;
 
     let changed = configure(&outline, &compilation, format).map_err(refuse)?;
     if let Some(changed) = &changed {
@@ -43,7 +44,8 @@ pub(super) fn apply(
         compilation = config.compilation(model).map_err(unreadable)?;
     }
 
-    let survey = Survey::of(&compilation).map_err(|message| report::model_error(format, model, &message))?;
+    let survey =
+        Survey::of(&compilation).map_err(|message| report::model_error(format, model, &message))?;
     place(&mut outline, survey, config).map_err(refuse)?;
     Ok(changed)
 }
@@ -66,14 +68,16 @@ fn configure(
             } else {
                 report::note(
                     format,
-                    &format!("`{name}` keeps its value from the configuration, where it is no literal"),
+                    &format!(
+                        "`{name}` keeps its value from the configuration, where it is no literal"
+                    ),
                 );
             }
             return Ok(());
         };
 
-        let new =
-            convert(given, Some(old)).ok_or_else(|| format!("`{name}` needs a value like {old}, found {given}"))?;
+        let new = convert(given, Some(old))
+            .ok_or_else(|| format!("`{name}` needs a value like {old}, found {given}"))?;
         if new != *old && configuration.set_value(name, &new) {
             changes.push(format!("{name} = {new}"));
         }
@@ -84,28 +88,52 @@ fn configure(
     if changes.is_empty() {
         return Ok(None);
     }
-    report::note(format, &format!("checking with the cluster's constants: {}", changes.join(", ")));
+    report::note(
+        format,
+        &format!(
+            "checking with the cluster's constants: {}",
+            changes.join(", ")
+        ),
+    );
 
-    let crashes = compilation.crash_count().map(|count| format!("\\* @crashes: {count};\n")).unwrap_or_default();
-    let written =
-        NamedTempFile::with_suffix(".cfg").and_then(|mut file| write!(file, "{configuration}{crashes}").map(|()| file));
-    written.map(Some).map_err(|error| format!("cannot write a temporary configuration: {error}"))
+    let crashes = compilation
+        .crash_count()
+        .map(|count| format!("\\* @crashes: {count};\n"))
+        .unwrap_or_default();
+    let written = NamedTempFile::with_suffix(".cfg")
+        .and_then(|mut file| write!(file, "{configuration}{crashes}").map(|()| file));
+    written
+        .map(Some)
+        .map_err(|error| format!("cannot write a temporary configuration: {error}"))
 }
 
 /// Converts an untyped value of a cluster file to the type of `sample`. Returns `None` if it has another type.
 fn convert(given: &Value, sample: Option<&Value>) -> Option<Value> {
     match (given, sample) {
         (Value::Seq(items), Some(Value::Set(samples))) => {
-            let element = |item| samples.iter().find_map(|sample| convert(item, Some(sample)));
-            let elements =
-                items.iter().map(|item| if samples.is_empty() { convert(item, None) } else { element(item) });
+            let element = |item| {
+                samples
+                    .iter()
+                    .find_map(|sample| convert(item, Some(sample)))
+            };
+            let elements = items.iter().map(|item| {
+                if samples.is_empty() {
+                    convert(item, None)
+                } else {
+                    element(item)
+                }
+            });
             elements.collect::<Option<_>>().map(Value::Set)
         }
         (Value::Str(name), Some(Value::Model(_))) => {
             // A configuration can name a model value only with an identifier. A string is as distinct from the others.
             let is_identifier = name.starts_with(|c: char| c.is_ascii_alphabetic())
                 && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-            Some(if is_identifier { Value::Model(name.as_str().into()) } else { given.clone() })
+            Some(if is_identifier {
+                Value::Model(name.as_str().into())
+            } else {
+                given.clone()
+            })
         }
         (Value::Bool(_), None | Some(Value::Bool(_)))
         | (Value::Int(_), None | Some(Value::Int(_)))
@@ -115,13 +143,22 @@ fn convert(given: &Value, sample: Option<&Value>) -> Option<Value> {
 }
 
 /// Places the surveyed processes as a node would, and records the result in `config`.
-fn place(outline: &mut ClusterOutline<'_>, survey: Survey, config: &mut Config) -> Result<(), String> {
+fn place(
+    outline: &mut ClusterOutline<'_>,
+    survey: Survey,
+    config: &mut Config,
+) -> Result<(), String> {
     // The runtime expects the names to be literals of generated code.
     for (name, id) in &survey.processes {
         outline.add_process(name.clone().leak(), id.clone());
     }
     for claim in survey.claims {
-        outline.add_claim(claim.process, claim.variable.leak(), claim.key, claim.is_written);
+        outline.add_claim(
+            claim.process,
+            claim.variable.leak(),
+            claim.key,
+            claim.is_written,
+        );
     }
     for name in survey.resources {
         outline.add_resource(name.leak());
@@ -137,8 +174,12 @@ fn place(outline: &mut ClusterOutline<'_>, survey: Survey, config: &mut Config) 
     }
     config.scenario.nodes = Some(nodes.into_values().collect());
 
-    let capacities = survey.links.into_iter().map(|link| (outline.capacity(&link), link));
-    let changed = capacities.filter(|(capacity, _)| *capacity != MailboxConfig::default().inbox_capacity);
+    let capacities = survey
+        .links
+        .into_iter()
+        .map(|link| (outline.capacity(&link), link));
+    let changed =
+        capacities.filter(|(capacity, _)| *capacity != MailboxConfig::default().inbox_capacity);
     config.scenario.capacities = changed.map(|(capacity, link)| (link, capacity)).collect();
     Ok(())
 }

@@ -14,7 +14,14 @@ use crate::cli::MessageFormat;
 /// one line per minute otherwise.
 pub(super) fn show(progress: Progress, format: MessageFormat) {
     static MINUTES: AtomicU64 = AtomicU64::new(0);
-    let Progress { phase, generated, distinct, depth, left, elapsed } = progress;
+    let Progress {
+        phase,
+        generated,
+        distinct,
+        depth,
+        left,
+        elapsed,
+    } = progress;
     if format == MessageFormat::Json {
         let (phase, seconds) = (format!("{phase:?}").to_lowercase(), elapsed.as_secs_f64());
         let progress = json!({
@@ -24,15 +31,23 @@ pub(super) fn show(progress: Progress, format: MessageFormat) {
         return;
     }
     let (is_terminal, minutes) = (io::stderr().is_terminal(), elapsed.as_secs() / 60);
-    let (before, after) = if is_terminal { ("\r\x1b[K", "") } else { ("", "\n") };
+    let (before, after) = if is_terminal {
+        ("\r\x1b[K", "")
+    } else {
+        ("", "\n")
+    };
     if is_terminal || MINUTES.swap(minutes, Ordering::Relaxed) < minutes {
         let rate = distinct as f64 / elapsed.as_secs_f64().max(0.001);
         let line = match phase {
             Phase::States => {
                 format!("{generated} states generated, {distinct} distinct, {rate:.0} per second; {left} left at depth {depth}")
             }
-            Phase::Walks => format!("{generated} states visited by random walks; {left} walks left"),
-            Phase::Behaviours => format!("{distinct} distinct states; checking liveness, {left} states left"),
+            Phase::Walks => {
+                format!("{generated} states visited by random walks; {left} walks left")
+            }
+            Phase::Behaviours => {
+                format!("{distinct} distinct states; checking liveness, {left} states left")
+            }
         };
         // A closed standard error must not stop the search.
         let _ = write!(io::stderr(), "{before}{line}{after}");

@@ -4,8 +4,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use mpcal_check::{
-    Error, Failure, Interpreted, Progress, Report, SearchOptions, SetupError, Specification, SpecificationOptions,
-    Verdict, ViolationWatch,
+    Error, Failure, Interpreted, Progress, Report, SearchOptions, SetupError, Specification,
+    SpecificationOptions, Verdict, ViolationWatch,
 };
 use mpcal_compiler::diagnostic::Diagnostic;
 use mpcal_compiler::eval::Program;
@@ -54,7 +54,10 @@ impl<'r> Run<'r> {
         let watch = ViolationWatch::default();
         // Files that the search writes must be completed, however long that takes.
         let writes_files = flags.checkpoint.is_some() || flags.dump.is_some();
-        if let Some(limit) = flags.max_time.filter(|_| !writes_files && !flags.cluster.is_secondary()) {
+        if let Some(limit) = flags
+            .max_time
+            .filter(|_| !writes_files && !flags.cluster.is_secondary())
+        {
             let (counts, watch) = (counts.clone(), watch.clone());
             std::thread::spawn(move || {
                 std::thread::sleep(limits::time_left(limit.saturating_add(OVERTIME)));
@@ -66,13 +69,23 @@ impl<'r> Run<'r> {
                 let counts = lock(&counts);
                 let Some(counts) = *counts else { return };
                 progress::end();
-                let reason = "the time limit was reached; the counts are those of the last progress report";
+                let reason =
+                    "the time limit was reached; the counts are those of the last progress report";
                 let findings = Findings::stopped(reason.to_owned(), counts, limits::elapsed());
-                let printed = output::print_report(&findings, &Sources::new(Source::new("", "")), "", format);
-                std::process::exit(files::conclude(printed.err().unwrap_or(Exit::Success), format) as i32);
+                let printed =
+                    output::print_report(&findings, &Sources::new(Source::new("", "")), "", format);
+                std::process::exit(
+                    files::conclude(printed.err().unwrap_or(Exit::Success), format) as i32,
+                );
             });
         }
-        Self { flags, config, format, counts, watch }
+        Self {
+            flags,
+            config,
+            format,
+            counts,
+            watch,
+        }
     }
 
     /// Checks an MPCal model with the archetype engine. The steps are executed by `linked` if it is given.
@@ -83,14 +96,21 @@ impl<'r> Run<'r> {
         linked: Option<&Linked>,
     ) -> Result<Exit, Refusal> {
         let flags = self.flags;
-        let code = linked.map(|linked| (linked.code)().map(|code| code.with_text(linked.rust))).transpose();
-        let system =
-            match code.map_or_else(|error| Ok(Err(error.to_string())), |code| engine.interpreted(compilation, code))? {
-                Ok(system) => system.alias(flags.shows_alias()).count_branches(flags.branches),
-                Err(message) => return Ok(self.model_error(&message)),
-            };
+        let code = linked
+            .map(|linked| (linked.code)().map(|code| code.with_text(linked.rust)))
+            .transpose();
+        let system = match code.map_or_else(
+            |error| Ok(Err(error.to_string())),
+            |code| engine.interpreted(compilation, code),
+        )? {
+            Ok(system) => system
+                .alias(flags.shows_alias())
+                .count_branches(flags.branches),
+            Err(message) => return Ok(self.model_error(&message)),
+        };
         let mut system = system.find_vacuity();
-        let search = flags.search_options(compilation.configuration().and_then(|c| c.check_deadlock));
+        let search =
+            flags.search_options(compilation.configuration().and_then(|c| c.check_deadlock));
         let (mut found, cluster) = match self.search(Checked::Archetypes(&system), &search) {
             Ok(found) => found,
             Err(exit) => return Ok(exit),
@@ -98,7 +118,8 @@ impl<'r> Run<'r> {
 
         let mut is_compiled = linked.is_some();
         let has_passed = found.is_exhaustive() && matches!(found.verdict, Verdict::Holds);
-        if is_compiled && has_passed && (search.limits.deadlock || !system.properties().is_empty()) {
+        if is_compiled && has_passed && (search.limits.deadlock || !system.properties().is_empty())
+        {
             match self.search_environment(compilation, &search) {
                 Ok(None) => {}
                 Ok(Some(interpreted)) => {
@@ -110,15 +131,26 @@ impl<'r> Run<'r> {
         }
 
         self.finish();
-        let mut findings = Findings { cluster, ..Findings::new(found, &system.property_names(), system.properties()) };
-        (findings.explanation, findings.vacuity) = (system.explanation(), system.vacuity(&findings.report));
+        let mut findings = Findings {
+            cluster,
+            ..Findings::new(found, &system.property_names(), system.properties())
+        };
+        (findings.explanation, findings.vacuity) =
+            (system.explanation(), system.vacuity(&findings.report));
         let skipped = system.skipped_assumptions().iter();
-        findings.not_checked.extend(skipped.map(|location| format!("the ASSUME at {location}")));
+        findings
+            .not_checked
+            .extend(skipped.map(|location| format!("the ASSUME at {location}")));
         findings.warnings = report::apply_deny(self.config, system.warnings());
-        findings.dot = flags.graph.as_ref().map(|_| graph::dot(&system, search.limits.deadlock));
+        findings.dot = flags
+            .graph
+            .as_ref()
+            .map(|_| graph::dot(&system, search.limits.deadlock));
 
         // A checkpoint and the other processes of a cluster do not report the writes that they have blocked.
-        let blocked_writes = system.blocked_writes().filter(|_| !flags.resume && findings.cluster.is_none());
+        let blocked_writes = system
+            .blocked_writes()
+            .filter(|_| !flags.resume && findings.cluster.is_none());
         findings.assumptions = self.assumptions(compilation, &findings.report, 0, blocked_writes);
 
         let program = || match is_compiled {
@@ -126,15 +158,27 @@ impl<'r> Run<'r> {
             false => Program::of(compilation)?.with_environment(compilation),
         };
         if let Some(Ok(program)) = flags.test.as_ref().map(|_| program()) {
-            findings.environment_variables = program.environment_variables().map(str::to_owned).collect();
+            findings.environment_variables =
+                program.environment_variables().map(str::to_owned).collect();
         }
         if let Some(Ok(program)) = flags.html.as_ref().map(|_| program()) {
             findings.without_alias = system.without_alias(&findings.report);
-            findings.page = Some(output::page(flags, &findings, compilation.sources(), Model::Archetypes(&program)));
+            findings.page = Some(output::page(
+                flags,
+                &findings,
+                compilation.sources(),
+                Model::Archetypes(&program),
+            ));
         }
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
-        Ok(output::deliver(flags, &findings, compilation.sources(), &search, self.format))
+        Ok(output::deliver(
+            flags,
+            &findings,
+            compilation.sources(),
+            &search,
+            self.format,
+        ))
     }
 
     /// Repeats a search of generated code in the interpreter, which also takes environment steps. Returns `None` if the
@@ -144,20 +188,37 @@ impl<'r> Run<'r> {
         compilation: &Compilation,
         search: &SearchOptions,
     ) -> Result<Option<(Interpreted, Report)>, Exit> {
-        let program = Program::of(compilation).and_then(|program| program.with_environment(compilation));
-        if program.map_err(|message| self.model_error(&message))?.environment_variables().next().is_none() {
+        let program =
+            Program::of(compilation).and_then(|program| program.with_environment(compilation));
+        if program
+            .map_err(|message| self.model_error(&message))?
+            .environment_variables()
+            .next()
+            .is_none()
+        {
             return Ok(None);
         }
-        report::note(self.format, "the generated code passes; checking the environment's steps with the interpreter");
+        report::note(
+            self.format,
+            "the generated code passes; checking the environment's steps with the interpreter",
+        );
 
-        let system = Interpreted::with_warnings(compilation, None).map_err(|message| self.model_error(&message))?;
+        let system = Interpreted::with_warnings(compilation, None)
+            .map_err(|message| self.model_error(&message))?;
         let system = system.alias(self.flags.shows_alias()).find_vacuity();
-        let mut search = SearchOptions { keep: None, dump: None, ..search.clone() };
+        let mut search = SearchOptions {
+            keep: None,
+            dump: None,
+            ..search.clone()
+        };
         search.limits.time = self.flags.max_time.map(limits::time_left);
 
         let found = system.check(&search, &|progress| self.on_progress(progress));
         progress::end();
-        Ok(Some((system, found.map_err(|error| self.search_error(&error))?)))
+        Ok(Some((
+            system,
+            found.map_err(|error| self.search_error(&error))?,
+        )))
     }
 
     /// Returns the assumptions of a search, or none if it has found a violation.
@@ -197,17 +258,24 @@ impl<'r> Run<'r> {
         let mut options = SpecificationOptions::default();
         options.seed = flags.seed;
         options.limits = search.limits;
-        options.memory = limits::value_budget().map(|bytes| bytes / u64::from(flags.cluster.local_count()));
-        options.host = Some(Arc::new(ProcessHost::new(self.format, flags.allow_commands).describing(&search, false)));
+        options.memory =
+            limits::value_budget().map(|bytes| bytes / u64::from(flags.cluster.local_count()));
+        options.host = Some(Arc::new(
+            ProcessHost::new(self.format, flags.allow_commands).describing(&search, false),
+        ));
         options.alias = flags.shows_alias();
         options.is_simulation = flags.simulate;
         options.finds_vacuity = !flags.simulate;
-        options.mutes_setup = flags.cluster.is_secondary() || search.keep.as_ref().is_some_and(|keep| keep.resume);
+        options.mutes_setup =
+            flags.cluster.is_secondary() || search.keep.as_ref().is_some_and(|keep| keep.resume);
         let system = match Specification::new(compilation, options) {
             Ok(system) => system,
             Err(SetupError::Stopped(reason)) => {
                 search.keep = None;
-                return deliver(&Findings::stopped(reason, [0; 3], limits::elapsed()), &search);
+                return deliver(
+                    &Findings::stopped(reason, [0; 3], limits::elapsed()),
+                    &search,
+                );
             }
             Err(SetupError::FalseAssumption(span, message)) => {
                 self.finish();
@@ -225,47 +293,71 @@ impl<'r> Run<'r> {
         }
         search.limits.time = flags.max_time.map(limits::time_left);
         let mut findings = match self.search(Checked::Plain(&system), &search) {
-            Ok((found, cluster)) => {
-                Findings { cluster, ..Findings::new(found, &system.property_names(), system.properties()) }
-            }
+            Ok((found, cluster)) => Findings {
+                cluster,
+                ..Findings::new(found, &system.property_names(), system.properties())
+            },
             Err(exit) => return exit,
         };
         if !matches!(findings.report.verdict, Verdict::Holds) {
             // A postcondition can export the counterexample. The violation remains the verdict.
             match system.check_postconditions(&findings.report) {
                 Ok(()) => {}
-                Err(Failure::Invariant(name)) => {
-                    report::note(self.format, &format!("postcondition {name} is violated too"))
-                }
+                Err(Failure::Invariant(name)) => report::note(
+                    self.format,
+                    &format!("postcondition {name} is violated too"),
+                ),
                 Err(failure) => report::note(self.format, &format!("postcondition {failure}")),
             }
         }
         check_postconditions(&system, compilation, &mut findings);
         self.finish();
-        (findings.explanation, findings.vacuity) = (system.explanation(), system.vacuity(&findings.report));
+        (findings.explanation, findings.vacuity) =
+            (system.explanation(), system.vacuity(&findings.report));
         if let Some(vacuity) = &mut findings.vacuity {
             let generated = compilation.generated_branches();
-            vacuity.findings.retain(|finding| !generated.contains(&finding.excerpt.span));
+            vacuity
+                .findings
+                .retain(|finding| !generated.contains(&finding.excerpt.span));
         }
         if system.has_behaviour() {
             if findings.report.generated == 0 && findings.report.is_exhaustive() {
-                findings.remark = Some("there is no initial state, because the initial predicate cannot be satisfied");
+                findings.remark = Some(
+                    "there is no initial state, because the initial predicate cannot be satisfied",
+                );
             }
-            findings.dot = flags.graph.as_ref().map(|_| graph::dot(&system, search.limits.deadlock));
+            findings.dot = flags
+                .graph
+                .as_ref()
+                .map(|_| graph::dot(&system, search.limits.deadlock));
         } else {
-            findings.remark = Some("there is no behaviour to explore, so only the assumptions were checked");
-            findings.dot = Some(Err("there is no behaviour, so there is no state graph".to_owned()));
+            findings.remark =
+                Some("there is no behaviour to explore, so only the assumptions were checked");
+            findings.dot = Some(Err(
+                "there is no behaviour, so there is no state graph".to_owned()
+            ));
         }
         findings.warnings = report::apply_deny(self.config, system.warnings());
         findings.shown_warnings = compilation.diagnostics();
-        findings.shown_warnings.retain(|d| d.code == "stale-translation");
+        findings
+            .shown_warnings
+            .retain(|d| d.code == "stale-translation");
         findings.is_plain = true;
-        if let Some(Ok(model)) = compilation.has_mpcal_block().then(|| self.config.compilation(&flags.file)) {
-            findings.assumptions = self.assumptions(&model, &findings.report, compilation.crash_count(), None);
+        if let Some(Ok(model)) = compilation
+            .has_mpcal_block()
+            .then(|| self.config.compilation(&flags.file))
+        {
+            findings.assumptions =
+                self.assumptions(&model, &findings.report, compilation.crash_count(), None);
         }
         if flags.html.is_some() {
             findings.without_alias = system.without_alias(&findings.report);
-            findings.page = Some(output::page(flags, &findings, compilation.sources(), Model::Plain(&system)));
+            findings.page = Some(output::page(
+                flags,
+                &findings,
+                compilation.sources(),
+                Model::Plain(&system),
+            ));
         }
         // The process is about to exit, and freeing millions of values would delay that.
         std::mem::forget(system);
@@ -283,18 +375,27 @@ impl<'r> Run<'r> {
         #[cfg(feature = "distributed")]
         if self.flags.cluster.is_distributed() {
             let check = |cluster: &_| match system {
-                Checked::Archetypes(system) => system.check_distributed(cluster, options, &on_progress),
+                Checked::Archetypes(system) => {
+                    system.check_distributed(cluster, options, &on_progress)
+                }
                 Checked::Plain(system) => system.check_distributed(cluster, options, &on_progress),
             };
-            let found = self.flags.cluster.search(check, |error| self.search_error(error), self.format);
-            return found.map(|(report, statistics)| (report, Some(statistics))).inspect_err(|_| self.finish());
+            let found =
+                self.flags
+                    .cluster
+                    .search(check, |error| self.search_error(error), self.format);
+            return found
+                .map(|(report, statistics)| (report, Some(statistics)))
+                .inspect_err(|_| self.finish());
         }
         let found = match system {
             Checked::Archetypes(system) => system.check(options, &on_progress),
             Checked::Plain(system) => system.check(options, &on_progress),
         };
         progress::end();
-        found.map(|report| (report, None)).map_err(|error| self.search_error(&error))
+        found
+            .map(|report| (report, None))
+            .map_err(|error| self.search_error(&error))
     }
 
     fn on_progress(&self, progress: Progress) {
@@ -331,7 +432,12 @@ impl<'r> Run<'r> {
         if self.format == MessageFormat::Human {
             return Exit::Failure;
         }
-        let printed = output::print_report(&findings, &Sources::new(Source::new("", "")), "", self.format);
+        let printed = output::print_report(
+            &findings,
+            &Sources::new(Source::new("", "")),
+            "",
+            self.format,
+        );
         printed.err().unwrap_or(Exit::Failure)
     }
 
@@ -339,7 +445,9 @@ impl<'r> Run<'r> {
         let exit = self.model_error(&error.to_string());
         match error {
             Error::Evaluation(_) => exit,
-            Error::Spill { .. } | Error::Dump { .. } | Error::Lost | Error::Resume { .. } => Exit::Usage,
+            Error::Spill { .. } | Error::Dump { .. } | Error::Lost | Error::Resume { .. } => {
+                Exit::Usage
+            }
         }
     }
 }
@@ -350,9 +458,20 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// Checks the entries of `POSTCONDITION` and `_POSSIBLE` if the search ran to its end without a violation, and records
 /// the result in `findings`.
-fn check_postconditions(system: &Specification, compilation: &SpecCompilation, findings: &mut Findings) {
-    let (Some(spec), Verdict::Holds) = (compilation.spec(), &findings.report.verdict) else { return };
-    let names = |terms: &[NamedTerm]| terms.iter().map(|term| term.name.to_string()).collect::<Vec<_>>();
+fn check_postconditions(
+    system: &Specification,
+    compilation: &SpecCompilation,
+    findings: &mut Findings,
+) {
+    let (Some(spec), Verdict::Holds) = (compilation.spec(), &findings.report.verdict) else {
+        return;
+    };
+    let names = |terms: &[NamedTerm]| {
+        terms
+            .iter()
+            .map(|term| term.name.to_string())
+            .collect::<Vec<_>>()
+    };
     let possibilities = names(&spec.possibilities);
     let all = [names(&spec.postconditions), possibilities.clone()].concat();
     if all.is_empty() {
@@ -360,16 +479,25 @@ fn check_postconditions(system: &Specification, compilation: &SpecCompilation, f
     }
     findings.remark = None;
     findings.checked.retain(|name| !all.contains(name));
-    if findings.report.incomplete && (!findings.report.is_by_walks || findings.report.stop_reason().is_some()) {
+    if findings.report.incomplete
+        && (!findings.report.is_by_walks || findings.report.stop_reason().is_some())
+    {
         findings.not_checked.extend(all);
         return;
     }
     let failure = match system.check_postconditions(&findings.report) {
         Ok(()) => return findings.checked.extend(all),
-        Err(Failure::Invariant(name)) if possibilities.iter().any(|possible| **possible == *name) => {
-            Failure::Step(format!("{name} is listed under _POSSIBLE, but no state or step satisfies it").into())
+        Err(Failure::Invariant(name))
+            if possibilities.iter().any(|possible| **possible == *name) =>
+        {
+            Failure::Step(
+                format!("{name} is listed under _POSSIBLE, but no state or step satisfies it")
+                    .into(),
+            )
         }
-        Err(Failure::Invariant(name)) => Failure::Step(format!("postcondition {name} is violated").into()),
+        Err(Failure::Invariant(name)) => {
+            Failure::Step(format!("postcondition {name} is violated").into())
+        }
         Err(failure) => failure,
     };
     findings.report.verdict = Verdict::Violated(Some(failure), Vec::new());

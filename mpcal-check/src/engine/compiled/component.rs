@@ -23,10 +23,21 @@ use crate::model::system::{Component, ComponentValue, StateStatus, StateVector};
 pub(super) struct ComponentInterners(Mutex<HashMap<(bool, usize), Arc<dyn Any + Send + Sync>>>);
 
 impl ComponentInterners {
-    fn get<T: Eq + Hash + Clone + Send + Sync + 'static>(&self, is_variable: bool, index: usize) -> Arc<Interner<T>> {
+    fn get<T: Eq + Hash + Clone + Send + Sync + 'static>(
+        &self,
+        is_variable: bool,
+        index: usize,
+    ) -> Arc<Interner<T>> {
         let new = || -> Arc<dyn Any + Send + Sync> { Arc::new(Interner::<T>::default()) };
-        let table = self.0.lock().entry((is_variable, index)).or_insert_with(new).clone();
-        table.downcast().expect("a component has the same type each time")
+        let table = self
+            .0
+            .lock()
+            .entry((is_variable, index))
+            .or_insert_with(new)
+            .clone();
+        table
+            .downcast()
+            .expect("a component has the same type each time")
     }
 }
 
@@ -51,13 +62,37 @@ impl Components {
         constants: &Arc<M::Constants>,
         tables: &ComponentInterners,
     ) -> Result<Self, EvalError> {
-        let mut variables = VariableCollector { tables, found: Vec::new() };
+        let mut variables = VariableCollector {
+            tables,
+            found: Vec::new(),
+        };
         model.variables(&mut variables);
-        let mut processes = ProcessCollector { tables, found: Vec::new(), is_fair: false, end_is_deadlock: false };
+        let mut processes = ProcessCollector {
+            tables,
+            found: Vec::new(),
+            is_fair: false,
+            end_is_deadlock: false,
+        };
         model.spawn(&mut processes, constants)?;
-        let by_cell = variables.found.iter().zip(0u16..).map(|(variable, index)| (variable.cell(), index)).collect();
-        let ProcessCollector { found: processes, is_fair, end_is_deadlock, .. } = processes;
-        Ok(Self { variables: variables.found, processes, by_cell, is_fair, end_is_deadlock })
+        let by_cell = variables
+            .found
+            .iter()
+            .zip(0u16..)
+            .map(|(variable, index)| (variable.cell(), index))
+            .collect();
+        let ProcessCollector {
+            found: processes,
+            is_fair,
+            end_is_deadlock,
+            ..
+        } = processes;
+        Ok(Self {
+            variables: variables.found,
+            processes,
+            by_cell,
+            is_fair,
+            end_is_deadlock,
+        })
     }
 
     /// Adjusts the status of a state for a model in which termination counts as a deadlock. In such a model, `MayEnd`
@@ -101,12 +136,17 @@ impl Components {
     /// Returns the current state of the variables and processes as a state vector.
     pub(super) fn row(&mut self) -> Vec<u32> {
         let variables = self.variables.iter_mut().map(|variable| variable.number());
-        variables.chain(self.processes.iter_mut().map(|process| process.state_id())).collect()
+        variables
+            .chain(self.processes.iter_mut().map(|process| process.state_id()))
+            .collect()
     }
 
     /// Sets the variables to their values in `state`. The processes are not changed.
     pub(super) fn load(&mut self, state: &StateVector) {
-        self.variables.iter_mut().zip(state).for_each(|(variable, value)| variable.load(*value));
+        self.variables
+            .iter_mut()
+            .zip(state)
+            .for_each(|(variable, value)| variable.load(*value));
     }
 
     /// Converts the ids in `state` to named values for display.
@@ -120,16 +160,33 @@ impl Components {
             let (name, value) = (variable.name().to_owned(), variable.decode(*value));
             match variable.instance() {
                 Some(id) => own.push((id, (name, value))),
-                None => shown.push(Component { name, value: ComponentValue::Value(value) }),
+                None => shown.push(Component {
+                    name,
+                    value: ComponentValue::Value(value),
+                }),
             }
         }
-        shown.extend(self.processes.iter().zip(processes).map(|(process, state)| {
-            let label = process.label_of(*state).to_owned();
-            let variables = process.variables_of(*state).into_iter().map(|(name, value)| (name.to_owned(), value));
-            let id = process.id();
-            let passed = own.iter().filter(|(of, _)| **of == id).map(|(_, variable)| variable.clone());
-            Component { name: process.name(), value: ComponentValue::Process(label, passed.chain(variables).collect()) }
-        }));
+        shown.extend(
+            self.processes
+                .iter()
+                .zip(processes)
+                .map(|(process, state)| {
+                    let label = process.label_of(*state).to_owned();
+                    let variables = process
+                        .variables_of(*state)
+                        .into_iter()
+                        .map(|(name, value)| (name.to_owned(), value));
+                    let id = process.id();
+                    let passed = own
+                        .iter()
+                        .filter(|(of, _)| **of == id)
+                        .map(|(_, variable)| variable.clone());
+                    Component {
+                        name: process.name(),
+                        value: ComponentValue::Process(label, passed.chain(variables).collect()),
+                    }
+                }),
+        );
         shown
     }
 }
@@ -185,7 +242,9 @@ impl<T: Data> ErasedVariable for TypedVariable<T> {
     }
 
     fn change(&self, section: &mut Section) -> Option<u32> {
-        self.variable.change(section).map(|value| self.values.number(value))
+        self.variable
+            .change(section)
+            .map(|value| self.values.number(value))
     }
 
     fn name(&self) -> &str {
@@ -212,9 +271,20 @@ struct VariableCollector<'t> {
 }
 
 impl VisitVariables for VariableCollector<'_> {
-    fn variable<T: Data>(&mut self, name: &'static str, instance: Option<Value>, variable: &Shared<T>) {
+    fn variable<T: Data>(
+        &mut self,
+        name: &'static str,
+        instance: Option<Value>,
+        variable: &Shared<T>,
+    ) {
         let values = self.tables.get(true, self.found.len());
-        self.found.push(Box::new(TypedVariable { name, instance, variable: variable.clone(), values, loaded: None }));
+        self.found.push(Box::new(TypedVariable {
+            name,
+            instance,
+            variable: variable.clone(),
+            values,
+            loaded: None,
+        }));
     }
 }
 
@@ -267,7 +337,11 @@ impl Spawn for ProcessCollector<'_> {
 
     fn spawn_as<A: Archetype>(&mut self, archetype: A, fairness: Fairness) {
         let states = self.tables.get(false, self.found.len());
-        self.found.push(Box::new(TypedProcess { stepper: Stepper::new(archetype), fairness, states }));
+        self.found.push(Box::new(TypedProcess {
+            stepper: Stepper::new(archetype),
+            fairness,
+            states,
+        }));
     }
 
     fn fair_algorithm(&mut self) {

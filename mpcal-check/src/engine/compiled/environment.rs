@@ -15,7 +15,8 @@ use std::sync::Arc;
 use fastrand::Rng;
 use mpcal_runtime::value::{Data, EvalError, Value};
 use mpcal_runtime::{
-    initial_states, record_accesses, Abort, Access, AccessRecorder, Archetype, MappingMacro, Model, Section, StepResult,
+    initial_states, record_accesses, Abort, Access, AccessRecorder, Archetype, MappingMacro, Model,
+    Section, StepResult,
 };
 use parking_lot::Mutex;
 
@@ -149,27 +150,47 @@ impl<T: MappingMacro> Environment<T> {
     /// Returns `Err` if an initial value cannot be evaluated.
     pub(crate) fn new<M: Model>(constants: &Arc<M::Constants>) -> Result<Self, EvalError> {
         let tables = ComponentInterners::default();
-        let mut starts = initial_states(|| Ok(Components::new(&M::new(constants)?, constants, &tables)?.row()))?;
+        let mut starts =
+            initial_states(|| Ok(Components::new(&M::new(constants)?, constants, &tables)?.row()))?;
         let model = M::new(constants)?;
-        let (components, found) = record_accesses::<T, _>(|| Components::new(&model, constants, &tables));
+        let (components, found) =
+            record_accesses::<T, _>(|| Components::new(&model, constants, &tables));
         let mut components = components?;
         let changed = walk(&mut components, &starts);
         let mut uses: BTreeMap<Value, (AccessRecorder<T>, Vec<_>)> = BTreeMap::new();
         for resource in found {
             for (process, access) in resource.uses() {
-                uses.entry(process).or_insert_with(|| (resource.clone(), Vec::new())).1.push(access);
+                uses.entry(process)
+                    .or_insert_with(|| (resource.clone(), Vec::new()))
+                    .1
+                    .push(access);
             }
         }
         let mut users = Vec::new();
         let first = components.processes.len();
         for (id, (resource, uses)) in uses {
             let events = SharedHistory(Arc::new(Mutex::new((Vec::new(), BTreeSet::new()))));
-            components.add(ReplayProcess { id: id.clone(), resource, events: events.clone(), at: 0 }, &tables);
+            components.add(
+                ReplayProcess {
+                    id: id.clone(),
+                    resource,
+                    events: events.clone(),
+                    at: 0,
+                },
+                &tables,
+            );
             users.push(MacroUser { id, uses, events });
         }
-        let begins: Vec<u32> = components.processes[first..].iter_mut().map(|process| process.state_id()).collect();
+        let begins: Vec<u32> = components.processes[first..]
+            .iter_mut()
+            .map(|process| process.state_id())
+            .collect();
         starts.iter_mut().for_each(|row| row.extend(&begins));
-        let mut environment = Self { components, users, starts };
+        let mut environment = Self {
+            components,
+            users,
+            starts,
+        };
         let touched = environment.touched(first);
         environment.retain_relevant(first, &touched, &changed);
         Ok(environment)
@@ -197,20 +218,38 @@ impl<T: MappingMacro> Environment<T> {
     /// A process that uses the macro is removed, because a `ReplayProcess` repeats its recorded accesses instead. Any
     /// other process is kept only if it can influence the macro's variables, which are listed in `touched`. The
     /// influence may be direct or through other kept processes (cone-of-influence reduction).
-    fn retain_relevant(&mut self, first: usize, touched: &BTreeSet<u16>, changed: &[(BTreeSet<u16>, BTreeSet<u16>)]) {
-        let is_user = |n: usize| self.users.iter().any(|user| user.id == self.components.processes[n].id());
+    fn retain_relevant(
+        &mut self,
+        first: usize,
+        touched: &BTreeSet<u16>,
+        changed: &[(BTreeSet<u16>, BTreeSet<u16>)],
+    ) {
+        let is_user = |n: usize| {
+            self.users
+                .iter()
+                .any(|user| user.id == self.components.processes[n].id())
+        };
         let mut touched = touched.clone();
         let mut kept: BTreeSet<usize> = BTreeSet::new();
         loop {
-            let more = (0..first).find(|n| !kept.contains(n) && !is_user(*n) && !changed[*n].1.is_disjoint(&touched));
+            let more = (0..first).find(|n| {
+                !kept.contains(n) && !is_user(*n) && !changed[*n].1.is_disjoint(&touched)
+            });
             let Some(more) = more else { break };
             kept.insert(more);
             touched.extend(&changed[more].0);
         }
         let variables = self.components.variables.len();
-        let stays = |at: usize| at < variables || at >= variables + first || kept.contains(&(at - variables));
+        let stays = |at: usize| {
+            at < variables || at >= variables + first || kept.contains(&(at - variables))
+        };
         for row in &mut self.starts {
-            *row = row.iter().enumerate().filter(|(at, _)| stays(*at)).map(|(_, value)| *value).collect();
+            *row = row
+                .iter()
+                .enumerate()
+                .filter(|(at, _)| stays(*at))
+                .map(|(_, value)| *value)
+                .collect();
         }
         let mut n = 0;
         self.components.processes.retain(|_| {
@@ -249,14 +288,28 @@ impl<T: MappingMacro> Environment<T> {
 
     /// Checks if the mapping macro allows `history`, the recorded reads and writes of a real resource. Searches the
     /// reduced model for an execution that produces the same values and obeys `rules`.
-    pub(crate) fn check_history(&mut self, history: History<T>, rules: HistoryRules) -> HistoryCheck {
+    pub(crate) fn check_history(
+        &mut self,
+        history: History<T>,
+        rules: HistoryRules,
+    ) -> HistoryCheck {
         let ends: Vec<usize> = history
             .iter()
-            .map(|events| events.iter().filter(|e| !matches!(e.ended, EventOutcome::BlockedForever)).count())
+            .map(|events| {
+                events
+                    .iter()
+                    .filter(|e| !matches!(e.ended, EventOutcome::BlockedForever))
+                    .count()
+            })
             .collect();
         let times: Vec<Vec<(usize, usize)>> = history
             .iter()
-            .map(|events| events.iter().map(|event| (event.started, event.end_time())).collect())
+            .map(|events| {
+                events
+                    .iter()
+                    .map(|event| (event.started, event.end_time()))
+                    .collect()
+            })
             .collect();
         for (user, events) in self.users.iter().zip(history) {
             *user.events.0.lock() = (events, BTreeSet::new());
@@ -265,13 +318,19 @@ impl<T: MappingMacro> Environment<T> {
         // Best-first search. The priority rises with each replayed event and falls with each step of the environment. A
         // `cut` holds the number of events that each user has replayed.
         let start = |row: &Vec<u32>| (0, 0, row.clone(), vec![0; ends.len()]);
-        let mut open: BinaryHeap<(isize, usize, Vec<u32>, Vec<usize>)> = self.starts.iter().map(start).collect();
-        let (mut seen, mut furthest) = (HashSet::new(), (self.starts[0].clone(), vec![0; ends.len()]));
+        let mut open: BinaryHeap<(isize, usize, Vec<u32>, Vec<usize>)> =
+            self.starts.iter().map(start).collect();
+        let (mut seen, mut furthest) = (
+            HashSet::new(),
+            (self.starts[0].clone(), vec![0; ends.len()]),
+        );
         while let Some((promise, _, row, cut)) = open.pop() {
             if cut.iter().sum::<usize>() >= furthest.1.iter().sum() {
                 furthest = (row.clone(), cut.clone());
             }
-            if cut == ends && (!rules.requires_progress || self.unblocked(&row, &cut, &times).is_empty()) {
+            if cut == ends
+                && (!rules.requires_progress || self.unblocked(&row, &cut, &times).is_empty())
+            {
                 return HistoryCheck::Allowed;
             }
             if seen.len() > MAX_STATES {
@@ -279,9 +338,9 @@ impl<T: MappingMacro> Environment<T> {
             }
             for n in 0..self.components.processes.len() {
                 let user = n.checked_sub(first);
-                if user
-                    .is_some_and(|user| cut[user] == ends[user] || rules.real_time_order && is_late(&times, &cut, user))
-                {
+                if user.is_some_and(|user| {
+                    cut[user] == ends[user] || rules.real_time_order && is_late(&times, &cut, user)
+                }) {
                     continue;
                 }
                 for way in self.components.run(n, &row).1.transitions {
@@ -302,15 +361,28 @@ impl<T: MappingMacro> Environment<T> {
 
     /// Returns the processes that should not have blocked. Each of them blocked forever in the recorded history, but
     /// the mapping macro lets it take a step in the state `row`.
-    fn unblocked(&mut self, row: &[u32], cut: &[usize], times: &[Vec<(usize, usize)>]) -> Vec<usize> {
+    fn unblocked(
+        &mut self,
+        row: &[u32],
+        cut: &[usize],
+        times: &[Vec<(usize, usize)>],
+    ) -> Vec<usize> {
         let first = self.first_replay_index();
         let waits = (0..cut.len()).filter(|n| cut[*n] < times[*n].len());
-        waits.filter(|n| !self.components.run(first + n, row).1.transitions.is_empty()).collect()
+        waits
+            .filter(|n| !self.components.run(first + n, row).1.transitions.is_empty())
+            .collect()
     }
 
     /// Explains why the mapping macro rejects a recorded history. `row` is the state in which the search had replayed
     /// the most events. The result has one line for each process whose next recorded event does not fit that state.
-    fn reasons(&mut self, row: &[u32], cut: &[usize], ends: &[usize], times: &[Vec<(usize, usize)>]) -> Vec<String> {
+    fn reasons(
+        &mut self,
+        row: &[u32],
+        cut: &[usize],
+        ends: &[usize],
+        times: &[Vec<(usize, usize)>],
+    ) -> Vec<String> {
         let first = self.first_replay_index();
         let mut reasons = Vec::new();
         for n in (0..cut.len()).filter(|n| cut[*n] < ends[*n]) {
@@ -319,10 +391,15 @@ impl<T: MappingMacro> Environment<T> {
             let found = std::mem::take(&mut self.users[n].events.0.lock().1);
             let why = match found.into_iter().collect::<Vec<_>>().join(", or ") {
                 _ if !outcomes.transitions.is_empty() => {
-                    "could proceed, but another operation had finished before its next one started".to_owned()
+                    "could proceed, but another operation had finished before its next one started"
+                        .to_owned()
                 }
                 why if !why.is_empty() => why,
-                _ => outcomes.failure.map_or("is blocked in the macro".to_owned(), |failure| failure.to_string()),
+                _ => outcomes
+                    .failure
+                    .map_or("is blocked in the macro".to_owned(), |failure| {
+                        failure.to_string()
+                    }),
             };
             reasons.push(format!("process {}: {why}", self.users[n].id));
         }
@@ -357,7 +434,12 @@ fn walk(components: &mut Components, starts: &[Vec<u32>]) -> Vec<(BTreeSet<u16>,
                 continue;
             }
             let way = &outcomes.transitions[rng.usize(..outcomes.transitions.len())];
-            found[n].1.extend(way.changes.iter().filter(|[at, _]| *at < variables).map(|[at, _]| *at as u16));
+            found[n].1.extend(
+                way.changes
+                    .iter()
+                    .filter(|[at, _]| *at < variables)
+                    .map(|[at, _]| *at as u16),
+            );
             apply_changes(&mut row, &way.changes);
         }
     }
@@ -365,7 +447,9 @@ fn walk(components: &mut Components, starts: &[Vec<u32>]) -> Vec<(BTreeSet<u16>,
 }
 
 fn apply_changes(row: &mut [u32], changes: &[[u32; 2]]) {
-    changes.iter().for_each(|[at, value]| row[*at as usize] = *value);
+    changes
+        .iter()
+        .for_each(|[at, value]| row[*at as usize] = *value);
 }
 
 /// Returns `true` if replaying the next event of the process `user` would violate real-time order. That is the case if
@@ -379,7 +463,12 @@ fn is_late(times: &[Vec<(usize, usize)>], cut: &[usize], user: usize) -> bool {
 impl<T: MappingMacro> ResourceEvent<T> {
     /// Returns a critical section with one access, whose read may yield any value.
     fn attempt(access: MacroAccess<T>) -> Self {
-        Self { accesses: vec![access], guard: None, started: 0, ended: EventOutcome::BlockedForever }
+        Self {
+            accesses: vec![access],
+            guard: None,
+            started: 0,
+            ended: EventOutcome::BlockedForever,
+        }
     }
 
     /// Returns the logical time at which this recorded critical section was seen to commit. Returns `usize::MAX` if the
@@ -447,12 +536,16 @@ impl<T: MappingMacro> Archetype for ReplayProcess<T> {
         };
         for access in &event.accesses {
             match access {
-                Access::Write(index, value) => self.resource.write(section, index, value.clone())?,
+                Access::Write(index, value) => {
+                    self.resource.write(section, index, value.clone())?
+                }
                 Access::Read(index) => {
                     let found = self.resource.read(section, index)?;
                     if let Some(seen) = reads.next().filter(|seen| **seen != found) {
                         let [found, seen] = [found, seen.clone()].map(|value| value.to_value());
-                        mismatches.insert(format!("a read returned {seen}, but the macro yields {found}"));
+                        mismatches.insert(format!(
+                            "a read returned {seen}, but the macro yields {found}"
+                        ));
                         return Err(Abort::Retry);
                     }
                     event.guard.map_or(Ok(()), |guard| guard.admit(&found))?;

@@ -20,7 +20,11 @@ impl Code {
         Ok(Self {
             cell_count: system.worker()?.components.variables.len(),
             text: "",
-            initial: system.initial()?.chunks(system.width().max(1)).map(<[u32]>::to_vec).collect(),
+            initial: system
+                .initial()?
+                .chunks(system.width().max(1))
+                .map(<[u32]>::to_vec)
+                .collect(),
             machine: Box::new(move || Ok(Box::new(system.worker()?.components))),
         })
     }
@@ -44,6 +48,9 @@ impl Machine for Components {
     }
 
     fn restore(&self, saved: &[Vec<u8>]) -> Option<Vec<usize>> {
-        self.tables().enumerate().map(|(at, table)| table.restore(saved.get(at)?)).collect()
+        self.tables()
+            .enumerate()
+            .map(|(at, table)| table.restore(saved.get(at)?))
+            .collect()
     }
 }

@@ -73,13 +73,22 @@ impl Canonicalizer {
     /// Enables symmetry reduction. `set` is the configuration's `SYMMETRY` expression, whose value is a set of
     /// permutations. The reduction uses the group that these permutations generate. `first` holds the processes of an
     /// initial state.
-    pub(super) fn add_symmetry(&mut self, program: &Program, set: &Predicate, first: &[Process]) -> Result<(), String> {
+    pub(super) fn add_symmetry(
+        &mut self,
+        program: &Program,
+        set: &Predicate,
+        first: &[Process],
+    ) -> Result<(), String> {
         let nothing = StateView::default();
-        let value = program.value(set, &nothing).map_err(|fault| fault.message)?;
-        let given = permutations(&value).ok_or("`SYMMETRY` is not a set of permutations of model values")?;
+        let value = program
+            .value(set, &nothing)
+            .map_err(|fault| fault.message)?;
+        let given = permutations(&value)
+            .ok_or("`SYMMETRY` is not a set of permutations of model values")?;
         for values in group(&given) {
             let place = |process: &Process| {
-                let to = process.map_values(&|value| image(value, &values, &mut PartImages::default()));
+                let to =
+                    process.map_values(&|value| image(value, &values, &mut PartImages::default()));
                 let place = first.iter().position(|other| other.id() == to.id());
                 place.ok_or_else(|| {
                     format!(
@@ -103,8 +112,13 @@ fn permutations(set: &Value) -> Option<Vec<BTreeMap<Value, Value>>> {
     let Value::Set(set) = set else { return None };
     let one = |function: &Value| match function {
         Value::Function(function) => {
-            let all: BTreeMap<_, _> = function.iter().map(|(from, to)| (from, to.clone())).collect();
-            let is_one = all.keys().all(|from| matches!(from, Value::Model(_)) && all.values().any(|to| to == from));
+            let all: BTreeMap<_, _> = function
+                .iter()
+                .map(|(from, to)| (from, to.clone()))
+                .collect();
+            let is_one = all
+                .keys()
+                .all(|from| matches!(from, Value::Model(_)) && all.values().any(|to| to == from));
             is_one.then_some(all)
         }
         // The empty function is represented as the empty sequence.
@@ -116,10 +130,19 @@ fn permutations(set: &Value) -> Option<Vec<BTreeMap<Value, Value>>> {
 
 /// Returns every permutation that can be built by composing the permutations in `generating_set`, except the identity.
 fn group(generating_set: &[BTreeMap<Value, Value>]) -> Vec<BTreeMap<Value, Value>> {
-    let all: Vec<_> = generating_set.iter().flat_map(BTreeMap::keys).cloned().collect();
-    let identity: BTreeMap<_, _> = all.into_iter().map(|value| (value.clone(), value)).collect();
+    let all: Vec<_> = generating_set
+        .iter()
+        .flat_map(BTreeMap::keys)
+        .cloned()
+        .collect();
+    let identity: BTreeMap<_, _> = all
+        .into_iter()
+        .map(|value| (value.clone(), value))
+        .collect();
     let compose = |one: &BTreeMap<Value, Value>, by: &BTreeMap<Value, Value>| -> BTreeMap<_, _> {
-        one.iter().map(|(from, to)| (from.clone(), by.get(to).unwrap_or(to).clone())).collect()
+        one.iter()
+            .map(|(from, to)| (from.clone(), by.get(to).unwrap_or(to).clone()))
+            .collect()
     };
     let (mut found, mut generators) = (BTreeSet::from([identity.clone()]), Vec::new());
     for by in generating_set {
@@ -129,7 +152,10 @@ fn group(generating_set: &[BTreeMap<Value, Value>]) -> Vec<BTreeMap<Value, Value
         generators.push(by);
         let mut left: Vec<_> = found.iter().cloned().collect();
         while let Some(one) = left.pop() {
-            let new = generators.iter().map(|by| compose(&one, by)).filter(|next| found.insert(next.clone()));
+            let new = generators
+                .iter()
+                .map(|by| compose(&one, by))
+                .filter(|next| found.insert(next.clone()));
             left.extend(new.collect::<Vec<_>>());
         }
     }
@@ -140,7 +166,9 @@ fn group(generating_set: &[BTreeMap<Value, Value>]) -> Vec<BTreeMap<Value, Value
 /// Applies a symmetry permutation to `value`. Each TLC model value inside it, at any depth, is replaced as the map `by`
 /// specifies.
 fn image(value: &Value, by: &BTreeMap<Value, Value>, known: &mut PartImages) -> Value {
-    let Some(address) = value.address() else { return by.get(value).unwrap_or(value).clone() };
+    let Some(address) = value.address() else {
+        return by.get(value).unwrap_or(value).clone();
+    };
     if let Some([_, image]) = known.get(&address) {
         return image.clone();
     }
@@ -151,10 +179,14 @@ fn image(value: &Value, by: &BTreeMap<Value, Value>, known: &mut PartImages) -> 
         // A copy of a record shares its index of fields.
         Value::Function(record) if record.keys().all(|key| matches!(key, Value::Str(_))) => {
             let mut copy = record.clone();
-            record.iter().for_each(|(field, part)| copy.insert(field, of(part)));
+            record
+                .iter()
+                .for_each(|(field, part)| copy.insert(field, of(part)));
             Value::Function(copy)
         }
-        Value::Function(function) => Value::function(function.iter().map(|(x, y)| (of(&x), of(y))).collect()),
+        Value::Function(function) => {
+            Value::function(function.iter().map(|(x, y)| (of(&x), of(y))).collect())
+        }
         Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => value.clone(),
     };
     known.insert(address, [value.clone(), result.clone()]);
@@ -164,28 +196,49 @@ fn image(value: &Value, by: &BTreeMap<Value, Value>, known: &mut PartImages) -> 
 impl ModelContext {
     /// Returns the canonical fingerprint of `state`. States that are equivalent under `VIEW` and `SYMMETRY` get the
     /// same fingerprint. Do not call this for a state that a constraint excludes.
-    pub(super) fn canonical_fingerprint(&self, state: &StateVector, images: &mut ImageCache) -> Fingerprint {
+    pub(super) fn canonical_fingerprint(
+        &self,
+        state: &StateVector,
+        images: &mut ImageCache,
+    ) -> Fingerprint {
         let least = self.representative(state, images);
         let row = least.as_deref().unwrap_or(state);
-        let Some(view) = &self.canonicalizer.view else { return self.exact_fingerprint(row, images) };
+        let Some(view) = &self.canonicalizer.view else {
+            return self.exact_fingerprint(row, images);
+        };
         let seen = self.seen(row);
-        let Ok(value) = self.program.value(view, &seen) else { return self.exact_fingerprint(state, images) };
+        let Ok(value) = self.program.value(view, &seen) else {
+            return self.exact_fingerprint(state, images);
+        };
 
         // A view without the variables of environment steps would hide those steps.
         let position = |added: &str| self.program.globals().position(|name| name == added);
-        let added: Vec<_> =
-            self.program.environment_variables().filter_map(position).map(|at| seen.globals[at]).collect();
+        let added: Vec<_> = self
+            .program
+            .environment_variables()
+            .filter_map(position)
+            .map(|at| seen.globals[at])
+            .collect();
         Fingerprint::of_value(&(value, added))
     }
 
     /// Returns the fingerprint of `state` without regard to `VIEW` and `SYMMETRY`.
-    pub(super) fn exact_fingerprint(&self, state: &StateVector, ImageCache(_, hashes): &mut ImageCache) -> Fingerprint {
-        self.portable_fingerprint(state, hashes).unwrap_or_else(|| Fingerprint::of(state))
+    pub(super) fn exact_fingerprint(
+        &self,
+        state: &StateVector,
+        ImageCache(_, hashes): &mut ImageCache,
+    ) -> Fingerprint {
+        self.portable_fingerprint(state, hashes)
+            .unwrap_or_else(|| Fingerprint::of(state))
     }
 
     /// Returns the fingerprint of the values in `state`, or `None` if the search may use that of its ids.
     #[inline]
-    fn portable_fingerprint(&self, state: &StateVector, hashes: &mut ComponentHashes) -> Option<Fingerprint> {
+    fn portable_fingerprint(
+        &self,
+        state: &StateVector,
+        hashes: &mut ComponentHashes,
+    ) -> Option<Fingerprint> {
         let is_portable = self.canonicalizer.is_portable.load(Ordering::Relaxed);
         is_portable.then(|| hashes.fingerprint(state, |at, id| self.component_hash(at, id)))
     }
@@ -193,24 +246,35 @@ impl ModelContext {
     /// Returns the amount that the value `id` in `component` adds to a portable fingerprint.
     #[inline(never)]
     pub(super) fn component_hash(&self, component: usize, id: u32) -> Fingerprint {
-        Fingerprint::of_digest(Fingerprint::of_value(&(component, self.component_value(component, id))).bits())
+        Fingerprint::of_digest(
+            Fingerprint::of_value(&(component, self.component_value(component, id))).bits(),
+        )
     }
 
     /// Returns the content of one component of an interpreter's state vector as a value.
     pub(super) fn component_value(&self, component: usize, id: u32) -> Value {
         match component.checked_sub(self.globals.len()) {
             None => self.globals[component].value(id).clone(),
-            Some(n) => self.processes.get(n).map_or(Value::Int(id.into()), |states| states.value(id).to_value()),
+            Some(n) => self
+                .processes
+                .get(n)
+                .map_or(Value::Int(id.into()), |states| states.value(id).to_value()),
         }
     }
 
     /// Returns the state that represents all states that are symmetric to `state`. It is found by applying every
     /// permutation of the symmetry group and taking the lexicographically smallest state vector. Returns `None` if
     /// `state` is already the smallest.
-    fn representative(&self, state: &StateVector, ImageCache(images, hashes): &mut ImageCache) -> Option<Vec<u32>> {
+    fn representative(
+        &self,
+        state: &StateVector,
+        ImageCache(images, hashes): &mut ImageCache,
+    ) -> Option<Vec<u32>> {
         let permutations = &self.canonicalizer.permutations;
-        images
-            .resize_with(permutations.len(), || Images { numbers: vec![Vec::new(); state.len()], ..Images::default() });
+        images.resize_with(permutations.len(), || Images {
+            numbers: vec![Vec::new(); state.len()],
+            ..Images::default()
+        });
         let (mut least, mut next) = (None::<Vec<u32>>, state.to_vec());
         for (permutation, Images { numbers, parts }) in permutations.iter().zip(images) {
             if parts.get_mut().len() * permutations.len() > MAX_PARTS {
@@ -220,9 +284,11 @@ impl ModelContext {
                 if cached.len() <= *number as usize {
                     cached.resize(*number as usize + 1, None);
                 }
-                let process = at.checked_sub(self.globals.len()).filter(|n| *n < self.processes.len());
-                let image =
-                    *cached[*number as usize].get_or_insert_with(|| self.image(permutation, parts, at, *number));
+                let process = at
+                    .checked_sub(self.globals.len())
+                    .filter(|n| *n < self.processes.len());
+                let image = *cached[*number as usize]
+                    .get_or_insert_with(|| self.image(permutation, parts, at, *number));
                 next[process.map_or(at, |n| self.globals.len() + permutation.processes[n])] = image;
             }
             if self.precedes(&next, least.as_deref().unwrap_or(state), hashes) {
@@ -235,19 +301,36 @@ impl ModelContext {
     /// Compares two states lexicographically. A component that no permutation changes must not affect the choice of the
     /// representative, because the view may omit it.
     #[inline]
-    fn precedes(&self, one: &StateVector, other: &StateVector, hashes: &mut ComponentHashes) -> bool {
+    fn precedes(
+        &self,
+        one: &StateVector,
+        other: &StateVector,
+        hashes: &mut ComponentHashes,
+    ) -> bool {
         if !self.canonicalizer.is_portable.load(Ordering::Relaxed) {
             return one < other;
         }
 
-        let Some(at) = one.iter().zip(other).position(|(a, b)| a != b) else { return false };
-        let mut hash = |id| hashes.get(at, id, |at, id| self.component_hash(at, id)).bits();
+        let Some(at) = one.iter().zip(other).position(|(a, b)| a != b) else {
+            return false;
+        };
+        let mut hash = |id| {
+            hashes
+                .get(at, id, |at, id| self.component_hash(at, id))
+                .bits()
+        };
         hash(one[at]) < hash(other[at])
     }
 
     /// Applies a symmetry permutation to one element of a state vector, and returns the id of the permuted value. `at`
     /// is the element's index, and `number` is the value id that is stored there.
-    fn image(&self, permutation: &Permutation, parts: &RefCell<PartImages>, at: usize, number: u32) -> u32 {
+    fn image(
+        &self,
+        permutation: &Permutation,
+        parts: &RefCell<PartImages>,
+        at: usize,
+        number: u32,
+    ) -> u32 {
         let of = |value: &Value| image(value, &permutation.values, &mut parts.borrow_mut());
         if let Some(values) = self.globals.get(at) {
             return values.number(&of(values.value(number)));
@@ -273,7 +356,9 @@ mod tests {
         let all = group(&[exchange("s1", "s2"), exchange("s2", "s3")]);
         // Three values have six permutations, one of which is the identity.
         assert_eq!(all.len(), 5);
-        let round = BTreeMap::from([("s1", "s2"), ("s2", "s3"), ("s3", "s1")].map(|(a, b)| (value(a), value(b))));
+        let round = BTreeMap::from(
+            [("s1", "s2"), ("s2", "s3"), ("s3", "s1")].map(|(a, b)| (value(a), value(b))),
+        );
         assert!(all.contains(&round));
     }
 }

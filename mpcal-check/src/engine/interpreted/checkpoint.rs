@@ -17,10 +17,19 @@ type SavedInterners = (u128, Vec<Vec<Value>>, Option<(u64, Vec<Vec<u8>>)>);
 /// Serializes the tables that map ids to values, for a checkpoint. The states in a checkpoint hold only ids, so they
 /// cannot be decoded without these tables. Returns `None` if serialization fails.
 pub(super) fn save(shared: &ModelContext) -> Option<Vec<u8>> {
-    let globals = shared.globals.iter().map(|values| values.all().cloned().collect());
-    let processes = shared.processes.iter().map(|states| states.all().map(|process| process.to_value()).collect());
+    let globals = shared
+        .globals
+        .iter()
+        .map(|values| values.all().cloned().collect());
+    let processes = shared
+        .processes
+        .iter()
+        .map(|states| states.all().map(|process| process.to_value()).collect());
     let typed = match &shared.code {
-        Some(code) => Some((checksum(code.text.as_bytes()), (code.machine)().ok()?.save()?)),
+        Some(code) => Some((
+            checksum(code.text.as_bytes()),
+            (code.machine)().ok()?.save()?,
+        )),
         None => None,
     };
     let saved: SavedInterners = (model(shared), globals.chain(processes).collect(), typed);
@@ -34,7 +43,11 @@ pub(super) fn save(shared: &ModelContext) -> Option<Vec<u8>> {
 ///
 /// Also fails if a saved state uses an id that the tables lack. For that check, `greatest[i]` is the largest id that
 /// any unexplored state has at index `i` of its state vector.
-pub(super) fn restore<'s>(shared: &ModelContext, saved: &'s [u8], greatest: &[u32]) -> Result<&'s [u8], String> {
+pub(super) fn restore<'s>(
+    shared: &ModelContext,
+    saved: &'s [u8],
+    greatest: &[u32],
+) -> Result<&'s [u8], String> {
     let mismatch = || "the checkpoint belongs to another model or another configuration".to_owned();
     let ((model_hash, values, typed), rest): (SavedInterners, _) =
         postcard::take_from_bytes(saved).map_err(|_| mismatch())?;
@@ -46,7 +59,9 @@ pub(super) fn restore<'s>(shared: &ModelContext, saved: &'s [u8], greatest: &[u3
         for (expected, value) in (0..).zip(values) {
             let number = match at.checked_sub(globals.len()) {
                 None => Some(globals[at].number(value)),
-                Some(n) => shared.first[n].decode_state(value).map(|process| processes[n].number(&process)),
+                Some(n) => shared.first[n]
+                    .decode_state(value)
+                    .map(|process| processes[n].number(&process)),
             };
             if number != Some(expected) {
                 return Err(mismatch());
@@ -56,21 +71,31 @@ pub(super) fn restore<'s>(shared: &ModelContext, saved: &'s [u8], greatest: &[u3
     let counts = match (&shared.code, typed) {
         (None, None) => values.iter().map(Vec::len).collect(),
         (Some(code), Some((text, _))) if text != checksum(code.text.as_bytes()) => {
-            return Err("the checkpoint was written by different generated code: start a new search".to_owned())
-        }
-        (Some(code), Some((_, typed))) => {
-            (code.machine)().ok().and_then(|machine| machine.restore(&typed)).ok_or_else(mismatch)?
-        }
-        (None, Some(_)) => {
             return Err(
-                "the checkpoint was written by a search of the compiled code: resume with `--compiled`".to_owned()
+                "the checkpoint was written by different generated code: start a new search"
+                    .to_owned(),
             )
         }
+        (Some(code), Some((_, typed))) => (code.machine)()
+            .ok()
+            .and_then(|machine| machine.restore(&typed))
+            .ok_or_else(mismatch)?,
+        (None, Some(_)) => return Err(
+            "the checkpoint was written by a search of the compiled code: resume with `--compiled`"
+                .to_owned(),
+        ),
         (Some(_), None) => {
-            return Err("the checkpoint was written by the interpreter: resume without `--compiled`".to_owned())
+            return Err(
+                "the checkpoint was written by the interpreter: resume without `--compiled`"
+                    .to_owned(),
+            )
         }
     };
-    match counts.iter().zip(greatest).all(|(count, number)| (*number as usize) < *count) {
+    match counts
+        .iter()
+        .zip(greatest)
+        .all(|(count, number)| (*number as usize) < *count)
+    {
         true => Ok(rest),
         false => Err(mismatch()),
     }
@@ -79,5 +104,12 @@ pub(super) fn restore<'s>(shared: &ModelContext, saved: &'s [u8], greatest: &[u3
 /// Returns a hash that identifies the model, so that a search cannot resume from the checkpoint of a different model.
 /// The hash covers the source text of the model, of the modules that it extends and of its TLC configuration.
 pub(super) fn model(shared: &ModelContext) -> u128 {
-    Fingerprint::of_value(&shared.sources.files().map(|file| &file.text[..]).collect::<Vec<_>>()).bits()
+    Fingerprint::of_value(
+        &shared
+            .sources
+            .files()
+            .map(|file| &file.text[..])
+            .collect::<Vec<_>>(),
+    )
+    .bits()
 }

@@ -32,14 +32,21 @@ pub(super) struct BranchSampler {
 impl BranchSampler {
     /// Returns `true` if the interpreter must repeat a step that process `n`, which is `process`, has taken at `label`.
     /// Otherwise the label has no untaken branch, or `program` now knows that its record is incomplete.
-    pub(super) fn must_repeat(&mut self, program: &Program, n: usize, process: &Process, label: &'static str) -> bool {
+    pub(super) fn must_repeat(
+        &mut self,
+        program: &Program,
+        n: usize,
+        process: &Process,
+        label: &'static str,
+    ) -> bool {
         if self.settled.len() <= n {
             self.settled.resize_with(n + 1, HashSet::default);
         }
         if self.settled[n].contains(label) {
             return false;
         }
-        if self.repeated_count < MAX_REPEATED_STEPS && program.has_untaken_branches(process, label) {
+        if self.repeated_count < MAX_REPEATED_STEPS && program.has_untaken_branches(process, label)
+        {
             self.repeated_count += 1;
             return true;
         }
@@ -81,15 +88,20 @@ impl Interpreted {
         let shared = &self.shared;
         shared.alias.as_ref().filter(|_| self.display.alias)?;
         let engine = Engine::new(shared).ok()?;
-        Some(self.details.lock().redecoded(report, |state| engine.with_state(state, |seen| shared.components(seen))))
+        Some(self.details.lock().redecoded(report, |state| {
+            engine.with_state(state, |seen| shared.components(seen))
+        }))
     }
 
     /// Explains why the invariant or property `name` is false in `state`. Returns `None` if it is not false there.
     #[must_use]
     pub fn explain(&self, name: &str, state: &StateVector) -> Option<Explanation> {
         let shared = &self.shared;
-        let found =
-            with_stack(|| Engine::new(shared).ok()?.with_state(state, |seen| shared.program.explain(name, seen)));
+        let found = with_stack(|| {
+            Engine::new(shared)
+                .ok()?
+                .with_state(state, |seen| shared.program.explain(name, seen))
+        });
         found.map(|found| Explanation::new(found, &shared.sources))
     }
 
@@ -99,35 +111,69 @@ impl Interpreted {
     /// without a violation.
     #[must_use]
     pub fn vacuity(&self, report: &Report) -> Option<Vacuity> {
-        let ModelContext { program, sources, first, .. } = &*self.shared;
+        let ModelContext {
+            program,
+            sources,
+            first,
+            ..
+        } = &*self.shared;
         let mut vacuity = Vacuity::after(report).filter(|_| program.records_branches())?;
         for (archetype, label) in report.never_taken() {
-            let mut processes = first.iter().filter(|process| program.archetype(process) == archetype);
+            let mut processes = first
+                .iter()
+                .filter(|process| program.archetype(process) == archetype);
             // With `count_branches`, the report also lists branches, which have no label's name.
-            let Some(span) = processes.find_map(|process| program.label_span(process, label)) else { continue };
+            let Some(span) = processes.find_map(|process| program.label_span(process, label))
+            else {
+                continue;
+            };
             let message = format!("the label {label} of {archetype} is never enabled");
-            vacuity.add(VacuityKind::Action, label, Excerpt::new(sources, span), message);
+            vacuity.add(
+                VacuityKind::Action,
+                label,
+                Excerpt::new(sources, span),
+                message,
+            );
         }
         if self.has_lost_flags.load(Ordering::Relaxed) {
             vacuity.add_missing_flags();
             return Some(vacuity);
         }
-        self.shared.probes().into_iter().for_each(|probes| vacuity.add_probes(probes, sources));
-        let (certain, open): (Vec<_>, Vec<_>) = program.untaken_branches().into_iter().partition(|own| own.is_certain);
+        self.shared
+            .probes()
+            .into_iter()
+            .for_each(|probes| vacuity.add_probes(probes, sources));
+        let (certain, open): (Vec<_>, Vec<_>) = program
+            .untaken_branches()
+            .into_iter()
+            .partition(|own| own.is_certain);
         for UntakenBranch { label, branch, .. } in certain {
             let excerpt = Excerpt::new(sources, branch.at);
             // A branch at a label stands for the label's own code, beside its environment steps.
-            if let Some(process) = first.iter().find(|process| program.label_span(process, &label) == Some(branch.at)) {
-                let message = format!("the label {label} of {} is never enabled", program.archetype(process));
+            if let Some(process) = first
+                .iter()
+                .find(|process| program.label_span(process, &label) == Some(branch.at))
+            {
+                let message = format!(
+                    "the label {label} of {} is never enabled",
+                    program.archetype(process)
+                );
                 vacuity.add(VacuityKind::Action, &label, excerpt, message);
                 continue;
             }
 
             let message = match branch.arm {
                 Arm::If(holds) => {
-                    format!("at {label}, no step is taken with this condition {}: {}", Value::Bool(holds), excerpt.text)
+                    format!(
+                        "at {label}, no step is taken with this condition {}: {}",
+                        Value::Bool(holds),
+                        excerpt.text
+                    )
                 }
-                Arm::Either(arm) => format!("at {label}, arm {} of this `either` is never taken", arm + 1),
+                Arm::Either(arm) => format!(
+                    "at {label}, arm {} of this `either` is never taken",
+                    arm + 1
+                ),
             };
             vacuity.add(VacuityKind::Branch, &label, excerpt, message);
         }
@@ -147,7 +193,10 @@ impl Interpreted {
     /// `None` if generated code computes the steps.
     #[must_use]
     pub fn blocked_writes(&self) -> Option<Vec<Span>> {
-        self.shared.code.is_none().then(|| self.shared.program.blocked_writes())
+        self.shared
+            .code
+            .is_none()
+            .then(|| self.shared.program.blocked_writes())
     }
 
     /// Appends the flags behind [`vacuity`](Self::vacuity) to the data for a checkpoint, if they are complete.
@@ -156,14 +205,23 @@ impl Interpreted {
         if !program.records_branches() || self.has_lost_flags.load(Ordering::Relaxed) {
             return Some(saved);
         }
-        append_flags(saved, &[program.save_branches(), self.shared.probes().map(Probes::save).unwrap_or_default()])
+        append_flags(
+            saved,
+            &[
+                program.save_branches(),
+                self.shared.probes().map(Probes::save).unwrap_or_default(),
+            ],
+        )
     }
 
     /// Restores the flags that [`save_flags`](Self::save_flags) has appended, or notes that they are missing.
     pub(super) fn restore_flags(&self, rest: &[u8]) {
         let is_restored = appended_flags(rest).is_some_and(|[branches, implications]| {
             self.shared.program.restore_branches(&branches)
-                && self.shared.probes().is_none_or(|probes| probes.restore(&implications))
+                && self
+                    .shared
+                    .probes()
+                    .is_none_or(|probes| probes.restore(&implications))
         });
         self.has_lost_flags.store(!is_restored, Ordering::Relaxed);
     }

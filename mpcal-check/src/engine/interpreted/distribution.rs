@@ -45,8 +45,14 @@ impl Distributable for Interpreted {
         if self.shared.code.is_some() {
             return Err("the values of generated code cannot be sent, so the interpreter must run the model".to_owned());
         }
-        self.shared.canonicalizer.is_portable.store(true, Ordering::Relaxed);
-        let settings = [self.display.branches, self.shared.program.records_branches()];
+        self.shared
+            .canonicalizer
+            .is_portable
+            .store(true, Ordering::Relaxed);
+        let settings = [
+            self.display.branches,
+            self.shared.program.records_branches(),
+        ];
         Ok(Fingerprint::of_value(&(checkpoint::model(&self.shared), settings)).bits())
     }
 
@@ -60,7 +66,8 @@ impl Distributable for Interpreted {
 
     #[inline]
     fn value_key(&self, component: usize, id: u32) -> Option<u64> {
-        (Some(component) != self.shared.exclusion_component()).then_some((component as u64) << 32 | u64::from(id))
+        (Some(component) != self.shared.exclusion_component())
+            .then_some((component as u64) << 32 | u64::from(id))
     }
 
     fn codec(&self) -> Box<dyn ValueCodec + '_> {
@@ -69,12 +76,16 @@ impl Distributable for Interpreted {
 
     fn findings(&self) -> Vec<u8> {
         let findings = postcard::to_allocvec(&self.shared.program.saved_warnings()).ok();
-        findings.and_then(|findings| self.save_flags(findings)).expect("serializing to memory cannot fail")
+        findings
+            .and_then(|findings| self.save_flags(findings))
+            .expect("serializing to memory cannot fail")
     }
 
     fn merge_findings(&self, findings: &[u8]) -> Option<()> {
         let (warnings, flags) = postcard::take_from_bytes::<Option<&str>>(findings).ok()?;
-        self.shared.program.restore_warnings(warnings, &self.shared.sources);
+        self.shared
+            .program
+            .restore_warnings(warnings, &self.shared.sources);
         if self.shared.program.records_branches() {
             self.restore_flags(flags);
         }
@@ -85,14 +96,18 @@ impl Distributable for Interpreted {
 impl ValueCodec for &ModelContext {
     fn encode(&mut self, component: usize, id: u32, _: &mut Vec<u32>, bytes: &mut Vec<u8>) {
         let value = self.component_value(component, id);
-        *bytes = postcard::to_extend(&value, std::mem::take(bytes)).expect("serializing to memory cannot fail");
+        *bytes = postcard::to_extend(&value, std::mem::take(bytes))
+            .expect("serializing to memory cannot fail");
     }
 
     fn decode(&mut self, component: usize, _: &[u32], bytes: &[u8]) -> Option<u32> {
         let value: Value = postcard::from_bytes(bytes).ok()?;
         Some(match component.checked_sub(self.globals.len()) {
             None => self.globals[component].number(&value),
-            Some(n) => self.processes.get(n)?.number(&self.first[n].decode_state(&value)?),
+            Some(n) => self
+                .processes
+                .get(n)?
+                .number(&self.first[n].decode_state(&value)?),
         })
     }
 }

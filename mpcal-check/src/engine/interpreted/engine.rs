@@ -52,15 +52,33 @@ struct Mirror {
 impl Engine {
     pub(super) fn new(shared: &Arc<ModelContext>) -> Result<Self, EvalError> {
         let sampler = RefCell::default();
-        let Some(code) = &shared.code else { return Ok(Self { shared: shared.clone(), generated: None, sampler }) };
-        let (cells, width) = (shared.program.cells(&shared.first), shared.component(shared.first.len()));
-        if shared.globals.len() + cells.len() != code.cell_count || code.initial.iter().any(|row| row.len() != width) {
+        let Some(code) = &shared.code else {
+            return Ok(Self {
+                shared: shared.clone(),
+                generated: None,
+                sampler,
+            });
+        };
+        let (cells, width) = (
+            shared.program.cells(&shared.first),
+            shared.component(shared.first.len()),
+        );
+        if shared.globals.len() + cells.len() != code.cell_count
+            || code.initial.iter().any(|row| row.len() != width)
+        {
             return Err(EvalError(
-                "the variables or processes of the compiled code differ from the model's".to_owned(),
+                "the variables or processes of the compiled code differ from the model's"
+                    .to_owned(),
             ));
         }
-        let state = State { globals: vec![Value::DEFAULT_INIT; shared.globals.len()], processes: shared.first.clone() };
-        let mirror = Mirror { numbers: vec![None; width], state };
+        let state = State {
+            globals: vec![Value::DEFAULT_INIT; shared.globals.len()],
+            processes: shared.first.clone(),
+        };
+        let mirror = Mirror {
+            numbers: vec![None; width],
+            state,
+        };
         let mirrors = RefCell::new([mirror.clone(), mirror]);
         Ok(Self {
             shared: shared.clone(),
@@ -77,19 +95,28 @@ impl Engine {
     /// Returns `Err` if the Rust code that was generated from the model has different initial states than the
     /// interpreter computes for the model.
     pub(super) fn check_start(&self) -> Result<(), EvalError> {
-        let expected: BTreeSet<_> =
-            self.shared.program.initial()?.iter().map(|state| self.shared.row(&state.view())).collect();
+        let expected: BTreeSet<_> = self
+            .shared
+            .program
+            .initial()?
+            .iter()
+            .map(|state| self.shared.row(&state.view()))
+            .collect();
         let rows = self.shared.code.iter().flat_map(|code| &code.initial);
         match expected == rows.map(|row| self.interpreted(row).into_owned()).collect() {
             true => Ok(()),
-            false => Err(EvalError("the initial states of the compiled code differ from the model's".to_owned())),
+            false => Err(EvalError(
+                "the initial states of the compiled code differ from the model's".to_owned(),
+            )),
         }
     }
 
     /// Runs the next critical section of process `n` from `state`, with every combination of nondeterministic choices.
     /// Returns the variables that it accessed and its outcomes.
     pub(super) fn run(&mut self, n: usize, state: &StateVector) -> (Vec<u16>, Outcomes) {
-        let Some(generated) = &mut self.generated else { return self.shared.run(n, state) };
+        let Some(generated) = &mut self.generated else {
+            return self.shared.run(n, state);
+        };
         let (mut touched, outcomes) = generated.machine.run(n, state);
         if !self.repeat_for_warnings(n, state, &mut touched) && !outcomes.transitions.is_empty() {
             self.repeat_for_branches(n, state);
@@ -108,9 +135,18 @@ impl Engine {
     /// Runs a step that generated code has just taken once more, in the interpreter, if it may take a new branch.
     fn repeat_for_branches(&mut self, n: usize, state: &StateVector) {
         let ModelContext { program, first, .. } = &*self.shared;
-        let Some(generated) = self.generated.as_mut().filter(|_| program.records_branches()) else { return };
+        let Some(generated) = self
+            .generated
+            .as_mut()
+            .filter(|_| program.records_branches())
+        else {
+            return;
+        };
         let label = generated.machine.label(n, state[self.shared.component(n)]);
-        if generated.branch_sampler.must_repeat(program, n, &first[n], label) {
+        if generated
+            .branch_sampler
+            .must_repeat(program, n, &first[n], label)
+        {
             self.interpret(n, state);
         }
     }
@@ -122,16 +158,29 @@ impl Engine {
     /// suspected section, `touched` is extended with the variables that the interpreter's run may depend on.
     /// Returns `true` if the step was repeated.
     fn repeat_for_warnings(&self, n: usize, state: &StateVector, touched: &mut Vec<u16>) -> bool {
-        let (Some(suspects), Some(generated)) = (&self.shared.suspects, &self.generated) else { return false };
+        let (Some(suspects), Some(generated)) = (&self.shared.suspects, &self.generated) else {
+            return false;
+        };
         let (program, number) = (&self.shared.program, state[self.shared.component(n)]);
         let is_suspect = || suspects.contains(program, &self.control(n, number));
-        let Some(reason) = self.sampler.borrow_mut().count(n, self.label(n, number), is_suspect) else { return false };
+        let Some(reason) = self
+            .sampler
+            .borrow_mut()
+            .count(n, self.label(n, number), is_suspect)
+        else {
+            return false;
+        };
         let ran = self.interpret(n, state);
         if reason == RepeatReason::Suspect {
             // The interpreter evaluates alternatives that generated code skips, so the cached result depends on more
             // variables.
             let cells = (self.shared.globals.len() as u16..).zip(&generated.cells);
-            touched.extend(cells.filter(|(_, (owner, _))| *owner == n).map(|(cell, _)| cell).chain(ran.touched));
+            touched.extend(
+                cells
+                    .filter(|(_, (owner, _))| *owner == n)
+                    .map(|(cell, _)| cell)
+                    .chain(ran.touched),
+            );
             touched.sort_unstable();
             touched.dedup();
         }
@@ -139,9 +188,20 @@ impl Engine {
     }
 
     /// Converts the state vector `state` from ids to TLA+ values, and calls the closure `look` with the result.
-    pub(super) fn with_state<T>(&self, state: &StateVector, look: impl FnOnce(&StateView<'_>) -> T) -> T {
-        let Some(generated) = &self.generated else { return look(&self.shared.seen(state)) };
-        look(&generated.mirror(&self.shared, state, |_| true, &mut generated.mirrors.borrow_mut()[0]))
+    pub(super) fn with_state<T>(
+        &self,
+        state: &StateVector,
+        look: impl FnOnce(&StateView<'_>) -> T,
+    ) -> T {
+        let Some(generated) = &self.generated else {
+            return look(&self.shared.seen(state));
+        };
+        look(&generated.mirror(
+            &self.shared,
+            state,
+            |_| true,
+            &mut generated.mirrors.borrow_mut()[0],
+        ))
     }
 
     /// Evaluates a predicate in `state`. The closure `judge` does the evaluation, on the state converted to TLA+
@@ -156,10 +216,19 @@ impl Engine {
         likely: &BTreeSet<u16>,
         judge: impl Fn(&StateView<'_>) -> Evaluation,
     ) -> Evaluation {
-        let first = self.generated.as_ref().filter(|_| !likely.is_empty()).map(|generated| {
-            let is_needed = |place| likely.contains(&(place as u16));
-            judge(&generated.mirror(&self.shared, state, is_needed, &mut generated.mirrors.borrow_mut()[0]))
-        });
+        let first = self
+            .generated
+            .as_ref()
+            .filter(|_| !likely.is_empty())
+            .map(|generated| {
+                let is_needed = |place| likely.contains(&(place as u16));
+                judge(&generated.mirror(
+                    &self.shared,
+                    state,
+                    is_needed,
+                    &mut generated.mirrors.borrow_mut()[0],
+                ))
+            });
         first
             .filter(|first| first.touched.iter().all(|place| likely.contains(place)))
             .unwrap_or_else(|| self.with_state(state, judge))
@@ -172,7 +241,9 @@ impl Engine {
         [now, next]: [&StateVector; 2],
         look: impl FnOnce(&StateView<'_>, &StateView<'_>) -> T,
     ) -> T {
-        let Some(generated) = &self.generated else { return look(&self.shared.seen(now), &self.shared.seen(next)) };
+        let Some(generated) = &self.generated else {
+            return look(&self.shared.seen(now), &self.shared.seen(next));
+        };
         let [first, second] = &mut *generated.mirrors.borrow_mut();
         look(
             &generated.mirror(&self.shared, now, |_| true, first),
@@ -194,7 +265,9 @@ impl Engine {
     /// Generated code stores some of a process's variables in separate state components, called [cells](Self::cell).
     /// The id says nothing about those variables, so they have their initial values in the result.
     pub(super) fn process(&self, n: usize, number: u32) -> Cow<'_, Process> {
-        let Some(generated) = &self.generated else { return Cow::Borrowed(self.shared.processes[n].value(number)) };
+        let Some(generated) = &self.generated else {
+            return Cow::Borrowed(self.shared.processes[n].value(number));
+        };
         let mut process = self.shared.first[n].clone();
         generated.restore(&self.shared, n, number, &mut process);
         Cow::Owned(process)
@@ -210,7 +283,9 @@ impl Engine {
             return self.process(n, number);
         }
         let mut process = self.shared.first[n].clone();
-        self.shared.program.restore(&mut process, self.label(n, number), &[]);
+        self.shared
+            .program
+            .restore(&mut process, self.label(n, number), &[]);
         Cow::Owned(process)
     }
 
@@ -226,7 +301,15 @@ impl Engine {
     /// variables. Returns `None` if that part is stored inside the process's local state, as it always is for the
     /// interpreter.
     pub(super) fn cell(&self, n: usize, part: Part) -> Option<usize> {
-        Some(self.shared.globals.len() + self.generated.as_ref()?.cells.iter().position(|cell| *cell == (n, part))?)
+        Some(
+            self.shared.globals.len()
+                + self
+                    .generated
+                    .as_ref()?
+                    .cells
+                    .iter()
+                    .position(|cell| *cell == (n, part))?,
+        )
     }
 }
 
@@ -262,7 +345,10 @@ impl CompiledEngine {
                 state.globals[at] = self.machine.cell(at, number);
             }
         }
-        StateView { stale, ..state.view() }
+        StateView {
+            stale,
+            ..state.view()
+        }
     }
 
     /// Converts the index of a state component from the generated code's numbering to the interpreter's.
@@ -270,11 +356,20 @@ impl CompiledEngine {
     /// The interpreter numbers the global variables first, then the processes. Generated code also has components that
     /// each hold one part of a process. Such a component maps to the index of its process.
     fn interpreter_index(&self, shared: &ModelContext, component: usize) -> usize {
-        let Some(cell) = component.checked_sub(shared.globals.len()) else { return component };
-        self.cells.get(cell).map_or_else(|| component - self.cells.len(), |(n, _)| shared.globals.len() + n)
+        let Some(cell) = component.checked_sub(shared.globals.len()) else {
+            return component;
+        };
+        self.cells.get(cell).map_or_else(
+            || component - self.cells.len(),
+            |(n, _)| shared.globals.len() + n,
+        )
     }
 
     fn restore(&self, shared: &ModelContext, n: usize, number: u32, process: &mut Process) {
-        shared.program.restore(process, self.machine.label(n, number), &self.machine.variables(n, number));
+        shared.program.restore(
+            process,
+            self.machine.label(n, number),
+            &self.machine.variables(n, number),
+        );
     }
 }

@@ -37,7 +37,10 @@ const MAX_VALUE_CHARS: usize = 400;
 
 impl Invariants for Interpreted {
     fn observer(&self) -> Box<dyn Observe> {
-        let observer = self.simulated().and_then(Observer::new).and_then(Observer::with_predicates);
+        let observer = self
+            .simulated()
+            .and_then(Observer::new)
+            .and_then(Observer::with_predicates);
         Box::new(observer.unwrap_or_else(|why| panic!("{why}")))
     }
 
@@ -47,7 +50,9 @@ impl Invariants for Interpreted {
 
     fn branch_finder(&self) -> Option<BranchFinder> {
         let shared = self.simulated().ok()?.shared.clone();
-        Some(Box::new(move |steps| mpcal_compiler::with_stack(|| source::branches(&shared, steps))))
+        Some(Box::new(move |steps| {
+            mpcal_compiler::with_stack(|| source::branches(&shared, steps))
+        }))
     }
 }
 
@@ -131,14 +136,23 @@ impl ObservedVariable {
     /// read and, separately, the parts of a process that were read, such as a local variable. So if a predicate reads
     /// `x` of one process and `y` of another, the result has both `x` and `y` for both processes.
     fn read_by<'j>(evaluation: &'j Evaluation, state: &State) -> impl Iterator<Item = Self> + 'j {
-        let (globals, width) = (state.globals.len(), state.globals.len() + state.processes.len());
+        let (globals, width) = (
+            state.globals.len(),
+            state.globals.len() + state.processes.len(),
+        );
         // The interpreter numbers the globals, then the processes, then both again for the next state. `% width` maps a
         // primed index to its unprimed one.
-        evaluation.touched.iter().map(move |place| usize::from(*place) % width).flat_map(move |place| {
-            let process = place.checked_sub(globals);
-            let parts = process.into_iter().flat_map(|n| evaluation.parts.iter().map(move |part| Self::Of(n, *part)));
-            parts.chain(process.is_none().then_some(Self::Global(place)))
-        })
+        evaluation
+            .touched
+            .iter()
+            .map(move |place| usize::from(*place) % width)
+            .flat_map(move |place| {
+                let process = place.checked_sub(globals);
+                let parts = process
+                    .into_iter()
+                    .flat_map(|n| evaluation.parts.iter().map(move |part| Self::Of(n, *part)));
+                parts.chain(process.is_none().then_some(Self::Global(place)))
+            })
     }
 }
 
@@ -147,13 +161,27 @@ impl Observer {
     fn new(model: &Interpreted) -> Result<Self, String> {
         let shared = model.shared.clone();
         model.check_compilable()?;
-        let states = shared.program.initial().map_err(|fault| describe_fault(&shared.sources, &fault))?;
-        let state = states.into_iter().next().ok_or("the model has no initial state")?;
+        let states = shared
+            .program
+            .initial()
+            .map_err(|fault| describe_fault(&shared.sources, &fault))?;
+        let state = states
+            .into_iter()
+            .next()
+            .ok_or("the model has no initial state")?;
         let (mut hidden, mut ghosts) = (BTreeMap::new(), Ghosts::default());
         for (n, process) in state.processes.iter().enumerate() {
-            for parameter in shared.program.refs(process).filter(|parameter| parameter.is_mapped) {
+            for parameter in shared
+                .program
+                .refs(process)
+                .filter(|parameter| parameter.is_mapped)
+            {
                 let variable = ObservedVariable::behind(&parameter, n);
-                match shared.program.standard_macro(process, parameter.name).and(variable.value(&state)) {
+                match shared
+                    .program
+                    .standard_macro(process, parameter.name)
+                    .and(variable.value(&state))
+                {
                     Some(initial) => ghosts.add(variable, initial),
                     None => _ = hidden.insert(variable, "is behind a mapping macro".to_owned()),
                 }
@@ -163,7 +191,9 @@ impl Observer {
                     "only the mapping macro `{name}` changes: a budget bounds the model checker and has no value in a \
                      simulation, so remove the invariant from the simulation's configuration"
                 );
-                hidden.entry(ObservedVariable::Global(at.into())).or_insert(why);
+                hidden
+                    .entry(ObservedVariable::Global(at.into()))
+                    .or_insert(why);
             }
         }
         Ok(Self {
@@ -194,9 +224,16 @@ impl Observer {
     ///
     /// Returns `Ok(None)` if the archetype belongs to another model. Returns `Err` if this model has the archetype, but
     /// no process with the instance's id.
-    fn find(&self, Inspection { name, process: id, .. }: &Inspection) -> Result<Option<usize>, Failure> {
+    fn find(
+        &self,
+        Inspection {
+            name, process: id, ..
+        }: &Inspection,
+    ) -> Result<Option<usize>, Failure> {
         let all = self.state.processes.iter().enumerate();
-        let mut instances = all.filter(|(_, process)| self.shared.program.archetype(process) == *name).peekable();
+        let mut instances = all
+            .filter(|(_, process)| self.shared.program.archetype(process) == *name)
+            .peekable();
         if instances.peek().is_none() {
             return Ok(None);
         }
@@ -225,21 +262,41 @@ impl Observer {
         archetype: &Inspection,
     ) -> Result<(), String> {
         let Some(value) = parameter_value(archetype, parameter) else {
-            return Err(format!("is bound, as `{}`, to a resource without `MappingMacro::value`", parameter.name));
+            return Err(format!(
+                "is bound, as `{}`, to a resource without `MappingMacro::value`",
+                parameter.name
+            ));
         };
         let entries = match (parameter.index_count, function(value)) {
             (0, _) => vec![None],
             (1, Some(function)) => function.keys().map(Some).collect(),
-            _ => return Err(format!("is bound, as `{}`, to a resource with several indices", parameter.name)),
+            _ => {
+                return Err(format!(
+                    "is bound, as `{}`, to a resource with several indices",
+                    parameter.name
+                ))
+            }
         };
-        let ObservedVariable::Global(at) = ObservedVariable::behind(parameter, n) else { return Ok(()) };
+        let ObservedVariable::Global(at) = ObservedVariable::behind(parameter, n) else {
+            return Ok(());
+        };
         let of_global = self.owners.range((at, None)..(at + 1, None));
-        let overlaps = |entry: &Option<Value>| entry.is_none() || entries.contains(&None) || entries.contains(entry);
-        if let Some((_, other)) = of_global.filter(|(_, owner)| *owner != node).find(|((_, entry), _)| overlaps(entry))
+        let overlaps = |entry: &Option<Value>| {
+            entry.is_none() || entries.contains(&None) || entries.contains(entry)
+        };
+        if let Some((_, other)) = of_global
+            .filter(|(_, owner)| *owner != node)
+            .find(|((_, entry), _)| overlaps(entry))
         {
-            return Err(format!("is bound on both {other} and {node}: bind each entry on one node only"));
+            return Err(format!(
+                "is bound on both {other} and {node}: bind each entry on one node only"
+            ));
         }
-        self.owners.extend(entries.into_iter().map(|entry| ((at, entry), node.to_owned())));
+        self.owners.extend(
+            entries
+                .into_iter()
+                .map(|entry| ((at, entry), node.to_owned())),
+        );
         Ok(())
     }
 
@@ -248,24 +305,45 @@ impl Observer {
     /// This copies the process's label and local variables. It also copies the value behind each `ref` parameter, if
     /// that value can be observed.
     fn update(&mut self, n: usize, archetype: &Inspection) {
-        let Self { shared, state, hidden, .. } = self;
-        shared.program.restore(&mut state.processes[n], archetype.label, &archetype.variables);
-        for parameter in shared.program.refs(&shared.first[n]).filter(|parameter| !parameter.is_mapped) {
+        let Self {
+            shared,
+            state,
+            hidden,
+            ..
+        } = self;
+        shared.program.restore(
+            &mut state.processes[n],
+            archetype.label,
+            &archetype.variables,
+        );
+        for parameter in shared
+            .program
+            .refs(&shared.first[n])
+            .filter(|parameter| !parameter.is_mapped)
+        {
             let variable = ObservedVariable::behind(&parameter, n);
-            let Some(value) = parameter_value(archetype, &parameter).filter(|_| !hidden.contains_key(&variable)) else {
+            let Some(value) =
+                parameter_value(archetype, &parameter).filter(|_| !hidden.contains_key(&variable))
+            else {
                 continue;
             };
             // A node exposes only its own entries of an indexed variable, so the other entries keep their values.
             let whole = variable.value(state).filter(|_| parameter.index_count > 0);
-            let merged = whole.and_then(|whole| Some(Value::function(function(value)?.merge(function(&whole)?))));
+            let merged = whole
+                .and_then(|whole| Some(Value::function(function(value)?.merge(function(&whole)?))));
             variable.set(state, merged.unwrap_or_else(|| value.clone()));
         }
     }
 
     /// Merges the snapshots of the processes that have started on `node` since its last step.
     fn apply_starts(&mut self, node: &str) {
-        let starting: Vec<_> = self.starting.extract_if(.., |_, (of, _)| of == node).collect();
-        starting.iter().for_each(|(n, (_, archetype))| self.update(*n, archetype));
+        let starting: Vec<_> = self
+            .starting
+            .extract_if(.., |_, (of, _)| of == node)
+            .collect();
+        starting
+            .iter()
+            .for_each(|(n, (_, archetype))| self.update(*n, archetype));
 
         if !starting.is_empty() {
             self.ghosts.roll_back(node);
@@ -275,10 +353,17 @@ impl Observer {
 
     /// Merges the snapshot and the effects of a step of process `n`.
     fn apply_step(&mut self, node: &str, n: usize, archetype: &Inspection) {
-        let StepEffects { accesses, unflushed, .. } = std::mem::take(&mut self.effects);
+        let StepEffects {
+            accesses,
+            unflushed,
+            ..
+        } = std::mem::take(&mut self.effects);
         self.update(n, archetype);
 
-        let operations = accesses.into_iter().filter_map(|access| self.operation(n, access)).collect();
+        let operations = accesses
+            .into_iter()
+            .filter_map(|access| self.operation(n, access))
+            .collect();
         self.ghosts.apply(node, operations, unflushed);
         self.update_ghosts();
     }
@@ -286,24 +371,41 @@ impl Observer {
     /// Returns the `ref` parameters of process `n` that have a standard mapping macro.
     fn standard_parameters(&self, n: usize) -> impl Iterator<Item = (Ref<'_>, Standard)> {
         let (program, process) = (&self.shared.program, &self.shared.first[n]);
-        program.refs(process).filter_map(move |own| Some((own, program.standard_macro(process, own.name)?)))
+        program
+            .refs(process)
+            .filter_map(move |own| Some((own, program.standard_macro(process, own.name)?)))
     }
 
     /// Returns the operation on a ghost variable that an `access` by process `n` amounts to, if any.
     fn operation(&self, n: usize, access: Access) -> Option<Operation> {
-        let (parameter, standard) = self.standard_parameters(n).find(|(own, _)| *own.name == *access.parameter)?;
+        let (parameter, standard) = self
+            .standard_parameters(n)
+            .find(|(own, _)| *own.name == *access.parameter)?;
         let indices = match (parameter.index_count, access.index) {
             (0, _) => Vec::new(),
             (2.., Value::Seq(several)) => several.iter().cloned().collect(),
             (_, one) => vec![one],
         };
-        let action = if access.is_write { Action::Write(access.value?) } else { Action::Read(access.value?) };
+        let action = if access.is_write {
+            Action::Write(access.value?)
+        } else {
+            Action::Read(access.value?)
+        };
         let variable = ObservedVariable::behind(&parameter, n);
-        Some(Operation { variable, standard, process: self.process_id(n), indices, action })
+        Some(Operation {
+            variable,
+            standard,
+            process: self.process_id(n),
+            indices,
+            action,
+        })
     }
 
     fn process_id(&self, n: usize) -> Value {
-        self.state.processes[n].id().cloned().unwrap_or(Value::DEFAULT_INIT)
+        self.state.processes[n]
+            .id()
+            .cloned()
+            .unwrap_or(Value::DEFAULT_INIT)
     }
 
     /// Copies the values of the ghost variables into the model's state, and hides those that have become unknown.
@@ -318,9 +420,16 @@ impl Observer {
 
     /// Returns the reason why the value of a ghost variable may be wrong: a process that accesses it was not observed.
     fn missing_process(&self, variable: ObservedVariable) -> Option<String> {
-        let uses = |n: usize| self.standard_parameters(n).any(|(own, _)| ObservedVariable::behind(&own, n) == variable);
-        let missing = (0..self.state.processes.len()).find(|n| !self.nodes.contains_key(n) && uses(*n))?;
-        Some(format!("is also used by {}, a process that no node runs", self.shared.name(&self.shared.first[missing])))
+        let uses = |n: usize| {
+            self.standard_parameters(n)
+                .any(|(own, _)| ObservedVariable::behind(&own, n) == variable)
+        };
+        let missing =
+            (0..self.state.processes.len()).find(|n| !self.nodes.contains_key(n) && uses(*n))?;
+        Some(format!(
+            "is also used by {}, a process that no node runs",
+            self.shared.name(&self.shared.first[missing])
+        ))
     }
 
     /// Checks the invariant or action property with the given `index`, after process `n` has taken a step.
@@ -329,8 +438,21 @@ impl Observer {
     /// differ if processes restarted in between.
     ///
     /// To save time, an invariant is skipped if none of the variables that it read last time has changed since `last`.
-    fn check_predicate(&mut self, index: usize, n: usize, [last, before]: [&State; 2]) -> Result<(), Failure> {
-        let (ModelContext { program, sources, predicates, .. }, now) = (&*self.shared, &self.state);
+    fn check_predicate(
+        &mut self,
+        index: usize,
+        n: usize,
+        [last, before]: [&State; 2],
+    ) -> Result<(), Failure> {
+        let (
+            ModelContext {
+                program,
+                sources,
+                predicates,
+                ..
+            },
+            now,
+        ) = (&*self.shared, &self.state);
         let NamedPredicate { name, kind } = &predicates[index];
         let has_changed = |variable: ObservedVariable| variable.value(last) != variable.value(now);
         let evaluation = match (kind, &self.evaluations[index]) {
@@ -340,12 +462,16 @@ impl Observer {
                 return Ok(())
             }
             (PredicateKind::State(p), _) => program.evaluate(p, &now.view()),
-            (PredicateKind::Step(a, v), _) => match program.evaluate_step(a, v.as_ref(), &before.view(), &now.view()) {
-                // `[A]_v` is false, so `v` has changed and `A` is false. Evaluating `A` alone leaves out the variables
-                // that only `v` mentions, which may be unobservable.
-                Evaluation { holds: Ok(false), .. } => program.evaluate_step(a, None, &before.view(), &now.view()),
-                evaluation => evaluation,
-            },
+            (PredicateKind::Step(a, v), _) => {
+                match program.evaluate_step(a, v.as_ref(), &before.view(), &now.view()) {
+                    // `[A]_v` is false, so `v` has changed and `A` is false. Evaluating `A` alone leaves out the variables
+                    // that only `v` mentions, which may be unobservable.
+                    Evaluation {
+                        holds: Ok(false), ..
+                    } => program.evaluate_step(a, None, &before.view(), &now.view()),
+                    evaluation => evaluation,
+                }
+            }
             (PredicateKind::Idle, _) => return Ok(()),
         };
         for variable in ObservedVariable::read_by(&evaluation, now) {
@@ -356,10 +482,20 @@ impl Observer {
         }
         match &evaluation.holds {
             Ok(true) => self.evaluations[index] = Some(evaluation),
-            Ok(false) => return Err(Failure::Invariant(name.to_string(), self.report(n, before, &evaluation))),
+            Ok(false) => {
+                return Err(Failure::Invariant(
+                    name.to_string(),
+                    self.report(n, before, &evaluation),
+                ))
+            }
             Err(fault) => {
-                let (why, report) = (describe_fault(sources, fault), self.report(n, before, &evaluation));
-                return Err(Failure::Unchecked(format!("{name} cannot be evaluated: {why}; {report}")));
+                let (why, report) = (
+                    describe_fault(sources, fault),
+                    self.report(n, before, &evaluation),
+                );
+                return Err(Failure::Unchecked(format!(
+                    "{name} cannot be evaluated: {why}; {report}"
+                )));
             }
         }
         Ok(())
@@ -368,7 +504,11 @@ impl Observer {
     /// Builds the failure which reports that a predicate cannot be checked, because the simulation does not provide the
     /// value of `variable`. `index` identifies the predicate, and `why` gives the reason that the value is missing.
     fn unchecked(&self, index: usize, variable: ObservedVariable, why: &str) -> Failure {
-        Failure::Unchecked(format!("{} reads {}, which {why}", self.shared.predicates[index].name, self.name(variable)))
+        Failure::Unchecked(format!(
+            "{} reads {}, which {why}",
+            self.shared.predicates[index].name,
+            self.name(variable)
+        ))
     }
 
     /// Returns the text of a failure report about a predicate that was evaluated after a step.
@@ -377,17 +517,28 @@ impl Observer {
     /// then lists the variables that the predicate read during `evaluation`, with their current values.
     fn report(&self, n: usize, before: &State, evaluation: &Evaluation) -> String {
         let process = &before.processes[n];
-        let mut text = format!("{} takes {}, and then", self.shared.name(process), process.label());
+        let mut text = format!(
+            "{} takes {}, and then",
+            self.shared.name(process),
+            process.label()
+        );
         let mut variables: Vec<_> = ObservedVariable::read_by(evaluation, &self.state).collect();
         variables.sort_unstable();
         variables.dedup();
         for variable in variables {
             let value = match variable {
-                ObservedVariable::Of(n, Part::Control) => Some(format!("{:?}", self.state.processes[n].label())),
+                ObservedVariable::Of(n, Part::Control) => {
+                    Some(format!("{:?}", self.state.processes[n].label()))
+                }
                 _ => variable.value(&self.state).map(|value| value.to_string()),
             };
             let Some(value) = value else { continue };
-            let _ = write!(text, "\n    {} = {}", self.name(variable), shortened(&value));
+            let _ = write!(
+                text,
+                "\n    {} = {}",
+                self.name(variable),
+                shortened(&value)
+            );
         }
         text
     }
@@ -395,10 +546,16 @@ impl Observer {
     fn name(&self, variable: ObservedVariable) -> String {
         let ModelContext { program, first, .. } = &*self.shared;
         match variable {
-            ObservedVariable::Global(at) => {
-                program.globals().nth(at).expect("the index belongs to a global variable of the model").to_owned()
-            }
-            ObservedVariable::Of(n, part) => format!("{} of {}", program.part_name(part), self.shared.name(&first[n])),
+            ObservedVariable::Global(at) => program
+                .globals()
+                .nth(at)
+                .expect("the index belongs to a global variable of the model")
+                .to_owned(),
+            ObservedVariable::Of(n, part) => format!(
+                "{} of {}",
+                program.part_name(part),
+                self.shared.name(&first[n])
+            ),
         }
     }
 }
@@ -406,43 +563,73 @@ impl Observer {
 impl Observe for Observer {
     fn start(&mut self, node: &str, archetype: &Inspection) -> Result<(), Failure> {
         let Some(n) = self.find(archetype)? else {
-            self.upgraded.entry(node.to_owned()).and_modify(|has_started| *has_started = true);
+            self.upgraded
+                .entry(node.to_owned())
+                .and_modify(|has_started| *has_started = true);
             return Ok(());
         };
         self.upgraded.remove(node);
         let shared = self.shared.clone();
-        for parameter in shared.program.refs(&shared.first[n]).filter(|parameter| !parameter.is_mapped) {
+        for parameter in shared
+            .program
+            .refs(&shared.first[n])
+            .filter(|parameter| !parameter.is_mapped)
+        {
             let variable = ObservedVariable::behind(&parameter, n);
             let registered = match self.ghosts.contains(variable) {
-                true => Err(format!("{} also accesses without a mapping macro", shared.name(&shared.first[n]))),
+                true => Err(format!(
+                    "{} also accesses without a mapping macro",
+                    shared.name(&shared.first[n])
+                )),
                 false => self.register_owner(node, n, &parameter, archetype),
             };
             if let Err(why) = registered {
                 self.hidden.entry(variable).or_insert(why);
             }
         }
-        if let Some(other) = self.nodes.insert(n, node.to_owned()).filter(|other| other != node) {
-            return Err(Failure::Unchecked(format!("{other} and {node} both run {}", shared.name(&shared.first[n]))));
+        if let Some(other) = self
+            .nodes
+            .insert(n, node.to_owned())
+            .filter(|other| other != node)
+        {
+            return Err(Failure::Unchecked(format!(
+                "{other} and {node} both run {}",
+                shared.name(&shared.first[n])
+            )));
         }
-        self.starting.insert(n, (node.to_owned(), archetype.clone()));
+        self.starting
+            .insert(n, (node.to_owned(), archetype.clone()));
         Ok(())
     }
 
     fn step(&mut self, node: &str, archetype: &Inspection) -> Result<(), Failure> {
-        let Some(n) = self.find(archetype)? else { return Ok(()) };
+        let Some(n) = self.find(archetype)? else {
+            return Ok(());
+        };
         let (shared, last) = (self.shared.clone(), self.state.clone());
         // The processes of a node restart together, so all of their snapshots are applied before the node's first step.
         self.apply_starts(node);
         let before = self.state.clone();
         self.apply_step(node, n, archetype);
         // Action properties apply to the step alone, not to a restart. A stuttering step satisfies them trivially.
-        let steps = if before == self.state { &[][..] } else { &shared.steps };
-        shared.invariants.iter().chain(steps).try_for_each(|index| self.check_predicate(*index, n, [&last, &before]))
+        let steps = if before == self.state {
+            &[][..]
+        } else {
+            &shared.steps
+        };
+        shared
+            .invariants
+            .iter()
+            .chain(steps)
+            .try_for_each(|index| self.check_predicate(*index, n, [&last, &before]))
     }
 
     fn end(&self) -> Result<(), Failure> {
         if self.evaluations.iter().all(Option::is_none) {
-            return Err(Failure::Unchecked(format!("no process of {} has taken a step", self.shared.program.name())));
+            return Err(Failure::Unchecked(format!(
+                "no process of {} has taken a step",
+                self.shared.program.name()
+            )));
         }
         if let Some((node, _)) = self.upgraded.iter().find(|(_, has_started)| **has_started) {
             let model = self.shared.program.name();
@@ -453,17 +640,18 @@ impl Observe for Observer {
         // Nodes can start at any time, so a variable that no node supplies can be detected only at the end of the run.
         self.accessed.iter().try_for_each(|(variable, index)| {
             let is_owned = |at, entry| self.owners.contains_key(&(at, entry));
-            let has_entries =
-                |at| function(&self.state.globals[at]).is_some_and(|all| all.keys().all(|key| is_owned(at, Some(key))));
+            let has_entries = |at| {
+                function(&self.state.globals[at])
+                    .is_some_and(|all| all.keys().all(|key| is_owned(at, Some(key))))
+            };
             let missing = self.missing_process(*variable);
             let why = match *variable {
                 _ if let Some(why) = self.hidden.get(variable) => Some(&**why),
                 _ if self.ghosts.contains(*variable) => missing.as_deref(),
                 ObservedVariable::Global(at) => (!is_owned(at, None) && !has_entries(at))
                     .then_some("is not completely bound on the simulated nodes"),
-                ObservedVariable::Of(n, _) => {
-                    (!self.nodes.contains_key(&n)).then_some("belongs to a process that no node runs")
-                }
+                ObservedVariable::Of(n, _) => (!self.nodes.contains_key(&n))
+                    .then_some("belongs to a process that no node runs"),
             };
             why.map_or(Ok(()), |why| Err(self.unchecked(*index, *variable, why)))
         })
@@ -484,10 +672,20 @@ impl Observe for Observer {
     fn crash(&mut self, node: &str) {
         let mut operations = Vec::new();
         for (&n, _) in self.nodes.iter().filter(|(_, own)| *own == node) {
-            for (parameter, standard) in self.standard_parameters(n).filter(|(_, own)| *own == Standard::Crash) {
-                let (variable, process) = (ObservedVariable::behind(&parameter, n), self.process_id(n));
+            for (parameter, standard) in self
+                .standard_parameters(n)
+                .filter(|(_, own)| *own == Standard::Crash)
+            {
+                let (variable, process) =
+                    (ObservedVariable::behind(&parameter, n), self.process_id(n));
                 let indices = vec![process.clone(); parameter.index_count];
-                operations.push(Operation { variable, standard, process, indices, action: Action::Crash });
+                operations.push(Operation {
+                    variable,
+                    standard,
+                    process,
+                    indices,
+                    action: Action::Crash,
+                });
             }
         }
         self.ghosts.apply(node, operations, Vec::new());
@@ -508,14 +706,23 @@ impl Observe for Observer {
 /// Formats a value for a failure report.
 fn shortened(value: &impl ToString) -> String {
     let text = value.to_string();
-    let more = if text.chars().count() > MAX_VALUE_CHARS { " …" } else { "" };
+    let more = if text.chars().count() > MAX_VALUE_CHARS {
+        " …"
+    } else {
+        ""
+    };
     format!("{text:.MAX_VALUE_CHARS$}{more}")
 }
 
 /// Looks up the current value behind a `ref` parameter in `archetype`, a snapshot of a running process. Returns `None`
 /// if the resource that implements the parameter does not expose its value.
 fn parameter_value<'a>(archetype: &'a Inspection, parameter: &Ref<'_>) -> Option<&'a Value> {
-    archetype.parameters.iter().find(|(name, _)| *name == parameter.name)?.1.as_ref()
+    archetype
+        .parameters
+        .iter()
+        .find(|(name, _)| *name == parameter.name)?
+        .1
+        .as_ref()
 }
 
 fn function(value: &Value) -> Option<Function<Value, Value>> {

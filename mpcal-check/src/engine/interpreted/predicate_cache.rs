@@ -124,7 +124,14 @@ const UNKNOWN: u32 = u32::MAX;
 
 impl PredicateCache {
     pub(super) fn new(shared: &ModelContext) -> Self {
-        Self { memo: shared.predicates.iter().map(|_| PredicateMemo::default()).collect(), columns: Vec::new() }
+        Self {
+            memo: shared
+                .predicates
+                .iter()
+                .map(|_| PredicateMemo::default())
+                .collect(),
+            columns: Vec::new(),
+        }
     }
 
     /// Evaluates `predicates` in order, using cached results where possible. Returns the index of the first one that is
@@ -167,19 +174,32 @@ impl PredicateCache {
     ) -> Result<bool, Failure> {
         let NamedPredicate { name, kind } = &shared.predicates[test];
         let likely = &self.memo[test].touched;
-        let Evaluation { holds, touched, parts } = match kind {
-            PredicateKind::State(p) => engine.evaluate(states[0], likely, |seen| shared.program.evaluate(p, seen)),
-            PredicateKind::Idle => engine.evaluate(states[0], likely, |seen| shared.program.allows_stuttering(seen)),
-            PredicateKind::Step(a, v) => {
-                engine.with_step(states, |now, next| shared.program.evaluate_step(a, v.as_ref(), now, next))
+        let Evaluation {
+            holds,
+            touched,
+            parts,
+        } = match kind {
+            PredicateKind::State(p) => {
+                engine.evaluate(states[0], likely, |seen| shared.program.evaluate(p, seen))
             }
+            PredicateKind::Idle => engine.evaluate(states[0], likely, |seen| {
+                shared.program.allows_stuttering(seen)
+            }),
+            PredicateKind::Step(a, v) => engine.with_step(states, |now, next| {
+                shared.program.evaluate_step(a, v.as_ref(), now, next)
+            }),
         };
         let holds = holds.map_err(|fault| shared.evaluation_failure(name, &fault))?;
         let known = &mut self.memo[test];
         known.miss_count += 1;
         // An evaluation costs much more than a lookup, so caching stays on down to one hit for every eight misses.
-        if known.miss_count.is_multiple_of(HIT_RATE_INTERVAL) && 8 * known.hit_count < known.miss_count {
-            *known = PredicateMemo { is_disabled: true, ..PredicateMemo::default() };
+        if known.miss_count.is_multiple_of(HIT_RATE_INTERVAL)
+            && 8 * known.hit_count < known.miss_count
+        {
+            *known = PredicateMemo {
+                is_disabled: true,
+                ..PredicateMemo::default()
+            };
         }
         if known.is_disabled {
             return Ok(holds);
@@ -205,11 +225,24 @@ impl PredicateCache {
 /// selects the process and the part. The tables for the process's other parts are filled in as well, so the local state
 /// is decoded only once.
 #[cold]
-fn project(pool: &SharedResults, engine: &Engine, columns: &mut [Projection], target: usize, state: u32) -> u32 {
+fn project(
+    pool: &SharedResults,
+    engine: &Engine,
+    columns: &mut [Projection],
+    target: usize,
+    state: u32,
+) -> u32 {
     let (n, at) = (columns[target].process, state as usize);
-    let needs_variables = columns.iter().any(|column| column.process == n && column.part != Part::Control);
-    let process = if needs_variables { engine.process(n, state) } else { engine.control(n, state) };
-    for Projection { part, numbers, .. } in columns.iter_mut().filter(|column| column.process == n) {
+    let needs_variables = columns
+        .iter()
+        .any(|column| column.process == n && column.part != Part::Control);
+    let process = if needs_variables {
+        engine.process(n, state)
+    } else {
+        engine.control(n, state)
+    };
+    for Projection { part, numbers, .. } in columns.iter_mut().filter(|column| column.process == n)
+    {
         numbers.resize(numbers.len().max(at + 1), UNKNOWN);
         numbers[at] = pool.parts.number(&process.part(*part));
     }
@@ -220,7 +253,8 @@ impl PredicateMemo {
     /// Returns the cache key, a hash of the predicate and of the current values that it reads. All threads compute the
     /// same key for the same values.
     fn key(&self) -> Fingerprint {
-        self.key_prefix.changed(Fingerprint::of_numbers(&self.numbers))
+        self.key_prefix
+            .changed(Fingerprint::of_numbers(&self.numbers))
     }
 
     /// Returns the predicate's cached result for the current values of its inputs, if there is one. Tries this thread's
@@ -253,9 +287,13 @@ impl PredicateMemo {
         let mut has_changed = false;
         for (dependency, last) in self.dependencies.iter().zip(&mut self.numbers) {
             let whole = states[usize::from(dependency.is_primed)][dependency.component];
-            let number = dependency.column.map_or(whole, |column| match columns[column].numbers.get(whole as usize) {
-                None | Some(&UNKNOWN) => project(&shared.predicate_results, engine, columns, column, whole),
-                Some(id) => *id,
+            let number = dependency.column.map_or(whole, |column| {
+                match columns[column].numbers.get(whole as usize) {
+                    None | Some(&UNKNOWN) => {
+                        project(&shared.predicate_results, engine, columns, column, whole)
+                    }
+                    Some(id) => *id,
+                }
             });
             has_changed |= std::mem::replace(last, number) != number;
         }
@@ -284,12 +322,25 @@ impl PredicateMemo {
         for place in self.touched.iter().copied().map(usize::from) {
             let (is_primed, place) = (place >= width, place % width);
             let Some(process) = place.checked_sub(shared.globals.len()) else {
-                dependencies.push(Dependency { is_primed, component: place, column: None });
+                dependencies.push(Dependency {
+                    is_primed,
+                    component: place,
+                    column: None,
+                });
                 continue;
             };
-            for part in self.parts.iter().copied().filter(|part| shared.first[process].part(*part).is_some()) {
+            for part in self
+                .parts
+                .iter()
+                .copied()
+                .filter(|part| shared.first[process].part(*part).is_some())
+            {
                 dependencies.push(match engine.cell(process, part) {
-                    Some(component) => Dependency { is_primed, component, column: None },
+                    Some(component) => Dependency {
+                        is_primed,
+                        component,
+                        column: None,
+                    },
                     None => Dependency {
                         is_primed,
                         component: shared.component(process),
@@ -305,8 +356,15 @@ impl PredicateMemo {
 /// Returns the index in `columns` of the table that extracts `part`, such as a local variable, from the local states of
 /// `process`. Adds an empty table if there is none yet.
 fn projection_index(process: usize, part: Part, columns: &mut Vec<Projection>) -> usize {
-    columns.iter().position(|column| (column.process, column.part) == (process, part)).unwrap_or_else(|| {
-        columns.push(Projection { process, part, numbers: Vec::new() });
-        columns.len() - 1
-    })
+    columns
+        .iter()
+        .position(|column| (column.process, column.part) == (process, part))
+        .unwrap_or_else(|| {
+            columns.push(Projection {
+                process,
+                part,
+                numbers: Vec::new(),
+            });
+            columns.len() - 1
+        })
 }

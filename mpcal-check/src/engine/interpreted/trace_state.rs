@@ -36,7 +36,10 @@ impl TraceState {
     /// Returns the state after process `n` takes `transition`.
     fn after(&self, n: usize, transition: Transition) -> Self {
         let mut next = self.clone();
-        transition.globals.into_iter().for_each(|(at, value)| next.globals[usize::from(at)] = value);
+        transition
+            .globals
+            .into_iter()
+            .for_each(|(at, value)| next.globals[usize::from(at)] = value);
         next.processes.set(n, Rc::new(transition.process));
         next
     }
@@ -60,12 +63,23 @@ fn hash_parts(value: &Value, budget: usize, hasher: &mut impl Hasher) {
     let (len, parts): (usize, Vec<&Value>) = match value {
         Value::Set(set) => (set.len(), set.iter().take(budget).collect()),
         // The end of a long sequence is the part that changes.
-        Value::Seq(seq) => (seq.len(), (1..=seq.len() as i64).rev().take(budget).flat_map(|at| seq.at(at)).collect()),
+        Value::Seq(seq) => (
+            seq.len(),
+            (1..=seq.len() as i64)
+                .rev()
+                .take(budget)
+                .flat_map(|at| seq.at(at))
+                .collect(),
+        ),
         Value::Function(function) => (function.len(), function.values().take(budget).collect()),
-        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => return value.hash(hasher),
+        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => {
+            return value.hash(hasher)
+        }
     };
     len.hash(hasher);
-    parts.iter().for_each(|part| hash_parts(part, budget / parts.len(), hasher));
+    parts
+        .iter()
+        .for_each(|part| hash_parts(part, budget / parts.len(), hasher));
 }
 
 impl Interpreted {
@@ -95,12 +109,20 @@ impl Interpreted {
     /// Returns the index of each process by its archetype and its id.
     pub(crate) fn process_indices(&self) -> HashMap<(&str, Value), usize> {
         let id = |process: &Process| process.id().cloned().unwrap_or(Value::DEFAULT_INIT);
-        self.shared.first.iter().map(|process| (self.program().archetype(process), id(process))).zip(0..).collect()
+        self.shared
+            .first
+            .iter()
+            .map(|process| (self.program().archetype(process), id(process)))
+            .zip(0..)
+            .collect()
     }
 
     /// Returns the initial states of the specification.
     pub(crate) fn initial_trace_states(&self) -> Result<Vec<TraceState>, String> {
-        let mut states = self.program().initial().map_err(|fault| describe_fault(self.sources(), &fault))?;
+        let mut states = self
+            .program()
+            .initial()
+            .map_err(|fault| describe_fault(self.sources(), &fault))?;
         // `Interpreted::new` has already reported any evaluation error.
         states.retain(|state| self.program().allows_initial_state(&state.view()) == Ok(true));
         let shared = |state: mpcal_compiler::eval::State| TraceState {
@@ -113,10 +135,15 @@ impl Interpreted {
     /// Returns a hash of `state` that takes bounded time for each variable. Equal states have equal hashes.
     pub(crate) fn partial_hash(&self, state: &TraceState) -> u64 {
         let mut hasher = FixedState::default().build_hasher();
-        state.globals.iter().for_each(|value| hash_parts(value, HASHED_PARTS, &mut hasher));
+        state
+            .globals
+            .iter()
+            .for_each(|value| hash_parts(value, HASHED_PARTS, &mut hasher));
         for process in &state.processes {
             process.label().hash(&mut hasher);
-            self.program().variables(process).for_each(|(_, value)| hash_parts(value, HASHED_PARTS, &mut hasher));
+            self.program()
+                .variables(process)
+                .for_each(|(_, value)| hash_parts(value, HASHED_PARTS, &mut hasher));
         }
         hasher.finish()
     }
@@ -143,7 +170,13 @@ impl Interpreted {
         open: &[bool],
         selection: (EffectCost<'_>, bool),
     ) -> (Vec<Effects>, bool) {
-        self.program().cheapest_effects(&state.globals, &state.processes[n], accesses, open, selection)
+        self.program().cheapest_effects(
+            &state.globals,
+            &state.processes[n],
+            accesses,
+            open,
+            selection,
+        )
     }
 
     /// Returns the successors of `state` in which process `n` performs exactly the recorded `accesses`. `effects` holds
@@ -155,16 +188,30 @@ impl Interpreted {
         accesses: &[Access],
         effects: &Effects,
     ) -> Vec<TraceState> {
-        let transitions = self.program().matching_transitions(&state.globals, &state.processes[n], accesses, effects);
-        transitions.into_iter().map(|transition| state.after(n, transition)).collect()
+        let transitions = self.program().matching_transitions(
+            &state.globals,
+            &state.processes[n],
+            accesses,
+            effects,
+        );
+        transitions
+            .into_iter()
+            .map(|transition| state.after(n, transition))
+            .collect()
     }
 
     /// Returns the model's value, in `state`, of the variable or element that a recorded read or write refers to.
     /// `access` is that read or write, and `n` is the process that performed it.
     ///
     /// Returns `None` if the access goes through a mapping macro, or if the value does not exist.
-    pub(crate) fn plain_value(&self, n: usize, state: &TraceState, access: &Access) -> Option<Value> {
-        self.program().plain_value(&state.globals, &state.processes[n], access)
+    pub(crate) fn plain_value(
+        &self,
+        n: usize,
+        state: &TraceState,
+        access: &Access,
+    ) -> Option<Value> {
+        self.program()
+            .plain_value(&state.globals, &state.processes[n], access)
     }
 
     /// Guesses a step of process `n` that is missing from the recorded trace. Returns the states that the process can
@@ -178,22 +225,35 @@ impl Interpreted {
         state: &TraceState,
         hints: &[Value],
     ) -> (Vec<TraceState>, bool) {
-        let (transitions, is_all) =
-            self.program().hinted_transitions(&state.globals, &state.processes[n], hints, MAX_PATHS);
-        (transitions.into_iter().map(|transition| state.after(n, transition)).collect(), is_all)
+        let (transitions, is_all) = self.program().hinted_transitions(
+            &state.globals,
+            &state.processes[n],
+            hints,
+            MAX_PATHS,
+        );
+        (
+            transitions
+                .into_iter()
+                .map(|transition| state.after(n, transition))
+                .collect(),
+            is_all,
+        )
     }
 
     /// Returns `true` if process `n` looks freshly restarted in `state`: it is at its first label, and its local
     /// variables have their initial values.
     pub(crate) fn is_reset(&self, n: usize, state: &TraceState) -> bool {
-        self.program().is_reset(&state.processes[n], self.process(n))
+        self.program()
+            .is_reset(&state.processes[n], self.process(n))
     }
 
     /// Evaluates the invariants in `state` and returns the first failure.
     pub(crate) fn check_invariants(&self, state: &TraceState) -> Result<(), Failure> {
         let shared = &self.shared;
         for invariant in shared.invariants.iter().map(|at| &shared.predicates[*at]) {
-            let PredicateKind::State(predicate) = &invariant.kind else { continue };
+            let PredicateKind::State(predicate) = &invariant.kind else {
+                continue;
+            };
             let holds = shared.program.evaluate(predicate, &state.view()).holds;
             if !holds.map_err(|fault| shared.evaluation_failure(&invariant.name, &fault))? {
                 return Err(Failure::Invariant(invariant.name.clone()));

@@ -27,9 +27,14 @@ pub(super) fn path(checkpoint: &Path) -> PathBuf {
 /// Writes the warnings collected so far to `path`, so that a resumed search can still report them. This is called
 /// before each checkpoint is written, so the file includes the warnings for every state in the checkpoint.
 pub(super) fn save(shared: &ModelContext, path: &Path) {
-    let Some(warnings) = shared.program.saved_warnings() else { return };
+    let Some(warnings) = shared.program.saved_warnings() else {
+        return;
+    };
     let write = || -> io::Result<()> {
-        let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let directory = path
+            .parent()
+            .filter(|parent| !parent.as_os_str().is_empty())
+            .unwrap_or(Path::new("."));
         let mut file = tempfile::NamedTempFile::new_in(directory)?;
         write!(file, "{}\n{warnings}", header(shared, &warnings))?;
         file.as_file().sync_all()?;
@@ -46,12 +51,20 @@ pub(super) fn save(shared: &ModelContext, path: &Path) {
 /// corrupt or from another model, records a new warning that says that the earlier warnings are unavailable.
 pub(super) fn restore(shared: &ModelContext, path: &Path) {
     let text = fs::read_to_string(path).unwrap_or_default();
-    let saved = text.split_once('\n').filter(|(first, warnings)| *first == header(shared, warnings));
-    shared.program.restore_warnings(saved.map(|(_, warnings)| warnings), &shared.sources);
+    let saved = text
+        .split_once('\n')
+        .filter(|(first, warnings)| *first == header(shared, warnings));
+    shared
+        .program
+        .restore_warnings(saved.map(|(_, warnings)| warnings), &shared.sources);
 }
 
 fn header(shared: &ModelContext, warnings: &str) -> String {
-    format!("mpcal-warnings 1 {:032x} {:016x}", super::checkpoint::model(shared), checksum(warnings.as_bytes()))
+    format!(
+        "mpcal-warnings 1 {:032x} {:016x}",
+        super::checkpoint::model(shared),
+        checksum(warnings.as_bytes())
+    )
 }
 
 /// The sampling interval for running steps of generated code a second time in the interpreter, which can detect
@@ -93,7 +106,9 @@ impl Sampler {
         let sections = &mut self.sections[process];
         let (is_suspect, run_count) = match sections.get_mut(label) {
             Some(section) => section,
-            None => sections.entry(label.to_owned()).or_insert((is_suspect(), 0)),
+            None => sections
+                .entry(label.to_owned())
+                .or_insert((is_suspect(), 0)),
         };
         *run_count += 1;
         let is_sample = *run_count < SAMPLE_INTERVAL || *run_count % SAMPLE_INTERVAL == 0;

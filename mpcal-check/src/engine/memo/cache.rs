@@ -74,7 +74,11 @@ struct DirectIndex {
 impl DirectIndex {
     /// Creates a lookup table whose result depends on no variable: every lookup returns `successors`.
     fn always(successors: SuccessorsId) -> Self {
-        Self { variable: 0, successors: vec![successors], offers: 0 }
+        Self {
+            variable: 0,
+            successors: vec![successors],
+            offers: 0,
+        }
     }
 
     #[inline(always)]
@@ -98,7 +102,8 @@ impl DirectIndex {
                 // bytes) for each entry that was offered.
                 (at < 256 + 12 * self.offers).then(|| {
                     // `at + 2` leaves a `MISSING` sentinel after the new slot.
-                    self.successors.resize(self.successors.len().max(at + 2), SuccessorsId::MISSING);
+                    self.successors
+                        .resize(self.successors.len().max(at + 2), SuccessorsId::MISSING);
                     &mut self.successors[at]
                 })
             }
@@ -139,8 +144,11 @@ impl AccessSet {
     fn key(&self, process: u32, values: impl Iterator<Item = u32>) -> u128 {
         // Adding 1 makes a variable with value id 0 contribute too, so different sets get different keys.
         let term = |factor: u128, value: u32| factor.wrapping_mul(u128::from(value) + 1);
-        let terms = values.zip(&self.factors).map(|(value, factor)| term(*factor, value));
-        let key = terms.fold(term(self.own, process), u128::wrapping_add) >> PAYLOAD_BITS << PAYLOAD_BITS;
+        let terms = values
+            .zip(&self.factors)
+            .map(|(value, factor)| term(*factor, value));
+        let key =
+            terms.fold(term(self.own, process), u128::wrapping_add) >> PAYLOAD_BITS << PAYLOAD_BITS;
         // The hash is linear, so consecutive ids would land in the table at regular distances. Mixing the low bits of
         // the key into the high bits, which select the bucket, breaks that pattern.
         key ^ key << 64
@@ -190,13 +198,23 @@ const SET_BYTES: usize = 1 << 13;
 impl TransitionCache {
     pub(super) fn new(component: usize) -> Self {
         let direct = vec![DirectIndex::always(SuccessorsId::MISSING)];
-        Self { component, direct, by_process: Vec::new(), sets: Vec::new(), hashed: Table::default() }
+        Self {
+            component,
+            direct,
+            by_process: Vec::new(),
+            sets: Vec::new(),
+            hashed: Table::default(),
+        }
     }
 
     /// Returns an estimate of the cache's size in bytes, which decides when the cache is reset. The estimate
     /// deliberately overcharges for each distinct set of accessed variables; see `SET_BYTES`.
     pub(super) fn bytes(&self) -> usize {
-        let direct: usize = self.direct.iter().map(|direct| size_of_val(&direct.successors[..])).sum();
+        let direct: usize = self
+            .direct
+            .iter()
+            .map(|direct| size_of_val(&direct.successors[..]))
+            .sum();
         direct + self.hashed.bytes() + self.sets.len() * SET_BYTES
     }
 
@@ -207,7 +225,10 @@ impl TransitionCache {
 
     #[inline(always)]
     fn own(&self, state: &StateVector) -> AccessSummary {
-        self.by_process.get(state[self.component] as usize).copied().unwrap_or_default()
+        self.by_process
+            .get(state[self.component] as usize)
+            .copied()
+            .unwrap_or_default()
     }
 
     #[inline(always)]
@@ -234,7 +255,10 @@ impl TransitionCache {
             // A bit stands for every 32nd set, so all of those sets are tried.
             let mut set = left.trailing_zeros() as usize;
             while let Some(touched) = self.sets.get(set) {
-                visit(touched.key(state[self.component], touched.variables.iter().map(|at| state[usize::from(*at)])));
+                visit(touched.key(
+                    state[self.component],
+                    touched.variables.iter().map(|at| state[usize::from(*at)]),
+                ));
                 set += u32::BITS as usize;
             }
             left &= left - 1;
@@ -265,7 +289,12 @@ impl TransitionCache {
         scratch: &mut LookupScratch,
         found: &mut [SuccessorsId],
     ) {
-        let LookupScratch { open, differing, alike, keys } = scratch;
+        let LookupScratch {
+            open,
+            differing,
+            alike,
+            keys,
+        } = scratch;
         let [open, differing, alike] = [open, differing, alike].map(|places| {
             places.resize(states.len(), 0);
             &mut places[..]
@@ -280,7 +309,9 @@ impl TransitionCache {
         }
         // Pass 2: separates the misses that have the same inputs as the previous state.
         for at in open[..opens].iter().copied() {
-            let differs = (self.own(states[at as usize]).bits | bit(self.component)) & changed[at as usize] != 0;
+            let differs = (self.own(states[at as usize]).bits | bit(self.component))
+                & changed[at as usize]
+                != 0;
             (differing[differings], alike[alikes]) = (at, at);
             differings += usize::from(differs);
             alikes += usize::from(!differs);
@@ -293,12 +324,15 @@ impl TransitionCache {
                 keys.push((at, key));
             });
         }
-        keys.iter().for_each(|(_, key)| self.hashed.prefetch_overflow(*key));
+        keys.iter()
+            .for_each(|(_, key)| self.hashed.prefetch_overflow(*key));
         for (at, key) in keys.iter().copied() {
             found[at as usize] = found[at as usize].max(self.find_hashed(key));
         }
         // Pass 4: copies results in increasing order, so each previous state already has its final result.
-        alike[..alikes].iter().for_each(|at| found[*at as usize] = found[*at as usize - 1]);
+        alike[..alikes]
+            .iter()
+            .for_each(|at| found[*at as usize] = found[*at as usize - 1]);
     }
 
     /// Copies the cache entries that one thread has collected in `buffer` into this shared cache. Some may already be
@@ -307,10 +341,17 @@ impl TransitionCache {
         for entry in buffer.entries() {
             prefetch_index(&self.by_process, entry.process as usize);
         }
-        let entries: Vec<_> = buffer.entries().filter_map(|entry| self.insert_direct_or_encode(entry)).collect();
+        let entries: Vec<_> = buffer
+            .entries()
+            .filter_map(|entry| self.insert_direct_or_encode(entry))
+            .collect();
         self.hashed.grow_to(self.hashed.bytes_for(entries.len()));
-        entries.iter().for_each(|entry| self.hashed.prefetch(*entry));
-        entries.into_iter().for_each(|entry| _ = self.hashed.insert(entry));
+        entries
+            .iter()
+            .for_each(|entry| self.hashed.prefetch(*entry));
+        entries
+            .into_iter()
+            .for_each(|entry| _ = self.hashed.insert(entry));
     }
 
     /// Begins to insert `entry` into the cache. If the entry fits into a direct-address table, it is stored there and
@@ -320,10 +361,19 @@ impl TransitionCache {
     /// In both cases, the variables that the entry depends on are noted for later lookups from the same local state.
     fn insert_direct_or_encode(&mut self, entry: CacheEntry<'_>) -> Option<u128> {
         let process = entry.process as usize;
-        self.by_process.resize(self.by_process.len().max(process + 1), AccessSummary::default());
-        self.by_process[process].bits |= entry.touched.iter().fold(0, |bits, at| bits | bit(usize::from(*at)));
+        self.by_process.resize(
+            self.by_process.len().max(process + 1),
+            AccessSummary::default(),
+        );
+        self.by_process[process].bits |= entry
+            .touched
+            .iter()
+            .fold(0, |bits, at| bits | bit(usize::from(*at)));
         if process < DIRECT_STATES {
-            self.direct.resize_with(self.direct.len().max(process + 2), || DirectIndex::always(SuccessorsId::MISSING));
+            self.direct
+                .resize_with(self.direct.len().max(process + 2), || {
+                    DirectIndex::always(SuccessorsId::MISSING)
+                });
             if let Some(successors) = self.direct[process].slot_for(entry) {
                 *successors = entry.successors;
                 return None;

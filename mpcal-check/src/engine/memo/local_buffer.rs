@@ -48,11 +48,19 @@ impl LocalBuffer {
     ///
     /// `touched` lists the variables that the section accessed. `process` is the id of the local state from which the
     /// process ran.
-    pub(super) fn push(&mut self, process: u32, state: &StateVector, touched: &[u16], successors: SuccessorsId) {
+    pub(super) fn push(
+        &mut self,
+        process: u32,
+        state: &StateVector,
+        touched: &[u16],
+        successors: SuccessorsId,
+    ) {
         let start = self.touched.len();
         self.touched.extend_from_slice(touched);
-        self.values.extend(touched.iter().map(|at| state[usize::from(*at)]));
-        self.items.push((process, start..self.touched.len(), successors));
+        self.values
+            .extend(touched.iter().map(|at| state[usize::from(*at)]));
+        self.items
+            .push((process, start..self.touched.len(), successors));
     }
 
     /// Searches this buffer for the successors of a process in `state`. `process` is the id of the process's local
@@ -63,17 +71,25 @@ impl LocalBuffer {
     pub(super) fn find(&self, process: u32, state: &StateVector) -> Option<SuccessorsId> {
         let is_match = |finding: &CacheEntry<'_>| {
             finding.process == process
-                && finding.touched.iter().zip(finding.values).all(|(at, value)| state[usize::from(*at)] == *value)
+                && finding
+                    .touched
+                    .iter()
+                    .zip(finding.values)
+                    .all(|(at, value)| state[usize::from(*at)] == *value)
         };
-        self.entries().rfind(is_match).map(|finding| finding.successors)
+        self.entries()
+            .rfind(is_match)
+            .map(|finding| finding.successors)
     }
 
     pub(super) fn entries(&self) -> impl DoubleEndedIterator<Item = CacheEntry<'_>> {
-        self.items.iter().map(|(process, at, successors)| CacheEntry {
-            process: *process,
-            touched: &self.touched[at.clone()],
-            values: &self.values[at.clone()],
-            successors: *successors,
-        })
+        self.items
+            .iter()
+            .map(|(process, at, successors)| CacheEntry {
+                process: *process,
+                touched: &self.touched[at.clone()],
+                values: &self.values[at.clone()],
+                successors: *successors,
+            })
     }
 }

@@ -33,7 +33,10 @@ impl StateDelta {
     /// id at that index. An element is dropped if `state` already has that id there.
     pub(crate) fn new(state: &StateVector, mut changes: Vec<[u32; 2]>) -> Self {
         changes.retain(|[at, value]| state[*at as usize] != *value);
-        Self { fingerprint_delta: Fingerprint::of_changes(state, &changes), changes }
+        Self {
+            fingerprint_delta: Fingerprint::of_changes(state, &changes),
+            changes,
+        }
     }
 }
 
@@ -93,10 +96,17 @@ impl OverflowList {
     /// list.
     pub(super) fn push(
         &self,
-        Outcomes { transitions, failure, is_done }: Outcomes,
+        Outcomes {
+            transitions,
+            failure,
+            is_done,
+        }: Outcomes,
         deltas: &mut DeltaTable,
     ) -> SuccessorsId {
-        let numbers: Vec<_> = transitions.iter().map(|way| deltas.push(&way.changes, way.fingerprint_delta)).collect();
+        let numbers: Vec<_> = transitions
+            .iter()
+            .map(|way| deltas.push(&way.changes, way.fingerprint_delta))
+            .collect();
         match (&numbers[..], failure.map_or(Ok(is_done), Err)) {
             ([], Ok(false)) => SuccessorsId::BLOCKED,
             ([], Ok(true)) => SuccessorsId::ENDED,
@@ -106,7 +116,8 @@ impl OverflowList {
             (_, end) => {
                 let place = self.0.push((numbers, end)) + 1;
                 SuccessorsId(
-                    u32::try_from(place << COUNT_BITS).expect("the memo table is reset long before its ids run out"),
+                    u32::try_from(place << COUNT_BITS)
+                        .expect("the memo table is reset long before its ids run out"),
                 )
             }
         }
@@ -117,9 +128,16 @@ impl OverflowList {
     ///
     /// `successors` must not be [`SuccessorsId::MISSING`].
     #[inline]
-    pub(super) fn get(&self, successors: SuccessorsId) -> (impl Iterator<Item = u32> + '_, ProcessStatus) {
+    pub(super) fn get(
+        &self,
+        successors: SuccessorsId,
+    ) -> (impl Iterator<Item = u32> + '_, ProcessStatus) {
         let (usual, others, end) = match successors.inline_range() {
-            Some((first, count)) => (first..first + count, &[][..], Ok(successors == SuccessorsId::ENDED)),
+            Some((first, count)) => (
+                first..first + count,
+                &[][..],
+                Ok(successors == SuccessorsId::ENDED),
+            ),
             None => {
                 let (numbers, end) = &self.0[(successors.0 >> COUNT_BITS) as usize - 1];
                 (0..0, &numbers[..], end.clone())
@@ -133,6 +151,8 @@ impl OverflowList {
 /// 30 consecutive ids, the first of which fits in 27 bits.
 fn fits_inline(effects: &[u32]) -> bool {
     effects.len() < COUNT as usize
-        && effects.first().is_some_and(|first| first.leading_zeros() >= COUNT_BITS)
+        && effects
+            .first()
+            .is_some_and(|first| first.leading_zeros() >= COUNT_BITS)
         && effects.windows(2).all(|pair| pair[0] + 1 == pair[1])
 }

@@ -20,7 +20,10 @@ struct RandomSections {
 impl SectionRunner for RandomSections {
     fn run(&mut self, n: usize, state: &StateVector) -> (Vec<u16>, Outcomes) {
         self.runs += 1;
-        let (mut rng, mut touched) = (Rng::with_seed(u64::from(state[VARIABLES + n]) << 8 | n as u64), Vec::new());
+        let (mut rng, mut touched) = (
+            Rng::with_seed(u64::from(state[VARIABLES + n]) << 8 | n as u64),
+            Vec::new(),
+        );
         while touched.len() < 4 && rng.u8(..3) > 0 {
             let variable = rng.usize(..VARIABLES);
             touched.push(variable as u16);
@@ -29,18 +32,35 @@ impl SectionRunner for RandomSections {
         touched.sort_unstable();
         touched.dedup();
         let count = [0, 0, 0, 0, 1, 1, 2, 3, 4, 30, 31][rng.usize(..11)];
-        let written = touched.iter().map(|at| u32::from(*at)).chain([(VARIABLES + n) as u32]);
+        let written = touched
+            .iter()
+            .map(|at| u32::from(*at))
+            .chain([(VARIABLES + n) as u32]);
         let transitions = (0..count)
-            .map(|_| StateDelta::new(state, written.clone().map(|at| [at, rng.u32(..3)]).collect()))
+            .map(|_| {
+                StateDelta::new(
+                    state,
+                    written.clone().map(|at| [at, rng.u32(..3)]).collect(),
+                )
+            })
             .collect();
         let failure = (rng.u8(..20) == 0).then(|| Failure::Step(rng.u32(..).to_string().into()));
-        (touched, Outcomes { transitions, failure, is_done: count == 0 && rng.bool() })
+        (
+            touched,
+            Outcomes {
+                transitions,
+                failure,
+                is_done: count == 0 && rng.bool(),
+            },
+        )
     }
 }
 
 fn changed(state: &StateVector, changes: &[[u32; 2]]) -> Vec<u32> {
     let mut next = state.to_vec();
-    changes.iter().for_each(|[at, value]| next[*at as usize] = *value);
+    changes
+        .iter()
+        .for_each(|[at, value]| next[*at as usize] = *value);
     next
 }
 
@@ -52,7 +72,11 @@ type ExpandedState = (Vec<Vec<u32>>, Result<StateStatus, Failure>);
 fn expected(state: &StateVector) -> ExpandedState {
     let (mut next, mut may_end) = (Vec::new(), true);
     for n in 0..WIDTH - VARIABLES {
-        let Outcomes { transitions, failure, is_done } = RandomSections::default().run(n, state).1;
+        let Outcomes {
+            transitions,
+            failure,
+            is_done,
+        } = RandomSections::default().run(n, state).1;
         next.extend(transitions.iter().map(|way| changed(state, &way.changes)));
         may_end &= is_done;
         if let Some(failure) = failure {
@@ -95,16 +119,30 @@ fn steps(
 /// results must equal that of [`expected`]. Returns the total number of transitions from both expansions.
 fn expand(client: &mut MemoClient, states: &[Vec<u32>], runner: &mut RandomSections) -> u64 {
     let mut scratch = Expansion::default();
-    client.prepare(&states.iter().map(Vec::as_slice).collect::<Vec<_>>(), &mut scratch);
+    client.prepare(
+        &states.iter().map(Vec::as_slice).collect::<Vec<_>>(),
+        &mut scratch,
+    );
     for (at, state) in states.iter().enumerate() {
         scratch.push(|from, steps| client.list(from, state, runner, steps));
-        let next = scratch.steps.as_slice().iter().filter(|step| step.from as usize == at).map(|step| {
-            let mut next = state.clone();
-            client.deltas().changes(step.delta).apply(&mut next);
-            assert_eq!(scratch.keys[at].changed(client.deltas().fingerprint_delta(step.delta)), Fingerprint::of(&next));
-            next
-        });
-        assert_eq!((next.collect(), scratch.statuses[at].0.clone()), expected(state));
+        let next = scratch
+            .steps
+            .as_slice()
+            .iter()
+            .filter(|step| step.from as usize == at)
+            .map(|step| {
+                let mut next = state.clone();
+                client.deltas().changes(step.delta).apply(&mut next);
+                assert_eq!(
+                    scratch.keys[at].changed(client.deltas().fingerprint_delta(step.delta)),
+                    Fingerprint::of(&next)
+                );
+                next
+            });
+        assert_eq!(
+            (next.collect(), scratch.statuses[at].0.clone()),
+            expected(state)
+        );
     }
     for (from, state) in (0..).zip(states) {
         assert_eq!(steps(client, state, Some(from), runner), expected(state));
@@ -119,18 +157,28 @@ fn two_threads() -> [MemoClient; 2] {
 
 #[test]
 fn caching_publishing_and_resetting_preserve_successors() {
-    let (mut threads, mut rng, mut state, mut count) = (two_threads(), Rng::with_seed(1), [0; WIDTH], 0);
+    let (mut threads, mut rng, mut state, mut count) =
+        (two_threads(), Rng::with_seed(1), [0; WIDTH], 0);
     for _ in 0..1000 {
         let client = &mut threads[rng.usize(..2)];
-        count += expand(client, &block(&mut rng, &mut state), &mut RandomSections::default());
+        count += expand(
+            client,
+            &block(&mut rng, &mut state),
+            &mut RandomSections::default(),
+        );
         if rng.u8(..200) == 0 {
-            client.generation.bytes.fetch_add(MAX_BYTES, Ordering::Relaxed);
+            client
+                .generation
+                .bytes
+                .fetch_add(MAX_BYTES, Ordering::Relaxed);
         }
         let (all, status) = steps(client, &state, None, &mut RandomSections::default());
         count += all.len() as u64;
         assert_eq!((all, status), expected(&state));
     }
-    let taken = threads.iter().flat_map(|client| (0..WIDTH - VARIABLES).flat_map(|n| client.taken(n)));
+    let taken = threads
+        .iter()
+        .flat_map(|client| (0..WIDTH - VARIABLES).flat_map(|n| client.taken(n)));
     assert_eq!(taken.map(|(_, count)| count).sum::<u64>(), count);
 }
 
@@ -140,7 +188,9 @@ fn no_thread_reruns_a_cached_section() {
     for _ in 0..300 {
         let (states, mut again) = (block(&mut rng, &mut state), RandomSections::default());
         expand(&mut threads[0], &states, &mut RandomSections::default());
-        threads.iter_mut().for_each(|client| _ = expand(client, &states, &mut again));
+        threads
+            .iter_mut()
+            .for_each(|client| _ = expand(client, &states, &mut again));
         assert_eq!(again.runs, 0);
     }
 }
@@ -155,8 +205,15 @@ fn concurrent_threads_compute_correct_successors() {
                 // Each pair of threads shares a seed, so both threads look up the same states.
                 let (mut rng, mut state) = (Rng::with_seed(thread / 2), [0; WIDTH]);
                 for round in 1..300 {
-                    expand(&mut client, &block(&mut rng, &mut state), &mut RandomSections::default());
-                    client.generation.bytes.fetch_add(if round % 120 == 0 { MAX_BYTES } else { 0 }, Ordering::Relaxed);
+                    expand(
+                        &mut client,
+                        &block(&mut rng, &mut state),
+                        &mut RandomSections::default(),
+                    );
+                    client.generation.bytes.fetch_add(
+                        if round % 120 == 0 { MAX_BYTES } else { 0 },
+                        Ordering::Relaxed,
+                    );
                 }
             });
         }

@@ -26,14 +26,27 @@ struct Header {
 impl Specification {
     /// Returns a hash of the source text and of the rules by which it is evaluated.
     pub(super) fn identity(&self) -> u128 {
-        let texts: Vec<_> = self.context.sources.files().map(|file| &file.text[..]).collect();
+        let texts: Vec<_> = self
+            .context
+            .sources
+            .files()
+            .map(|file| &file.text[..])
+            .collect();
         let follows_tlc = self.spec.dialect == mpcal_eval::spec::Dialect::Tlc;
-        Fingerprint::of_value(&(texts, follows_tlc, &self.named_properties, self.context.program.layout_description()))
-            .bits()
+        Fingerprint::of_value(&(
+            texts,
+            follows_tlc,
+            &self.named_properties,
+            self.context.program.layout_description(),
+        ))
+        .bits()
     }
 
     pub(super) fn recorded_inputs(&self) -> Inputs {
-        self.host.as_ref().map(|host| host.inputs()).unwrap_or_default()
+        self.host
+            .as_ref()
+            .map(|host| host.inputs())
+            .unwrap_or_default()
     }
 
     pub(super) fn save(&self) -> Option<Vec<u8>> {
@@ -43,9 +56,17 @@ impl Specification {
             inputs: self.recorded_inputs(),
             seed: context.program.used_seed(),
             names: context.program.save_names(),
-            witness_counts: context.witness_counts.iter().map(|count| count.load(Ordering::Relaxed)).collect(),
+            witness_counts: context
+                .witness_counts
+                .iter()
+                .map(|count| count.load(Ordering::Relaxed))
+                .collect(),
             initial_exclusions: context.initial_exclusions.lock().clone(),
-            history: context.history.as_ref().map(|history| history.save()).unwrap_or_default(),
+            history: context
+                .history
+                .as_ref()
+                .map(|history| history.save())
+                .unwrap_or_default(),
         };
         let saved = postcard::to_allocvec(&header).ok()?;
 
@@ -56,7 +77,8 @@ impl Specification {
     }
 
     pub(super) fn restore(&self, saved: &[u8]) -> Result<(), String> {
-        const MISMATCH: &str = "the checkpoint belongs to another specification or another configuration";
+        const MISMATCH: &str =
+            "the checkpoint belongs to another specification or another configuration";
         let context = &self.context;
         let (header, rest): (Header, _) = postcard::take_from_bytes(saved).map_err(|_| MISMATCH)?;
 
@@ -65,14 +87,18 @@ impl Specification {
         if let Some(host) = &self.host {
             host.resume(header.inputs)?;
         }
-        if let Some(seed) = header.seed.filter(|seed| !context.program.resume_seed(*seed)) {
+        if let Some(seed) = header
+            .seed
+            .filter(|seed| !context.program.resume_seed(*seed))
+        {
             return Err(format!("the search has made random choices with the seed {seed}: resume with the same seed"));
         }
         if header.identity != self.identity() {
             return Err(MISMATCH.to_owned());
         }
         if !context.program.restore_values(&header.names) {
-            let changed = "the environment that `IOEnv` reads has changed: resume with the same variables";
+            let changed =
+                "the environment that `IOEnv` reads has changed: resume with the same variables";
             return Err(if has_environment { changed } else { MISMATCH }.to_owned());
         }
 
@@ -84,7 +110,8 @@ impl Specification {
             history.restore(&header.history).map_err(|_| MISMATCH)?;
         }
 
-        let has_flags = appended_flags(rest).is_some_and(|[flags]| context.program.probes().restore(&flags));
+        let has_flags =
+            appended_flags(rest).is_some_and(|[flags]| context.program.probes().restore(&flags));
         self.has_lost_flags.store(!has_flags, Ordering::Relaxed);
         self.has_started.store(true, Ordering::Relaxed);
         Ok(())

@@ -16,11 +16,22 @@ impl SpecificationContext {
 
     /// Queues the first invariant that is false in the current state, `state`. As in TLC, an initial state has all of
     /// its false invariants queued.
-    pub(super) fn queue_false_invariants(&self, evaluator: &mut Evaluator, state: &StateVector) -> Result<(), Failure> {
+    pub(super) fn queue_false_invariants(
+        &self,
+        evaluator: &mut Evaluator,
+        state: &StateVector,
+    ) -> Result<(), Failure> {
         for check in &self.program.checks().invariants {
-            if !evaluator.holds(check.predicate).map_err(|error| self.failure(&check.name, &error))? {
+            if !evaluator
+                .holds(check.predicate)
+                .map_err(|error| self.failure(&check.name, &error))?
+            {
                 let failure = Failure::Invariant(check.name.clone());
-                self.violations.pending.lock().push(Violation { failure, state: state.to_vec(), step: None });
+                self.violations.pending.lock().push(Violation {
+                    failure,
+                    state: state.to_vec(),
+                    step: None,
+                });
                 if !self.violations.is_at_initial_states() {
                     break;
                 }
@@ -31,14 +42,36 @@ impl SpecificationContext {
 
     /// Queues the `failure` of the step from `state` to the successor with the index `at`, unless the step is only
     /// being repeated for a trace.
-    pub(super) fn queue_step(&self, evaluator: &mut Evaluator, state: &StateVector, at: usize, failure: Failure) {
+    pub(super) fn queue_step(
+        &self,
+        evaluator: &mut Evaluator,
+        state: &StateVector,
+        at: usize,
+        failure: Failure,
+    ) {
         if evaluator.is_muted() {
             return;
         }
-        let level = state.get(self.program.width()).and_then(|level| self.level_change(*level));
+        let level = state
+            .get(self.program.width())
+            .and_then(|level| self.level_change(*level));
         let mut next = state.to_vec();
-        evaluator.changes(at).iter().chain(&level).for_each(|[component, id]| next[*component as usize] = *id);
-        let step = Some((Action { process: 0, way: at as u32 }, next));
-        self.violations.pending.lock().push(Violation { failure, state: state.to_vec(), step });
+        evaluator
+            .changes(at)
+            .iter()
+            .chain(&level)
+            .for_each(|[component, id]| next[*component as usize] = *id);
+        let step = Some((
+            Action {
+                process: 0,
+                way: at as u32,
+            },
+            next,
+        ));
+        self.violations.pending.lock().push(Violation {
+            failure,
+            state: state.to_vec(),
+            step,
+        });
     }
 }

@@ -24,7 +24,10 @@ pub(super) struct BatchRecord {
 
 impl BatchRecord {
     pub(super) fn new(label_count: usize) -> Self {
-        Self { steps: Vec::new(), counts: vec![(0, 0); label_count] }
+        Self {
+            steps: Vec::new(),
+            counts: vec![(0, 0); label_count],
+        }
     }
 
     pub(super) fn count_generated(&mut self, successors: &[Successor]) {
@@ -40,7 +43,12 @@ impl BatchRecord {
             self.counts[label as usize].1 += 1;
         }
 
-        for (counts, total) in self.counts.iter_mut().zip(totals).filter(|(counts, _)| **counts != (0, 0)) {
+        for (counts, total) in self
+            .counts
+            .iter_mut()
+            .zip(totals)
+            .filter(|(counts, _)| **counts != (0, 0))
+        {
             let (generated, distinct) = std::mem::take(counts);
             total.generated.fetch_add(generated, Ordering::Relaxed);
             total.distinct.fetch_add(distinct, Ordering::Relaxed);
@@ -53,19 +61,29 @@ impl Specification {
     /// Returns the name and the body of the initial predicate.
     #[must_use]
     pub fn initial_predicate(&self) -> Option<(&str, Span)> {
-        terms::initial_predicate(&self.spec).map(|definition| (&*definition.name, span(definition.body.location)))
+        terms::initial_predicate(&self.spec)
+            .map(|definition| (&*definition.name, span(definition.body.location)))
     }
 
     /// Returns the name and the body of each action, with the numbers of states that it has discovered and generated so
     /// far. They are counted only with [`counts_actions`](super::SpecificationOptions::counts_actions).
     pub fn action_coverage(&self) -> impl Iterator<Item = (&str, Span, [u64; 2])> {
         let program = &self.context.program;
-        program.labels().zip(&self.context.coverage).enumerate().filter_map(|(label, ((name, location), counters))| {
-            let definition = terms::action_definition(&self.spec, name, location);
-            let body = definition.map_or(location, |definition| definition.body.location);
+        program
+            .labels()
+            .zip(&self.context.coverage)
+            .enumerate()
+            .filter_map(|(label, ((name, location), counters))| {
+                let definition = terms::action_definition(&self.spec, name, location);
+                let body = definition.map_or(location, |definition| definition.body.location);
 
-            let counts = [&counters.distinct, &counters.generated].map(|count| count.load(Ordering::Relaxed));
-            (counts != [0, 0] || program.is_innermost_label(label)).then_some((name, span(body), counts))
-        })
+                let counts = [&counters.distinct, &counters.generated]
+                    .map(|count| count.load(Ordering::Relaxed));
+                (counts != [0, 0] || program.is_innermost_label(label)).then_some((
+                    name,
+                    span(body),
+                    counts,
+                ))
+            })
     }
 }

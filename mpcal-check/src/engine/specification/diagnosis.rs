@@ -16,14 +16,23 @@ use crate::model::system::{StateVector, System, Worker};
 use crate::search::liveness::CutOff;
 
 fn named<'s>(all: &'s [NamedTerm], name: &str) -> Vec<&'s Term> {
-    all.iter().filter(|entry| *entry.name == *name).map(|entry| &entry.term).collect()
+    all.iter()
+        .filter(|entry| *entry.name == *name)
+        .map(|entry| &entry.term)
+        .collect()
 }
 
 /// Returns `true` if `finding` is about the stuttering step that the PlusCal translator adds for a terminated algorithm.
 /// The author has not written that step, and many algorithms are meant to run forever.
 fn is_termination(VacuityFinding { kind, excerpt, .. }: &VacuityFinding) -> bool {
-    let text: String = excerpt.text.chars().filter(|c| !matches!(c, ' ' | '(' | ')')).collect();
-    let condition = text.trim_start_matches(r"/\").strip_suffix(r#"="Done"/\UNCHANGEDvars"#);
+    let text: String = excerpt
+        .text
+        .chars()
+        .filter(|c| !matches!(c, ' ' | '(' | ')'))
+        .collect();
+    let condition = text
+        .trim_start_matches(r"/\")
+        .strip_suffix(r#"="Done"/\UNCHANGEDvars"#);
     matches!(kind, VacuityKind::Action | VacuityKind::Branch)
         && matches!(condition, Some("pc" | r"\Aself\inProcSet:pc[self]"))
 }
@@ -40,9 +49,16 @@ impl Specification {
     /// place of the `ALIAS`. Returns `None` if the report already has the variables.
     #[must_use]
     pub fn without_alias(&self, report: &Report) -> Option<Vec<State>> {
-        self.spec.alias.as_ref().filter(|_| self.context.shows_alias)?;
+        self.spec
+            .alias
+            .as_ref()
+            .filter(|_| self.context.shows_alias)?;
         let worker = self.worker().ok()?;
-        Some(self.details.lock().redecoded(report, |state| worker.variables(state)))
+        Some(
+            self.details
+                .lock()
+                .redecoded(report, |state| worker.variables(state)),
+        )
     }
 
     /// Returns the specification that is checked.
@@ -62,10 +78,19 @@ impl Specification {
             evaluator.load(state.get(..program.width())?);
 
             // A shortened value would give a wrong explanation.
-            let is_whole = |value: &Value| !matches!(value, Value::Model(name) if name.ends_with('…'));
-            let values = evaluator.displayed_variables().into_iter().map(|(_, value)| Some(value).filter(is_whole));
+            let is_whole =
+                |value: &Value| !matches!(value, Value::Model(name) if name.ends_with('…'));
+            let values = evaluator
+                .displayed_variables()
+                .into_iter()
+                .map(|(_, value)| Some(value).filter(is_whole));
             let values: Vec<_> = values.collect();
-            mpcal_eval::explain(spec, &named(&spec.invariants, name), &named(&spec.properties, name), &values)
+            mpcal_eval::explain(
+                spec,
+                &named(&spec.invariants, name),
+                &named(&spec.properties, name),
+                &values,
+            )
         });
         found.map(|found| Explanation::new(found, &self.context.sources))
     }
@@ -79,9 +104,21 @@ impl Specification {
         let (program, sources) = (&self.context.program, &self.context.sources);
         let mut vacuity = Vacuity::after(report).filter(|_| self.finds_vacuity)?;
         for (_, name) in report.never_taken() {
-            let Some(span) = self.context.program.labels().find(|(known, _)| *known == name) else { continue };
+            let Some(span) = self
+                .context
+                .program
+                .labels()
+                .find(|(known, _)| *known == name)
+            else {
+                continue;
+            };
             let message = format!("the action {name} is never enabled");
-            vacuity.add(VacuityKind::Action, name, Excerpt::at(sources, span.1), message);
+            vacuity.add(
+                VacuityKind::Action,
+                name,
+                Excerpt::at(sources, span.1),
+                message,
+            );
         }
         match self.has_lost_flags.load(Ordering::Relaxed) {
             true => vacuity.add_missing_flags(),
@@ -96,26 +133,43 @@ impl Specification {
 
     pub(super) fn has_constrained_liveness(&self) -> bool {
         let checks = self.context.program.checks();
-        !self.properties.is_empty() && checks.constraints.len() + checks.action_constraints.len() > 0
+        !self.properties.is_empty()
+            && checks.constraints.len() + checks.action_constraints.len() > 0
     }
 
     fn add_cut_offs(&self, vacuity: &mut Vacuity) {
         let Some(cut_offs) = self.details.lock().cut_offs.clone() else {
             let why = match &self.context.program {
-                program if program.identifies_states() => "the configuration has a SYMMETRY or a VIEW",
+                program if program.identifies_states() => {
+                    "the configuration has a SYMMETRY or a VIEW"
+                }
                 program if program.is_stateful() => "the specification uses TLCGet or TLCSet",
                 _ => "that check reached a limit or could not evaluate a formula",
             };
-            return vacuity.undecided.push(format!("the effect of the constraints on liveness, because {why}"));
+            return vacuity.undecided.push(format!(
+                "the effect of the constraints on liveness, because {why}"
+            ));
         };
-        for CutOff { property, constraint, step_count } in cut_offs {
-            let Some(term) = named(&self.spec.properties, &property).pop() else { continue };
+        for CutOff {
+            property,
+            constraint,
+            step_count,
+        } in cut_offs
+        {
+            let Some(term) = named(&self.spec.properties, &property).pop() else {
+                continue;
+            };
             let steps = mpcal_compiler::diagnostic::count_of(step_count, "step");
             let message = format!(
                 "{property} passes only because the constraint {constraint} cuts behaviours off: \
                  one is stuck after {steps} without satisfying it"
             );
-            vacuity.add(VacuityKind::Liveness, &property, Excerpt::at(&self.context.sources, term.location), message);
+            vacuity.add(
+                VacuityKind::Liveness,
+                &property,
+                Excerpt::at(&self.context.sources, term.location),
+                message,
+            );
         }
     }
 }

@@ -37,7 +37,10 @@ impl Specification {
     ) -> Result<Option<(Report, Usage)>, Error> {
         self.context.is_continuing.store(false, Ordering::Relaxed);
         self.context.is_breadth_first.store(true, Ordering::Relaxed);
-        self.has_started.fetch_or(search.keep.as_ref().is_some_and(|keep| keep.resume), Ordering::Relaxed);
+        self.has_started.fetch_or(
+            search.keep.as_ref().is_some_and(|keep| keep.resume),
+            Ordering::Relaxed,
+        );
         let found = distributed::check(self, &self.properties, cluster, search, on_progress)?;
         Ok(found.map(|(report, details, usage)| {
             *self.details.lock() = details;
@@ -50,16 +53,25 @@ impl Distributable for Specification {
     fn prepare(&self) -> Result<u128, String> {
         let program = &self.context.program;
         if program.is_stateful() {
-            return Err("the specification uses TLCGet or TLCSet, which need a search on one thread".to_owned());
+            return Err(
+                "the specification uses TLCGet or TLCSet, which need a search on one thread"
+                    .to_owned(),
+            );
         }
         program.make_portable();
-        Ok(Fingerprint::of_value(&(self.identity(), program.effective_seed(), self.finds_vacuity)).bits())
+        Ok(Fingerprint::of_value(&(
+            self.identity(),
+            program.effective_seed(),
+            self.finds_vacuity,
+        ))
+        .bits())
     }
 
     #[inline]
     fn value_key(&self, component: usize, id: u32) -> Option<u64> {
         // The component after the evaluator's holds the level.
-        (!mpcal_eval::ValueCodec::is_universal(id) && component < self.context.program.width()).then_some(id.into())
+        (!mpcal_eval::ValueCodec::is_universal(id) && component < self.context.program.width())
+            .then_some(id.into())
     }
 
     fn codec(&self) -> Box<dyn ValueCodec + '_> {
@@ -77,18 +89,27 @@ impl Distributable for Specification {
 
     fn resume_inputs(&self, inputs: &[u8]) -> Result<(), String> {
         let inputs = postcard::from_bytes(inputs).map_err(|_| "the list of inputs is corrupt")?;
-        self.host.as_ref().map_or(Ok(()), |host| host.resume(inputs))
+        self.host
+            .as_ref()
+            .map_or(Ok(()), |host| host.resume(inputs))
     }
 
     fn findings(&self) -> Vec<u8> {
         let (program, counts) = (&self.context.program, self.context.witness_counts.iter());
         let named = |(Location { start, end }, difference)| {
-            Difference::NAMES.iter().find(|(known, _)| *known == difference).map(|(_, name)| (start, end, *name))
+            Difference::NAMES
+                .iter()
+                .find(|(known, _)| *known == difference)
+                .map(|(_, name)| (start, end, *name))
         };
         let findings: Findings<'_> = (
             program.probes().save(),
             counts.map(|count| count.load(Ordering::Relaxed)).collect(),
-            program.differences().into_iter().filter_map(named).collect(),
+            program
+                .differences()
+                .into_iter()
+                .filter_map(named)
+                .collect(),
         );
         postcard::to_allocvec(&findings).expect("serializing to memory cannot fail")
     }
@@ -101,7 +122,9 @@ impl Distributable for Specification {
         }
         for (start, end, name) in differences {
             let (difference, _) = Difference::NAMES.iter().find(|(_, known)| *known == name)?;
-            self.context.program.add_difference(Location { start, end }, *difference);
+            self.context
+                .program
+                .add_difference(Location { start, end }, *difference);
         }
         self.context.program.probes().restore(&flags).then_some(())
     }

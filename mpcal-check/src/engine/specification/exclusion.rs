@@ -18,7 +18,11 @@ pub(super) const EXCLUDED: u32 = 1 << 31;
 #[cold]
 pub(super) fn excluded_key(evaluator: &mut Evaluator, successor: Option<usize>) -> Fingerprint {
     // The same state may be allowed after another step, so add a change to a component that does not exist.
-    Fingerprint::of_digest(evaluator.exact_digest(successor)).changed(Fingerprint::change(u32::MAX, 0, 1))
+    Fingerprint::of_digest(evaluator.exact_digest(successor)).changed(Fingerprint::change(
+        u32::MAX,
+        0,
+        1,
+    ))
 }
 
 impl SpecificationContext {
@@ -50,7 +54,9 @@ impl SpecificationContext {
         } else if self.has_view {
             let was_muted = evaluator.is_muted();
             evaluator.mute(true);
-            evaluator.digest(None).map_err(|error| to_error(self.failure("the VIEW", &error)))?;
+            evaluator
+                .digest(None)
+                .map_err(|error| to_error(self.failure("the VIEW", &error)))?;
             evaluator.mute(was_muted);
         }
         Ok(())
@@ -63,7 +69,9 @@ impl SpecificationContext {
         }
 
         let constraints = &self.program.checks().constraints;
-        let is_excluded = self.first_false(constraints, |predicate| evaluator.holds(predicate))?.is_some();
+        let is_excluded = self
+            .first_false(constraints, |predicate| evaluator.holds(predicate))?
+            .is_some();
         known.extend(self.program.is_stateful().then_some(is_excluded));
         Ok(is_excluded)
     }

@@ -88,13 +88,20 @@ impl SearchTree {
 
     /// Computes the successors of the current state, and remembers their actions.
     #[cold]
-    pub(super) fn compute_successors(&self, evaluator: &mut Evaluator) -> Result<(), mpcal_eval::Error> {
-        let Some(records) = &self.records else { return evaluator.compute_successors() };
+    pub(super) fn compute_successors(
+        &self,
+        evaluator: &mut Evaluator,
+    ) -> Result<(), mpcal_eval::Error> {
+        let Some(records) = &self.records else {
+            return evaluator.compute_successors();
+        };
 
         let mut arguments = Vec::new();
         let computed = evaluator.compute_successors_with_arguments(&mut arguments);
         let successors = evaluator.successors().iter().zip(arguments);
-        self.steps.lock().actions = successors.map(|(step, own)| records.of_step(step.label as usize, own)).collect();
+        self.steps.lock().actions = successors
+            .map(|(step, own)| records.of_step(step.label as usize, own))
+            .collect();
         computed
     }
 
@@ -107,7 +114,9 @@ impl SearchTree {
     #[cold]
     pub(super) fn add_changes(&self, state: &StateVector, at: usize, changes: &[[u32; 2]]) {
         let mut next = state.to_vec();
-        changes.iter().for_each(|[component, id]| next[*component as usize] = *id);
+        changes
+            .iter()
+            .for_each(|[component, id]| next[*component as usize] = *id);
 
         if !self.steps.lock().arrivals.contains_key(&next) {
             self.replace(state, at, &next);
@@ -118,7 +127,10 @@ impl SearchTree {
     #[cold]
     pub(super) fn replace(&self, state: &StateVector, at: usize, next: &StateVector) {
         let mut steps = self.steps.lock();
-        let arrival = Arrival { predecessor: state.into(), action: steps.actions.get(at).cloned() };
+        let arrival = Arrival {
+            predecessor: state.into(),
+            action: steps.actions.get(at).cloned(),
+        };
         steps.arrivals.insert(next.to_vec(), arrival);
     }
 
@@ -147,7 +159,13 @@ impl History for SearchTree {
             decoder.load(&state[..self.width]);
             record(decoder.variables())
         };
-        Some(path.into_iter().rev().take(level as usize - 1).map(decode).collect())
+        Some(
+            path.into_iter()
+                .rev()
+                .take(level as usize - 1)
+                .map(decode)
+                .collect(),
+        )
     }
 
     fn action(&self, level: u32) -> Option<Value> {

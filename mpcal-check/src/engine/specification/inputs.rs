@@ -79,7 +79,12 @@ impl Inputs {
 
 impl RecordingHost {
     pub(super) fn new(inner: Arc<dyn Host>, names: &[Arc<str>]) -> Self {
-        Self { inner, names: names.iter().cloned().collect(), inputs: Mutex::default(), read: Mutex::default() }
+        Self {
+            inner,
+            names: names.iter().cloned().collect(),
+            inputs: Mutex::default(),
+            read: Mutex::default(),
+        }
     }
 
     pub(super) fn inputs(&self) -> Inputs {
@@ -102,14 +107,19 @@ impl RecordingHost {
 
     /// Adds the inputs of a checkpoint. Returns a message if one of them has changed.
     pub(super) fn resume(&self, saved: Inputs) -> Result<(), String> {
-        let changed =
-            saved.contents.iter().find(|(input, old)| !self.is_unchanged(input, **old, saved.is_written(input)));
+        let changed = saved
+            .contents
+            .iter()
+            .find(|(input, old)| !self.is_unchanged(input, **old, saved.is_written(input)));
         let merged = match changed {
             Some((input, _)) => Err(input.describe()),
             None => self.merge(saved),
         };
-        merged
-            .map_err(|input| format!("{input} has changed since the search read it: restore it, or start a new search"))
+        merged.map_err(|input| {
+            format!(
+                "{input} has changed since the search read it: restore it, or start a new search"
+            )
+        })
     }
 
     /// Reads `input` again, because the rest of the search may never do so.
@@ -117,15 +127,20 @@ impl RecordingHost {
         match input {
             // The search may have created the file or appended to it, as for a log with a header.
             Input::File(path) if is_written => old.is_none_or(|(len, _)| {
-                self.inner.read_file(path).is_ok_and(|bytes| bytes.get(..len).and_then(content) == old)
+                self.inner
+                    .read_file(path)
+                    .is_ok_and(|bytes| bytes.get(..len).and_then(content) == old)
             }),
             // `merge` compares what this process has read, which a pipe would not deliver twice.
             _ if self.read.lock().contains(input) => true,
-            Input::File(path) => self.inner.read_file(path).ok().as_deref().and_then(content) == old,
-            Input::Environment => self.environment_content(&self.inner.environment()) == old,
-            Input::Variable(name) => {
-                self.inner.environment_variable(name).is_ok_and(|value| content(&encode(&value)) == old)
+            Input::File(path) => {
+                self.inner.read_file(path).ok().as_deref().and_then(content) == old
             }
+            Input::Environment => self.environment_content(&self.inner.environment()) == old,
+            Input::Variable(name) => self
+                .inner
+                .environment_variable(name)
+                .is_ok_and(|value| content(&encode(&value)) == old),
             // A command can have effects, so its output is compared only when the specification runs it.
             Input::Command(..) => true,
         }
@@ -141,7 +156,10 @@ impl RecordingHost {
 
         let content = content();
         if *inputs.contents.entry(input.clone()).or_insert(content) != content {
-            return Err(format!("{} differs from what this search has read before", input.describe()));
+            return Err(format!(
+                "{} differs from what this search has read before",
+                input.describe()
+            ));
         }
         read.insert(input);
         Ok(())
@@ -149,17 +167,25 @@ impl RecordingHost {
 
     /// Hashes the variables that the specification can name. The others differ between any two shells or machines.
     fn environment_content(&self, variables: &[(String, String)]) -> Content {
-        let named: BTreeSet<_> = variables.iter().filter(|(name, _)| self.can_spell(name)).collect();
+        let named: BTreeSet<_> = variables
+            .iter()
+            .filter(|(name, _)| self.can_spell(name))
+            .collect();
         content(&encode(&named))
     }
 
     /// Returns `true` if `name` is a concatenation of digits and of the specification's names.
     fn can_spell(&self, name: &str) -> bool {
-        let is_part = |part: &str| self.names.contains(part) || part.bytes().all(|byte| byte.is_ascii_digit());
+        let is_part = |part: &str| {
+            self.names.contains(part) || part.bytes().all(|byte| byte.is_ascii_digit())
+        };
 
         let mut spelled_lengths = vec![0];
         for end in 1..=name.len() {
-            if spelled_lengths.iter().any(|start| name.get(*start..end).is_some_and(is_part)) {
+            if spelled_lengths
+                .iter()
+                .any(|start| name.get(*start..end).is_some_and(is_part))
+            {
                 spelled_lengths.push(end);
             }
         }
@@ -174,7 +200,9 @@ impl Host for RecordingHost {
 
     fn read_file(&self, path: &str) -> Result<Vec<u8>, String> {
         let bytes = self.inner.read_file(path);
-        self.record(Input::File(path.to_owned()), || bytes.as_deref().ok().and_then(content))?;
+        self.record(Input::File(path.to_owned()), || {
+            bytes.as_deref().ok().and_then(content)
+        })?;
         bytes
     }
 
@@ -193,13 +221,18 @@ impl Host for RecordingHost {
         let variables = self.inner.environment();
 
         // This method cannot fail, so the entry of a peer is replaced, and the next comparison finds a conflict.
-        self.inputs.lock().contents.insert(Input::Environment, self.environment_content(&variables));
+        self.inputs
+            .lock()
+            .contents
+            .insert(Input::Environment, self.environment_content(&variables));
         variables
     }
 
     fn environment_variable(&self, name: &str) -> Result<Option<String>, String> {
         let value = self.inner.environment_variable(name)?;
-        self.record(Input::Variable(name.to_owned()), || content(&encode(&value)))?;
+        self.record(Input::Variable(name.to_owned()), || {
+            content(&encode(&value))
+        })?;
         Ok(value)
     }
 
@@ -207,7 +240,11 @@ impl Host for RecordingHost {
         self.inner.settings()
     }
 
-    fn run(&self, command: &[String], environment: &[(String, String)]) -> Result<(i32, String, String), String> {
+    fn run(
+        &self,
+        command: &[String],
+        environment: &[(String, String)],
+    ) -> Result<(i32, String, String), String> {
         let output = self.inner.run(command, environment)?;
         let input = Input::Command(command.to_vec(), checksum(&encode(&environment)));
         self.record(input, || content(&encode(&output)))?;

@@ -31,12 +31,18 @@ fn each_predicate(formula: &Formula, found: &mut Vec<usize>) {
 
 impl QueueTracker {
     /// Creates a tracker for the predicates of `formulas` for which `is_step` is `false`.
-    pub(super) fn new<'f>(formulas: impl Iterator<Item = &'f Formula>, is_step: impl Fn(usize) -> bool) -> Self {
+    pub(super) fn new<'f>(
+        formulas: impl Iterator<Item = &'f Formula>,
+        is_step: impl Fn(usize) -> bool,
+    ) -> Self {
         let mut predicates = Vec::new();
         formulas.for_each(|formula| each_predicate(formula, &mut predicates));
         predicates.retain(|predicate| !is_step(*predicate));
         predicates.sort_unstable();
-        Self { predicates, ..Self::default() }
+        Self {
+            predicates,
+            ..Self::default()
+        }
     }
 
     /// Returns the length of the queue once `state` has left it and `successors` have joined it. `initial_count` is the
@@ -55,7 +61,8 @@ impl QueueTracker {
 
     /// Records that `state` is expanded, with the values that `holds` gives its predicates.
     pub(super) fn record(&mut self, state: Fingerprint, holds: impl FnMut(usize) -> Option<bool>) {
-        self.expanded.insert(state, self.predicates.iter().copied().map(holds).collect());
+        self.expanded
+            .insert(state, self.predicates.iter().copied().map(holds).collect());
     }
 
     /// Returns the value that `predicate` had when `state` was expanded.

@@ -12,7 +12,12 @@ use crate::model::report::{State, Verdict};
 use crate::model::system::ComponentValue;
 
 pub(super) fn record(fields: impl IntoIterator<Item = (impl AsRef<str>, Value)>) -> Value {
-    Value::function(fields.into_iter().map(|(name, value)| (Value::Str(name.as_ref().into()), value)).collect())
+    Value::function(
+        fields
+            .into_iter()
+            .map(|(name, value)| (Value::Str(name.as_ref().into()), value))
+            .collect(),
+    )
 }
 
 fn tuple(items: impl IntoIterator<Item = Value>) -> Value {
@@ -20,10 +25,15 @@ fn tuple(items: impl IntoIterator<Item = Value>) -> Value {
 }
 
 fn state_record(state: &State) -> Value {
-    record(state.components.iter().filter_map(|variable| match &variable.value {
-        ComponentValue::Value(value) => Some((&variable.name, value.clone())),
-        ComponentValue::Process(..) => None,
-    }))
+    record(
+        state
+            .components
+            .iter()
+            .filter_map(|variable| match &variable.value {
+                ComponentValue::Value(value) => Some((&variable.name, value.clone())),
+                ComponentValue::Process(..) => None,
+            }),
+    )
 }
 
 fn location_record(sources: &Sources, location: Location) -> Value {
@@ -37,7 +47,10 @@ fn location_record(sources: &Sources, location: Location) -> Value {
         ("beginColumn", Value::Int(column as i64)),
         ("endLine", Value::Int(end_line as i64)),
         ("endColumn", Value::Int((after as i64 - 1).max(1))),
-        ("module", Value::Str(file.file_name().trim_end_matches(".tla").into())),
+        (
+            "module",
+            Value::Str(file.file_name().trim_end_matches(".tla").into()),
+        ),
     ])
 }
 
@@ -58,31 +71,50 @@ pub(super) struct ActionRecords {
 impl ActionRecords {
     pub(super) fn new(spec: &Spec, program: &Program, sources: &Sources) -> Self {
         let fields = |name: &str, location| {
-            [("name", Value::Str(name.into())), ("location", location_record(sources, location))]
+            [
+                ("name", Value::Str(name.into())),
+                ("location", location_record(sources, location)),
+            ]
         };
         let signature = |(name, location)| {
             let definition = terms::action_definition(spec, name, location);
-            let parameters = definition.iter().flat_map(|definition| &definition.parameters);
+            let parameters = definition
+                .iter()
+                .flat_map(|definition| &definition.parameters);
             ActionSignature {
-                fields: fields(name, definition.map_or(location, |definition| definition.body.location)),
-                parameters: parameters.map(|parameter| spec.local_names.get(&parameter.id).cloned()).collect(),
+                fields: fields(
+                    name,
+                    definition.map_or(location, |definition| definition.body.location),
+                ),
+                parameters: parameters
+                    .map(|parameter| spec.local_names.get(&parameter.id).cloned())
+                    .collect(),
             }
         };
 
-        let initial =
-            terms::initial_predicate(spec).map(|initial| record(fields(&initial.name, initial.body.location)));
-        Self { initial, signatures: program.labels().map(signature).collect() }
+        let initial = terms::initial_predicate(spec)
+            .map(|initial| record(fields(&initial.name, initial.body.location)));
+        Self {
+            initial,
+            signatures: program.labels().map(signature).collect(),
+        }
     }
 
     /// Returns the record for a step of the action with the index `label`. An unknown argument is left out.
     pub(super) fn of_step(&self, label: usize, arguments: Vec<Option<Value>>) -> Value {
         let ActionSignature { fields, parameters } = &self.signatures[label];
-        let context: Vec<_> =
-            parameters.iter().zip(arguments).filter_map(|(name, own)| name.as_deref().zip(own)).collect();
+        let context: Vec<_> = parameters
+            .iter()
+            .zip(arguments)
+            .filter_map(|(name, own)| name.as_deref().zip(own))
+            .collect();
 
         let mut fields = fields.to_vec();
         if !context.is_empty() {
-            fields.push(("parameters", tuple(context.iter().map(|(name, _)| Value::Str((*name).into())))));
+            fields.push((
+                "parameters",
+                tuple(context.iter().map(|(name, _)| Value::Str((*name).into()))),
+            ));
             fields.push(("context", record(context)));
         }
         record(fields)
@@ -101,8 +133,10 @@ impl Specification {
             return Some(Err(cause));
         }
 
-        let mut nodes: Vec<_> =
-            (1..).zip(states).map(|(n, state)| tuple([Value::Int(n), state_record(state)])).collect();
+        let mut nodes: Vec<_> = (1..)
+            .zip(states)
+            .map(|(n, state)| tuple([Value::Int(n), state_record(state)]))
+            .collect();
         let mut actions = self.actions(states)?;
 
         match verdict {
@@ -115,9 +149,14 @@ impl Specification {
             Verdict::Holds | Verdict::Violated(..) => {}
         }
 
-        let edge = |(ends, action): (&[Value], &Value)| tuple([ends[0].clone(), action.clone(), ends[1].clone()]);
+        let edge = |(ends, action): (&[Value], &Value)| {
+            tuple([ends[0].clone(), action.clone(), ends[1].clone()])
+        };
         let edges = nodes.windows(2).zip(&actions[1..]).map(edge).collect();
-        Some(Ok(record([("action", Value::Set(edges)), ("state", Value::Set(nodes.into_iter().collect()))])))
+        Some(Ok(record([
+            ("action", Value::Set(edges)),
+            ("state", Value::Set(nodes.into_iter().collect())),
+        ])))
     }
 
     /// Returns `value` in TLC's binary format, compressed.
@@ -137,14 +176,21 @@ impl Specification {
         let mut evaluator = Evaluator::new(program.clone());
         evaluator.mute(true);
 
-        let mut actions = vec![records.initial.clone().unwrap_or_else(|| records.of_step(0, Vec::new()))];
+        let mut actions = vec![records
+            .initial
+            .clone()
+            .unwrap_or_else(|| records.of_step(0, Vec::new()))];
         for (from, state) in states[1..].iter().enumerate() {
             let text = state.step.as_ref().map_or("", |(_, text)| text);
             let name = text.split_once('(').map_or(text, |(name, _)| name);
-            let label = program.labels().position(|(known, _)| known == name).unwrap_or(0);
+            let label = program
+                .labels()
+                .position(|(known, _)| known == name)
+                .unwrap_or(0);
 
             let step = vectors.get(from..from + 2).filter(|_| name != text);
-            let arguments = step.and_then(|step| self.arguments(&mut evaluator, &step[0], text, &step[1]));
+            let arguments =
+                step.and_then(|step| self.arguments(&mut evaluator, &step[0], text, &step[1]));
             actions.push(records.of_step(label, arguments.unwrap_or_default()));
         }
         Some(actions)
@@ -164,7 +210,10 @@ impl Specification {
         // An error after the step does not concern its arguments.
         let _ = evaluator.compute_successors_with_arguments(&mut arguments);
         let at = (0..evaluator.successors().len()).find(|at| {
-            let fits = evaluator.changes(*at).iter().all(|[component, id]| next[*component as usize] == *id);
+            let fits = evaluator
+                .changes(*at)
+                .iter()
+                .all(|[component, id]| next[*component as usize] == *id);
             fits && evaluator.describe(*at) == text
         })?;
         Some(arguments.swap_remove(at))

@@ -23,8 +23,12 @@ impl Specification {
 
         let result = context.program.preserving_registers(work);
 
-        context.is_breadth_first.store(was_breadth_first, Ordering::Relaxed);
-        context.mutes_revisits.store(muted_revisits, Ordering::Relaxed);
+        context
+            .is_breadth_first
+            .store(was_breadth_first, Ordering::Relaxed);
+        context
+            .mutes_revisits
+            .store(muted_revisits, Ordering::Relaxed);
         result
     }
 
@@ -34,7 +38,8 @@ impl Specification {
         let checks = self.context.program.checks();
         let is_ambiguous = has_name(&checks.initial, name) || has_name(&checks.steps, name);
 
-        has_name(&checks.invariants, name) && !(is_ambiguous && self.holds_in_last_state(&checks.invariants, name))
+        has_name(&checks.invariants, name)
+            && !(is_ambiguous && self.holds_in_last_state(&checks.invariants, name))
     }
 
     /// Returns `true` if `name` is a constraint that fails in the counterexample's last state, and not in a successor.
@@ -49,7 +54,8 @@ impl Specification {
     #[must_use]
     pub fn error_in_sibling_steps(&self) -> Option<Failure> {
         let [state, failed] = self.details.lock().states.last_chunk()?.clone();
-        self.without_effects(|| self.check_steps(&state, &failed)).err()
+        self.without_effects(|| self.check_steps(&state, &failed))
+            .err()
     }
 
     fn muted_evaluator(&self, state: &StateVector) -> Evaluator {
@@ -61,7 +67,9 @@ impl Specification {
 
     /// Returns `true` if there is a counterexample, and the `checks` called `name` hold in its last state.
     fn holds_in_last_state(&self, checks: &[Check], name: &str) -> bool {
-        let Some(state) = self.details.lock().states.last().cloned() else { return false };
+        let Some(state) = self.details.lock().states.last().cloned() else {
+            return false;
+        };
         let mut evaluator = self.muted_evaluator(&state);
 
         let mut named = checks.iter().filter(|check| *check.name == *name);
@@ -81,16 +89,31 @@ impl Specification {
 
         for at in 0..evaluator.successors().len() {
             let mut next = state.to_vec();
-            evaluator.changes(at).iter().for_each(|[component, id]| next[*component as usize] = *id);
+            evaluator
+                .changes(at)
+                .iter()
+                .for_each(|[component, id]| next[*component as usize] = *id);
             let is_visited = hasher.key(&next) == visited_key;
 
             evaluator.select(at);
-            let is_allowed = context.first_false(&checks.constraints, |own| evaluator.holds_next(own))?.is_none()
-                && context.first_false(&checks.action_constraints, |own| evaluator.holds(own))?.is_none();
+            let is_allowed = context
+                .first_false(&checks.constraints, |own| evaluator.holds_next(own))?
+                .is_none()
+                && context
+                    .first_false(&checks.action_constraints, |own| evaluator.holds(own))?
+                    .is_none();
 
-            let invariants = if is_allowed && is_visited { &[] } else { &checks.invariants[..] };
-            let is_violated = context.first_false(invariants, |own| evaluator.holds_next(own))?.is_some()
-                || context.first_false(&checks.steps, |own| evaluator.holds(own))?.is_some();
+            let invariants = if is_allowed && is_visited {
+                &[]
+            } else {
+                &checks.invariants[..]
+            };
+            let is_violated = context
+                .first_false(invariants, |own| evaluator.holds_next(own))?
+                .is_some()
+                || context
+                    .first_false(&checks.steps, |own| evaluator.holds(own))?
+                    .is_some();
             if is_violated && !context.is_continuing() {
                 return Ok(());
             }

@@ -75,14 +75,26 @@ pub(super) fn check(
     };
     search.start()?;
     if !search.is_over() {
-        on_progress(Progress { depth: 0, ..search.progress() });
+        on_progress(Progress {
+            depth: 0,
+            ..search.progress()
+        });
     }
-    search.run(liveness.as_mut(), on_progress).map_err(|error| options.spill_error(error))?;
+    search
+        .run(liveness.as_mut(), on_progress)
+        .map_err(|error| options.spill_error(error))?;
     on_progress(search.progress());
 
-    let StackSearch { mut result, worker, dump, .. } = search;
+    let StackSearch {
+        mut result,
+        worker,
+        dump,
+        ..
+    } = search;
     result.taken = merge_coverage(std::iter::once(worker.taken()));
-    result.unkept = dump.and_then(|dump| dump.finish().err()).map(|error| error.to_string());
+    result.unkept = dump
+        .and_then(|dump| dump.finish().err())
+        .map(|error| error.to_string());
     conclude(system, result, liveness, options, deadline, on_progress)
 }
 
@@ -92,12 +104,18 @@ impl StackSearch<'_> {
     }
 
     fn enforce_limits(&mut self) {
-        let is_at_limit = self.result.distinct > self.options.limits.states || self.deadline.stops(self.system);
+        let is_at_limit =
+            self.result.distinct > self.options.limits.states || self.deadline.stops(self.system);
         self.result.incomplete |= is_at_limit && self.result.failure.is_none();
     }
 
     fn progress(&self) -> Progress {
-        let SearchResult { generated, distinct, depth, .. } = self.result;
+        let SearchResult {
+            generated,
+            distinct,
+            depth,
+            ..
+        } = self.result;
         let left = self.pending.len() as u64;
         Progress {
             phase: Phase::States,
@@ -141,7 +159,9 @@ impl StackSearch<'_> {
 
         while !self.is_over() {
             let Some((depth, step)) = self.pending.pop() else {
-                return liveness.zip(recorder.as_mut()).map_or(Ok(()), |(monitor, own)| monitor.finish(&mut [own]));
+                return liveness
+                    .zip(recorder.as_mut())
+                    .map_or(Ok(()), |(monitor, own)| monitor.finish(&mut [own]));
             };
             self.path.truncate(depth);
             self.path.push(step.clone());
@@ -163,24 +183,39 @@ impl StackSearch<'_> {
         for step in view.expansion.steps.as_slice() {
             let mut next = state.to_vec();
             view.deltas.changes(step.delta).apply(&mut next);
-            successors.push((view.expansion.keys[0].changed(view.deltas.fingerprint_delta(step.delta)), next));
+            successors.push((
+                view.expansion.keys[0].changed(view.deltas.fingerprint_delta(step.delta)),
+                next,
+            ));
         }
         if let Some(recorder) = recorder {
             recorder.stage(view);
-            recorder.commit(&[state], self.path.len() == 1, &self.expansion, &mut self.worker)?;
+            recorder.commit(
+                &[state],
+                self.path.len() == 1,
+                &self.expansion,
+                &mut self.worker,
+            )?;
         }
         self.report_violations();
 
         let (status, count) = self.expansion.statuses[0].clone();
         self.result.generated += self.expansion.uncounted;
-        if let Some(dump) = self.dump.as_mut().filter(|_| status != Ok(StateStatus::Excluded)) {
+        if let Some(dump) = self
+            .dump
+            .as_mut()
+            .filter(|_| status != Ok(StateStatus::Excluded))
+        {
             dump.push(&self.worker.variables(state));
         }
 
         let mut new = Vec::new();
         for (at, (key, next)) in (0..).zip(successors) {
             self.result.generated += 1;
-            new.extend(self.discover(key, (self.worker.action_of(at), next)).then_some(at));
+            new.extend(
+                self.discover(key, (self.worker.action_of(at), next))
+                    .then_some(at),
+            );
             if self.is_over() {
                 break;
             }
@@ -200,7 +235,12 @@ impl StackSearch<'_> {
 
     /// Checks and stacks the state to which `step` extends the path. Returns `false` if the state is not new.
     fn discover(&mut self, key: Fingerprint, step: Step) -> bool {
-        if self.visited.try_reserve(1).and_then(|()| self.pending.try_reserve(1)).is_err() {
+        if self
+            .visited
+            .try_reserve(1)
+            .and_then(|()| self.pending.try_reserve(1))
+            .is_err()
+        {
             let advice = "out of memory: use smaller constants, or breadth-first search, which can spill to disk";
             self.deadline.reason.get_or_init(|| advice.to_owned());
             self.result.incomplete = true;
@@ -218,7 +258,9 @@ impl StackSearch<'_> {
 
         self.report_violations();
         match checked {
-            Ok(()) => self.pending.extend(self.path.pop().map(|step| (depth, step))),
+            Ok(()) => self
+                .pending
+                .extend(self.path.pop().map(|step| (depth, step))),
             Err(failure) => self.fail(Some(failure)),
         }
         true
@@ -233,15 +275,29 @@ impl StackSearch<'_> {
 
         let mut steps = std::mem::take(&mut self.path);
         let (_, last) = steps.last().expect("the failing state is on the path");
-        steps.extend(failure.as_ref().and_then(|failure| failure.step(&mut self.worker, last)));
+        steps.extend(
+            failure
+                .as_ref()
+                .and_then(|failure| failure.step(&mut self.worker, last)),
+        );
 
         let (_, first) = steps.remove(0);
-        self.result.failure = Some(Counterexample { failure, first, steps });
+        self.result.failure = Some(Counterexample {
+            failure,
+            first,
+            steps,
+        });
     }
 
     /// Reports the violations that do not stop the search. All belong to the last state of the path.
     fn report_violations(&self) {
-        let Some(Continuation { queue, on_violation }) = self.continuation else { return };
+        let Some(Continuation {
+            queue,
+            on_violation,
+        }) = self.continuation
+        else {
+            return;
+        };
 
         let violations = std::mem::take(&mut *queue.pending.lock());
         for Violation { failure, step, .. } in violations {

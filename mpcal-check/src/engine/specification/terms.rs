@@ -23,7 +23,11 @@ impl Specification {
 }
 
 /// Returns a term that satisfies `test`, among `roots`, their parts and the definitions that they use.
-fn find_from<'s>(spec: &'s Spec, mut roots: Vec<&'s Term>, test: impl Fn(&Term) -> bool) -> Option<&'s Term> {
+fn find_from<'s>(
+    spec: &'s Spec,
+    mut roots: Vec<&'s Term>,
+    test: impl Fn(&Term) -> bool,
+) -> Option<&'s Term> {
     let mut is_visited = vec![false; spec.definitions.len()];
     while let Some(term) = roots.pop() {
         if test(term) {
@@ -46,15 +50,28 @@ fn find(spec: &Spec, test: impl Fn(&Term) -> bool) -> Option<&Term> {
         Some(Behaviour::InitAndNext(initial, next)) => vec![initial, next],
         None => Vec::new(),
     };
-    let checks = [&spec.invariants, &spec.properties, &spec.constraints, &spec.action_constraints, &spec.possibilities];
+    let checks = [
+        &spec.invariants,
+        &spec.properties,
+        &spec.constraints,
+        &spec.action_constraints,
+        &spec.possibilities,
+    ];
 
-    let entries = checks.into_iter().flatten().chain(behaviour).chain(&spec.view).chain(&spec.alias);
+    let entries = checks
+        .into_iter()
+        .flatten()
+        .chain(behaviour)
+        .chain(&spec.view)
+        .chain(&spec.alias);
     find_from(spec, entries.map(|entry| &entry.term).collect(), test)
 }
 
 /// Returns `true` if a search may evaluate the library operator `name` with arguments that satisfy `test`.
 fn applies(spec: &Spec, name: &str, test: impl Fn(&[Term]) -> bool) -> bool {
-    let wanted = operators().find(|operator| operator.name == name).map(|operator| operator.builtin);
+    let wanted = operators()
+        .find(|operator| operator.name == name)
+        .map(|operator| operator.builtin);
     let is_wanted = |term: &Term| matches!(&term.kind, TermKind::Builtin(own, arguments) if Some(*own) == wanted && test(arguments));
     find(spec, is_wanted).is_some()
 }
@@ -68,24 +85,38 @@ pub(super) fn reads_action(spec: &Spec) -> bool {
     let key = Value::Str("action".into());
     let may_be_key = |arguments: &[Term]| !matches!(&arguments[0].kind, TermKind::Literal(other) if *other != key);
     applies(spec, "TLCGet", may_be_key)
-        && find(spec, |term| matches!(&term.kind, TermKind::Literal(own) if *own == key)).is_some()
+        && find(
+            spec,
+            |term| matches!(&term.kind, TermKind::Literal(own) if *own == key),
+        )
+        .is_some()
 }
 
 fn callee<'s>(spec: &'s Spec, term: &Term) -> Option<&'s Definition> {
-    let TermKind::Call(id, _) = &term.kind else { return None };
+    let TermKind::Call(id, _) = &term.kind else {
+        return None;
+    };
     spec.definitions.get(id.0 as usize)
 }
 
 /// Returns the definition of the action with this name and location. An action that the configuration names is located
 /// in the configuration.
-pub(super) fn action_definition<'s>(spec: &'s Spec, name: &str, location: Location) -> Option<&'s Definition> {
-    let named = spec.definitions.iter().filter(|definition| *definition.name == *name);
+pub(super) fn action_definition<'s>(
+    spec: &'s Spec,
+    name: &str,
+    location: Location,
+) -> Option<&'s Definition> {
+    let named = spec
+        .definitions
+        .iter()
+        .filter(|definition| *definition.name == *name);
     named.min_by_key(|definition| definition.body.location != location)
 }
 
 /// Returns the definition of the initial predicate, or that of the whole specification if the predicate has none.
 pub(super) fn initial_predicate(spec: &Spec) -> Option<&Definition> {
-    let (Behaviour::Specification(entry) | Behaviour::InitAndNext(entry, _)) = spec.behaviour.as_ref()?;
+    let (Behaviour::Specification(entry) | Behaviour::InitAndNext(entry, _)) =
+        spec.behaviour.as_ref()?;
     let is_always = |term: &Term| matches!(term.kind, TermKind::Builtin(Builtin::Always, _));
 
     let mut found = callee(spec, &entry.term)?;

@@ -14,7 +14,9 @@ use super::exclusion::{excluded_key, EXCLUDED};
 use super::SpecificationContext;
 use crate::model::expansion::{Expansion, ExpansionView};
 use crate::model::fingerprint::Fingerprint;
-use crate::model::system::{Action, Component, ComponentValue, Failure, StateStatus, StateVector, Worker};
+use crate::model::system::{
+    Action, Component, ComponentValue, Failure, StateStatus, StateVector, Worker,
+};
 
 /// The [`Worker`] of a [`Specification`](super::Specification).
 pub struct SpecificationWorker {
@@ -81,14 +83,26 @@ impl SpecificationContext {
     ///
     /// `state` is the current state, or `None` if it is only being repeated for a trace.
     #[inline]
-    fn check_current(&self, evaluator: &mut Evaluator, state: Option<&StateVector>, level: u32) -> Result<(), Failure> {
+    fn check_current(
+        &self,
+        evaluator: &mut Evaluator,
+        state: Option<&StateVector>,
+        level: u32,
+    ) -> Result<(), Failure> {
         let checks = self.program.checks();
         if self.is_continuing() {
-            state.map_or(Ok(()), |state| self.queue_false_invariants(evaluator, state))?;
-        } else if let Some(check) = self.first_false(&checks.invariants, |predicate| evaluator.holds(predicate))? {
+            state.map_or(Ok(()), |state| {
+                self.queue_false_invariants(evaluator, state)
+            })?;
+        } else if let Some(check) =
+            self.first_false(&checks.invariants, |predicate| evaluator.holds(predicate))?
+        {
             return Err(Failure::Invariant(check.name.clone()));
         }
-        for Check { name, predicate, .. } in if level == 1 { &checks.initial[..] } else { &[] } {
+        for Check {
+            name, predicate, ..
+        } in if level == 1 { &checks.initial[..] } else { &[] }
+        {
             let failure = |error| self.failure(&format!("the initial condition of {name}"), &error);
             if !evaluator.holds(*predicate).map_err(failure)? {
                 return Err(Failure::Invariant(name.clone()));
@@ -99,7 +113,12 @@ impl SpecificationContext {
 
     /// Counts the current state, `state`, in the statistics that the specification reads, and checks it.
     #[inline(always)]
-    fn admit(&self, evaluator: &mut Evaluator, state: &StateVector, level: u32) -> Result<(), Failure> {
+    fn admit(
+        &self,
+        evaluator: &mut Evaluator,
+        state: &StateVector,
+        level: u32,
+    ) -> Result<(), Failure> {
         if !self.program.is_stateful() {
             let is_new = !evaluator.is_muted();
             self.check_current(evaluator, is_new.then_some(state), level)?;
@@ -125,7 +144,13 @@ impl SpecificationContext {
         weight: u32,
         mut holds: impl FnMut(usize) -> Result<bool, Error>,
     ) -> Result<(), Failure> {
-        for (check, count) in self.program.checks().possibilities.iter().zip(&self.witness_counts) {
+        for (check, count) in self
+            .program
+            .checks()
+            .possibilities
+            .iter()
+            .zip(&self.witness_counts)
+        {
             let is_wanted = self.program.is_stateful() || count.load(Ordering::Relaxed) == 0;
             if is_wanted
                 && self.program.is_step_predicate(check.predicate) == is_step
@@ -149,12 +174,28 @@ impl SpecificationContext {
         fairness_actions: &[usize],
     ) -> Result<(Admission, Violation<'_>), Failure> {
         let checks = self.program.checks();
-        let is_inside = self.first_false(&checks.constraints, |predicate| evaluator.holds_next(predicate))?.is_none();
+        let is_inside = self
+            .first_false(&checks.constraints, |predicate| {
+                evaluator.holds_next(predicate)
+            })?
+            .is_none();
         let is_allowed = is_inside
-            && self.first_false(&checks.action_constraints, |predicate| evaluator.holds(predicate))?.is_none();
+            && self
+                .first_false(&checks.action_constraints, |predicate| {
+                    evaluator.holds(predicate)
+                })?
+                .is_none();
         // A dropped state that fails an invariant is followed all the same, so that the search reports it.
-        let mut admission = if is_allowed { Admission::Allowed } else { Admission::Dropped };
-        for check in if is_allowed { &[] } else { &checks.invariants[..] } {
+        let mut admission = if is_allowed {
+            Admission::Allowed
+        } else {
+            Admission::Dropped
+        };
+        for check in if is_allowed {
+            &[]
+        } else {
+            &checks.invariants[..]
+        } {
             match evaluator.holds_next(check.predicate) {
                 Ok(true) => continue,
                 Ok(false) if self.is_continuing() => {
@@ -173,12 +214,22 @@ impl SpecificationContext {
         // The step is followed even if an action property has no value on it, because TLC checks the invariants first.
         let mut violated = self.first_false(&checks.steps, |predicate| evaluator.holds(predicate));
         if !fairness_actions.is_empty() && is_allowed && matches!(violated, Ok(None)) {
-            let error = fairness_actions.iter().find_map(|action| evaluator.holds(*action).err());
+            let error = fairness_actions
+                .iter()
+                .find_map(|action| evaluator.holds(*action).err());
             violated = error.map_or(Ok(None), |error| Err(self.failure(TEMPORAL, &error)));
         }
         if let (Ok(Some(check)), true) = (&violated, self.is_continuing()) {
-            let action = Action { process: 0, way: at as u32 };
-            self.queue_step(evaluator, state, at, Failure::Property(check.name.clone(), action));
+            let action = Action {
+                process: 0,
+                way: at as u32,
+            };
+            self.queue_step(
+                evaluator,
+                state,
+                at,
+                Failure::Property(check.name.clone(), action),
+            );
             return Ok((admission, Ok(None)));
         }
         if !is_allowed && matches!(violated, Ok(Some(_))) {
@@ -190,14 +241,17 @@ impl SpecificationContext {
     /// Returns the change to the level component for a step from a state with this level, if there is one.
     #[inline]
     pub(super) fn level_change(&self, level: u32) -> Option<[u32; 2]> {
-        self.max_level.filter(|max| level < *max).map(|_| [self.program.width() as u32, level + 1])
+        self.max_level
+            .filter(|max| level < *max)
+            .map(|_| [self.program.width() as u32, level + 1])
     }
 }
 
 impl SpecificationWorker {
     pub(super) fn new(context: Arc<SpecificationContext>) -> Self {
-        let parts: Vec<_> =
-            (0..context.program.width() as u32).map(|at| (0, Fingerprint::of_component(at, 0))).collect();
+        let parts: Vec<_> = (0..context.program.width() as u32)
+            .map(|at| (0, Fingerprint::of_component(at, 0)))
+            .collect();
         let has_batch = context.uses_stack || !context.coverage.is_empty();
         let taken = vec![0; context.program.labels().len()];
         Self {
@@ -218,7 +272,12 @@ impl SpecificationWorker {
     fn explore(
         &mut self,
         state: &StateVector,
-        mut visit: impl FnMut(&mut Evaluator, &[(u32, Fingerprint)], usize, Option<[u32; 2]>) -> Result<(), Error>,
+        mut visit: impl FnMut(
+            &mut Evaluator,
+            &[(u32, Fingerprint)],
+            usize,
+            Option<[u32; 2]>,
+        ) -> Result<(), Error>,
     ) -> Result<StateStatus, Failure> {
         if self.context.mutes_revisits.load(Ordering::Relaxed) {
             let key = self.key(state);
@@ -235,7 +294,12 @@ impl SpecificationWorker {
     fn revisit(
         &mut self,
         state: &StateVector,
-        visit: impl FnMut(&mut Evaluator, &[(u32, Fingerprint)], usize, Option<[u32; 2]>) -> Result<(), Error>,
+        visit: impl FnMut(
+            &mut Evaluator,
+            &[(u32, Fingerprint)],
+            usize,
+            Option<[u32; 2]>,
+        ) -> Result<(), Error>,
     ) -> Result<StateStatus, Failure> {
         let program = self.context.program.clone();
         if program.is_stateful() {
@@ -253,9 +317,22 @@ impl SpecificationWorker {
     fn check_and_expand(
         &mut self,
         state: &StateVector,
-        mut visit: impl FnMut(&mut Evaluator, &[(u32, Fingerprint)], usize, Option<[u32; 2]>) -> Result<(), Error>,
+        mut visit: impl FnMut(
+            &mut Evaluator,
+            &[(u32, Fingerprint)],
+            usize,
+            Option<[u32; 2]>,
+        ) -> Result<(), Error>,
     ) -> Result<StateStatus, Failure> {
-        let Self { context, evaluator, parts, taken, uncounted, batch, .. } = self;
+        let Self {
+            context,
+            evaluator,
+            parts,
+            taken,
+            uncounted,
+            batch,
+            ..
+        } = self;
         let (level, checks) = (context.load(evaluator, state), context.program.checks());
         if !context.is_stack_search() {
             context.admit(evaluator, state, level)?;
@@ -263,7 +340,10 @@ impl SpecificationWorker {
         let is_excluded = if context.marks_excluded {
             context.is_excluded(state)
         } else {
-            level == 1 && context.first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?.is_some()
+            level == 1
+                && context
+                    .first_false(&checks.constraints, |predicate| evaluator.holds(predicate))?
+                    .is_some()
         };
         if is_excluded {
             return Ok(StateStatus::Excluded);
@@ -272,11 +352,17 @@ impl SpecificationWorker {
             context.count_witnesses(false, 1, |predicate| evaluator.holds(predicate))?;
         }
         for guard in &checks.fairness_guards {
-            evaluator.holds(*guard).map_err(|error| context.failure(TEMPORAL, &error))?;
+            evaluator
+                .holds(*guard)
+                .map_err(|error| context.failure(TEMPORAL, &error))?;
         }
         let mut doubtful = Vec::new();
         for (is_total, action) in &checks.fairness_actions {
-            doubtful.extend(is_total.is_none_or(|is_total| evaluator.holds(is_total) != Ok(true)).then_some(*action));
+            doubtful.extend(
+                is_total
+                    .is_none_or(|is_total| evaluator.holds(is_total) != Ok(true))
+                    .then_some(*action),
+            );
         }
 
         let computed = match &context.history {
@@ -288,17 +374,30 @@ impl SpecificationWorker {
         }
         let (count, mut followed) = (evaluator.successors().len(), 0);
         if context.program.is_stateful() && !evaluator.is_muted() {
-            context.program.update_statistics(|statistics| statistics.generated += count as u64);
+            context
+                .program
+                .update_statistics(|statistics| statistics.generated += count as u64);
         }
-        let has_step_checks = [&checks.constraints, &checks.action_constraints, &checks.steps, &checks.possibilities]
-            .iter()
-            .any(|list| !list.is_empty())
+        let has_step_checks = [
+            &checks.constraints,
+            &checks.action_constraints,
+            &checks.steps,
+            &checks.possibilities,
+        ]
+        .iter()
+        .any(|list| !list.is_empty())
             || !doubtful.is_empty();
         for at in 0..count {
-            let (label, weight) = (evaluator.successors()[at].label, evaluator.successors()[at].weight);
+            let (label, weight) = (
+                evaluator.successors()[at].label,
+                evaluator.successors()[at].weight,
+            );
             let (admission, violated) = if has_step_checks {
                 evaluator.select(at);
-                context.history.iter().for_each(|history| history.select(at));
+                context
+                    .history
+                    .iter()
+                    .for_each(|history| history.select(at));
                 context.check_step(evaluator, state, at, weight, &doubtful)?
             } else {
                 (Admission::Allowed, Ok(None))
@@ -313,10 +412,17 @@ impl SpecificationWorker {
                 }
                 let is_marked = admission == Admission::Reported && context.marks_excluded;
                 let mark = is_marked.then(|| context.excluding_change(state));
-                visit(evaluator, parts, at, mark).map_err(|error| context.failure("the VIEW", &error))?;
+                visit(evaluator, parts, at, mark)
+                    .map_err(|error| context.failure("the VIEW", &error))?;
             }
             if let Some(check) = violated? {
-                return Err(Failure::Property(check.name.clone(), Action { process: 0, way: at as u32 }));
+                return Err(Failure::Property(
+                    check.name.clone(),
+                    Action {
+                        process: 0,
+                        way: at as u32,
+                    },
+                ));
             }
         }
         computed.map_err(|error| Failure::Step(context.message(&error).into()))?;
@@ -336,19 +442,30 @@ impl SpecificationWorker {
 
     /// Returns the action of a transition of the latest batch, during the stack search.
     pub(super) fn action_of(&self, transition: u32) -> Action {
-        let batch = self.batch.as_ref().expect("the stack search records its batches");
-        Action { process: 0, way: batch.steps[transition as usize].0 }
+        let batch = self
+            .batch
+            .as_ref()
+            .expect("the stack search records its batches");
+        Action {
+            process: 0,
+            way: batch.steps[transition as usize].0,
+        }
     }
 
     /// Updates `TLCGet("queue")` after the current state, whose fingerprint is `key`, has been expanded.
     #[cold]
     fn track_queue(&mut self, key: Fingerprint, successors: impl Iterator<Item = Fingerprint>) {
-        let Some(mut queue) = self.context.queue.as_ref().map(|queue| queue.lock()) else { return };
+        let Some(mut queue) = self.context.queue.as_ref().map(|queue| queue.lock()) else {
+            return;
+        };
         let program = &self.context.program;
-        program.update_statistics(|statistics| statistics.queue = queue.advance(key, successors, statistics.initial));
+        program.update_statistics(|statistics| {
+            statistics.queue = queue.advance(key, successors, statistics.initial)
+        });
         queue.record(key, |predicate| self.evaluator.holds(predicate).ok());
         // The next state leaves the queue before it is expanded.
-        program.update_statistics(|statistics| statistics.queue = statistics.queue.saturating_sub(1));
+        program
+            .update_statistics(|statistics| statistics.queue = statistics.queue.saturating_sub(1));
     }
 
     /// Runs `work` on the display evaluator, with `state` as its current state.
@@ -364,7 +481,10 @@ impl SpecificationWorker {
 fn components(values: Vec<(Arc<str>, mpcal_values::Value)>) -> Vec<Component> {
     values
         .into_iter()
-        .map(|(name, value)| Component { name: name.to_string(), value: ComponentValue::Value(value) })
+        .map(|(name, value)| Component {
+            name: name.to_string(),
+            value: ComponentValue::Value(value),
+        })
         .collect()
 }
 
@@ -377,7 +497,10 @@ impl Worker for SpecificationWorker {
                 return excluded_key(&mut self.evaluator, None);
             }
             // A state without a view gets its plain fingerprint. The error is reported where it is generated.
-            return self.evaluator.digest(None).map_or_else(|_| Fingerprint::of(state), Fingerprint::of_digest);
+            return self
+                .evaluator
+                .digest(None)
+                .map_or_else(|_| Fingerprint::of(state), Fingerprint::of_digest);
         }
         for (at, ((known, part), value)) in (0..).zip(self.parts.iter_mut().zip(state)) {
             if known != value {
@@ -394,9 +517,12 @@ impl Worker for SpecificationWorker {
         state: &StateVector,
         visit: &mut impl FnMut(Action, &StateVector),
     ) -> Result<StateStatus, Failure> {
-        let level = state.get(self.context.program.width()).and_then(|level| self.context.level_change(*level));
+        let level = state
+            .get(self.context.program.width())
+            .and_then(|level| self.context.level_change(*level));
         let mut next = state.to_vec();
-        self.evaluator.mute(self.context.is_breadth_first.load(Ordering::Relaxed));
+        self.evaluator
+            .mute(self.context.is_breadth_first.load(Ordering::Relaxed));
         let is_repeated = self.evaluator.is_muted();
         let history = self.context.history.clone().filter(|_| !is_repeated);
         let batch_len = self.batch.as_ref().map_or(0, |batch| batch.steps.len());
@@ -410,9 +536,21 @@ impl Worker for SpecificationWorker {
 
             let level = mark.or(level);
             next.copy_from_slice(state);
-            evaluator.changes(at).iter().chain(&level).for_each(|[component, id]| next[*component as usize] = *id);
-            history.iter().for_each(|history| history.replace(state, at, &next));
-            visit(Action { process: 0, way: at as u32 }, &next);
+            evaluator
+                .changes(at)
+                .iter()
+                .chain(&level)
+                .for_each(|[component, id]| next[*component as usize] = *id);
+            history
+                .iter()
+                .for_each(|history| history.replace(state, at, &next));
+            visit(
+                Action {
+                    process: 0,
+                    way: at as u32,
+                },
+                &next,
+            );
             Ok(())
         });
         self.evaluator.mute(false);
@@ -438,7 +576,11 @@ impl Worker for SpecificationWorker {
         }
     }
 
-    fn expand<'e>(&'e mut self, states: &[&StateVector], scratch: &'e mut Expansion) -> ExpansionView<'e> {
+    fn expand<'e>(
+        &'e mut self,
+        states: &[&StateVector],
+        scratch: &'e mut Expansion,
+    ) -> ExpansionView<'e> {
         let (needs_digests, mut changes) = (self.context.program.needs_digests(), Vec::new());
         let history = self.context.history.clone();
         self.batch.iter_mut().for_each(|batch| batch.steps.clear());
@@ -446,7 +588,9 @@ impl Worker for SpecificationWorker {
         scratch.with_own_deltas(|expansion, deltas| {
             for state in states {
                 let key = self.key(state);
-                let level = state.get(self.context.program.width()).and_then(|level| self.context.level_change(*level));
+                let level = state
+                    .get(self.context.program.width())
+                    .and_then(|level| self.context.level_change(*level));
                 expansion.keys.push(key);
                 let first = expansion.steps.as_slice().len();
                 expansion.push(|from, steps| {
@@ -457,9 +601,15 @@ impl Worker for SpecificationWorker {
                             key.distance_to(Fingerprint::of_digest(evaluator.digest(Some(at))?))
                         } else {
                             let change = |[at, id]: &[u32; 2]| {
-                                parts[*at as usize].1.distance_to(Fingerprint::of_component(*at, *id))
+                                parts[*at as usize]
+                                    .1
+                                    .distance_to(Fingerprint::of_component(*at, *id))
                             };
-                            evaluator.changes(at).iter().map(change).fold(Fingerprint::default(), Fingerprint::changed)
+                            evaluator
+                                .changes(at)
+                                .iter()
+                                .map(change)
+                                .fold(Fingerprint::default(), Fingerprint::changed)
                         };
                         let changes = match mark.or(level) {
                             None => evaluator.changes(at),
@@ -478,7 +628,10 @@ impl Worker for SpecificationWorker {
                 });
                 if self.context.queue.is_some() {
                     let steps = expansion.steps.as_slice()[first..].iter();
-                    self.track_queue(key, steps.map(|step| key.changed(deltas.fingerprint_delta(step.delta))));
+                    self.track_queue(
+                        key,
+                        steps.map(|step| key.changed(deltas.fingerprint_delta(step.delta))),
+                    );
                 }
             }
             expansion.uncounted = std::mem::take(&mut self.uncounted);
@@ -487,48 +640,79 @@ impl Worker for SpecificationWorker {
 
     fn holds(&mut self, state: &StateVector, predicate: usize) -> Result<bool, Failure> {
         let key = self.context.queue.is_some().then(|| self.key(state));
-        if let Some(holds) =
-            self.context.queue.as_ref().zip(key).and_then(|(queue, key)| queue.lock().recorded(key, predicate))
+        if let Some(holds) = self
+            .context
+            .queue
+            .as_ref()
+            .zip(key)
+            .and_then(|(queue, key)| queue.lock().recorded(key, predicate))
         {
             return Ok(holds);
         }
         self.context.load(&mut self.evaluator, state);
-        self.evaluator.holds(predicate).map_err(|error| self.context.failure(TEMPORAL, &error))
+        self.evaluator
+            .holds(predicate)
+            .map_err(|error| self.context.failure(TEMPORAL, &error))
     }
 
-    fn holds_on_step(&mut self, state: &StateVector, next: &StateVector, predicate: usize) -> Result<bool, Failure> {
+    fn holds_on_step(
+        &mut self,
+        state: &StateVector,
+        next: &StateVector,
+        predicate: usize,
+    ) -> Result<bool, Failure> {
         self.context.load(&mut self.evaluator, state);
         self.evaluator.select_state(next);
-        self.evaluator.holds(predicate).map_err(|error| self.context.failure(TEMPORAL, &error))
+        self.evaluator
+            .holds(predicate)
+            .map_err(|error| self.context.failure(TEMPORAL, &error))
     }
 
     fn check_state(&mut self, state: &StateVector) -> Result<(), Failure> {
         let level = self.context.load(&mut self.evaluator, state);
         self.evaluator.mute(true);
-        let Self { context, evaluator, .. } = self;
+        let Self {
+            context, evaluator, ..
+        } = self;
         // TLC evaluates the constraints of an initial state first, so an error in one precedes a violation.
         let is_constrained = level == 1 && !context.program.is_stateful();
-        let constraints = if is_constrained { &context.program.checks().constraints[..] } else { &[] };
+        let constraints = if is_constrained {
+            &context.program.checks().constraints[..]
+        } else {
+            &[]
+        };
         let result = context.first_false(constraints, |predicate| evaluator.holds(predicate));
         let result = result.and_then(|_| {
-            context.program.preserving_registers(|| context.check_current(evaluator, Some(state), level))
+            context
+                .program
+                .preserving_registers(|| context.check_current(evaluator, Some(state), level))
         });
         self.evaluator.mute(false);
         result
     }
 
     fn cutting_constraint(&mut self, state: &StateVector) -> Option<Arc<str>> {
-        let Self { context, evaluator, .. } = self;
+        let Self {
+            context, evaluator, ..
+        } = self;
         let checks = context.program.checks();
         context.load(evaluator, state);
         evaluator.mute(true);
-        let count = evaluator.compute_successors().map_or(0, |()| evaluator.successors().len());
+        let count = evaluator
+            .compute_successors()
+            .map_or(0, |()| evaluator.successors().len());
         let found = (0..count).find_map(|at| {
             evaluator.changes(at).first()?;
             evaluator.select(at);
-            let of_state = checks.constraints.iter().find(|check| evaluator.holds_next(check.predicate) == Ok(false));
+            let of_state = checks
+                .constraints
+                .iter()
+                .find(|check| evaluator.holds_next(check.predicate) == Ok(false));
             of_state.or_else(|| {
-                checks.action_constraints.iter().find(|check| evaluator.holds(check.predicate) == Ok(false))
+                checks
+                    .action_constraints
+                    .iter()
+                    .find(|check| evaluator.holds(check.predicate) == Ok(false))
             })
         });
         evaluator.mute(false);
@@ -537,11 +721,17 @@ impl Worker for SpecificationWorker {
 
     fn unrepeatable_action(&self) -> Option<Action> {
         // No successor has this index, so the step is shown under the name of the next-state relation.
-        self.context.program.is_stateful().then_some(Action { process: 0, way: u32::MAX })
+        self.context.program.is_stateful().then_some(Action {
+            process: 0,
+            way: u32::MAX,
+        })
     }
 
     fn describe(&self, state: &StateVector, action: Action) -> (String, String) {
-        (String::new(), self.displaying(state, |evaluator| evaluator.describe(action.way as usize)))
+        (
+            String::new(),
+            self.displaying(state, |evaluator| evaluator.describe(action.way as usize)),
+        )
     }
 
     fn components(&self, state: &StateVector) -> Vec<Component> {
@@ -561,7 +751,10 @@ impl Worker for SpecificationWorker {
 
     fn taken(&self) -> Vec<(String, String, u64)> {
         let all = self.context.program.labels().zip(&self.taken).enumerate();
-        let shown = all.filter(|(at, (_, count))| **count > 0 || self.context.program.is_innermost_label(*at));
-        shown.map(|(_, ((name, _), count))| (String::new(), name.to_owned(), *count)).collect()
+        let shown = all
+            .filter(|(at, (_, count))| **count > 0 || self.context.program.is_innermost_label(*at));
+        shown
+            .map(|(_, ((name, _), count))| (String::new(), name.to_owned(), *count))
+            .collect()
     }
 }

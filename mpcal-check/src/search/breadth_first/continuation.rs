@@ -25,24 +25,50 @@ where
     S::Worker: Send,
 {
     /// Reports each queued violation with its trace. Once a limit is reached, the violations have no traces.
-    pub(super) fn report_violations(&self, to_error: &dyn Fn(io::Error) -> Error) -> Result<(), Error> {
-        let Some(Continuation { queue, on_violation }) = self.continuation else { return Ok(()) };
+    pub(super) fn report_violations(
+        &self,
+        to_error: &dyn Fn(io::Error) -> Error,
+    ) -> Result<(), Error> {
+        let Some(Continuation {
+            queue,
+            on_violation,
+        }) = self.continuation
+        else {
+            return Ok(());
+        };
         let (is_initial, violations) = (queue.is_at_initial_states(), queue.take());
         if violations.is_empty() {
             return Ok(());
         }
         // A worker of the search would count the steps of the traces as coverage.
         let (mut worker, mut seen) = (self.system.worker()?, HashSet::new());
-        for Violation { failure, state, step } in violations {
+        for Violation {
+            failure,
+            state,
+            step,
+        } in violations
+        {
             let key = worker.key(&state);
             // After a failure, the states that were discovered but may not have been expanded are checked again.
             if step.is_none() && !is_initial && !seen.insert(key.bits()) {
                 continue;
             }
-            let failed = FailedState { position: 0, key, state, failure: None };
+            let failed = FailedState {
+                position: 0,
+                key,
+                state,
+                failure: None,
+            };
             let is_late = !is_initial && self.deadline.stops(self.system);
-            let trace = if is_late { None } else { self.trace_to(&failed, &mut worker, to_error)? };
-            let Some(Counterexample { first, mut steps, .. }) = trace else {
+            let trace = if is_late {
+                None
+            } else {
+                self.trace_to(&failed, &mut worker, to_error)?
+            };
+            let Some(Counterexample {
+                first, mut steps, ..
+            }) = trace
+            else {
                 on_violation(&failure, &[]);
                 continue;
             };

@@ -38,15 +38,24 @@ where
         worker: &mut S::Worker,
         to_error: &dyn Fn(io::Error) -> Error,
     ) -> Result<Option<Counterexample>, Error> {
-        let Some(failed) = self.failure.lock().take() else { return Ok(None) };
+        let Some(failed) = self.failure.lock().take() else {
+            return Ok(None);
+        };
         let mut found = self.trace_to(&failed, worker, to_error)?;
-        if let Some(earlier) = self.first_invalid_state(frontiers, worker).map_err(to_error)? {
+        if let Some(earlier) = self
+            .first_invalid_state(frontiers, worker)
+            .map_err(to_error)?
+        {
             if earlier.state != failed.state {
                 found = self.trace_to(&earlier, worker, to_error)?.or(found);
             }
         }
         self.incomplete.fetch_or(found.is_none(), Ordering::Relaxed);
-        Ok(found.or(Some(Counterexample { failure: failed.failure, first: Vec::new(), steps: Vec::new() })))
+        Ok(found.or(Some(Counterexample {
+            failure: failed.failure,
+            first: Vec::new(),
+            steps: Vec::new(),
+        })))
     }
 
     /// Returns the first state that fails [`Worker::check_state`] among those that were discovered before the failure.
@@ -56,7 +65,10 @@ where
         FrontierPair { level, next }: &mut FrontierPair,
         worker: &mut S::Worker,
     ) -> io::Result<Option<FailedState>> {
-        let (mut blocks, width) = (std::mem::take(&mut *self.unchecked.lock()), self.system.width());
+        let (mut blocks, width) = (
+            std::mem::take(&mut *self.unchecked.lock()),
+            self.system.width(),
+        );
         blocks.sort_unstable();
         if blocks.is_empty() {
             return Ok(None);
@@ -70,11 +82,22 @@ where
                 }
                 if let Err(failure) = checked {
                     let (key, state) = (worker.key(state), state.to_vec());
-                    return Ok(Some(FailedState { position: 0, key, state, failure: Some(failure) }));
+                    return Ok(Some(FailedState {
+                        position: 0,
+                        key,
+                        state,
+                        failure: Some(failure),
+                    }));
                 }
             }
-            let frontier = if level.len() > 0 { &mut *level } else { &mut *next };
-            let Some((_, block)) = frontier.take(0)? else { return Ok(None) };
+            let frontier = if level.len() > 0 {
+                &mut *level
+            } else {
+                &mut *next
+            };
+            let Some((_, block)) = frontier.take(0)? else {
+                return Ok(None);
+            };
             block.unpack(width, &mut rows)?;
         }
     }
@@ -85,15 +108,24 @@ where
     /// Returns `Ok(None)` if the system abandons an evaluation before that.
     pub(super) fn trace_to(
         &self,
-        FailedState { key, state, failure, .. }: &FailedState,
+        FailedState {
+            key,
+            state,
+            failure,
+            ..
+        }: &FailedState,
         worker: &mut S::Worker,
         to_error: &dyn Fn(io::Error) -> Error,
     ) -> Result<Option<Counterexample>, Error> {
         let mut taken = None;
         for path in self.visited.paths_to(*key).map_err(to_error)? {
-            let replayed =
-                if path.len() == 1 { Ok(Some((state.clone(), Vec::new()))) } else { self.replay_path(&path, worker) };
-            let is_whole = matches!(&replayed, Ok(Some((_, steps))) if steps.len() + 1 == path.len());
+            let replayed = if path.len() == 1 {
+                Ok(Some((state.clone(), Vec::new())))
+            } else {
+                self.replay_path(&path, worker)
+            };
+            let is_whole =
+                matches!(&replayed, Ok(Some((_, steps))) if steps.len() + 1 == path.len());
             if !is_whole && self.deadline.is_abandoned(self.system) {
                 return Ok(None);
             }
@@ -104,16 +136,26 @@ where
         }
         let (first, mut steps) = taken.ok_or(Error::Lost)?;
         let last = steps.last().map_or(&first, |(_, state)| state);
-        let violating = failure.as_ref().and_then(|failure| failure.step(worker, last));
+        let violating = failure
+            .as_ref()
+            .and_then(|failure| failure.step(worker, last));
         steps.extend(violating);
-        Ok(Some(Counterexample { failure: failure.clone(), first, steps }))
+        Ok(Some(Counterexample {
+            failure: failure.clone(),
+            first,
+            steps,
+        }))
     }
 
     /// Converts a path of fingerprints into real states and steps. At each state, takes the step whose successor has
     /// the next fingerprint, and stops early if there is no such step.
     ///
     /// Returns `Ok(None)` if no initial state has the first fingerprint.
-    fn replay_path(&self, path: &[VisitedEntry], worker: &mut S::Worker) -> Result<Option<Path>, EvalError> {
+    fn replay_path(
+        &self,
+        path: &[VisitedEntry],
+        worker: &mut S::Worker,
+    ) -> Result<Option<Path>, EvalError> {
         let is = |entry: &VisitedEntry, key| entry.is_same_state(VisitedEntry::new(key, None));
         let mut first = None;
         self.system.each_initial(&mut |state| {
@@ -129,7 +171,12 @@ where
             let mut all = Vec::new();
             // A failure in a state does not invalidate the successors that were visited before it.
             let _ = worker.steps(&at, &mut |action, state| all.push((action, state.to_vec())));
-            let Some(step) = all.into_iter().find(|(_, state)| is(next, worker.key(state))) else { break };
+            let Some(step) = all
+                .into_iter()
+                .find(|(_, state)| is(next, worker.key(state)))
+            else {
+                break;
+            };
             at.clone_from(&step.1);
             steps.push(step);
         }

@@ -24,14 +24,21 @@ where
     S::Worker: Send,
 {
     /// Adds the initial states to the visited set and to the frontier `next`, until the search stops.
-    pub(super) fn start(&mut self, worker: &mut S::Worker, next: &mut Frontier) -> io::Result<Result<(), EvalError>> {
-        let (system, mut rows, mut since, mut stored) = (self.system, Vec::new(), Instant::now(), Ok(()));
+    pub(super) fn start(
+        &mut self,
+        worker: &mut S::Worker,
+        next: &mut Frontier,
+    ) -> io::Result<Result<(), EvalError>> {
+        let (system, mut rows, mut since, mut stored) =
+            (self.system, Vec::new(), Instant::now(), Ok(()));
         let listed = system.each_initial(&mut |state| {
             rows.extend_from_slice(state);
             if rows.len() < BATCH * state.len() && since.elapsed() < BATCH_TIME {
                 return ControlFlow::Continue(());
             }
-            stored = self.add_initial(&rows, true, worker, next).and_then(|()| self.enforce_limits());
+            stored = self
+                .add_initial(&rows, true, worker, next)
+                .and_then(|()| self.enforce_limits());
             rows.clear();
             since = Instant::now();
             if stored.is_err() || *self.stop.get_mut() {
@@ -62,13 +69,25 @@ where
             self.stop_at_limit();
             return Ok(());
         }
-        let entries: Vec<_> = keys.iter().map(|key| VisitedEntry::new(*key, None)).collect();
-        self.generated.fetch_add(entries.len() as u64, Ordering::Relaxed);
+        let entries: Vec<_> = keys
+            .iter()
+            .map(|key| VisitedEntry::new(*key, None))
+            .collect();
+        self.generated
+            .fetch_add(entries.len() as u64, Ordering::Relaxed);
         let is_wanted = may_be_far || self.continuation.is_some();
         let mut is_checking = is_wanted && self.system.checks_states_on_discovery();
-        for at in self.visited.add_all(&entries).into_iter().map(|at| at as usize) {
+        for at in self
+            .visited
+            .add_all(&entries)
+            .into_iter()
+            .map(|at| at as usize)
+        {
             next.push(states[at], ComponentChanges::default())?;
-            if let Some(failure) = is_checking.then(|| worker.check_state(states[at]).err()).flatten() {
+            if let Some(failure) = is_checking
+                .then(|| worker.check_state(states[at]).err())
+                .flatten()
+            {
                 is_checking = false;
                 if self.deadline.is_abandoned(self.system) {
                     self.stop_at_limit();

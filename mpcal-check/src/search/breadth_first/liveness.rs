@@ -18,8 +18,14 @@ where
         &self,
         work: impl FnOnce(&mut LivenessMonitor<'m, S>, &mut [&mut Recorder]) -> io::Result<T>,
     ) -> io::Result<T> {
-        let Some(monitor) = &self.liveness else { return Ok(T::default()) };
-        let mut guards: Vec<_> = self.recorders.iter().map(|recorder| recorder.lock()).collect();
+        let Some(monitor) = &self.liveness else {
+            return Ok(T::default());
+        };
+        let mut guards: Vec<_> = self
+            .recorders
+            .iter()
+            .map(|recorder| recorder.lock())
+            .collect();
         let mut recorders: Vec<_> = guards.iter_mut().map(|guard| &mut **guard).collect();
         work(&mut monitor.lock(), &mut recorders)
     }
@@ -35,7 +41,10 @@ where
     }
 
     /// Calls `save` with the writer of the behaviour graph, if there is one, for a checkpoint.
-    pub(super) fn with_graph(&self, save: impl FnOnce(Option<GraphWriter<'_>>) -> io::Result<()>) -> io::Result<()> {
+    pub(super) fn with_graph(
+        &self,
+        save: impl FnOnce(Option<GraphWriter<'_>>) -> io::Result<()>,
+    ) -> io::Result<()> {
         if self.liveness.is_none() {
             return save(None);
         }
@@ -54,12 +63,20 @@ where
         self.keep_to_budget(extra)?;
         let counts = self.counts(self.last_report.lock().depth, 0);
         let (has_outcome, due) = self.with_monitor(|monitor, recorders| {
-            monitor.check_partial(recorders, &self.pool, counts, self.deadline, self.on_progress)?;
+            monitor.check_partial(
+                recorders,
+                &self.pool,
+                counts,
+                self.deadline,
+                self.on_progress,
+            )?;
             Ok((monitor.has_outcome(), monitor.due()))
         })?;
         self.keep_to_budget(0)?;
         // The steps of a counterexample have been repeated. Their violations are the search's to find.
-        self.continuation.iter().for_each(|continuation| drop(continuation.queue.take()));
+        self.continuation
+            .iter()
+            .for_each(|continuation| drop(continuation.queue.take()));
         self.liveness_due = due + self.excluded.load(Ordering::Relaxed);
         if !has_outcome && self.is_over() {
             self.stop_at_limit();

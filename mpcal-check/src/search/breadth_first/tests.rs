@@ -6,10 +6,20 @@ use std::time::Duration;
 
 use crate::liveness::{Formula, Property};
 use crate::search::test_system::{trace, TestSystem};
-use crate::{check, Checkpoint, Limits, Report, SearchOptions, Spill, Strategy, Verdict, ViolationWatch, Walks};
+use crate::{
+    check, Checkpoint, Limits, Report, SearchOptions, Spill, Strategy, Verdict, ViolationWatch,
+    Walks,
+};
 
-const STRATEGIES: [Strategy; 3] =
-    [Strategy::BreadthFirst, Strategy::DepthFirst(10), Strategy::Walks(Walks { seed: 0, depth: 10, count: 10 })];
+const STRATEGIES: [Strategy; 3] = [
+    Strategy::BreadthFirst,
+    Strategy::DepthFirst(10),
+    Strategy::Walks(Walks {
+        seed: 0,
+        depth: 10,
+        count: 10,
+    }),
+];
 
 fn run(system: &TestSystem, options: &SearchOptions) -> Report {
     check(system, &[], options, &|_| {}).unwrap()
@@ -25,7 +35,14 @@ fn the_first_failure_is_the_one_that_checking_on_discovery_finds() {
         _ => vec![5],
     });
     let last = |invariant: fn(u32) -> bool, checks_on_discovery| {
-        trace(&run(&TestSystem { invariant, checks_on_discovery, ..system.clone() }, &SearchOptions::default()))
+        trace(&run(
+            &TestSystem {
+                invariant,
+                checks_on_discovery,
+                ..system.clone()
+            },
+            &SearchOptions::default(),
+        ))
     };
     assert_eq!(last(|state| state < 3, false), [0, 2]);
     assert_eq!(last(|state| state < 3, true), [0, 3]);
@@ -36,41 +53,90 @@ fn the_first_failure_is_the_one_that_checking_on_discovery_finds() {
 #[test]
 fn an_invalid_initial_state_ends_a_long_enumeration() {
     let (initial_count, invariant) = (u32::MAX, |state| state != 5000);
-    let system = TestSystem { initial_count, invariant, checks_on_discovery: true, ..TestSystem::new(|_| vec![]) };
+    let system = TestSystem {
+        initial_count,
+        invariant,
+        checks_on_discovery: true,
+        ..TestSystem::new(|_| vec![])
+    };
     assert_eq!(trace(&run(&system, &SearchOptions::default())), [5000]);
 }
 
 #[test]
 fn a_system_may_have_no_initial_state() {
-    let system = TestSystem { initial_count: 0, ..TestSystem::new(|_| vec![]) };
-    let properties = [Property { name: "P".into(), formula: (!Formula::Holds(0)).eventually() }];
+    let system = TestSystem {
+        initial_count: 0,
+        ..TestSystem::new(|_| vec![])
+    };
+    let properties = [Property {
+        name: "P".into(),
+        formula: (!Formula::Holds(0)).eventually(),
+    }];
     for way in STRATEGIES {
-        let report = check(&system, &properties, &SearchOptions { way, ..SearchOptions::default() }, &|_| {}).unwrap();
-        assert!(matches!(report.verdict, Verdict::Holds) && report.generated == 0, "{report}");
+        let report = check(
+            &system,
+            &properties,
+            &SearchOptions {
+                way,
+                ..SearchOptions::default()
+            },
+            &|_| {},
+        )
+        .unwrap();
+        assert!(
+            matches!(report.verdict, Verdict::Holds) && report.generated == 0,
+            "{report}"
+        );
     }
 }
 
 #[test]
 fn a_search_that_stops_among_spilled_initial_states_resumes() {
     let directory = tempfile::tempdir().unwrap();
-    let system = TestSystem { initial_count: 70_000, view: |state| state % 60_000, ..TestSystem::new(|_| vec![0]) };
+    let system = TestSystem {
+        initial_count: 70_000,
+        view: |state| state % 60_000,
+        ..TestSystem::new(|_| vec![0])
+    };
     let options = |states, resume| SearchOptions {
-        limits: Limits { states, ..Limits::default() },
-        keep: Some(Checkpoint { file: directory.path().join("checkpoint"), resume }),
-        spill: Some(Spill { memory: 0, directory: directory.path().to_owned() }),
+        limits: Limits {
+            states,
+            ..Limits::default()
+        },
+        keep: Some(Checkpoint {
+            file: directory.path().join("checkpoint"),
+            resume,
+        }),
+        spill: Some(Spill {
+            memory: 0,
+            directory: directory.path().to_owned(),
+        }),
         ..SearchOptions::default()
     };
     let report = run(&system, &options(50_000, false));
     assert!(report.incomplete && report.distinct < 60_000, "{report}");
     let report = run(&system, &options(u64::MAX, true));
-    assert_eq!((report.generated, report.distinct, report.depth, report.incomplete), (130_000, 60_000, 1, false));
+    assert_eq!(
+        (
+            report.generated,
+            report.distinct,
+            report.depth,
+            report.incomplete
+        ),
+        (130_000, 60_000, 1, false)
+    );
 }
 
 #[test]
 fn an_abandoned_evaluation_is_no_violation_and_is_resumed() {
     let directory = tempfile::tempdir().unwrap();
     let tree = |state: u32| vec![(2 * state + 1) % 2000, (2 * state + 2) % 2000];
-    let keep = |resume| Some(Checkpoint { file: directory.path().join("checkpoint"), resume });
+    let keep = |resume| {
+        Some(Checkpoint {
+            file: directory.path().join("checkpoint"),
+            resume,
+        })
+    };
     for way in STRATEGIES {
         let is_stopped = Arc::<AtomicBool>::default();
         let flag = is_stopped.clone();
@@ -78,12 +144,34 @@ fn an_abandoned_evaluation_is_no_violation_and_is_resumed() {
             flag.fetch_or(state > 700, Ordering::Relaxed);
             tree(state)
         });
-        let options = SearchOptions { way, keep: keep(false), ..SearchOptions::default() };
-        let report = run(&TestSystem { is_stopped, ..system }, &options);
-        assert!(report.incomplete && report.stop_reason() == Some("abandoned"), "{report}");
+        let options = SearchOptions {
+            way,
+            keep: keep(false),
+            ..SearchOptions::default()
+        };
+        let report = run(
+            &TestSystem {
+                is_stopped,
+                ..system
+            },
+            &options,
+        );
+        assert!(
+            report.incomplete && report.stop_reason() == Some("abandoned"),
+            "{report}"
+        );
     }
-    let report = run(&TestSystem::new(tree), &SearchOptions { keep: keep(true), ..SearchOptions::default() });
-    assert_eq!((report.generated, report.distinct, report.incomplete), (4001, 2000, false));
+    let report = run(
+        &TestSystem::new(tree),
+        &SearchOptions {
+            keep: keep(true),
+            ..SearchOptions::default()
+        },
+    );
+    assert_eq!(
+        (report.generated, report.distinct, report.incomplete),
+        (4001, 2000, false)
+    );
 }
 
 #[test]
@@ -92,20 +180,40 @@ fn the_time_limit_interrupts_a_slow_block() {
         std::thread::sleep(Duration::from_millis(20));
         vec![state]
     });
-    let limits = Limits { time: Some(Duration::from_millis(50)), ..Limits::default() };
-    let report =
-        run(&TestSystem { initial_count: 256, ..system }, &SearchOptions { limits, ..SearchOptions::default() });
+    let limits = Limits {
+        time: Some(Duration::from_millis(50)),
+        ..Limits::default()
+    };
+    let report = run(
+        &TestSystem {
+            initial_count: 256,
+            ..system
+        },
+        &SearchOptions {
+            limits,
+            ..SearchOptions::default()
+        },
+    );
     assert!(report.incomplete && report.generated < 256 + 50, "{report}");
 }
 
 #[test]
 fn a_watch_sees_only_the_violations_of_its_own_searches() {
-    let system = TestSystem { invariant: |state| state < 1, ..TestSystem::new(|_| vec![1]) };
+    let system = TestSystem {
+        invariant: |state| state < 1,
+        ..TestSystem::new(|_| vec![1])
+    };
     let (watch, other) = (ViolationWatch::default(), ViolationWatch::default());
     for way in STRATEGIES {
         other.observe(|| {
             watch.observe(|| {
-                run(&system, &SearchOptions { way, ..SearchOptions::default() });
+                run(
+                    &system,
+                    &SearchOptions {
+                        way,
+                        ..SearchOptions::default()
+                    },
+                );
                 assert!(watch.has_violation() && !other.has_violation());
             });
         });
@@ -122,8 +230,20 @@ fn a_limit_does_not_hide_a_liveness_violation_whose_trace_is_being_built() {
         stop.store(seen.has_violation(), Ordering::Relaxed);
         Vec::from_iter((!seen.has_violation()).then_some(1 - state))
     };
-    let system = TestSystem { is_stopped, holds: Arc::new(|_, state, _| state == 0), ..TestSystem::new(successors) };
-    let properties = [Property { name: "P".into(), formula: Formula::Holds(0).always().eventually() }];
-    let report = watch.observe(|| check(&system, &properties, &SearchOptions::default(), &|_| {})).unwrap();
-    assert!(matches!(&report.verdict, Verdict::Unmet(_, states, _) if states.is_empty()), "{report}");
+    let system = TestSystem {
+        is_stopped,
+        holds: Arc::new(|_, state, _| state == 0),
+        ..TestSystem::new(successors)
+    };
+    let properties = [Property {
+        name: "P".into(),
+        formula: Formula::Holds(0).always().eventually(),
+    }];
+    let report = watch
+        .observe(|| check(&system, &properties, &SearchOptions::default(), &|_| {}))
+        .unwrap();
+    assert!(
+        matches!(&report.verdict, Verdict::Unmet(_, states, _) if states.is_empty()),
+        "{report}"
+    );
 }

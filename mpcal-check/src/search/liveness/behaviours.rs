@@ -79,13 +79,28 @@ pub(crate) struct BehaviourGraph {
 
 impl BehaviourGraph {
     pub(crate) fn new(width: usize, keeps_successors: bool, spill: Option<&Spill>) -> Self {
-        let (budget, directory) = spill.map_or((u64::MAX, Path::new("")), |spill| (spill.memory, &spill.directory));
-        let [edges, pending, states, scratch] = [5, 32, 16, 16].map(|share| BlobStore::new(budget / share, directory));
-        let mut labels = Labels { all: Vec::new(), ids: HashMap::default() };
+        let (budget, directory) = spill.map_or((u64::MAX, Path::new("")), |spill| {
+            (spill.memory, &spill.directory)
+        });
+        let [edges, pending, states, scratch] =
+            [5, 32, 16, 16].map(|share| BlobStore::new(budget / share, directory));
+        let mut labels = Labels {
+            all: Vec::new(),
+            ids: HashMap::default(),
+        };
         labels.intern(&[]);
         let labels = Mutex::new(labels);
         Self {
-            storage: Arc::new(Storage { width, keeps_successors, budget, edges, pending, states, scratch, labels }),
+            storage: Arc::new(Storage {
+                width,
+                keeps_successors,
+                budget,
+                edges,
+                pending,
+                states,
+                scratch,
+                labels,
+            }),
             pages: Vec::new(),
             flags: Vec::new(),
             initial: StateSet::default(),
@@ -98,9 +113,12 @@ impl BehaviourGraph {
 
     /// Appends a page whose states have these `flags`.
     pub(crate) fn add(&mut self, flags: &[u8], page: Page) {
-        let states = (self.flags.len()..).zip(flags).filter(|(_, flags)| *flags & INITIAL != 0);
+        let states = (self.flags.len()..)
+            .zip(flags)
+            .filter(|(_, flags)| *flags & INITIAL != 0);
         states.for_each(|(state, _)| self.initial.push(state as u32));
-        self.first_edges.push(self.first_edges[self.pages.len()] + u64::from(page.edge_count));
+        self.first_edges
+            .push(self.first_edges[self.pages.len()] + u64::from(page.edge_count));
         self.pages.push(page);
         self.flags.extend_from_slice(flags);
         self.flags.resize(self.pages.len() * PAGE, 0);
@@ -113,7 +131,12 @@ impl BehaviourGraph {
 
     /// Returns the approximate memory use in bytes.
     pub(crate) fn bytes(&self) -> u64 {
-        let Storage { edges, pending, states, .. } = &*self.storage;
+        let Storage {
+            edges,
+            pending,
+            states,
+            ..
+        } = &*self.storage;
         let tables = self.flags.len() + size_of_val(&self.pages[..]);
         edges.bytes() + pending.bytes() + states.bytes() + self.index.bytes() + tables as u64
     }

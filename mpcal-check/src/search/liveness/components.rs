@@ -40,8 +40,16 @@ struct Accepting {
 
 impl Accepting {
     fn new(state_count: u32, wanted: Option<u32>) -> Self {
-        let (stuttering, touring) = (StateSetBuilder::new(state_count), StateSetBuilder::new(state_count));
-        Self { stuttering, touring, wanted, component: None }
+        let (stuttering, touring) = (
+            StateSetBuilder::new(state_count),
+            StateSetBuilder::new(state_count),
+        );
+        Self {
+            stuttering,
+            touring,
+            wanted,
+            component: None,
+        }
     }
 }
 
@@ -105,8 +113,12 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             traps: Regions::new(if lists_traps { graph.len() } else { 0 }),
             is_touring_traps: false,
         };
-        let states = (0..graph.len()).filter(|state| graph.is_expanded(*state)).collect();
-        let mut partition = own.tarjan.partition(&mut own.evaluator, own.formulas, &states, &[])?;
+        let states = (0..graph.len())
+            .filter(|state| graph.is_expanded(*state))
+            .collect();
+        let mut partition = own
+            .tarjan
+            .partition(&mut own.evaluator, own.formulas, &states, &[])?;
         let mut stuttering = StateSetBuilder::new(graph.len());
         for state in partition.acyclic.iter() {
             if own.may_stutter(state)? {
@@ -117,7 +129,11 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         }
         while let Some(states) = partition.next_cyclic()? {
             let (mut accepting, mut todo) = (Accepting::new(graph.len(), None), Vec::new());
-            let component = Subgraph { states: states.clone(), filters: Vec::new(), clauses: own.fairness.clone() };
+            let component = Subgraph {
+                states: states.clone(),
+                filters: Vec::new(),
+                clauses: own.fairness.clone(),
+            };
             own.test_component(component, &mut accepting, &mut todo)?;
             own.refine(todo, TRUE, &mut accepting)?;
             let (region, still) = (accepting.touring.finish(), accepting.stuttering.finish());
@@ -125,7 +141,10 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
                 own.traps.add(&states);
             }
             own.regions.add(&region);
-            still.iter().filter(|state| !own.regions.contains(*state)).for_each(|state| stuttering.insert(state));
+            still
+                .iter()
+                .filter(|state| !own.regions.contains(*state))
+                .for_each(|state| stuttering.insert(state));
         }
         own.stuttering = stuttering.finish();
         Ok(own)
@@ -136,7 +155,10 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         let (graph, mut is_closed) = (self.evaluator.graph, true);
         self.mark(states, true);
         for state in states.iter().rev() {
-            if graph.steps(state)?.any(|step| !self.is_inside(step.to) && graph.is_expanded(step.to)) {
+            if graph
+                .steps(state)?
+                .any(|step| !self.is_inside(step.to) && graph.is_expanded(step.to))
+            {
                 is_closed = false;
                 break;
             }
@@ -174,7 +196,10 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
 
     fn is_stuttering_fair(&mut self, state: u32) -> Result<bool, Halt> {
         for at in 0..self.fairness.len() {
-            if !self.evaluator.holds(self.formulas, self.fairness[at], Step::stutter(state))? {
+            if !self
+                .evaluator
+                .holds(self.formulas, self.fairness[at], Step::stutter(state))?
+            {
                 self.fairness[..=at].rotate_right(1);
                 return Ok(false);
             }
@@ -183,8 +208,15 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
     }
 
     /// Returns `true` if stuttering forever in `state` is fair and meets `acceptance`.
-    pub(super) fn accepts_stuttering(&mut self, acceptance: FormulaId, state: u32) -> Result<bool, Halt> {
-        Ok(self.may_stutter(state)? && self.evaluator.holds(self.formulas, acceptance, Step::stutter(state))?)
+    pub(super) fn accepts_stuttering(
+        &mut self,
+        acceptance: FormulaId,
+        state: u32,
+    ) -> Result<bool, Halt> {
+        Ok(self.may_stutter(state)?
+            && self
+                .evaluator
+                .holds(self.formulas, acceptance, Step::stutter(state))?)
     }
 
     /// Returns `true` if some fair cycle meets `acceptance`.
@@ -212,7 +244,8 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         if !self.regions.contains(state) {
             // A state in which stuttering is fair lies on a fair cycle, so `new` has either put it into a region or
             // recorded that.
-            let is_fair = !self.is_touring_traps && self.evaluator.valuation.may_stutter.get(state) == Some(true);
+            let is_fair = !self.is_touring_traps
+                && self.evaluator.valuation.may_stutter.get(state) == Some(true);
             return Ok(is_fair && self.accepts_stuttering(acceptance, state)?);
         }
         let known = |own: &Self| own.on_cycle.get(&acceptance)?.get(state);
@@ -225,27 +258,50 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
     /// Records which states in the region of `member` lie on a fair cycle that meets `acceptance`. Returns `true` if any
     /// does.
     fn search_region(&mut self, acceptance: FormulaId, member: u32) -> Result<bool, Halt> {
-        let (region, table) = (self.region(member), self.on_cycle.entry(acceptance).or_default());
+        let (region, table) = (
+            self.region(member),
+            self.on_cycle.entry(acceptance).or_default(),
+        );
         if table.get(member).is_some() {
             return Ok(region.iter().any(|state| table.get(state) == Some(true)));
         }
         let accepted = if self.is_touring_traps {
             let is_accepted = self.is_accepting_dead_end(acceptance, region.clone())?;
-            [if is_accepted { region.clone() } else { StateSet::default() }, StateSet::default()]
+            [
+                if is_accepted {
+                    region.clone()
+                } else {
+                    StateSet::default()
+                },
+                StateSet::default(),
+            ]
         } else {
-            let Accepting { stuttering, touring, .. } = self.accepting_in(acceptance, region.clone(), None)?;
+            let Accepting {
+                stuttering,
+                touring,
+                ..
+            } = self.accepting_in(acceptance, region.clone(), None)?;
             [stuttering.finish(), touring.finish()]
         };
         let table = self.on_cycle.entry(acceptance).or_default();
         region.iter().for_each(|state| table.set(state, false));
-        accepted.iter().flat_map(StateSet::iter).for_each(|state| table.set(state, true));
+        accepted
+            .iter()
+            .flat_map(StateSet::iter)
+            .for_each(|state| table.set(state, true));
         Ok(accepted.iter().any(|states| !states.is_empty()))
     }
 
     /// Returns a subgraph with `state` of which a tour is fair and meets `acceptance`. There must be one.
-    pub(super) fn accepting_component(&mut self, acceptance: FormulaId, state: u32) -> Result<Subgraph, Halt> {
+    pub(super) fn accepting_component(
+        &mut self,
+        acceptance: FormulaId,
+        state: u32,
+    ) -> Result<Subgraph, Halt> {
         let accepting = self.accepting_in(acceptance, self.region(state), Some(state))?;
-        Ok(accepting.component.expect("the state lies on an accepting cycle"))
+        Ok(accepting
+            .component
+            .expect("the state lies on an accepting cycle"))
     }
 
     /// Returns the fair cycles among `states` that meet `acceptance`.
@@ -255,9 +311,21 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         states: StateSet,
         wanted: Option<u32>,
     ) -> Result<Accepting, Halt> {
-        let clauses = [self.formulas.operands(All, acceptance), self.fairness.clone()].concat();
+        let clauses = [
+            self.formulas.operands(All, acceptance),
+            self.fairness.clone(),
+        ]
+        .concat();
         let mut accepting = Accepting::new(self.evaluator.graph.len(), wanted);
-        self.refine(vec![Subgraph { states, filters: Vec::new(), clauses }], acceptance, &mut accepting)?;
+        self.refine(
+            vec![Subgraph {
+                states,
+                filters: Vec::new(),
+                clauses,
+            }],
+            acceptance,
+            &mut accepting,
+        )?;
         Ok(accepting)
     }
 
@@ -269,28 +337,47 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         acceptance: FormulaId,
         accepting: &mut Accepting,
     ) -> Result<(), Halt> {
-        while let Some(Subgraph { states, mut filters, clauses: all }) = todo.pop() {
-            let (mut clauses, mut invariants, mut kept) = (Vec::new(), Vec::new(), StateSet::default());
+        while let Some(Subgraph {
+            states,
+            mut filters,
+            clauses: all,
+        }) = todo.pop()
+        {
+            let (mut clauses, mut invariants, mut kept) =
+                (Vec::new(), Vec::new(), StateSet::default());
             for clause in all {
                 match self.formulas.node(clause) {
-                    Node::Temporal(All, condition) if self.formulas.reads_step(*condition) => filters.push(*condition),
+                    Node::Temporal(All, condition) if self.formulas.reads_step(*condition) => {
+                        filters.push(*condition)
+                    }
                     Node::Temporal(All, condition) => invariants.push(*condition),
-                    Node::Literal(..) | Node::Junction(..) | Node::Temporal(Any, _) => clauses.push(clause),
+                    Node::Literal(..) | Node::Junction(..) | Node::Temporal(Any, _) => {
+                        clauses.push(clause)
+                    }
                 }
             }
             for state in states.iter() {
-                if self.evaluator.all_hold(self.formulas, &invariants, Step::stutter(state))? {
+                if self
+                    .evaluator
+                    .all_hold(self.formulas, &invariants, Step::stutter(state))?
+                {
                     kept.push(state);
                 }
             }
-            let mut partition = self.tarjan.partition(&mut self.evaluator, self.formulas, &kept, &filters)?;
+            let mut partition =
+                self.tarjan
+                    .partition(&mut self.evaluator, self.formulas, &kept, &filters)?;
             for state in partition.acyclic.iter() {
                 if self.accepts_stuttering(acceptance, state)? {
                     accepting.stuttering.insert(state);
                 }
             }
             while let Some(states) = partition.next_cyclic()? {
-                let component = Subgraph { states, filters: filters.clone(), clauses: clauses.clone() };
+                let component = Subgraph {
+                    states,
+                    filters: filters.clone(),
+                    clauses: clauses.clone(),
+                };
                 self.test_component(component, accepting, &mut todo)?;
             }
         }
@@ -305,7 +392,11 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         accepting: &mut Accepting,
         todo: &mut Vec<Subgraph>,
     ) -> Result<(), Halt> {
-        if let Some(at) = component.clauses.iter().position(|clause| *clause == self.last_refutation) {
+        if let Some(at) = component
+            .clauses
+            .iter()
+            .position(|clause| *clause == self.last_refutation)
+        {
             component.clauses.swap(0, at);
         }
         let (mut met, mut open, mut is_possible) = (Vec::new(), Vec::new(), true);
@@ -323,22 +414,42 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         // An open conjunction may have conjuncts that are met. Only the others lead to a smaller subgraph.
         let mut unmet = Vec::new();
         for clause in open.into_iter().filter(|_| is_possible) {
-            if self.test(clause, &component)? == Outcome::Met { &mut met } else { &mut unmet }.push(clause);
+            if self.test(clause, &component)? == Outcome::Met {
+                &mut met
+            } else {
+                &mut unmet
+            }
+            .push(clause);
         }
         self.mark(&component.states, false);
         if !is_possible {
             return Ok(());
         }
-        if unmet.iter().any(|clause| matches!(self.formulas.node(*clause), Node::Temporal(All, _))) {
-            todo.push(Subgraph { clauses: [unmet, met].concat(), ..component });
+        if unmet
+            .iter()
+            .any(|clause| matches!(self.formulas.node(*clause), Node::Temporal(All, _)))
+        {
+            todo.push(Subgraph {
+                clauses: [unmet, met].concat(),
+                ..component
+            });
         } else if let Some((disjunction, others)) = unmet.split_first() {
             for case in self.formulas.operands(Any, *disjunction) {
                 let clauses = [&self.formulas.operands(All, case), others, &met].concat();
-                todo.push(Subgraph { clauses, ..component.clone() });
+                todo.push(Subgraph {
+                    clauses,
+                    ..component.clone()
+                });
             }
         } else {
-            component.states.iter().for_each(|state| accepting.touring.insert(state));
-            if accepting.wanted.is_some_and(|state| component.states.contains(state)) {
+            component
+                .states
+                .iter()
+                .for_each(|state| accepting.touring.insert(state));
+            if accepting
+                .wanted
+                .is_some_and(|state| component.states.contains(state))
+            {
                 accepting.component.get_or_insert(component);
             }
         }
@@ -347,31 +458,48 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
 
     /// Selects or deselects the component to which [`test`](Self::test) and [`contains`](Self::contains) refer.
     pub(super) fn mark(&mut self, states: &StateSet, is_inside: bool) {
-        states.words.iter().for_each(|[index, bits]| self.inside[*index as usize] = if is_inside { *bits } else { 0 });
+        states.words.iter().for_each(|[index, bits]| {
+            self.inside[*index as usize] = if is_inside { *bits } else { 0 }
+        });
     }
 
     #[inline]
     fn is_inside(&self, state: u32) -> bool {
-        self.inside.get(state as usize / 32).is_some_and(|bits| bits >> (state % 32) & 1 == 1)
+        self.inside
+            .get(state as usize / 32)
+            .is_some_and(|bits| bits >> (state % 32) & 1 == 1)
     }
 
     /// Returns `true` if `step` belongs to the marked `component`.
     #[inline]
     pub(super) fn contains(&mut self, component: &Subgraph, step: Step) -> Result<bool, Halt> {
-        Ok(self.is_inside(step.to) && self.evaluator.all_hold(self.formulas, &component.filters, step)?)
+        Ok(self.is_inside(step.to)
+            && self
+                .evaluator
+                .all_hold(self.formulas, &component.filters, step)?)
     }
 
     /// Tests an acceptance condition on the marked `component`.
-    pub(super) fn test(&mut self, acceptance: FormulaId, component: &Subgraph) -> Result<Outcome, Halt> {
+    pub(super) fn test(
+        &mut self,
+        acceptance: FormulaId,
+        component: &Subgraph,
+    ) -> Result<Outcome, Halt> {
         Ok(match self.formulas.node(acceptance).clone() {
-            Node::Temporal(All, condition) if self.has_step(condition, false, component)? => Outcome::Open(acceptance),
-            Node::Temporal(Any, condition) if !self.has_step(condition, true, component)? => Outcome::Impossible,
+            Node::Temporal(All, condition) if self.has_step(condition, false, component)? => {
+                Outcome::Open(acceptance)
+            }
+            Node::Temporal(Any, condition) if !self.has_step(condition, true, component)? => {
+                Outcome::Impossible
+            }
             Node::Temporal(..) => Outcome::Met,
             Node::Junction(quantifier, parts) => {
                 let (mut rest, mut is_open) = (Vec::new(), false);
                 for part in parts.iter() {
                     match (quantifier, self.test(*part, component)?) {
-                        (All, decisive @ Outcome::Impossible) | (Any, decisive @ Outcome::Met) => return Ok(decisive),
+                        (All, decisive @ Outcome::Impossible) | (Any, decisive @ Outcome::Met) => {
+                            return Ok(decisive)
+                        }
                         (All, Outcome::Met) => rest.push(*part),
                         (Any, Outcome::Impossible) => {}
                         (_, Outcome::Open(simpler)) => {
@@ -386,22 +514,35 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
                     Any => Outcome::Impossible,
                 }
             }
-            Node::Literal(..) => unreachable!("an acceptance condition has no atom outside a temporal operator"),
+            Node::Literal(..) => {
+                unreachable!("an acceptance condition has no atom outside a temporal operator")
+            }
         })
     }
 
     /// Returns `true` if `condition` has the given `value` on some step of the marked `component`.
-    fn has_step(&mut self, condition: FormulaId, value: bool, component: &Subgraph) -> Result<bool, Halt> {
+    fn has_step(
+        &mut self,
+        condition: FormulaId,
+        value: bool,
+        component: &Subgraph,
+    ) -> Result<bool, Halt> {
         let (graph, reads_step) = (self.evaluator.graph, self.formulas.reads_step(condition));
         for state in component.states.iter() {
             if !reads_step {
-                if self.evaluator.holds(self.formulas, condition, Step::stutter(state))? == value {
+                if self
+                    .evaluator
+                    .holds(self.formulas, condition, Step::stutter(state))?
+                    == value
+                {
                     return Ok(true);
                 }
                 continue;
             }
             for step in graph.steps(state)?.chain([Step::stutter(state)]) {
-                if self.contains(component, step)? && self.evaluator.holds(self.formulas, condition, step)? == value {
+                if self.contains(component, step)?
+                    && self.evaluator.holds(self.formulas, condition, step)? == value
+                {
                     return Ok(true);
                 }
             }

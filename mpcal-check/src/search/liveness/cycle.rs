@@ -27,7 +27,9 @@ impl<W: Worker> CycleFinder<'_, W> {
         let (mut cycle, mut at) = (Vec::new(), start);
         while !missing.is_empty() {
             let wanted = self.formulas.junction(Any, &missing);
-            let path = self.path(&component, at, |own, step| own.evaluator.holds(own.formulas, wanted, step))?;
+            let path = self.path(&component, at, |own, step| {
+                own.evaluator.holds(own.formulas, wanted, step)
+            })?;
             for step in path {
                 self.retain_unmet(&mut missing, step)?;
                 at = step.to;
@@ -43,11 +45,18 @@ impl<W: Worker> CycleFinder<'_, W> {
 
     /// Appends conditions to `required`, such that a cycle in `component` meets `clause` if each of them holds on one
     /// of its steps. A tour of `component` must meet `clause`.
-    fn require(&mut self, clause: FormulaId, component: &Subgraph, required: &mut Vec<FormulaId>) -> Result<(), Halt> {
+    fn require(
+        &mut self,
+        clause: FormulaId,
+        component: &Subgraph,
+        required: &mut Vec<FormulaId>,
+    ) -> Result<(), Halt> {
         match self.formulas.node(clause).clone() {
             Node::Temporal(Any, condition) => required.push(condition),
             Node::Temporal(All, _) | Node::Literal(..) => {}
-            Node::Junction(All, parts) => parts.iter().try_for_each(|part| self.require(*part, component, required))?,
+            Node::Junction(All, parts) => parts
+                .iter()
+                .try_for_each(|part| self.require(*part, component, required))?,
             Node::Junction(Any, parts) => {
                 let mut options = Vec::new();
                 for part in parts.iter() {
@@ -57,9 +66,16 @@ impl<W: Worker> CycleFinder<'_, W> {
                         options.push(option);
                     }
                 }
-                let fewest = options.iter().min_by_key(|option| option.len()).expect("a disjunct is met");
+                let fewest = options
+                    .iter()
+                    .min_by_key(|option| option.len())
+                    .expect("a disjunct is met");
                 if fewest.len() == 1 {
-                    let single: Vec<_> = options.iter().filter(|option| option.len() == 1).map(|one| one[0]).collect();
+                    let single: Vec<_> = options
+                        .iter()
+                        .filter(|option| option.len() == 1)
+                        .map(|one| one[0])
+                        .collect();
                     required.push(self.formulas.junction(Any, &single));
                 } else {
                     required.extend(fewest);
@@ -92,7 +108,11 @@ impl<W: Worker> CycleFinder<'_, W> {
             if !self.contains(component, step)? {
                 return Ok(Role::Forbidden);
             }
-            Ok(if is_goal(self, step)? { Role::Goal } else { Role::Allowed })
+            Ok(if is_goal(self, step)? {
+                Role::Goal
+            } else {
+                Role::Allowed
+            })
         })
     }
 }

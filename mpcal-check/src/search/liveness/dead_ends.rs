@@ -16,7 +16,13 @@ use crate::model::system::Worker;
 
 /// A behaviour that a constraint cuts off before it satisfies a liveness property.
 #[derive(Clone, Debug)]
-#[cfg_attr(not(feature = "interpret"), allow(dead_code, reason = "only specifications have constraints and liveness"))]
+#[cfg_attr(
+    not(feature = "interpret"),
+    allow(
+        dead_code,
+        reason = "only specifications have constraints and liveness"
+    )
+)]
 pub(crate) struct CutOff {
     pub(crate) property: Arc<str>,
     pub(crate) constraint: Arc<str>,
@@ -38,19 +44,37 @@ pub(super) fn cut_offs<W: Worker>(
         if found.iter().any(|known| known.property == *property) {
             continue;
         }
-        let Some(behaviour) = product::satisfying(&mut cycles, *formula, &|| {})? else { continue };
-        let step_count = behaviour.prefix.iter().filter(|step| !step.is_stutter()).count();
+        let Some(behaviour) = product::satisfying(&mut cycles, *formula, &|| {})? else {
+            continue;
+        };
+        let step_count = behaviour
+            .prefix
+            .iter()
+            .filter(|step| !step.is_stutter())
+            .count();
         let trap = cycles.region(behaviour.cycle[0].from);
         let constraint = cycles.constraint_in(&trap)?;
-        found.extend(constraint.map(|constraint| CutOff { property: property.clone(), constraint, step_count }));
+        found.extend(constraint.map(|constraint| CutOff {
+            property: property.clone(),
+            constraint,
+            step_count,
+        }));
     }
     Ok(found)
 }
 
 impl<W: Worker> CycleFinder<'_, W> {
     /// Returns `true` if the trap with these `states` is a dead end, and a tour of it meets `acceptance`.
-    pub(super) fn is_accepting_dead_end(&mut self, acceptance: FormulaId, states: StateSet) -> Result<bool, Halt> {
-        let component = Subgraph { states, filters: Vec::new(), clauses: Vec::new() };
+    pub(super) fn is_accepting_dead_end(
+        &mut self,
+        acceptance: FormulaId,
+        states: StateSet,
+    ) -> Result<bool, Halt> {
+        let component = Subgraph {
+            states,
+            filters: Vec::new(),
+            clauses: Vec::new(),
+        };
         self.mark(&component.states, true);
         let outcome = self.test(acceptance, &component)?;
         self.mark(&component.states, false);
@@ -59,6 +83,9 @@ impl<W: Worker> CycleFinder<'_, W> {
 
     /// Returns the name of a constraint that drops a step from one of `states`.
     fn constraint_in(&mut self, states: &StateSet) -> Result<Option<Arc<str>>, Halt> {
-        states.iter().find_map(|state| self.evaluator.cutting_constraint(state).transpose()).transpose()
+        states
+            .iter()
+            .find_map(|state| self.evaluator.cutting_constraint(state).transpose())
+            .transpose()
     }
 }

@@ -48,7 +48,10 @@ impl TotalPredicates {
         }
 
         let (of_steps, of_states) = found.iter().partition(|at| system.is_step_predicate(**at));
-        Self { of_states, of_steps }
+        Self {
+            of_states,
+            of_steps,
+        }
     }
 
     /// Evaluates the predicates on the expanded part of the graph. The evaluator keeps their values for the search.
@@ -61,7 +64,9 @@ impl TotalPredicates {
             }
 
             for predicate in &self.of_steps {
-                let steps = graph.steps(state)?.filter(|step| graph.is_expanded(step.to));
+                let steps = graph
+                    .steps(state)?
+                    .filter(|step| graph.is_expanded(step.to));
                 for step in steps.chain([Step::stutter(state)]) {
                     evaluator.atom(Atom::Step(*predicate), step)?;
                 }

@@ -61,7 +61,8 @@ impl TruthTable {
     pub(super) fn set(&mut self, index: impl Into<u64>, value: bool) {
         let index: u64 = index.into();
         let word = (index / 32) as usize;
-        let page = grown(&mut self.0, word / PAGE_WORDS).get_or_insert_with(|| Box::new([0; PAGE_WORDS]));
+        let page =
+            grown(&mut self.0, word / PAGE_WORDS).get_or_insert_with(|| Box::new([0; PAGE_WORDS]));
         page[word % PAGE_WORDS] |= (2 | u64::from(value)) << (index % 32 * 2);
     }
 }
@@ -109,7 +110,16 @@ impl<'a, W: Worker> Evaluator<'a, W> {
         worker: &'a mut W,
         should_stop: &'a dyn Fn() -> bool,
     ) -> Self {
-        Self { graph, valuation, worker, should_stop, work: 0, loaded: None, row: Vec::new(), next: Vec::new() }
+        Self {
+            graph,
+            valuation,
+            worker,
+            should_stop,
+            work: 0,
+            loaded: None,
+            row: Vec::new(),
+            next: Vec::new(),
+        }
     }
 
     /// Counts `work`, and returns `Err` if a limit has been reached.
@@ -128,7 +138,12 @@ impl<'a, W: Worker> Evaluator<'a, W> {
 
     /// Evaluates the formula `id` on the behaviour that repeats `step` forever, from left to right. For a condition,
     /// this is its value on `step`.
-    pub(super) fn holds(&mut self, formulas: &Formulas, id: FormulaId, step: Step) -> Result<bool, Halt> {
+    pub(super) fn holds(
+        &mut self,
+        formulas: &Formulas,
+        id: FormulaId,
+        step: Step,
+    ) -> Result<bool, Halt> {
         self.tick(1)?;
         match formulas.node(id) {
             Node::Literal(atom, value) => Ok(self.atom(*atom, step)? == *value),
@@ -147,7 +162,12 @@ impl<'a, W: Worker> Evaluator<'a, W> {
 
     /// Returns `true` if all `conditions` hold on `step`.
     #[inline]
-    pub(super) fn all_hold(&mut self, formulas: &Formulas, conditions: &[FormulaId], step: Step) -> Result<bool, Halt> {
+    pub(super) fn all_hold(
+        &mut self,
+        formulas: &Formulas,
+        conditions: &[FormulaId],
+        step: Step,
+    ) -> Result<bool, Halt> {
         for condition in conditions {
             if !self.holds(formulas, *condition, step)? {
                 return Ok(false);
@@ -177,13 +197,26 @@ impl<'a, W: Worker> Evaluator<'a, W> {
     pub(super) fn atom(&mut self, atom: Atom, step: Step) -> Result<bool, Halt> {
         let graph = self.graph;
         let (predicate, is_edge) = match atom {
-            Atom::Enabled(n) => return Ok(graph.steps(step.from)?.any(|step| graph.fair(step).contains(&n))),
+            Atom::Enabled(n) => {
+                return Ok(graph
+                    .steps(step.from)?
+                    .any(|step| graph.fair(step).contains(&n)))
+            }
             Atom::Taken(n) => return Ok(graph.fair(step).contains(&n)),
             Atom::State(predicate) => (predicate, false),
             Atom::Step(predicate) => (predicate, !step.is_stutter()),
         };
-        let (table, index) = if is_edge { (1, graph.edge_index(step)) } else { (0, step.from.into()) };
-        if let Some(value) = self.valuation.predicates.get(&predicate).and_then(|tables| tables[table].get(index)) {
+        let (table, index) = if is_edge {
+            (1, graph.edge_index(step))
+        } else {
+            (0, step.from.into())
+        };
+        if let Some(value) = self
+            .valuation
+            .predicates
+            .get(&predicate)
+            .and_then(|tables| tables[table].get(index))
+        {
             return Ok(value);
         }
         self.load(step.from)?;

@@ -103,7 +103,12 @@ pub(super) struct Formulas {
 
 impl Formulas {
     pub(super) fn new() -> Self {
-        let mut own = Self { nodes: Vec::new(), ids: HashMap::default(), flattened: HashMap::default(), size: 0 };
+        let mut own = Self {
+            nodes: Vec::new(),
+            ids: HashMap::default(),
+            flattened: HashMap::default(),
+            size: 0,
+        };
         for quantifier in [All, Any] {
             own.intern(Node::Junction(quantifier, Arc::new([])));
         }
@@ -140,7 +145,9 @@ impl Formulas {
     /// Returns the conjuncts or the disjuncts of a formula. A condition is not split.
     pub(super) fn operands(&self, quantifier: Quantifier, id: FormulaId) -> Vec<FormulaId> {
         match self.node(id) {
-            Node::Junction(own, parts) if *own == quantifier && (self.traits(id).is_temporal || parts.is_empty()) => {
+            Node::Junction(own, parts)
+                if *own == quantifier && (self.traits(id).is_temporal || parts.is_empty()) =>
+            {
                 parts.to_vec()
             }
             Node::Literal(..) | Node::Junction(..) | Node::Temporal(..) => vec![id],
@@ -149,7 +156,9 @@ impl Formulas {
 
     /// Returns `true` if some formula in the table has a step predicate.
     pub(super) fn has_step_predicates(&self) -> bool {
-        self.nodes.iter().any(|(node, _)| matches!(node, Node::Literal(Atom::Step(_), _)))
+        self.nodes
+            .iter()
+            .any(|(node, _)| matches!(node, Node::Literal(Atom::Step(_), _)))
     }
 
     fn intern(&mut self, node: Node) -> FormulaId {
@@ -159,11 +168,16 @@ impl Formulas {
         let traits = match &node {
             Node::Literal(atom, _) => {
                 let reads_step = matches!(atom, Atom::Step(_) | Atom::Taken(_));
-                Traits { is_anchored: true, reads_step, ..Traits::default() }
+                Traits {
+                    is_anchored: true,
+                    reads_step,
+                    ..Traits::default()
+                }
             }
             Node::Junction(_, parts) => {
                 self.size += parts.len();
-                let any = |has: &dyn Fn(Traits) -> bool| parts.iter().any(|part| has(self.traits(*part)));
+                let any =
+                    |has: &dyn Fn(Traits) -> bool| parts.iter().any(|part| has(self.traits(*part)));
                 Traits {
                     is_temporal: any(&|part| part.is_temporal),
                     is_anchored: any(&|part| part.is_anchored),
@@ -174,7 +188,11 @@ impl Formulas {
             Node::Temporal(quantifier, inner) => {
                 let mut absorbs = self.traits(*inner).absorbs;
                 absorbs[*quantifier as usize] = true;
-                Traits { is_temporal: true, absorbs, ..Traits::default() }
+                Traits {
+                    is_temporal: true,
+                    absorbs,
+                    ..Traits::default()
+                }
             }
         };
         let id = self.nodes.len() as FormulaId;
@@ -185,13 +203,28 @@ impl Formulas {
     }
 
     /// Adds `formula`, or its negation if `value` is `false`.
-    pub(super) fn add(&mut self, formula: &Formula, value: bool, is_step: &dyn Fn(usize) -> bool) -> FormulaId {
+    pub(super) fn add(
+        &mut self,
+        formula: &Formula,
+        value: bool,
+        is_step: &dyn Fn(usize) -> bool,
+    ) -> FormulaId {
         let quantifier = if value { All } else { Any };
         match formula {
-            Formula::Holds(n) => self.literal(if is_step(*n) { Atom::Step(*n) } else { Atom::State(*n) }, value),
+            Formula::Holds(n) => self.literal(
+                if is_step(*n) {
+                    Atom::Step(*n)
+                } else {
+                    Atom::State(*n)
+                },
+                value,
+            ),
             Formula::Not(inner) => self.add(inner, !value, is_step),
             Formula::All(parts) => {
-                let parts: Vec<_> = parts.iter().map(|part| self.add(part, value, is_step)).collect();
+                let parts: Vec<_> = parts
+                    .iter()
+                    .map(|part| self.add(part, value, is_step))
+                    .collect();
                 self.junction(quantifier, &parts)
             }
             Formula::Always(inner) => {
@@ -207,8 +240,14 @@ impl Formulas {
 
     /// Returns the acceptance condition for the fairness condition with index `n`.
     pub(super) fn fairness(&mut self, n: u16, is_strong: bool) -> FormulaId {
-        let (disabled, taken) = (self.literal(Atom::Enabled(n), false), self.literal(Atom::Taken(n), true));
-        let parts = [self.temporal(if is_strong { All } else { Any }, disabled), self.temporal(Any, taken)];
+        let (disabled, taken) = (
+            self.literal(Atom::Enabled(n), false),
+            self.literal(Atom::Taken(n), true),
+        );
+        let parts = [
+            self.temporal(if is_strong { All } else { Any }, disabled),
+            self.temporal(Any, taken),
+        ];
         self.junction(Any, &parts)
     }
 
@@ -246,7 +285,10 @@ impl Formulas {
         if parts.len() == 1 {
             return self.intern(Node::Temporal(quantifier, inner));
         }
-        let parts: Vec<_> = parts.into_iter().map(|part| self.temporal(quantifier, part)).collect();
+        let parts: Vec<_> = parts
+            .into_iter()
+            .map(|part| self.temporal(quantifier, part))
+            .collect();
         self.junction(quantifier, &parts)
     }
 
@@ -257,7 +299,12 @@ impl Formulas {
     }
 
     /// Returns the acceptance condition for `[]id` or `<>id`. Fails if the table grows beyond `max_size`.
-    fn flatten(&mut self, quantifier: Quantifier, id: FormulaId, max_size: usize) -> Result<FormulaId, TooComplex> {
+    fn flatten(
+        &mut self,
+        quantifier: Quantifier,
+        id: FormulaId,
+        max_size: usize,
+    ) -> Result<FormulaId, TooComplex> {
         if let Some(known) = self.flattened.get(&(quantifier, id)) {
             return Ok(*known);
         }
@@ -283,15 +330,24 @@ impl Formulas {
     ///
     /// `[]` distributes over every conjunction, and over a disjunction in which at most one operand depends on the
     /// position. Other disjunctions are multiplied out by one step. The rules for `<>` are dual.
-    fn distribute(&mut self, outer: Quantifier, own: Quantifier, parts: &[FormulaId]) -> (Quantifier, Vec<FormulaId>) {
-        let anchored: Vec<_> = (0..parts.len()).filter(|at| self.is_anchored(parts[*at])).collect();
+    fn distribute(
+        &mut self,
+        outer: Quantifier,
+        own: Quantifier,
+        parts: &[FormulaId],
+    ) -> (Quantifier, Vec<FormulaId>) {
+        let anchored: Vec<_> = (0..parts.len())
+            .filter(|at| self.is_anchored(parts[*at]))
+            .collect();
         if own == outer || anchored.len() < 2 {
             return (own, parts.to_vec());
         }
         // Only the first operand can be a condition, so this one is a junction with a temporal operand.
         let (at, mut parts) = (anchored[1], parts.to_vec());
-        let (mut factors, constant): (Vec<_>, Vec<_>) =
-            self.operands(outer, parts[at]).into_iter().partition(|factor| self.is_anchored(*factor));
+        let (mut factors, constant): (Vec<_>, Vec<_>) = self
+            .operands(outer, parts[at])
+            .into_iter()
+            .partition(|factor| self.is_anchored(*factor));
         factors.push(self.junction(outer, &constant));
         for factor in &mut factors {
             parts[at] = *factor;
@@ -306,7 +362,10 @@ impl Formulas {
             Node::Temporal(Any, inner) if !self.ignores_prefix(id) => self.necessary(inner),
             Node::Temporal(..) => self.on_cycle(id),
             Node::Junction(quantifier, parts) => {
-                let parts = parts.iter().map(|part| self.necessary(*part)).collect::<Result<Vec<_>, _>>()?;
+                let parts = parts
+                    .iter()
+                    .map(|part| self.necessary(*part))
+                    .collect::<Result<Vec<_>, _>>()?;
                 Ok(self.junction(quantifier, &parts))
             }
             Node::Literal(..) => Ok(TRUE),
@@ -336,7 +395,9 @@ impl Formulas {
                 }
                 Ok(self.junction(quantifier, &rests))
             }
-            Node::Literal(..) | Node::Junction(..) => Ok(if holds(self, id)? { TRUE } else { FALSE }),
+            Node::Literal(..) | Node::Junction(..) => {
+                Ok(if holds(self, id)? { TRUE } else { FALSE })
+            }
         }
     }
 
@@ -354,7 +415,9 @@ impl Formulas {
                     && self.traits(part).is_temporal
                     && !self.ignores_prefix(part)
             };
-            let choices: Vec<_> = (0..parts.len()).filter(|at| is_choice(parts[*at])).collect();
+            let choices: Vec<_> = (0..parts.len())
+                .filter(|at| is_choice(parts[*at]))
+                .collect();
             let [at] = choices[..] else {
                 all.push(id);
                 continue;
@@ -371,7 +434,11 @@ impl Formulas {
     /// that satisfies it also leads to a simpler formula, so only that one needs a search for cycles.
     pub(super) fn is_transient(&self, id: FormulaId) -> bool {
         let mut is_waiting = false;
-        for part in self.operands(All, id).into_iter().filter(|part| !self.ignores_prefix(*part)) {
+        for part in self
+            .operands(All, id)
+            .into_iter()
+            .filter(|part| !self.ignores_prefix(*part))
+        {
             match self.node(part) {
                 Node::Temporal(Any, _) => is_waiting = true,
                 Node::Temporal(All, inner) if !self.traits(*inner).is_temporal => {}

@@ -45,11 +45,23 @@ pub(crate) struct LivenessMonitor<'s, S: System> {
 }
 
 impl<'s, S: System> LivenessMonitor<'s, S> {
-    pub(crate) fn new(system: &'s S, properties: &[Property], spill: Option<&Spill>) -> Result<Self, EvalError> {
+    pub(crate) fn new(
+        system: &'s S,
+        properties: &[Property],
+        spill: Option<&Spill>,
+    ) -> Result<Self, EvalError> {
         let (worker, checker) = (system.worker()?, LivenessChecker::new(system, properties)?);
         let keeps_successors = checker.formulas.has_step_predicates() && !system.has_exact_keys();
         let graph = BehaviourGraph::new(system.width(), keeps_successors, spill);
-        Ok(Self { system, worker, checker, graph, is_finished: false, due: FIRST_CHECK, outcome: Ok(None) })
+        Ok(Self {
+            system,
+            worker,
+            checker,
+            graph,
+            is_finished: false,
+            due: FIRST_CHECK,
+            outcome: Ok(None),
+        })
     }
 
     /// Returns `true` if the edges of the graph need their exact successors.
@@ -67,13 +79,21 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
     pub(crate) fn recorders(&self, count: usize) -> Vec<Recorder> {
         let test = (count > 1).then(|| self.checker.stutter_test());
         let mut recorders: Vec<_> = (0..count).map(|_| self.recorder()).collect();
-        recorders.iter_mut().for_each(|recorder| recorder.stutter_test.clone_from(&test));
+        recorders
+            .iter_mut()
+            .for_each(|recorder| recorder.stutter_test.clone_from(&test));
         recorders
     }
 
     /// Takes the finished pages of `recorders`, and links them from time to time.
-    pub(crate) fn collect(&mut self, recorders: &mut [&mut Recorder], pool: &WorkerPool) -> io::Result<()> {
-        recorders.iter_mut().for_each(|recorder| recorder.hand_over(&mut self.graph));
+    pub(crate) fn collect(
+        &mut self,
+        recorders: &mut [&mut Recorder],
+        pool: &WorkerPool,
+    ) -> io::Result<()> {
+        recorders
+            .iter_mut()
+            .for_each(|recorder| recorder.hand_over(&mut self.graph));
         if self.graph.is_link_due(pool) {
             self.flush(recorders)?;
             self.graph.link_ahead(pool)?;
@@ -83,7 +103,11 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
 
     /// Takes all states that `recorders` have.
     pub(crate) fn flush(&mut self, recorders: &mut [&mut Recorder]) -> io::Result<()> {
-        recorders.iter_mut().try_for_each(|recorder| recorder.flush().map(|()| recorder.hand_over(&mut self.graph)))
+        recorders.iter_mut().try_for_each(|recorder| {
+            recorder
+                .flush()
+                .map(|()| recorder.hand_over(&mut self.graph))
+        })
     }
 
     /// Takes the last states of a complete search.
@@ -145,17 +169,33 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         deadline: &Deadline,
         on_progress: &dyn Fn(Progress),
     ) -> io::Result<bool> {
-        let Self { system, worker, checker, graph, is_finished, .. } = self;
+        let Self {
+            system,
+            worker,
+            checker,
+            graph,
+            is_finished,
+            ..
+        } = self;
         if graph.is_too_large() {
             self.outcome = Err((too_large(), None));
             return Ok(true);
         }
-        let (reporter, is_stopped) = (ProgressReporter::new(on_progress, deadline), Cell::new(false));
+        let (reporter, is_stopped) = (
+            ProgressReporter::new(on_progress, deadline),
+            Cell::new(false),
+        );
         let violated = OnceCell::new();
         let should_stop = || {
-            reporter.tick(|elapsed| Progress { phase: Phase::Behaviours, left: 0, elapsed, ..counts });
+            reporter.tick(|elapsed| Progress {
+                phase: Phase::Behaviours,
+                left: 0,
+                elapsed,
+                ..counts
+            });
             // No limit stops the construction of a counterexample.
-            is_stopped.set(violated.get().is_none() && (is_stopped.get() || deadline.stops(*system)));
+            is_stopped
+                .set(violated.get().is_none() && (is_stopped.get() || deadline.stops(*system)));
             is_stopped.get()
         };
         let on_violation = |property: &Arc<str>| {
@@ -169,7 +209,12 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         let graph = GraphReader::new(graph, *is_finished);
         let outcome = checker.check(&graph, worker, &should_stop, &on_violation)?;
         if outcome.is_err() && deadline.is_abandoned(*system) {
-            let without_states = |property| Lasso { property, first: Vec::new(), steps: Vec::new(), back_to: None };
+            let without_states = |property| Lasso {
+                property,
+                first: Vec::new(),
+                steps: Vec::new(),
+                back_to: None,
+            };
             self.outcome = Ok(violated.into_inner().map(without_states));
             return Ok(false);
         }

@@ -37,7 +37,9 @@ pub(super) fn shortest_path(
         let [at, ..] = queue.get(parent as usize)?.expect("a goal is reachable");
         for step in [Step::stutter(at)].into_iter().chain(graph.steps(at)?) {
             match role(step)? {
-                Role::Goal => return Ok([steps_to(graph, &mut queue, parent)?, vec![step]].concat()),
+                Role::Goal => {
+                    return Ok([steps_to(graph, &mut queue, parent)?, vec![step]].concat())
+                }
                 Role::Allowed if visited.get(step.to).is_none() => {
                     visited.set(step.to, true);
                     queue.push([step.to, parent, step.edge])?;
@@ -56,9 +58,14 @@ pub(super) fn steps_to<const N: usize>(
     entries: &mut SpillVec<N>,
     last: u32,
 ) -> Result<Vec<Step>, Halt> {
-    let (mut entry, mut steps) = (entries.get(last as usize)?.expect("the entry exists"), Vec::new());
+    let (mut entry, mut steps) = (
+        entries.get(last as usize)?.expect("the entry exists"),
+        Vec::new(),
+    );
     while entry[1] != NO_PARENT {
-        let parent = entries.get(entry[1] as usize)?.expect("a parent precedes its child");
+        let parent = entries
+            .get(entry[1] as usize)?
+            .expect("a parent precedes its child");
         steps.push(graph.step(parent[0], entry[2])?);
         entry = parent;
     }
@@ -67,7 +74,11 @@ pub(super) fn steps_to<const N: usize>(
 }
 
 /// Returns a shortest behaviour that ends in `state`.
-pub(super) fn path_to(graph: &GraphReader<'_>, worker: &mut impl Worker, state: u32) -> Result<Path, Halt> {
+pub(super) fn path_to(
+    graph: &GraphReader<'_>,
+    worker: &mut impl Worker,
+    state: u32,
+) -> Result<Path, Halt> {
     if graph.initial().contains(state) {
         return decode(graph, worker, state, &[]);
     }
@@ -82,12 +93,17 @@ pub(super) fn path_to(graph: &GraphReader<'_>, worker: &mut impl Worker, state: 
 /// Converts `behaviour` to states and actions, without its stuttering steps.
 pub(super) fn lasso(
     property: Arc<str>,
-    Behaviour { mut prefix, mut cycle }: Behaviour,
+    Behaviour {
+        mut prefix,
+        mut cycle,
+    }: Behaviour,
     graph: &GraphReader<'_>,
     worker: &mut impl Worker,
 ) -> Result<Lasso, Halt> {
     let first = prefix.first().unwrap_or(&cycle[0]).from;
-    [&mut prefix, &mut cycle].into_iter().for_each(|steps| steps.retain(|step| !step.is_stutter()));
+    [&mut prefix, &mut cycle]
+        .into_iter()
+        .for_each(|steps| steps.retain(|step| !step.is_stutter()));
     // If the prefix ends like the cycle, the same behaviour can enter the cycle earlier.
     while !prefix.is_empty() && prefix.last() == cycle.last() {
         prefix.pop();
@@ -95,11 +111,21 @@ pub(super) fn lasso(
     }
     let back_to = (!cycle.is_empty()).then_some(prefix.len());
     let (first, steps) = decode(graph, worker, first, &[prefix, cycle].concat())?;
-    Ok(Lasso { property, first, steps, back_to })
+    Ok(Lasso {
+        property,
+        first,
+        steps,
+        back_to,
+    })
 }
 
 /// Returns the state `first`, and the action and the target of each of the `steps` from it.
-fn decode(graph: &GraphReader<'_>, worker: &mut impl Worker, first: u32, steps: &[Step]) -> Result<Path, Halt> {
+fn decode(
+    graph: &GraphReader<'_>,
+    worker: &mut impl Worker,
+    first: u32,
+    steps: &[Step],
+) -> Result<Path, Halt> {
     let row = |state| {
         let mut row = Vec::new();
         graph.row(state, &mut row).map(|()| row)
@@ -108,7 +134,10 @@ fn decode(graph: &GraphReader<'_>, worker: &mut impl Worker, first: u32, steps: 
     for step in steps {
         graph.successor(*step, &mut successor)?;
         let action = find_action(worker, &row(step.from)?, &successor, graph.fair(*step));
-        decoded.push((action.map_err(|failure| Halt::failed(failure, None))?, row(step.to)?));
+        decoded.push((
+            action.map_err(|failure| Halt::failed(failure, None))?,
+            row(step.to)?,
+        ));
     }
     Ok((row(first)?, decoded))
 }

@@ -84,10 +84,24 @@ pub(super) fn satisfying<W: Worker>(
 ) -> Result<Option<Behaviour>, Halt> {
     let (graph, max_size) = (cycles.evaluator.graph, cycles.formulas.size() + MAX_GROWTH);
     let (obligations, indices, decisions, passed) = Default::default();
-    let (entries, urgent) = (SpillVec::new(graph.scratch()), SpillVec::new(graph.scratch()));
-    let mut search =
-        ProductSearch { cycles, obligations, indices, decisions, entries, passed, urgent, max_size, on_found };
-    let Some(obligation) = search.obligation(formula)? else { return Ok(None) };
+    let (entries, urgent) = (
+        SpillVec::new(graph.scratch()),
+        SpillVec::new(graph.scratch()),
+    );
+    let mut search = ProductSearch {
+        cycles,
+        obligations,
+        indices,
+        decisions,
+        entries,
+        passed,
+        urgent,
+        max_size,
+        on_found,
+    };
+    let Some(obligation) = search.obligation(formula)? else {
+        return Ok(None);
+    };
     for state in graph.initial().iter() {
         if let Some(found) = search.discover([state, NO_PARENT, STUTTER, obligation])? {
             return Ok(Some(found));
@@ -95,7 +109,10 @@ pub(super) fn satisfying<W: Worker>(
     }
     while let Some((parent, [state, .., obligation])) = search.next_entry()? {
         let mut known = None;
-        for step in graph.steps(state)?.filter(|step| graph.is_expanded(step.to)) {
+        for step in graph
+            .steps(state)?
+            .filter(|step| graph.is_expanded(step.to))
+        {
             let (targets, reads_step) = match known.take() {
                 Some(targets) => (targets, false),
                 None => search.targets(obligation, step)?,
@@ -123,7 +140,10 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
     #[inline]
     fn next_entry(&mut self) -> Result<Option<(u32, Entry)>, Halt> {
         if let Some([index]) = self.urgent.pop()? {
-            return Ok(self.entries.get(index as usize)?.map(|entry| (index, entry)));
+            return Ok(self
+                .entries
+                .get(index as usize)?
+                .map(|entry| (index, entry)));
         }
         while let Some(entry) = self.entries.get(self.passed as usize)? {
             self.passed += 1;
@@ -152,7 +172,12 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
         }
         let index = is_possible.then_some(self.obligations.len() as u32);
         if is_possible {
-            self.obligations.push(Obligation { formula, acceptance, decision: NONE, visited: TruthTable::default() });
+            self.obligations.push(Obligation {
+                formula,
+                acceptance,
+                decision: NONE,
+                visited: TruthTable::default(),
+            });
         }
         self.indices.insert(formula, index);
         Ok(index)
@@ -166,15 +191,26 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
         self.push(entry)?;
         while let Some([state, .., obligation]) = self.entries.get(parent)? {
             if let Some([necessary, exact]) = self.obligations[obligation as usize].acceptance {
-                if self.cycles.is_on_cycle(necessary, state)? && self.cycles.is_on_cycle(exact, state)? {
+                if self.cycles.is_on_cycle(necessary, state)?
+                    && self.cycles.is_on_cycle(exact, state)?
+                {
                     (self.on_found)();
                     return Ok(Some(Behaviour {
-                        prefix: steps_to(self.cycles.evaluator.graph, &mut self.entries, parent as u32)?,
+                        prefix: steps_to(
+                            self.cycles.evaluator.graph,
+                            &mut self.entries,
+                            parent as u32,
+                        )?,
                         cycle: self.cycles.cycle(exact, state)?,
                     }));
                 }
             }
-            for obligation in self.targets(obligation, Step::stutter(state))?.0.iter().copied() {
+            for obligation in self
+                .targets(obligation, Step::stutter(state))?
+                .0
+                .iter()
+                .copied()
+            {
                 self.push([state, parent as u32, STUTTER, obligation])?;
             }
             parent += 1;
@@ -201,7 +237,11 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
     /// Returns the obligations that can follow `obligation` after `step`. The flag is `false` if they are the same for
     /// all steps from that state.
     fn targets(&mut self, obligation: u32, step: Step) -> Result<(Arc<[u32]>, bool), Halt> {
-        let CycleFinder { formulas, evaluator, .. } = &mut *self.cycles;
+        let CycleFinder {
+            formulas,
+            evaluator,
+            ..
+        } = &mut *self.cycles;
         let (mut at, mut reads_step) = (self.obligations[obligation as usize].decision, false);
         loop {
             match self.decisions.get(at as usize) {
@@ -221,24 +261,42 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
     fn learn(&mut self, obligation: u32, step: Step) -> Result<(), Halt> {
         if self.decisions.len() > MAX_DECISIONS {
             self.decisions.clear();
-            self.obligations.iter_mut().for_each(|obligation| obligation.decision = NONE);
+            self.obligations
+                .iter_mut()
+                .for_each(|obligation| obligation.decision = NONE);
         }
-        let (CycleFinder { formulas, evaluator, .. }, mut tests) = (&mut *self.cycles, Vec::new());
-        let rest = formulas.progress(self.obligations[obligation as usize].formula, &mut |formulas, condition| {
-            evaluator.holds(formulas, condition, step).inspect(|value| tests.push((condition, *value)))
-        })?;
+        let (
+            CycleFinder {
+                formulas,
+                evaluator,
+                ..
+            },
+            mut tests,
+        ) = (&mut *self.cycles, Vec::new());
+        let rest = formulas.progress(
+            self.obligations[obligation as usize].formula,
+            &mut |formulas, condition| {
+                evaluator
+                    .holds(formulas, condition, step)
+                    .inspect(|value| tests.push((condition, *value)))
+            },
+        )?;
         let mut targets = Vec::new();
         for alternative in formulas.alternatives(rest) {
             targets.extend(self.obligation(alternative)?);
         }
         // Progression is deterministic, so the known part of the path tests the same conditions in the same order.
-        let nodes = tests.into_iter().map(|(condition, value)| (Decision::Test(condition, [NONE; 2]), value));
+        let nodes = tests
+            .into_iter()
+            .map(|(condition, value)| (Decision::Test(condition, [NONE; 2]), value));
         let mut parent: Option<(u32, bool)> = None;
         for (node, value) in nodes.chain([(Decision::Leaf(targets.into()), false)]) {
             let unused = self.decisions.len() as u32;
             let link = match parent.map(|(at, value)| (&mut self.decisions[at as usize], value)) {
                 Some((Decision::Test(_, subtrees), value)) => &mut subtrees[usize::from(value)],
-                Some((Decision::Leaf(_), _)) => unreachable!("only the last node of a path is a leaf"),
+                Some((Decision::Leaf(_), _)) => {
+                    unreachable!("only the last node of a path is a leaf")
+                }
                 None => &mut self.obligations[obligation as usize].decision,
             };
             let at = if *link == NONE { unused } else { *link };

@@ -6,7 +6,9 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 
-use super::behaviours::page::{key_of, OpenEdge, OpenPage, Page, EXPANDED, INITIAL, MAY_STUTTER, MUST_MOVE, PAGE};
+use super::behaviours::page::{
+    key_of, OpenEdge, OpenPage, Page, EXPANDED, INITIAL, MAY_STUTTER, MUST_MOVE, PAGE,
+};
 use super::behaviours::{BehaviourGraph, Storage};
 use super::formulas::{Atom, FormulaId, Formulas, Node, Quantifier};
 use crate::model::expansion::{Expansion, ExpansionView};
@@ -42,7 +44,15 @@ struct StagedSteps {
 impl Recorder {
     pub(super) fn new(graph: &BehaviourGraph, has_fairness: bool) -> Self {
         let (open, pages, labels, staged) = Default::default();
-        Self { storage: graph.storage.clone(), has_fairness, open, pages, labels, stutter_test: None, staged }
+        Self {
+            storage: graph.storage.clone(),
+            has_fairness,
+            open,
+            pages,
+            labels,
+            stutter_test: None,
+            staged,
+        }
     }
 
     /// Returns `true` if the expansions that are recorded should have their [actions](Expansion::actions).
@@ -55,17 +65,35 @@ impl Recorder {
     /// successors.
     #[inline]
     pub(crate) fn push_edge(&mut self, target: Fingerprint, fair: &[u16], changes: &[[u32; 2]]) {
-        let (target, label) = (key_of(target), if fair.is_empty() { 0 } else { self.label(fair) });
-        let (open, changes) = (&mut self.open, if self.storage.keeps_successors { changes } else { &[] });
+        let (target, label) = (
+            key_of(target),
+            if fair.is_empty() { 0 } else { self.label(fair) },
+        );
+        let (open, changes) = (
+            &mut self.open,
+            if self.storage.keeps_successors {
+                changes
+            } else {
+                &[]
+            },
+        );
         let is_same = |edge: &OpenEdge| {
             edge.target[2] == target[2]
                 && (edge.target, edge.label) == (target, label)
                 && open.changes[edge.changes.clone()] == *changes
         };
-        if !open.edges[open.next_edge()..].iter().take(MAX_COMPARED_EDGES).any(is_same) {
+        if !open.edges[open.next_edge()..]
+            .iter()
+            .take(MAX_COMPARED_EDGES)
+            .any(is_same)
+        {
             let start = open.changes.len();
             open.changes.extend_from_slice(changes);
-            open.edges.push(OpenEdge { target, label, changes: start..open.changes.len() });
+            open.edges.push(OpenEdge {
+                target,
+                label,
+                changes: start..open.changes.len(),
+            });
         }
     }
 
@@ -73,7 +101,10 @@ impl Recorder {
         if let Some(label) = self.labels.get(fair) {
             return *label;
         }
-        *self.labels.entry(fair.into()).or_insert(self.storage.labels.lock().intern(fair))
+        *self
+            .labels
+            .entry(fair.into())
+            .or_insert(self.storage.labels.lock().intern(fair))
     }
 
     /// Adds a state with the edges that were pushed since the last one. `is_expanded` is `false` if a constraint
@@ -89,12 +120,21 @@ impl Recorder {
     }
 
     #[inline]
-    fn push_flagged(&mut self, key: Fingerprint, row: &StateVector, mut flags: u8) -> io::Result<()> {
+    fn push_flagged(
+        &mut self,
+        key: Fingerprint,
+        row: &StateVector,
+        mut flags: u8,
+    ) -> io::Result<()> {
         let (key, open) = (key_of(key), &mut self.open);
         let start = open.next_edge();
         let mut end = start;
         for at in start..open.edges.len() {
-            let OpenEdge { target, label, changes } = &open.edges[at];
+            let OpenEdge {
+                target,
+                label,
+                changes,
+            } = &open.edges[at];
             // A step that changes nothing is stuttering, which every state has.
             let is_change = |[component, id]: &[u32; 2]| row[*component as usize] != *id;
             if *target != key || open.changes[changes.clone()].iter().any(is_change) {
@@ -115,16 +155,28 @@ impl Recorder {
 
     /// Copies the transitions in `view` for [`commit`](Self::commit), which needs the worker that `view` borrows.
     pub(crate) fn stage(&mut self, ExpansionView { expansion, deltas }: ExpansionView<'_>) {
-        let (StagedSteps { targets, changes, ends }, steps) = (&mut self.staged, expansion.steps.as_slice());
+        let (
+            StagedSteps {
+                targets,
+                changes,
+                ends,
+            },
+            steps,
+        ) = (&mut self.staged, expansion.steps.as_slice());
         targets.clear();
-        targets.extend(
-            steps.iter().map(|step| expansion.keys[step.from as usize].changed(deltas.fingerprint_delta(step.delta))),
-        );
+        targets.extend(steps.iter().map(|step| {
+            expansion.keys[step.from as usize].changed(deltas.fingerprint_delta(step.delta))
+        }));
         if self.storage.keeps_successors {
             changes.clear();
             *ends = vec![0];
             for step in steps {
-                changes.extend(deltas.changes(step.delta).pairs().map(|(component, id)| [component as u32, id]));
+                changes.extend(
+                    deltas
+                        .changes(step.delta)
+                        .pairs()
+                        .map(|(component, id)| [component as u32, id]),
+                );
                 ends.push(changes.len());
             }
         }
@@ -138,8 +190,11 @@ impl Recorder {
         expansion: &Expansion,
         worker: &mut impl Worker,
     ) -> io::Result<()> {
-        let (staged, mut fair, mut repeated, mut end) = (std::mem::take(&mut self.staged), Vec::new(), Vec::new(), 0);
-        for ((state, key), (status, count)) in states.iter().zip(&expansion.keys).zip(&expansion.statuses) {
+        let (staged, mut fair, mut repeated, mut end) =
+            (std::mem::take(&mut self.staged), Vec::new(), Vec::new(), 0);
+        for ((state, key), (status, count)) in
+            states.iter().zip(&expansion.keys).zip(&expansion.statuses)
+        {
             let start = end;
             end += count;
             let Ok(status) = status else { continue };
@@ -158,10 +213,17 @@ impl Recorder {
                 if let Some(action) = actions.get(at - start).filter(|_| self.has_fairness) {
                     worker.fair(state, *action, &mut fair);
                 }
-                let changes = staged.ends.get(at..at + 2).map_or(&[][..], |ends| &staged.changes[ends[0]..ends[1]]);
+                let changes = staged
+                    .ends
+                    .get(at..at + 2)
+                    .map_or(&[][..], |ends| &staged.changes[ends[0]..ends[1]]);
                 self.push_edge(staged.targets[at], &fair, changes);
             }
-            let stuttering = match self.stutter_test.as_mut().and_then(|test| test.is_met(state, worker)) {
+            let stuttering = match self
+                .stutter_test
+                .as_mut()
+                .and_then(|test| test.is_met(state, worker))
+            {
                 Some(true) => MAY_STUTTER,
                 Some(false) => MUST_MOVE,
                 None => 0,
@@ -182,7 +244,9 @@ impl Recorder {
 
     /// Moves the finished pages to `graph`.
     pub(super) fn hand_over(&mut self, graph: &mut BehaviourGraph) {
-        self.pages.drain(..).for_each(|(flags, page)| graph.add(&flags, page));
+        self.pages
+            .drain(..)
+            .for_each(|(flags, page)| graph.add(&flags, page));
     }
 }
 
@@ -213,7 +277,9 @@ impl StutterTest {
 
     fn holds(&self, id: FormulaId, state: &StateVector, worker: &mut impl Worker) -> Option<bool> {
         match self.formulas.node(id) {
-            Node::Literal(Atom::State(predicate), value) => Some(worker.holds(state, *predicate).ok()? == *value),
+            Node::Literal(Atom::State(predicate), value) => {
+                Some(worker.holds(state, *predicate).ok()? == *value)
+            }
             Node::Literal(Atom::Step(predicate), value) => {
                 Some(worker.holds_on_step(state, state, *predicate).ok()? == *value)
             }

@@ -13,15 +13,23 @@ pub(super) struct Regions {
 
 impl Regions {
     pub(super) fn new(state_count: u32) -> Self {
-        Self { next: vec![0; state_count as usize], heads: Vec::new() }
+        Self {
+            next: vec![0; state_count as usize],
+            heads: Vec::new(),
+        }
     }
 
     /// Adds a region, unless `states` is empty.
     pub(super) fn add(&mut self, states: &StateSet) {
-        let Some(head) = states.iter().next() else { return };
+        let Some(head) = states.iter().next() else {
+            return;
+        };
         self.heads.push(head);
         let successors = states.iter().skip(1).chain([head]);
-        states.iter().zip(successors).for_each(|(state, next)| self.next[state as usize] = next + 1);
+        states
+            .iter()
+            .zip(successors)
+            .for_each(|(state, next)| self.next[state as usize] = next + 1);
     }
 
     #[inline]
@@ -32,8 +40,11 @@ impl Regions {
     /// Returns the states in the region of `state`, which must be in one.
     pub(super) fn of(&self, state: u32) -> StateSet {
         let after = |state: u32| self.next[state as usize] - 1;
-        let ascend =
-            |first| std::iter::successors(Some(first), |state| Some(after(*state)).filter(|next| next > state));
+        let ascend = |first| {
+            std::iter::successors(Some(first), |state| {
+                Some(after(*state)).filter(|next| next > state)
+            })
+        };
         ascend(after(ascend(state).last().unwrap_or(state))).collect()
     }
 }

@@ -25,7 +25,9 @@ impl StateSet {
     }
 
     pub(crate) fn contains(&self, state: u32) -> bool {
-        let found = self.words.binary_search_by_key(&(state / 32), |[index, _]| *index);
+        let found = self
+            .words
+            .binary_search_by_key(&(state / 32), |[index, _]| *index);
         found.is_ok_and(|at| self.words[at][1] >> (state % 32) & 1 == 1)
     }
 
@@ -80,7 +82,11 @@ pub(crate) struct StateSetBuilder {
 impl StateSetBuilder {
     /// Creates a builder for states below `state_count`.
     pub(crate) fn new(state_count: u32) -> Self {
-        Self { word_count: state_count.div_ceil(32) as usize, list: Vec::new(), bitmap: Vec::new() }
+        Self {
+            word_count: state_count.div_ceil(32) as usize,
+            list: Vec::new(),
+            bitmap: Vec::new(),
+        }
     }
 
     #[inline]
@@ -104,6 +110,8 @@ impl StateSetBuilder {
             return self.list.into_iter().collect();
         }
         let words = (0..).zip(self.bitmap).filter(|(_, bits)| *bits != 0);
-        StateSet { words: words.map(Word::from).collect() }
+        StateSet {
+            words: words.map(Word::from).collect(),
+        }
     }
 }

@@ -56,7 +56,9 @@ pub(super) struct Tarjan {
 
 impl Tarjan {
     pub(super) fn new(state_count: u32) -> Self {
-        Self { times: vec![CLOSED; state_count as usize] }
+        Self {
+            times: vec![CLOSED; state_count as usize],
+        }
     }
 
     /// Partitions the subgraph that has `states`, and those edges between them on which all `filters` hold.
@@ -68,14 +70,27 @@ impl Tarjan {
         filters: &[FormulaId],
     ) -> Result<Partition, Halt> {
         let (graph, mut time) = (evaluator.graph, 0);
-        states.iter().for_each(|state| self.times[state as usize] = 0);
-        let (mut acyclic, mut cyclic) = (StateSetBuilder::new(graph.len()), SpillVec::new(graph.scratch()));
+        states
+            .iter()
+            .for_each(|state| self.times[state as usize] = 0);
+        let (mut acyclic, mut cyclic) = (
+            StateSetBuilder::new(graph.len()),
+            SpillVec::new(graph.scratch()),
+        );
         // `open` has the states that the search has left, and whose component is not complete.
-        let (mut open, mut path) = (SpillVec::new(graph.scratch()), SpillVec::new(graph.scratch()));
+        let (mut open, mut path) = (
+            SpillVec::new(graph.scratch()),
+            SpillVec::new(graph.scratch()),
+        );
         let mut enter = |times: &mut [u32], state: u32| {
             time += 1;
             times[state as usize] = time;
-            Frame { state, edge: 0, lowlink: time, has_loop: false }
+            Frame {
+                state,
+                edge: 0,
+                lowlink: time,
+                has_loop: false,
+            }
         };
         // Most edges lead to later states. Starting from the last state keeps the path short and the accesses local.
         for root in states.iter().rev() {
@@ -85,23 +100,43 @@ impl Tarjan {
             let mut frame = enter(&mut self.times, root);
             loop {
                 if let Some(child) = self.next_child(&mut frame, evaluator, formulas, filters)? {
-                    path.push([frame.state, frame.edge, frame.lowlink, frame.has_loop.into()])?;
+                    path.push([
+                        frame.state,
+                        frame.edge,
+                        frame.lowlink,
+                        frame.has_loop.into(),
+                    ])?;
                     frame = enter(&mut self.times, child);
                     continue;
                 }
                 if frame.lowlink < self.times[frame.state as usize] {
                     open.push([frame.state])?;
                 } else if let Some(states) = self.close(&frame, &mut open)? {
-                    states.words.into_iter().chain([[0; 2]]).try_for_each(|word| cyclic.push(word))?;
+                    states
+                        .words
+                        .into_iter()
+                        .chain([[0; 2]])
+                        .try_for_each(|word| cyclic.push(word))?;
                 } else {
                     acyclic.insert(frame.state);
                 }
-                let Some([state, edge, lowlink, has_loop]) = path.pop()? else { break };
+                let Some([state, edge, lowlink, has_loop]) = path.pop()? else {
+                    break;
+                };
                 // The lowlink of a component's root is its own time, which is later than that of its parent.
-                frame = Frame { state, edge, lowlink: frame.lowlink.min(lowlink), has_loop: has_loop != 0 };
+                frame = Frame {
+                    state,
+                    edge,
+                    lowlink: frame.lowlink.min(lowlink),
+                    has_loop: has_loop != 0,
+                };
             }
         }
-        Ok(Partition { acyclic: acyclic.finish(), cyclic, position: 0 })
+        Ok(Partition {
+            acyclic: acyclic.finish(),
+            cyclic,
+            position: 0,
+        })
     }
 
     /// Follows the remaining edges of `frame` up to one that leads to an unvisited state, and returns that state.
@@ -117,7 +152,9 @@ impl Tarjan {
         for step in evaluator.graph.steps(frame.state)?.starting_at(frame.edge) {
             let known = self.times.get(step.to as usize).copied().unwrap_or(CLOSED);
             // The filters are expensive, and most edges cannot change the result.
-            if (known < frame.lowlink || step.to == frame.state) && evaluator.all_hold(formulas, filters, step)? {
+            if (known < frame.lowlink || step.to == frame.state)
+                && evaluator.all_hold(formulas, filters, step)?
+            {
                 if known == 0 {
                     frame.edge = step.edge + 1;
                     return Ok(Some(step.to));
@@ -132,7 +169,8 @@ impl Tarjan {
     /// Completes the component of `root`. Returns its states, or `None` if it has no cycle.
     #[inline]
     fn close(&mut self, root: &Frame, open: &mut SpillVec<1>) -> io::Result<Option<StateSet>> {
-        let (mut states, mut is_cyclic) = (StateSetBuilder::new(self.times.len() as u32), root.has_loop);
+        let (mut states, mut is_cyclic) =
+            (StateSetBuilder::new(self.times.len() as u32), root.has_loop);
         while let Some([state]) = open.pop()? {
             if self.times[state as usize] < root.lowlink {
                 open.push([state])?;

@@ -24,7 +24,9 @@ impl Ranking {
     pub(super) fn new(ranks: Vec<Vec<usize>>) -> Self {
         let mut events = vec![Event::new(0, 0); ranks.iter().map(Vec::len).sum()];
         for (lane, own) in ranks.iter().enumerate() {
-            own.iter().enumerate().for_each(|(index, rank)| events[*rank] = Event::new(lane, index));
+            own.iter()
+                .enumerate()
+                .for_each(|(index, rank)| events[*rank] = Event::new(lane, index));
         }
         Self { ranks, events }
     }
@@ -55,9 +57,15 @@ pub(super) enum Mark {
 /// Returns the marks of process `n` after `taken` of its steps.
 fn marks(logs: &Logs<'_>, n: usize, taken: usize) -> [(Mark, bool); 3] {
     [
-        (Mark::Restarting, logs.of(n).get(taken).is_some_and(|step| step.starts_again)),
+        (
+            Mark::Restarting,
+            logs.of(n).get(taken).is_some_and(|step| step.starts_again),
+        ),
         (Mark::InDoubt, logs.in_doubt_count(n, taken) > 0),
-        (Mark::Free, logs.steps[n].is_none_or(|log| log.len() == taken && !logs.has_calls)),
+        (
+            Mark::Free,
+            logs.steps[n].is_none_or(|log| log.len() == taken && !logs.has_calls),
+        ),
     ]
 }
 
@@ -79,7 +87,12 @@ pub(super) struct Cut {
 impl Cut {
     /// Returns the cut before all events.
     pub(super) fn start(logs: &Logs<'_>, ranking: &Ranking) -> Self {
-        let own = |n| marks(logs, n, 0).into_iter().filter(|(_, has)| *has).map(move |(mark, _)| (mark, n));
+        let own = |n| {
+            marks(logs, n, 0)
+                .into_iter()
+                .filter(|(_, has)| *has)
+                .map(move |(mark, _)| (mark, n))
+        };
         Self {
             taken: ranking.ranks.iter().map(|_| 0).collect(),
             hash: 0,
@@ -93,16 +106,23 @@ impl Cut {
     /// Returns the cut after the next `count` events of lane `n`. `count` must not be 0.
     pub(super) fn after(&self, logs: &Logs<'_>, ranking: &Ranking, n: usize, count: usize) -> Self {
         let (mut next, from) = (self.clone(), self[n] as usize);
-        let (to, hash) = (from + count, |taken: usize| FixedState::default().hash_one((n, taken)));
+        let (to, hash) = (from + count, |taken: usize| {
+            FixedState::default().hash_one((n, taken))
+        });
         next.taken.set(n, to as u32);
         next.hash ^= hash(from) ^ hash(to);
         next.active_count -= usize::from(to == ranking.ranks[n].len());
-        while ranking.events.get(next.first_rank).is_some_and(|event| event.index() < next[event.lane()] as usize) {
+        while ranking
+            .events
+            .get(next.first_rank)
+            .is_some_and(|event| event.index() < next[event.lane()] as usize)
+        {
             next.first_rank += 1;
         }
         if n < logs.steps.len() {
             next.step_count += count;
-            for ((mark, had), (_, has)) in marks(logs, n, from).into_iter().zip(marks(logs, n, to)) {
+            for ((mark, had), (_, has)) in marks(logs, n, from).into_iter().zip(marks(logs, n, to))
+            {
                 match (had, has) {
                     (false, true) => _ = next.marks.insert((mark, n)),
                     (true, false) => _ = next.marks.remove(&(mark, n)),
@@ -115,7 +135,12 @@ impl Cut {
 
     /// Returns the processes that have `mark`, in ascending order from the index `first`.
     pub(super) fn marked(&self, mark: Mark, first: usize) -> impl Iterator<Item = usize> + '_ {
-        let next = move |n| self.marks.get_next(&(mark, n)).filter(|(own, _)| *own == mark).map(|(_, n)| *n);
+        let next = move |n| {
+            self.marks
+                .get_next(&(mark, n))
+                .filter(|(own, _)| *own == mark)
+                .map(|(_, n)| *n)
+        };
         std::iter::successors(next(first), move |n| next(n + 1))
     }
 
@@ -124,11 +149,20 @@ impl Cut {
         let last = self.first_rank.saturating_add(window);
         if window < self.taken.len() {
             let events = ranking.events[self.first_rank..].iter().take(window + 1);
-            return events.filter(|event| self[event.lane()] as usize == event.index()).map(|own| own.lane()).collect();
+            return events
+                .filter(|event| self[event.lane()] as usize == event.index())
+                .map(|own| own.lane())
+                .collect();
         }
-        let mut heads: Vec<_> = (0..self.taken.len()).filter_map(|n| Some((ranking.next(n, self)?, n))).collect();
+        let mut heads: Vec<_> = (0..self.taken.len())
+            .filter_map(|n| Some((ranking.next(n, self)?, n)))
+            .collect();
         heads.sort_unstable();
-        heads.into_iter().take_while(|(rank, _)| *rank <= last).map(|(_, n)| n).collect()
+        heads
+            .into_iter()
+            .take_while(|(rank, _)| *rank <= last)
+            .map(|(_, n)| n)
+            .collect()
     }
 }
 

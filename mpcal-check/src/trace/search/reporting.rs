@@ -27,13 +27,22 @@ impl TraceSearch<'_> {
             next = parent.and_then(|(before, _)| self.contents(before));
             let (process, origin) = match parent {
                 None => (None, None),
-                Some((_, Transition::Recorded(step))) => (Some(step.lane()), Some(self.logs.id(*step))),
+                Some((_, Transition::Recorded(step))) => {
+                    (Some(step.lane()), Some(self.logs.id(*step)))
+                }
                 Some((_, Transition::Unrecorded(n))) => (Some(*n), None),
                 Some((_, Transition::Skipped)) => continue,
             };
-            let step =
-                process.zip(next).map(|(n, before)| (self.model.process_name(n), before.state.label(n).to_owned()));
-            states.push((report::State { step, components: self.model.components(state) }, origin));
+            let step = process
+                .zip(next)
+                .map(|(n, before)| (self.model.process_name(n), before.state.label(n).to_owned()));
+            states.push((
+                report::State {
+                    step,
+                    components: self.model.components(state),
+                },
+                origin,
+            ));
         }
         states.into_iter().rev().unzip()
     }
@@ -43,14 +52,30 @@ impl TraceSearch<'_> {
     pub(super) fn divergence(&self) -> (Divergence, Vec<Option<StepId>>) {
         let (mut next, mut components) = (Vec::<(Event, String)>::new(), Vec::new());
         if let Some(NodeContents { state, cut, .. }) = self.contents(self.furthest) {
-            let stuck = |n| self.explain(n, state, cut).map(|(role, why)| ((role, self.ranking.next(n, cut)), n, why));
+            let stuck = |n| {
+                self.explain(n, state, cut)
+                    .map(|(role, why)| ((role, self.ranking.next(n, cut)), n, why))
+            };
             let mut stuck: Vec<_> = (0..self.logs.steps.len()).filter_map(stuck).collect();
             stuck.sort();
-            next.extend(stuck.into_iter().map(|(_, n, why)| (Event::new(n, cut[n] as usize), why)));
+            next.extend(
+                stuck
+                    .into_iter()
+                    .map(|(_, n, why)| (Event::new(n, cut[n] as usize), why)),
+            );
             components.extend(self.model.components(state).iter().map(ToString::to_string));
         }
-        if let Some(Contradiction { step, why, has_location }) = self.problem.contradiction() {
-            let why = match next.iter().position(|(own, _)| own == step).map(|at| next.remove(at)) {
+        if let Some(Contradiction {
+            step,
+            why,
+            has_location,
+        }) = self.problem.contradiction()
+        {
+            let why = match next
+                .iter()
+                .position(|(own, _)| own == step)
+                .map(|at| next.remove(at))
+            {
                 Some((_, reached)) if !has_location => reached,
                 Some(_) => why.clone(),
                 None => format!("{why} (this step comes later, but it matches in no interleaving)"),
@@ -64,9 +89,20 @@ impl TraceSearch<'_> {
             why,
         };
         let (behaviour, origins) = self.behaviour(self.furthest);
-        let (explained, next) =
-            (self.nodes.get(self.furthest).map_or(0, |node| node.taken), next.into_iter().map(unmatched));
-        (Divergence { explained, all: self.logs.len, next: next.collect(), state: components, behaviour }, origins)
+        let (explained, next) = (
+            self.nodes.get(self.furthest).map_or(0, |node| node.taken),
+            next.into_iter().map(unmatched),
+        );
+        (
+            Divergence {
+                explained,
+                all: self.logs.len,
+                next: next.collect(),
+                state: components,
+                behaviour,
+            },
+            origins,
+        )
     }
 
     /// Explains why the next recorded step of process `n` does not match. Returns `None` if the process has no steps
@@ -74,25 +110,51 @@ impl TraceSearch<'_> {
     fn explain(&self, n: usize, state: &TraceState, cut: &Cut) -> Option<(Role, String)> {
         let step = self.next_step(n, cut)?;
         if *state.label(n) != *step.label {
-            return Some((Role::Mismatched, format!("in the model, the process is at the label {}", state.label(n))));
+            return Some((
+                Role::Mismatched,
+                format!(
+                    "in the model, the process is at the label {}",
+                    state.label(n)
+                ),
+            ));
         }
         let (accesses, open) = (step.accesses(), &self.problem.open);
         let TraceState { globals, processes } = &*self.with_open_reads(n, state, &accesses);
-        let why = self.model.program().explain_mismatch(self.model.sources(), globals, &processes[n], &accesses, open);
-        let (messages, event) = (&self.problem.causality.messages, Event::new(n, cut[n] as usize));
+        let why = self.model.program().explain_mismatch(
+            self.model.sources(),
+            globals,
+            &processes[n],
+            &accesses,
+            open,
+        );
+        let (messages, event) = (
+            &self.problem.causality.messages,
+            Event::new(n, cut[n] as usize),
+        );
         let mut senders = messages.sources(event).map(|(_, step)| step);
-        Some(match (why, senders.find(|step| step.lane() != n && cut[step.lane()] as usize <= step.index())) {
-            (None, _) => {
-                (Role::Enabled, "the step can be taken, but then the steps of other processes do not match".to_owned())
-            }
-            (Some(why), _) if messages.unsent().any(|(step, ..)| step == event) => {
-                (Role::Mismatched, format!("{why}; the step reads a message that no recorded step sends"))
-            }
-            (Some(why), None) => (Role::Mismatched, why),
-            (Some(_), Some(send)) => {
-                let (number, sender) = (send.index() + 1, self.model.process_name(send.lane()));
-                (Role::Waiting, format!("the step waits for a message from step {number} of {sender}"))
-            }
-        })
+        Some(
+            match (
+                why,
+                senders.find(|step| step.lane() != n && cut[step.lane()] as usize <= step.index()),
+            ) {
+                (None, _) => (
+                    Role::Enabled,
+                    "the step can be taken, but then the steps of other processes do not match"
+                        .to_owned(),
+                ),
+                (Some(why), _) if messages.unsent().any(|(step, ..)| step == event) => (
+                    Role::Mismatched,
+                    format!("{why}; the step reads a message that no recorded step sends"),
+                ),
+                (Some(why), None) => (Role::Mismatched, why),
+                (Some(_), Some(send)) => {
+                    let (number, sender) = (send.index() + 1, self.model.process_name(send.lane()));
+                    (
+                        Role::Waiting,
+                        format!("the step waits for a message from step {number} of {sender}"),
+                    )
+                }
+            },
+        )
     }
 }

@@ -36,50 +36,82 @@ impl<'m> TraceSearch<'m> {
         for n in cut.marked(Mark::Restarting, 0) {
             // The rules for restarts leave out some behaviours, such as a crash step that comes later.
             self.has_skipped.set(true);
-            match self.next_step(n, cut).map(|step| *step.label == *state.label(n)) {
+            match self
+                .next_step(n, cut)
+                .map(|step| *step.label == *state.label(n))
+            {
                 Some(false) => return vec![Candidate::Restart(n)],
-                Some(true) if !self.crashes.can_restart(n, state, cut[n] as usize) => return Vec::new(),
-                Some(true) if self.has_crash_step(n, state, cut) => crashed = Some(Candidate::Restart(n)),
+                Some(true) if !self.crashes.can_restart(n, state, cut[n] as usize) => {
+                    return Vec::new()
+                }
+                Some(true) if self.has_crash_step(n, state, cut) => {
+                    crashed = Some(Candidate::Restart(n))
+                }
                 _ => {}
             }
         }
         let (window, has_calls) = (self.heuristics.window, self.logs.has_calls);
-        let mut recorded = cut.lanes_within(&self.ranking, if has_calls { usize::MAX } else { window });
+        let mut recorded =
+            cut.lanes_within(&self.ranking, if has_calls { usize::MAX } else { window });
         if self.heuristics.sends_late {
             let only_writes = |step: &Step| step.accesses().iter().all(|access| access.is_write);
             recorded.sort_by_cached_key(|n| self.next_step(*n, cut).is_some_and(only_writes));
         }
         let called = |n: usize| self.next_step(n, cut).and_then(|step| step.called);
         if has_calls {
-            recorded.retain(|n| called(*n).is_some() || self.ranking.next(*n, cut) <= Some(cut.first_rank + window));
+            recorded.retain(|n| {
+                called(*n).is_some() || self.ranking.next(*n, cut) <= Some(cut.first_rank + window)
+            });
         }
         if recorded.len() < cut.active_count {
             self.has_skipped.set(true);
         }
         if has_calls {
             // Real-time order: an operation must come after every operation that returned before it was invoked.
-            let returned = (0..process_count).filter_map(|n| Some(self.next_step(n, cut)?.time)).min();
+            let returned = (0..process_count)
+                .filter_map(|n| Some(self.next_step(n, cut)?.time))
+                .min();
             recorded.retain(|n| called(*n).is_none_or(|called| Some(called) <= returned));
         }
-        let near =
-            recorded.iter().map(|&n| if n < process_count { Candidate::Recorded(n) } else { Candidate::Merge(n) });
+        let near = recorded.iter().map(|&n| {
+            if n < process_count {
+                Candidate::Recorded(n)
+            } else {
+                Candidate::Merge(n)
+            }
+        });
         let free = self.free_process(cut, 0).map(Candidate::Unrecorded);
         let is_undone = |n: &usize| {
             let at = cut[*n] as usize;
-            let (left, replicas) = (self.logs.in_doubt_count(*n, at), &self.problem.causality.replicas);
-            (self.heuristics.order == Order::Time || !replicas.has_survivor(Event::new(*n, at), left))
+            let (left, replicas) = (
+                self.logs.in_doubt_count(*n, at),
+                &self.problem.causality.replicas,
+            );
+            (self.heuristics.order == Order::Time
+                || !replicas.has_survivor(Event::new(*n, at), left))
                 && self.crashes.can_restart(*n, state, at + left)
         };
         let undone = cut.marked(Mark::InDoubt, 0).filter(is_undone);
-        let (lost, undone): (Vec<_>, Vec<_>) = undone.partition(|n| self.is_next_step_undone(*n, cut));
-        let (lost, undone) = (lost.into_iter().map(Candidate::Undone), undone.into_iter().map(Candidate::Undone));
-        crashed.into_iter().chain(lost).chain(near).chain(undone).chain(free).collect()
+        let (lost, undone): (Vec<_>, Vec<_>) =
+            undone.partition(|n| self.is_next_step_undone(*n, cut));
+        let (lost, undone) = (
+            lost.into_iter().map(Candidate::Undone),
+            undone.into_iter().map(Candidate::Undone),
+        );
+        crashed
+            .into_iter()
+            .chain(lost)
+            .chain(near)
+            .chain(undone)
+            .chain(free)
+            .collect()
     }
 
     /// Returns the first process from the index `first` that may take an unrecorded step. The record of merges is
     /// complete, so that excludes the processes that replay them.
     pub(super) fn free_process(&self, cut: &Cut, first: usize) -> Option<usize> {
-        cut.marked(Mark::Free, first).find(|n| !self.merges.is_merger(*n))
+        cut.marked(Mark::Free, first)
+            .find(|n| !self.merges.is_merger(*n))
     }
 
     /// Returns `true` if the search should insert a crash of process `n` before its next recorded step.
@@ -87,11 +119,15 @@ impl<'m> TraceSearch<'m> {
     /// The recording must show that the process restarted at this point and lost its local variables. The model must
     /// also offer the process a step from `state` that resets those variables.
     fn has_crash_step(&self, n: usize, state: &TraceState, cut: &Cut) -> bool {
-        let can_start =
-            |state: &TraceState| self.model.is_reset(n, state) && self.crashes.can_restart(n, state, cut[n] as usize);
+        let can_start = |state: &TraceState| {
+            self.model.is_reset(n, state) && self.crashes.can_restart(n, state, cut[n] as usize)
+        };
         self.loses_variables(n, cut)
             && !self.model.is_reset(n, state)
-            && self.model.program().may_jump_to(&state.processes[n], self.model.process(n))
+            && self
+                .model
+                .program()
+                .may_jump_to(&state.processes[n], self.model.process(n))
             && self.unrecorded_states(n, state).iter().any(can_start)
     }
 
@@ -116,28 +152,42 @@ impl<'m> TraceSearch<'m> {
         let (replicas, mut has_other_effects) = (&self.problem.causality.replicas, false);
         let after = match candidate {
             Candidate::Unrecorded(_) | Candidate::Restart(_) => cut.clone(),
-            Candidate::Undone(n) => {
-                cut.after(self.logs, &self.ranking, n, self.logs.in_doubt_count(n, cut[n] as usize))
-            }
+            Candidate::Undone(n) => cut.after(
+                self.logs,
+                &self.ranking,
+                n,
+                self.logs.in_doubt_count(n, cut[n] as usize),
+            ),
             Candidate::Merge(n) | Candidate::Recorded(n) | Candidate::Alternatives(n) => {
                 cut.after(self.logs, &self.ranking, n, 1)
             }
         };
         let (transition, states) = match candidate {
-            Candidate::Unrecorded(n) => (Transition::Unrecorded(n), self.unrecorded_states(n, state)),
-            Candidate::Restart(n) => (Transition::Unrecorded(n), self.restarted_states(n, state, cut)),
+            Candidate::Unrecorded(n) => {
+                (Transition::Unrecorded(n), self.unrecorded_states(n, state))
+            }
+            Candidate::Restart(n) => (
+                Transition::Unrecorded(n),
+                self.restarted_states(n, state, cut),
+            ),
             Candidate::Undone(_) => (Transition::Skipped, vec![state.clone()]),
             Candidate::Merge(n) => {
                 self.has_skipped.set(true);
                 let merge = (n - self.logs.steps.len(), cut[n] as usize);
-                match self.merges.merge((self.model, self.logs, replicas), merge, state) {
+                match self
+                    .merges
+                    .merge((self.model, self.logs, replicas), merge, state)
+                {
                     Some((process, states)) => (Transition::Unrecorded(process), states),
                     None => (Transition::Skipped, vec![state.clone()]),
                 }
             }
             Candidate::Recorded(n) | Candidate::Alternatives(n) => {
                 let is_greedy = matches!(candidate, Candidate::Recorded(_));
-                let (step, states) = (Event::new(n, cut[n] as usize), self.recorded_states(n, state, cut, is_greedy));
+                let (step, states) = (
+                    Event::new(n, cut[n] as usize),
+                    self.recorded_states(n, state, cut, is_greedy),
+                );
                 has_other_effects = states.1;
                 if let Some(next) = states.0.last() {
                     self.merges.on_step(replicas, step, [state, next]);
@@ -145,7 +195,12 @@ impl<'m> TraceSearch<'m> {
                 (Transition::Recorded(step), states.0)
             }
         };
-        Successors { states, cut: after, transition, has_other_effects }
+        Successors {
+            states,
+            cut: after,
+            transition,
+            has_other_effects,
+        }
     }
 
     /// Returns the states that an unrecorded step of process `n` leads to, on the way to its restart.
@@ -154,7 +209,8 @@ impl<'m> TraceSearch<'m> {
         let all = self.unrecorded_states(n, state).into_iter();
         let (mut starts, others) = all.partition::<Vec<_>, _>(|state| state.label(n) == label);
         starts.retain(|state| self.crashes.can_restart(n, state, cut[n] as usize));
-        if self.loses_variables(n, cut) && starts.iter().any(|state| self.model.is_reset(n, state)) {
+        if self.loses_variables(n, cut) && starts.iter().any(|state| self.model.is_reset(n, state))
+        {
             starts.retain(|state| self.model.is_reset(n, state));
         }
         // If no step reaches the restart label, the process may have crashed before it logged its last step.
@@ -169,30 +225,54 @@ impl<'m> TraceSearch<'m> {
     /// other effects of its mapping macros remain to be tried.
     ///
     /// If `is_greedy` is `true`, each access has only the effect that the recorded causality suggests.
-    fn recorded_states(&self, n: usize, state: &TraceState, cut: &Cut, is_greedy: bool) -> (Vec<TraceState>, bool) {
-        let Some(step) = self.next_step(n, cut).filter(|step| *step.label == *state.label(n)) else {
+    fn recorded_states(
+        &self,
+        n: usize,
+        state: &TraceState,
+        cut: &Cut,
+        is_greedy: bool,
+    ) -> (Vec<TraceState>, bool) {
+        let Some(step) = self
+            .next_step(n, cut)
+            .filter(|step| *step.label == *state.label(n))
+        else {
             return (Vec::new(), false);
         };
         let (accesses, event) = (step.accesses(), Event::new(n, cut[n] as usize));
-        if self.problem.repeated_id.as_ref().is_some_and(|repeated| repeated.step == event) {
+        if self
+            .problem
+            .repeated_id
+            .as_ref()
+            .is_some_and(|repeated| repeated.step == event)
+        {
             return (Vec::new(), false);
         }
 
         let state = self.with_open_reads(n, state, &accesses);
         let cost = |access, before: &[Value], after: &[Value]| {
-            self.problem.causality.messages.cost(event, access, &self.read_counts, [before, after])
+            self.problem
+                .causality
+                .messages
+                .cost(event, access, &self.read_counts, [before, after])
         };
-        let (effects, is_all) = self.model.effects(n, &state, &accesses, &self.problem.open, (&cost, is_greedy));
+        let (effects, is_all) =
+            self.model
+                .effects(n, &state, &accesses, &self.problem.open, (&cost, is_greedy));
         if !is_greedy && !is_all {
             self.has_skipped.set(true);
         }
-        let successors = |effects| self.model.recorded_successors(n, &state, &accesses, effects);
+        let successors = |effects| {
+            self.model
+                .recorded_successors(n, &state, &accesses, effects)
+        };
         let states: Vec<_> = effects.iter().rev().flat_map(successors).collect();
         // Other effects cannot help a step that fails, unless it also accesses their variables without a mapping macro.
         let is_futile = states.is_empty()
             && effects.first().is_some_and(|effects| {
                 let plain = self.model.program().plain_globals(self.model.process(n));
-                effects.last().all(|(variable, _)| !plain.contains(&variable))
+                effects
+                    .last()
+                    .all(|(variable, _)| !plain.contains(&variable))
             });
         (states, is_greedy && !is_all && !is_futile)
     }
@@ -207,7 +287,12 @@ impl<'m> TraceSearch<'m> {
         let mut state = Cow::Borrowed(state);
         if self.problem.reads_open[n] {
             let TraceState { globals, processes } = state.to_mut();
-            self.model.program().assume_open_reads(globals, &processes[n], accesses, &self.problem.open);
+            self.model.program().assume_open_reads(
+                globals,
+                &processes[n],
+                accesses,
+                &self.problem.open,
+            );
         }
         state
     }

@@ -16,10 +16,17 @@ use crate::ir::normal::End;
 impl Stager<'_> {
     /// Returns the position in `marks` of a macro call that becomes an action. `marks` belong to the first of the
     /// `step_count` steps that remain in a list, and `end` follows that list.
-    pub(super) fn find_action(&self, marks: &[Mark], step_count: usize, end: Option<&End>) -> Option<usize> {
-        let is_last =
-            |mark: &Mark| matches!(mark, Mark::Expansion(call) if call.is_call && call.step_count >= step_count);
-        marks.iter().position(is_last).filter(|_| self.names_actions && matches!(end, None | Some(End::Goto(_))))
+    pub(super) fn find_action(
+        &self,
+        marks: &[Mark],
+        step_count: usize,
+        end: Option<&End>,
+    ) -> Option<usize> {
+        let is_last = |mark: &Mark| matches!(mark, Mark::Expansion(call) if call.is_call && call.step_count >= step_count);
+        marks
+            .iter()
+            .position(is_last)
+            .filter(|_| self.names_actions && matches!(end, None | Some(End::Goto(_))))
     }
 
     /// Translates the steps of `continuation` as an action for the macro call `mark`.
@@ -39,12 +46,26 @@ impl Stager<'_> {
         // The operator of a join point is not in scope where actions are defined.
         let is_movable = !parameters.iter().any(|name| self.join_names.contains(name));
         let (Mark::Expansion(call), true) = (mark, is_movable) else {
-            return Self::comments(std::slice::from_ref(mark)).chain(body).collect();
+            return Self::comments(std::slice::from_ref(mark))
+                .chain(body)
+                .collect();
         };
-        let exit = if let Some(PlusCalStatement::Exit(_)) = body.last() { body.pop() } else { None };
+        let exit = if let Some(PlusCalStatement::Exit(_)) = body.last() {
+            body.pop()
+        } else {
+            None
+        };
         let name = self.fresh_in_section(&call.name);
-        let head = if parameters.is_empty() { name } else { format!("{name}({})", pretty::list(parameters)) };
-        let action = PlusCalStatement::Action { comment: call.description.clone(), head, body };
+        let head = if parameters.is_empty() {
+            name
+        } else {
+            format!("{name}({})", pretty::list(parameters))
+        };
+        let action = PlusCalStatement::Action {
+            comment: call.description.clone(),
+            head,
+            body,
+        };
         std::iter::once(action).chain(exit).collect()
     }
 }

@@ -8,7 +8,9 @@ use std::collections::HashMap;
 
 use super::layout::{self, PlusCalStatement};
 use super::lower::LoweredAlgorithm;
-use super::section::{assigned_before_call, is_while, pluscal_statements, FallThrough, SectionContext};
+use super::section::{
+    assigned_before_call, is_while, pluscal_statements, FallThrough, SectionContext,
+};
 use super::MAX_NESTING;
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
@@ -63,7 +65,10 @@ fn group_by_loop(sections: &[Section], keep_loops: bool) -> SectionsByLoop<'_> {
     let mut found = SectionsByLoop::new();
     for section in sections {
         let mut around = section.inside.as_deref();
-        while let Some(outer) = around.and_then(|l| all.get(l)).filter(|s| !keep_loops || !is_while(s)) {
+        while let Some(outer) = around
+            .and_then(|l| all.get(l))
+            .filter(|s| !keep_loops || !is_while(s))
+        {
             around = outer.inside.as_deref();
         }
         found.entry(around).or_default().push(section);
@@ -91,7 +96,12 @@ impl<'p> BodyBuilder<'p> {
     /// sections outside all loops.
     ///
     /// `after` is the label that control reaches without a `goto` when the last of these sections ends.
-    fn list(&mut self, label: Option<&'p str>, after: Option<&'p str>, depth: usize) -> Vec<PlusCalStatement> {
+    fn list(
+        &mut self,
+        label: Option<&'p str>,
+        after: Option<&'p str>,
+        depth: usize,
+    ) -> Vec<PlusCalStatement> {
         let own = self.sections_by_loop.remove(&label).unwrap_or_default();
         let mut list = Vec::new();
         for (n, section) in own.iter().enumerate() {
@@ -103,12 +113,26 @@ impl<'p> BodyBuilder<'p> {
 
     /// Translates one critical section to a labelled PlusCal statement. If the section is a `while` loop, the statement
     /// also contains the sections in the loop body. `next` is the label that follows the statement in the output.
-    fn section(&mut self, of: &'p Section, next: Option<&'p str>, depth: usize) -> Option<PlusCalStatement> {
+    fn section(
+        &mut self,
+        of: &'p Section,
+        next: Option<&'p str>,
+        depth: usize,
+    ) -> Option<PlusCalStatement> {
         let label = &*of.label;
-        let first = self.sections_by_loop.get(&Some(label)).and_then(|list| list.first()).map_or(label, |s| &*s.label);
+        let first = self
+            .sections_by_loop
+            .get(&Some(label))
+            .and_then(|list| list.first())
+            .map_or(label, |s| &*s.label);
         let body = (self.keep_loops && is_while(of)).then_some(first);
-        let inner = self.list(Some(label), Some(label), depth + PlusCalStatement::LOOP_DEPTH);
-        let translated = pluscal_statements(self.lowered, self.owner, of, FallThrough { next, body });
+        let inner = self.list(
+            Some(label),
+            Some(label),
+            depth + PlusCalStatement::LOOP_DEPTH,
+        );
+        let translated =
+            pluscal_statements(self.lowered, self.owner, of, FallThrough { next, body });
         let Some(mut statements) = translated else {
             self.problems.push(assigned_before_call(of));
             return None;
@@ -119,7 +143,9 @@ impl<'p> BodyBuilder<'p> {
             let message = format!("the translation of this section nests {deepest} levels deep");
             self.problems.push(
                 Diagnostic::error("nesting-too-deep", of.span, message)
-                    .because(format!("the PlusCal translator overflows beyond {MAX_NESTING}"))
+                    .because(format!(
+                        "the PlusCal translator overflows beyond {MAX_NESTING}"
+                    ))
                     .help("write a label in between, or combine the assignments into one"),
             );
         }
@@ -127,7 +153,11 @@ impl<'p> BodyBuilder<'p> {
             list.extend(inner);
         }
         let modifier = of.modifier.map(String::from).unwrap_or_default();
-        Some(PlusCalStatement::Labelled(comments(self.sources, of.span), format!("{label}:{modifier}"), statements))
+        Some(PlusCalStatement::Labelled(
+            comments(self.sources, of.span),
+            format!("{label}:{modifier}"),
+            statements,
+        ))
     }
 }
 
@@ -140,13 +170,21 @@ pub(crate) fn comments(sources: &Sources, at: Span) -> Vec<String> {
     let is_comment = |line: &&str| {
         let one_line = line.starts_with("(*") && line.find("*)") == Some(line.len() - 2);
         // `pcal.trans` searches the text for these markers, so they must not appear inside the algorithm.
-        let marker = ["TRANSLATION", "--algorithm", "--fair"].iter().any(|m| line.contains(m));
+        let marker = ["TRANSLATION", "--algorithm", "--fair"]
+            .iter()
+            .any(|m| line.contains(m));
         (line.starts_with("\\*") || one_line) && !marker
     };
     if !own.trim().is_empty() {
         return Vec::new();
     }
-    let mut lines: Vec<_> = above.lines().rev().map(str::trim).take_while(is_comment).map(str::to_owned).collect();
+    let mut lines: Vec<_> = above
+        .lines()
+        .rev()
+        .map(str::trim)
+        .take_while(is_comment)
+        .map(str::to_owned)
+        .collect();
     lines.reverse();
     lines
 }

@@ -30,11 +30,19 @@ pub(super) fn rename(lowered: &mut LoweredAlgorithm) {
     initializers(lowered).for_each(|e| rename_clashes(lowered, e, 0));
     for section in sections(lowered) {
         let at = lowered.position(&section.label);
-        section.block.each_expr(&mut |e| rename_clashes(lowered, e, at));
+        section
+            .block
+            .each_expr(&mut |e| rename_clashes(lowered, e, at));
     }
     lowered.names.bounds.extend(renamed);
     let (inlinable, names_in_expr, scope, renamed) = Default::default();
-    let mut renamer = ShadowRenamer { lowered, inlinable, names_in_expr, scope, renamed };
+    let mut renamer = ShadowRenamer {
+        lowered,
+        inlinable,
+        names_in_expr,
+        scope,
+        renamed,
+    };
     initializers(lowered).for_each(|e| renamer.visit_root(e));
     for section in sections(lowered) {
         renamer.inlinable = inlinable_values(&section.block);
@@ -45,7 +53,12 @@ pub(super) fn rename(lowered: &mut LoweredAlgorithm) {
 }
 
 fn sections(lowered: &LoweredAlgorithm) -> impl Iterator<Item = &Section> {
-    lowered.procedures.iter().map(|p| &p.sections).chain(lowered.processes.iter().map(|p| &p.sections)).flatten()
+    lowered
+        .procedures
+        .iter()
+        .map(|p| &p.sections)
+        .chain(lowered.processes.iter().map(|p| &p.sections))
+        .flatten()
 }
 
 /// Returns the initializers of all variables and the identifier expressions of all processes.
@@ -53,10 +66,16 @@ fn sections(lowered: &LoweredAlgorithm) -> impl Iterator<Item = &Section> {
 /// In the translated module, these expressions precede the first action.
 fn initializers(lowered: &LoweredAlgorithm) -> impl Iterator<Item = &Expr> {
     let selves = lowered.processes.iter().map(|p| &p.selves);
-    lowered.model.variables.iter().map(|v| &v.initial).chain(selves).filter_map(|initial| match initial {
-        Initial::None => None,
-        Initial::Value(e) | Initial::Element(e) => Some(e),
-    })
+    lowered
+        .model
+        .variables
+        .iter()
+        .map(|v| &v.initial)
+        .chain(selves)
+        .filter_map(|initial| match initial {
+            Initial::None => None,
+            Initial::Value(e) | Initial::Element(e) => Some(e),
+        })
 }
 
 /// Returns the values of the compiler's bindings in `block` that are used once, and may thus be printed at that use.
@@ -72,7 +91,11 @@ fn inlinable_values(block: &Block) -> HashMap<BoundId, &Expr> {
     });
     let mut values = HashMap::new();
     block.each_step(&mut |step| match step {
-        Step::Let { bound, value, author: false } if use_counts.get(bound) == Some(&1) => {
+        Step::Let {
+            bound,
+            value,
+            author: false,
+        } if use_counts.get(bound) == Some(&1) => {
             values.insert(*bound, value);
         }
         _ => {}
@@ -96,7 +119,11 @@ struct ShadowRenamer<'l> {
 
 impl<'l> ShadowRenamer<'l> {
     fn text(&self, bound: BoundId) -> Rc<str> {
-        let renamed = self.renamed.get(&bound).or(self.lowered.names.bounds.get(&bound)).map(|t| t.text.clone());
+        let renamed = self
+            .renamed
+            .get(&bound)
+            .or(self.lowered.names.bounds.get(&bound))
+            .map(|t| t.text.clone());
         renamed.unwrap_or_else(|| self.lowered.model.bound(bound).name.into())
     }
 
@@ -124,7 +151,9 @@ impl<'l> ShadowRenamer<'l> {
 
     /// Returns the value that may be printed in place of `e`.
     fn inlined(&self, e: &Expr) -> Option<&'l Expr> {
-        let ExprKind::Bound(bound) = e.kind else { return None };
+        let ExprKind::Bound(bound) = e.kind else {
+            return None;
+        };
         self.inlinable.get(&bound).copied()
     }
 
@@ -133,7 +162,9 @@ impl<'l> ShadowRenamer<'l> {
     fn bind(&mut self, bound: BoundId) {
         let mut text = self.text(bound);
         if &*text != "@" && self.scope.contains(&text) {
-            let renamed = self.lowered.bound_name(&text, &self.names_in_expr, usize::MAX);
+            let renamed = self
+                .lowered
+                .bound_name(&text, &self.names_in_expr, usize::MAX);
             text = renamed.text.clone();
             self.names_in_expr.insert(text.to_string());
             self.renamed.insert(bound, renamed);
@@ -143,7 +174,9 @@ impl<'l> ShadowRenamer<'l> {
 
     fn bindings(&mut self, list: &[Binding]) {
         list.iter().for_each(|b| self.expr(&b.set));
-        list.iter().flat_map(|b| &b.names).for_each(|n| self.bind(*n));
+        list.iter()
+            .flat_map(|b| &b.names)
+            .for_each(|n| self.bind(*n));
     }
 
     fn expr(&mut self, e: &Expr) {
@@ -153,7 +186,9 @@ impl<'l> ShadowRenamer<'l> {
                 self.bindings(std::slice::from_ref(b));
                 self.expr(body);
             }
-            ExprKind::Map(body, list) | ExprKind::Function(list, body) | ExprKind::Quantified(_, list, body) => {
+            ExprKind::Map(body, list)
+            | ExprKind::Function(list, body)
+            | ExprKind::Quantified(_, list, body) => {
                 self.bindings(list);
                 self.expr(body);
             }
@@ -162,7 +197,12 @@ impl<'l> ShadowRenamer<'l> {
                 self.expr(body);
             }
             ExprKind::Let(definitions, body) => {
-                for LetDefinition { bound, parameters, body } in definitions {
+                for LetDefinition {
+                    bound,
+                    parameters,
+                    body,
+                } in definitions
+                {
                     // The name is in scope in its own body, because the definition may be recursive.
                     self.bind(*bound);
                     let inside = self.scope.len();

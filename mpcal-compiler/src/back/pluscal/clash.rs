@@ -10,41 +10,74 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::syntax::ast::{Block, Expr, ExprKind, Initial, Process, ProcessKind, Stmt, StmtKind};
 
 /// Reports all name clashes between the module and `block`, which is the parsed translation.
-pub(crate) fn check(block: &Block, symbols: &[NameEntry], scope: &FileScope, out: &mut Diagnostics) {
+pub(crate) fn check(
+    block: &Block,
+    symbols: &[NameEntry],
+    scope: &FileScope,
+    out: &mut Diagnostics,
+) {
     for name in translator_defines(block) {
         check_translator_name(name, symbols, scope, out);
     }
     check_define_block(scope, out);
-    symbols.iter().filter(|s| !s.is_predefined()).for_each(|s| check_symbol(s, scope, out));
+    symbols
+        .iter()
+        .filter(|s| !s.is_predefined())
+        .for_each(|s| check_symbol(s, scope, out));
 }
 
 /// Reports an error wherever the model declares `name`. The name is one that `pcal.trans` generates itself, such as
 /// `pc` or `stack`.
-fn check_translator_name(name: &str, symbols: &[NameEntry], scope: &FileScope, out: &mut Diagnostics) {
+fn check_translator_name(
+    name: &str,
+    symbols: &[NameEntry],
+    scope: &FileScope,
+    out: &mut Diagnostics,
+) {
     let is_variable = matches!(name, "pc" | "stack");
     // `self` is only a parameter of the generated actions, so definitions after the translation may reuse it.
     let tables: &[&NameSources] = match name {
         "self" => &[&scope.before, &scope.define],
-        "pc" | "stack" | "defaultInitValue" => {
-            &[&scope.before, &scope.define, &scope.after, &scope.bound_after, &scope.bound_in_define]
-        }
-        _ => &[&scope.before, &scope.define, &scope.after, &scope.bound_after],
+        "pc" | "stack" | "defaultInitValue" => &[
+            &scope.before,
+            &scope.define,
+            &scope.after,
+            &scope.bound_after,
+            &scope.bound_in_define,
+        ],
+        _ => &[
+            &scope.before,
+            &scope.define,
+            &scope.after,
+            &scope.bound_after,
+        ],
     };
     for source in tables.iter().filter_map(|p| p.get(name)) {
         if let NameSource::Text(span) = source {
             let what = if is_variable { "declares" } else { "defines" };
             out.push(
-                Diagnostic::error("reserved-name", *span, format!("the translator {what} `{name}`"))
-                    .because("the name would have two meanings in the module")
-                    .help("give it another name"),
+                Diagnostic::error(
+                    "reserved-name",
+                    *span,
+                    format!("the translator {what} `{name}`"),
+                )
+                .because("the name would have two meanings in the module")
+                .help("give it another name"),
             );
         }
     }
-    for symbol in symbols.iter().filter(|s| &*s.spelling == name && !s.is_predefined()) {
+    for symbol in symbols
+        .iter()
+        .filter(|s| &*s.spelling == name && !s.is_predefined())
+    {
         out.push(
-            Diagnostic::error("reserved-name", symbol.span, format!("`{name}` is reserved for the translator"))
-                .because("the module would contain it twice")
-                .help("give it another name"),
+            Diagnostic::error(
+                "reserved-name",
+                symbol.span,
+                format!("`{name}` is reserved for the translator"),
+            )
+            .because("the module would contain it twice")
+            .help("give it another name"),
         );
     }
 }
@@ -55,7 +88,9 @@ fn check_translator_name(name: &str, symbols: &[NameEntry], scope: &FileScope, o
 fn check_define_block(scope: &FileScope, out: &mut Diagnostics) {
     let clashes = |names: &NameSources, others: &NameSources, what: &str, out: &mut Diagnostics| {
         for (name, source) in names {
-            let (NameSource::Text(span), Some(other)) = (source, others.get(name)) else { continue };
+            let (NameSource::Text(span), Some(other)) = (source, others.get(name)) else {
+                continue;
+            };
             let twice = Diagnostic::error("duplicate-name", *span, format!("`{name}` {what}"))
                 .because("TLA+ has no shadowing")
                 .help("give one of them another name");
@@ -66,32 +101,59 @@ fn check_define_block(scope: &FileScope, out: &mut Diagnostics) {
                     out.push(twice.and(*first, "first defined here"))
                 }
                 NameSource::Text(_) => {}
-                NameSource::Standard(module) => out.push(twice.because(format!("the module {module} defines it"))),
+                NameSource::Standard(module) => {
+                    out.push(twice.because(format!("the module {module} defines it")))
+                }
             }
         }
     };
     clashes(&scope.define, &scope.before, "is defined twice", out);
     clashes(&scope.after, &scope.define, "is defined twice", out);
-    clashes(&scope.bound_in_define, &scope.before, "is bound here but is already defined", out);
-    clashes(&scope.bound_in_define, &scope.define, "is bound here but is already defined", out);
-    clashes(&scope.bound_after, &scope.define, "is bound here but is already defined", out);
+    clashes(
+        &scope.bound_in_define,
+        &scope.before,
+        "is bound here but is already defined",
+        out,
+    );
+    clashes(
+        &scope.bound_in_define,
+        &scope.define,
+        "is bound here but is already defined",
+        out,
+    );
+    clashes(
+        &scope.bound_after,
+        &scope.define,
+        "is bound here but is already defined",
+        out,
+    );
 }
 
 /// Reports PlusCal keywords that are used as names of global variables or inside the `define` block.
 ///
 /// The translation must keep these names, so the compiler cannot rename them.
 pub(crate) fn check_keywords(symbols: &[NameEntry], scope: &FileScope, out: &mut Diagnostics) {
-    let variables = symbols.iter().filter(|s| s.kind == NameKind::Global).map(|s| (&s.spelling, s.span));
+    let variables = symbols
+        .iter()
+        .filter(|s| s.kind == NameKind::Global)
+        .map(|s| (&s.spelling, s.span));
     let definitions = scope.define.iter().chain(&scope.bound_in_define);
     let written = definitions.filter_map(|(name, source)| match source {
         NameSource::Text(span) => Some((name, *span)),
         NameSource::Standard(_) => None,
     });
-    for (name, span) in variables.chain(written).filter(|(name, _)| KEYWORDS.contains(&&***name)) {
+    for (name, span) in variables
+        .chain(written)
+        .filter(|(name, _)| KEYWORDS.contains(&&***name))
+    {
         out.push(
-            Diagnostic::error("reserved-name", span, format!("`{name}` is a PlusCal keyword"))
-                .because("the translator would not recognize it as a name")
-                .help("give it another name"),
+            Diagnostic::error(
+                "reserved-name",
+                span,
+                format!("`{name}` is a PlusCal keyword"),
+            )
+            .because("the translator would not recognize it as a name")
+            .help("give it another name"),
         );
     }
 }
@@ -100,29 +162,46 @@ pub(crate) fn check_keywords(symbols: &[NameEntry], scope: &FileScope, out: &mut
 fn check_symbol(symbol: &NameEntry, scope: &FileScope, out: &mut Diagnostics) {
     let name = &symbol.spelling;
     let twice = |what: &str| {
-        Diagnostic::error("duplicate-name", symbol.span, format!("`{name}` has two meanings in the module"))
-            .because(what)
-            .help("give one of them another name")
+        Diagnostic::error(
+            "duplicate-name",
+            symbol.span,
+            format!("`{name}` has two meanings in the module"),
+        )
+        .because(what)
+        .help("give one of them another name")
     };
     let what = if symbol.kind == NameKind::Label {
         "a label is an operator of the module"
     } else {
         "declared as a variable here"
     };
-    for source in [&scope.before, &scope.define, &scope.after].into_iter().filter_map(|p| p.get(name)) {
+    for source in [&scope.before, &scope.define, &scope.after]
+        .into_iter()
+        .filter_map(|p| p.get(name))
+    {
         out.push(match source {
             NameSource::Text(span) => twice(what).and(*span, "also defined here"),
-            NameSource::Standard(module) => twice(&format!("{what}, and the module {module} defines it, too")),
+            NameSource::Standard(module) => {
+                twice(&format!("{what}, and the module {module} defines it, too"))
+            }
         });
     }
     let inside = (symbol.kind == NameKind::Global).then_some(&scope.bound_in_define);
-    for source in inside.into_iter().chain([&scope.bound_after]).filter_map(|p| p.get(name)) {
+    for source in inside
+        .into_iter()
+        .chain([&scope.bound_after])
+        .filter_map(|p| p.get(name))
+    {
         if let NameSource::Text(span) = source {
             out.push(
-                Diagnostic::error("duplicate-name", *span, format!("`{name}` is bound here but is already defined"))
-                    .because("TLA+ has no shadowing")
-                    .and(symbol.span, what)
-                    .help("give one of them another name"),
+                Diagnostic::error(
+                    "duplicate-name",
+                    *span,
+                    format!("`{name}` is bound here but is already defined"),
+                )
+                .because("TLA+ has no shadowing")
+                .and(symbol.span, what)
+                .help("give one of them another name"),
             );
         }
     }
@@ -130,11 +209,18 @@ fn check_symbol(symbol: &NameEntry, scope: &FileScope, out: &mut Diagnostics) {
 
 /// Returns the names that `pcal.trans` will define or declare when it translates `block`.
 fn translator_defines(block: &Block) -> Vec<&'static str> {
-    let is_uniprocess = block.processes.iter().any(|p| matches!(p.selves, Initial::None));
+    let is_uniprocess = block
+        .processes
+        .iter()
+        .any(|p| matches!(p.selves, Initial::None));
     let jumps = JumpSummary::of(block);
     let endless = |p: &Process| endless_loop_body(p).is_some();
     let stutters = jumps.done
-        || if is_uniprocess { !block.processes.iter().all(endless) } else { !block.processes.iter().any(endless) };
+        || if is_uniprocess {
+            !block.processes.iter().all(endless)
+        } else {
+            !block.processes.iter().any(endless)
+        };
     let needs_pc = |p: &Process| endless_loop_body(p).is_none_or(has_label);
     let pc = jumps.any || !block.procedures.is_empty() || block.processes.iter().any(needs_pc);
     let parts = [
@@ -147,7 +233,14 @@ fn translator_defines(block: &Block) -> Vec<&'static str> {
         (has_uninitialized_variable(block), "defaultInitValue"),
     ];
     let always = ["Init", "Next", "Spec", "vars"];
-    always.into_iter().chain(parts.into_iter().filter_map(|(is, name)| is.then_some(name))).collect()
+    always
+        .into_iter()
+        .chain(
+            parts
+                .into_iter()
+                .filter_map(|(is, name)| is.then_some(name)),
+        )
+        .collect()
 }
 
 /// A summary of how an algorithm uses `goto` and label fairness modifiers (`l:+`, `l:-`). It is needed to predict which
@@ -164,7 +257,11 @@ struct JumpSummary {
 impl JumpSummary {
     fn of(block: &Block) -> Self {
         let mut found = Self::default();
-        let bodies = block.procedures.iter().map(|p| &p.body).chain(block.processes.iter().filter_map(plain_body));
+        let bodies = block
+            .procedures
+            .iter()
+            .map(|p| &p.body)
+            .chain(block.processes.iter().filter_map(plain_body));
         bodies.flatten().for_each(|s| found.stmt(s));
         found
     }
@@ -190,7 +287,17 @@ fn plain_body(process: &Process) -> Option<&Vec<Stmt>> {
 
 /// Returns the loop body if the process consists only of `l: while (TRUE) …`.
 fn endless_loop_body(process: &Process) -> Option<&Stmt> {
-    let [Stmt { kind: StmtKind::While(Expr { kind: ExprKind::Name(name), .. }, body), .. }] = &plain_body(process)?[..]
+    let [Stmt {
+        kind:
+            StmtKind::While(
+                Expr {
+                    kind: ExprKind::Name(name),
+                    ..
+                },
+                body,
+            ),
+        ..
+    }] = &plain_body(process)?[..]
     else {
         return None;
     };
@@ -199,7 +306,9 @@ fn endless_loop_body(process: &Process) -> Option<&Stmt> {
 
 /// Returns `true` if a statement contains a label or a `call`, either of which makes `pc` necessary.
 fn has_label(s: &Stmt) -> bool {
-    s.label.is_some() || matches!(s.kind, StmtKind::Call(..)) || child_statements(s).into_iter().any(has_label)
+    s.label.is_some()
+        || matches!(s.kind, StmtKind::Call(..))
+        || child_statements(s).into_iter().any(has_label)
 }
 
 /// Returns the statements directly nested in `s`.
@@ -208,8 +317,16 @@ fn child_statements(s: &Stmt) -> Vec<&Stmt> {
         StmtKind::If(_, a, b) => std::iter::once(&**a).chain(b.as_deref()).collect(),
         StmtKind::While(_, s) | StmtKind::With(_, s) => vec![s],
         StmtKind::Either(list) | StmtKind::Block(list) => list.iter().collect(),
-        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => vec![],
-        StmtKind::Return | StmtKind::Goto(_) | StmtKind::Call(..) | StmtKind::Macro(..) | StmtKind::Yield(_) => vec![],
+        StmtKind::Assign(_)
+        | StmtKind::Await(_)
+        | StmtKind::Print(_)
+        | StmtKind::Assert(_)
+        | StmtKind::Skip => vec![],
+        StmtKind::Return
+        | StmtKind::Goto(_)
+        | StmtKind::Call(..)
+        | StmtKind::Macro(..)
+        | StmtKind::Yield(_) => vec![],
     }
 }
 
@@ -219,7 +336,17 @@ fn has_uninitialized_variable(block: &Block) -> bool {
         ProcessKind::Plain(variables, _) => &variables[..],
         ProcessKind::Instance(_) => &[],
     });
-    let variables = block.variables.iter().chain(locals).chain(block.procedures.iter().flat_map(|p| &p.variables));
-    variables.into_iter().any(|v| matches!(v.initial, Initial::None))
-        || block.procedures.iter().flat_map(|p| &p.parameters).any(|p| p.initial.is_none())
+    let variables = block
+        .variables
+        .iter()
+        .chain(locals)
+        .chain(block.procedures.iter().flat_map(|p| &p.variables));
+    variables
+        .into_iter()
+        .any(|v| matches!(v.initial, Initial::None))
+        || block
+            .procedures
+            .iter()
+            .flat_map(|p| &p.parameters)
+            .any(|p| p.initial.is_none())
 }

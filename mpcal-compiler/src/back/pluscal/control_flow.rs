@@ -7,7 +7,11 @@ use crate::ir::resolved::ExprKind;
 /// Returns `true` if the program counter `pc` can change. It is constant only if the algorithm has no procedures, and
 /// every process has a single label to which it always jumps back.
 pub(crate) fn pc_varies(lowered: &LoweredAlgorithm) -> bool {
-    !lowered.procedures.is_empty() || !lowered.processes.iter().all(|p| is_single_label_loop(&p.sections))
+    !lowered.procedures.is_empty()
+        || !lowered
+            .processes
+            .iter()
+            .all(|p| is_single_label_loop(&p.sections))
 }
 
 /// Returns the places to which control can go when `block` ends. `Some` holds the target of a jump. `None` stands for a
@@ -31,5 +35,7 @@ pub(crate) fn jumps(block: &normal::Block) -> Vec<Option<&Jump>> {
 /// Returns `true` if a body has exactly one label and always jumps back to that label.
 pub(crate) fn is_single_label_loop(sections: &[Section]) -> bool {
     let [only] = sections else { return false };
-    jumps(&only.block).iter().all(|jump| matches!(jump, Some(Jump::Label(label)) if *label == only.label))
+    jumps(&only.block)
+        .iter()
+        .all(|jump| matches!(jump, Some(Jump::Label(label)) if *label == only.label))
 }

@@ -11,7 +11,9 @@ use std::rc::Rc;
 use super::pretty::{self, conditional, group, hang, FILL, LINE};
 use crate::base::operators::{Fixity, Op};
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{Binding, BoundId, Expr, ExprKind, LetDefinition, Model, PathStep, VariableId};
+use crate::ir::resolved::{
+    Binding, BoundId, Expr, ExprKind, LetDefinition, Model, PathStep, VariableId,
+};
 use crate::syntax::ast::Quantifier;
 
 /// A table that tells the expression printer what text to print for each variable and bound name. The table changes
@@ -46,11 +48,17 @@ const OPEN: u8 = 0;
 impl ExprText {
     /// Wraps text that never needs parentheses.
     pub(crate) fn atom(text: impl Into<Rc<str>>) -> Self {
-        Self { text: text.into(), precedence: ATOM }
+        Self {
+            text: text.into(),
+            precedence: ATOM,
+        }
     }
 
     fn new(text: String, precedence: u8) -> Self {
-        Self { text: text.into(), precedence }
+        Self {
+            text: text.into(),
+            precedence,
+        }
     }
 
     /// Interns the text as a symbol.
@@ -81,7 +89,11 @@ pub(crate) struct ExprPrinter<'m> {
 
 impl ExprPrinter<'_> {
     pub(crate) fn variable_name(&self, id: VariableId) -> Symbol {
-        self.names.variables.get(&id).copied().unwrap_or_else(|| self.model.variable(id).name)
+        self.names
+            .variables
+            .get(&id)
+            .copied()
+            .unwrap_or_else(|| self.model.variable(id).name)
     }
 
     /// Prints an expression without enclosing parentheses, for use where precedence does not matter.
@@ -94,13 +106,25 @@ impl ExprPrinter<'_> {
     }
 
     pub(crate) fn bound(&self, id: BoundId) -> ExprText {
-        self.names.bounds.get(&id).cloned().unwrap_or_else(|| ExprText::atom(self.model.bound(id).name))
+        self.names
+            .bounds
+            .get(&id)
+            .cloned()
+            .unwrap_or_else(|| ExprText::atom(self.model.bound(id).name))
     }
 
     fn bindings(&self, list: &[Binding]) -> String {
         pretty::list(list.iter().map(|b| {
-            let names: Vec<_> = b.names.iter().map(|n| self.bound(*n).text.to_string()).collect();
-            let names = if b.tuple { format!("<<{}>>", names.join(", ")) } else { names.join(", ") };
+            let names: Vec<_> = b
+                .names
+                .iter()
+                .map(|n| self.bound(*n).text.to_string())
+                .collect();
+            let names = if b.tuple {
+                format!("<<{}>>", names.join(", "))
+            } else {
+                names.join(", ")
+            };
             format!("{names} \\in {}", self.text(&b.set).as_operand(6))
         }))
     }
@@ -109,11 +133,15 @@ impl ExprPrinter<'_> {
         let (mut operands, mut todo) = (Vec::new(), items.iter().rev().collect::<Vec<_>>());
         while let Some(e) = todo.pop() {
             match (&e.kind, symbol) {
-                (ExprKind::And(inner), "/\\") | (ExprKind::Or(inner), "\\/") => todo.extend(inner.iter().rev()),
+                (ExprKind::And(inner), "/\\") | (ExprKind::Or(inner), "\\/") => {
+                    todo.extend(inner.iter().rev())
+                }
                 _ => operands.push(self.text(e)),
             }
         }
-        let items = operands.into_iter().map(|item| (item.text.to_string(), item.precedence < 4));
+        let items = operands
+            .into_iter()
+            .map(|item| (item.text.to_string(), item.precedence < 4));
         ExprText::new(pretty::junction(symbol, items), 3)
     }
 
@@ -146,7 +174,10 @@ impl ExprPrinter<'_> {
     pub(crate) fn path(&self, path: &[PathStep]) -> String {
         path.iter()
             .map(|s| match s {
-                PathStep::Index(Expr { kind: ExprKind::Tuple(items), .. }) if items.len() > 1 => {
+                PathStep::Index(Expr {
+                    kind: ExprKind::Tuple(items),
+                    ..
+                }) if items.len() > 1 => {
                     format!("[{}]", self.list(items))
                 }
                 PathStep::Index(e) => format!("[{}]", self.print(e)),
@@ -161,17 +192,25 @@ impl ExprPrinter<'_> {
             ExprKind::Bool(b) => ExprText::atom(if *b { "TRUE" } else { "FALSE" }),
             ExprKind::Int(n) => ExprText::new(n.to_string(), if *n < 0 { 12 } else { ATOM }),
             ExprKind::Str(s) => ExprText::atom(quote(s)),
-            ExprKind::SelfId => self.names.self_id.clone().unwrap_or_else(|| ExprText::atom("self")),
+            ExprKind::SelfId => self
+                .names
+                .self_id
+                .clone()
+                .unwrap_or_else(|| ExprText::atom("self")),
             ExprKind::DefaultInit => ExprText::atom("defaultInitValue"),
             ExprKind::ModelValue(name) => ExprText::atom(*name),
-            ExprKind::Variable(id) | ExprKind::Read(id, _) => ExprText::atom(self.variable_name(*id)),
+            ExprKind::Variable(id) | ExprKind::Read(id, _) => {
+                ExprText::atom(self.variable_name(*id))
+            }
             ExprKind::Bound(id) => self.bound(*id),
             ExprKind::Constant(id) => ExprText::atom(self.model.constants[id.index()].name),
             ExprKind::MappedVariable => ExprText::atom("$variable"),
             ExprKind::MappedValue => ExprText::atom("$value"),
             ExprKind::OperatorRef(id) => ExprText::atom(self.model.operators[id.index()].name),
             ExprKind::BuiltinRef(op) => ExprText::atom(op.name),
-            ExprKind::Opaque(text, _) if text.chars().all(|c| c.is_alphanumeric()) => ExprText::atom(*text),
+            ExprKind::Opaque(text, _) if text.chars().all(|c| c.is_alphanumeric()) => {
+                ExprText::atom(*text)
+            }
             ExprKind::Opaque(text, _) => ExprText::new(pretty::verbatim(text), OPEN),
             ExprKind::Call(id, args) => {
                 let operator = &self.model.operators[id.index()];
@@ -181,10 +220,13 @@ impl ExprPrinter<'_> {
                 }
             }
             ExprKind::CallBound(id, args) => self.operator(&self.bound(*id).text, args),
-            ExprKind::CallConstant(id, args) => self.call(&self.model.constants[id.index()].name, args),
-            ExprKind::Builtin(op, args) if self.model.qualifiers.contains_key(&e.id) => {
-                self.call(&format!("{}!{}", self.model.qualifiers[&e.id], op.name), args)
+            ExprKind::CallConstant(id, args) => {
+                self.call(&self.model.constants[id.index()].name, args)
             }
+            ExprKind::Builtin(op, args) if self.model.qualifiers.contains_key(&e.id) => self.call(
+                &format!("{}!{}", self.model.qualifiers[&e.id], op.name),
+                args,
+            ),
             ExprKind::Builtin(op, args) if op.id == Op::Product => {
                 let sets: Vec<_> = args.iter().map(|a| self.text(a).as_operand(14)).collect();
                 ExprText::new(sets.join(" \\X "), 10)
@@ -202,28 +244,50 @@ impl ExprPrinter<'_> {
             ExprKind::Field(r, f) => ExprText::atom(format!("{}.{f}", self.text(r).as_operand(16))),
             ExprKind::Tuple(items) => ExprText::atom(format!("<<{}>>", self.list(items))),
             ExprKind::Set(items) => ExprText::atom(format!("{{{}}}", self.list(items))),
-            ExprKind::Filter(b, p) => {
-                ExprText::atom(hang(&format!("{{{} :", self.bindings(std::slice::from_ref(b))), &(self.print(p) + "}")))
-            }
+            ExprKind::Filter(b, p) => ExprText::atom(hang(
+                &format!("{{{} :", self.bindings(std::slice::from_ref(b))),
+                &(self.print(p) + "}"),
+            )),
             ExprKind::Map(e, bindings) => {
-                let element = if starts_with_membership(e) { format!("({})", self.print(e)) } else { self.print(e) };
-                ExprText::atom(group(format!("{{{element}{FILL}: {}}}", self.bindings(bindings))))
+                let element = if starts_with_membership(e) {
+                    format!("({})", self.print(e))
+                } else {
+                    self.print(e)
+                };
+                ExprText::atom(group(format!(
+                    "{{{element}{FILL}: {}}}",
+                    self.bindings(bindings)
+                )))
             }
             ExprKind::Record(fields) => ExprText::atom(format!("[{}]", self.fields(fields, "|->"))),
-            ExprKind::RecordSet(fields) => ExprText::atom(format!("[{}]", self.fields(fields, ":"))),
-            ExprKind::Function(bindings, e) => {
-                ExprText::atom(hang(&format!("[{} |->", self.bindings(bindings)), &(self.print(e) + "]")))
+            ExprKind::RecordSet(fields) => {
+                ExprText::atom(format!("[{}]", self.fields(fields, ":")))
             }
-            ExprKind::FunctionSet(a, b) => ExprText::atom(format!("[{} -> {}]", self.print(a), self.print(b))),
+            ExprKind::Function(bindings, e) => ExprText::atom(hang(
+                &format!("[{} |->", self.bindings(bindings)),
+                &(self.print(e) + "]"),
+            )),
+            ExprKind::FunctionSet(a, b) => {
+                ExprText::atom(format!("[{} -> {}]", self.print(a), self.print(b)))
+            }
             ExprKind::Except(base, updates) => {
-                let updates = updates.iter().map(|u| update(&self.path(&u.path), &self.print(&u.value)));
+                let updates = updates
+                    .iter()
+                    .map(|u| update(&self.path(&u.path), &self.print(&u.value)));
                 ExprText::atom(except(&self.print(base), updates))
             }
             ExprKind::Quantified(q, bindings, p) => {
-                let q = if *q == Quantifier::ForAll { "\\A" } else { "\\E" };
+                let q = if *q == Quantifier::ForAll {
+                    "\\A"
+                } else {
+                    "\\E"
+                };
                 self.open(&format!("{q} {} :", self.bindings(bindings)), p)
             }
-            ExprKind::Choose(b, p) => self.open(&format!("CHOOSE {} :", self.bindings(std::slice::from_ref(b))), p),
+            ExprKind::Choose(b, p) => self.open(
+                &format!("CHOOSE {} :", self.bindings(std::slice::from_ref(b))),
+                p,
+            ),
             ExprKind::If(..) => {
                 let (mut arms, mut otherwise) = (Vec::new(), e);
                 while let ExprKind::If(c, a, b) = &otherwise.kind {
@@ -235,10 +299,25 @@ impl ExprPrinter<'_> {
             ExprKind::Case(arms, other) => {
                 let mut list: Vec<_> = arms
                     .iter()
-                    .map(|(g, v)| hang(&(self.text(g).as_operand(1) + " ->"), &self.text(v).as_operand(1)))
+                    .map(|(g, v)| {
+                        hang(
+                            &(self.text(g).as_operand(1) + " ->"),
+                            &self.text(v).as_operand(1),
+                        )
+                    })
                     .collect();
-                list.extend(other.iter().map(|e| format!("OTHER -> {}", self.text(e).as_operand(1))));
-                ExprText::new(group(format!("CASE {}", list.join(&format!("{}[] ", pretty::INDENT)))), OPEN)
+                list.extend(
+                    other
+                        .iter()
+                        .map(|e| format!("OTHER -> {}", self.text(e).as_operand(1))),
+                );
+                ExprText::new(
+                    group(format!(
+                        "CASE {}",
+                        list.join(&format!("{}[] ", pretty::INDENT))
+                    )),
+                    OPEN,
+                )
             }
             ExprKind::Let(definitions, body) => {
                 let recursive = |n: usize| {
@@ -253,20 +332,36 @@ impl ExprPrinter<'_> {
                     .enumerate()
                     .map(|(n, d)| {
                         let name = self.bound(d.bound).text;
-                        let head = self.head(&name, d.parameters.iter().map(|p| self.parameter(*p)).collect());
+                        let head = self.head(
+                            &name,
+                            d.parameters.iter().map(|p| self.parameter(*p)).collect(),
+                        );
                         match &d.body.kind {
-                            ExprKind::Function(bindings, body) if recursive(n) && d.parameters.is_empty() => {
-                                hang(&format!("{name}[{}] ==", self.bindings(bindings)), &self.print(body))
+                            ExprKind::Function(bindings, body)
+                                if recursive(n) && d.parameters.is_empty() =>
+                            {
+                                hang(
+                                    &format!("{name}[{}] ==", self.bindings(bindings)),
+                                    &self.print(body),
+                                )
                             }
                             _ if recursive(n) => {
-                                let places = self.head(&name, vec!["_".to_owned(); d.parameters.len()]);
-                                format!("RECURSIVE {places}{LINE}{}", hang(&format!("{head} =="), &self.print(&d.body)))
+                                let places =
+                                    self.head(&name, vec!["_".to_owned(); d.parameters.len()]);
+                                format!(
+                                    "RECURSIVE {places}{LINE}{}",
+                                    hang(&format!("{head} =="), &self.print(&d.body))
+                                )
                             }
                             _ => hang(&format!("{head} =="), &self.print(&d.body)),
                         }
                     })
                     .collect();
-                let text = group(format!("LET {}{LINE}IN {}", group(list.join(&LINE.to_string())), self.print(body)));
+                let text = group(format!(
+                    "LET {}{LINE}IN {}",
+                    group(list.join(&LINE.to_string())),
+                    self.print(body)
+                ));
                 if definitions.iter().any(LetDefinition::is_instance) {
                     // Without parentheses, `pcal.trans` would parse the commas of an instance's `WITH` as PlusCal
                     // separators.
@@ -275,14 +370,20 @@ impl ExprPrinter<'_> {
                 ExprText::new(text, OPEN)
             }
             ExprKind::Lambda(names, body) => {
-                let names: Vec<_> = names.iter().map(|n| self.bound(*n).text.to_string()).collect();
+                let names: Vec<_> = names
+                    .iter()
+                    .map(|n| self.bound(*n).text.to_string())
+                    .collect();
                 self.open(&format!("LAMBDA {} :", names.join(", ")), body)
             }
         }
     }
 
     fn parameter(&self, id: BoundId) -> String {
-        self.head(&self.bound(id).text, vec!["_".to_owned(); self.model.bound(id).arity])
+        self.head(
+            &self.bound(id).text,
+            vec!["_".to_owned(); self.model.bound(id).arity],
+        )
     }
 
     /// Prints the left-hand side of an operator definition: `Op(a, b)`, `a ++ b`, `-. a` or `a^+`.
@@ -298,7 +399,11 @@ impl ExprPrinter<'_> {
     }
 
     fn fields(&self, fields: &[(Symbol, Expr)], separator: &str) -> String {
-        pretty::list(fields.iter().map(|(n, e)| format!("{n} {separator} {}", self.print(e))))
+        pretty::list(
+            fields
+                .iter()
+                .map(|(n, e)| format!("{n} {separator} {}", self.print(e))),
+        )
     }
 
     /// Prints an operator application according to its fixity. User-defined operators may be symbols such as `++`, too.
@@ -312,10 +417,14 @@ impl ExprPrinter<'_> {
                     // operator.
                     let same = match &a.kind {
                         ExprKind::Builtin(op, args) => op.name == name && args.len() == 2,
-                        ExprKind::Call(id, args) => *self.model.operators[id.index()].name == *name && args.len() == 2,
+                        ExprKind::Call(id, args) => {
+                            *self.model.operators[id.index()].name == *name && args.len() == 2
+                        }
                         _ => false,
                     };
-                    let left = self.text(a).as_operand(if associative && same { low } else { high + 1 });
+                    let left =
+                        self.text(a)
+                            .as_operand(if associative && same { low } else { high + 1 });
                     let right = self.text(b).as_operand(high + 1);
                     let text = match name {
                         ".." => format!("{left}..{right}"),
@@ -325,9 +434,18 @@ impl ExprPrinter<'_> {
                 }
             }
             [a] => {
-                if let Some(Fixity::Prefix(low, high)) = crate::base::operators::prefix(name).map(|o| o.fixity) {
-                    let space = if name.starts_with(|c: char| c.is_ascii_alphabetic()) { " " } else { "" };
-                    return ExprText::new(format!("{name}{space}{}", self.text(a).as_operand(high + 1)), low);
+                if let Some(Fixity::Prefix(low, high)) =
+                    crate::base::operators::prefix(name).map(|o| o.fixity)
+                {
+                    let space = if name.starts_with(|c: char| c.is_ascii_alphabetic()) {
+                        " "
+                    } else {
+                        ""
+                    };
+                    return ExprText::new(
+                        format!("{name}{space}{}", self.text(a).as_operand(high + 1)),
+                        low,
+                    );
                 }
                 if crate::base::operators::postfix(name).is_some() {
                     return ExprText::new(format!("{}{name}", self.text(a).as_operand(16)), 15);
@@ -369,6 +487,10 @@ fn quote(text: &str) -> String {
 
 /// Returns `true` if the text of `e` may start with `x \in`, which SANY reads as the start of a filter after a `{`.
 fn starts_with_membership(e: &Expr) -> bool {
-    let ExprKind::Builtin(op, operands) = &e.kind else { return false };
-    op.id == Op::In || matches!(op.fixity, Fixity::Infix(..)) && operands.first().is_some_and(starts_with_membership)
+    let ExprKind::Builtin(op, operands) = &e.kind else {
+        return false;
+    };
+    op.id == Op::In
+        || matches!(op.fixity, Fixity::Infix(..))
+            && operands.first().is_some_and(starts_with_membership)
 }

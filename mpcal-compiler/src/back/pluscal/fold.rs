@@ -145,7 +145,11 @@ impl Stager<'_> {
             Folding::Never => false,
             Folding::LongBlocks => is_long(),
             Folding::DeepBlocks => {
-                let rest = SectionRemainder { steps: &[], end: Some(&block.end), outer: None };
+                let rest = SectionRemainder {
+                    steps: &[],
+                    end: Some(&block.end),
+                    outer: None,
+                };
                 let unfolded = self.scoped(|cx| {
                     cx.list(&block.steps, rest, env.clone(), &mut |cx, mut env| {
                         Vec::from_iter(cx.flush(&mut env, None))
@@ -164,17 +168,31 @@ impl Stager<'_> {
         self.lowered.is_folded.set(true);
         let mut line = Vec::new();
         let steps = &block.steps[self.leading_steps(&block.steps, env, &mut line)..];
-        line.push(FlatItem::Statement(PlusCalStatement::Comment(EXPLANATION.map(str::to_owned).into())));
-        let is_free = |name: &&str| !self.temporaries.contains(name) && !self.lowered.is_taken(name, self.position);
+        line.push(FlatItem::Statement(PlusCalStatement::Comment(
+            EXPLANATION.map(str::to_owned).into(),
+        )));
+        let is_free = |name: &&str| {
+            !self.temporaries.contains(name) && !self.lowered.is_taken(name, self.position)
+        };
         let names = Names::new(["s", "state"].into_iter().find(is_free).unwrap_or("st"));
         let fields = self.fields(steps, block);
         let new = self.fresh("new");
-        let mut folder = Folder { stager: self, fields, tag_count: 0, names, operators: Vec::new() };
+        let mut folder = Folder {
+            stager: self,
+            fields,
+            tag_count: 0,
+            names,
+            operators: Vec::new(),
+        };
 
         let old = folder.names.add("old");
         let start = Item::State(old, folder.initial_state(env));
         let (items, last) = folder.items(steps, 0, env.clone(), old);
-        let (mut set, stages) = compose(std::iter::once(start).chain(items).collect(), last, &mut folder.names);
+        let (mut set, stages) = compose(
+            std::iter::once(start).chain(items).collect(),
+            last,
+            &mut folder.names,
+        );
         let size = CHUNK_SIZE.max(stages.len().div_ceil(MAX_CHUNKS));
         let mut stages = stages.into_iter().peekable();
         loop {
@@ -182,7 +200,12 @@ impl Stager<'_> {
             let value = folder.with_operators(&chunk.into_set());
             if stages.peek().is_none() {
                 let name = new.text.to_string();
-                line.push(FlatItem::Bind(PrintedBinding { name, kind: BindingKind::Choice, value, origin: None }));
+                line.push(FlatItem::Bind(PrintedBinding {
+                    name,
+                    kind: BindingKind::Choice,
+                    value,
+                    origin: None,
+                }));
                 break;
             }
             // The next chunk repeats the operators, so the name must differ from those that they bind.
@@ -193,20 +216,36 @@ impl Stager<'_> {
         for field in &folder.fields {
             field.read_from(&new.text, env);
             if let FreeName::Variable(v) = field.of {
-                folder.stager.set_pending(env, v, ExprText::atom(format!("{}{}", new.text, field.path())));
+                folder.stager.set_pending(
+                    env,
+                    v,
+                    ExprText::atom(format!("{}{}", new.text, field.path())),
+                );
             }
         }
         line
     }
 
     /// Appends the guards and choices at the start of `steps` to `line`, and returns their number.
-    fn leading_steps(&mut self, steps: &[Step], env: &mut StagingEnv, line: &mut Vec<FlatItem>) -> usize {
+    fn leading_steps(
+        &mut self,
+        steps: &[Step],
+        env: &mut StagingEnv,
+        line: &mut Vec<FlatItem>,
+    ) -> usize {
         let marks = &self.lowered.marks;
         let is_plain = |step: &&Step| {
             matches!(step, Step::Await(_) | Step::Assert(_) | Step::Pick { .. })
-                && !marks.of_step(step).iter().any(|mark| matches!(mark, Mark::Expansion(use_) if use_.is_call))
+                && !marks
+                    .of_step(step)
+                    .iter()
+                    .any(|mark| matches!(mark, Mark::Expansion(use_) if use_.is_call))
         };
-        let count = steps.iter().take(MAX_LEADING_STEPS).take_while(is_plain).count();
+        let count = steps
+            .iter()
+            .take(MAX_LEADING_STEPS)
+            .take_while(is_plain)
+            .count();
         for step in &steps[..count] {
             line.extend(Self::comments(marks.of_step(step)).map(FlatItem::Statement));
             self.flatten(step, None, env, line);
@@ -217,7 +256,10 @@ impl Stager<'_> {
     /// Returns the fields of the state for `steps`, the last steps of `block`.
     fn fields(&self, steps: &[Step], block: &Block) -> Vec<Field> {
         let mut at_end = HashSet::new();
-        let end = Block { steps: Vec::new(), end: block.end.clone() };
+        let end = Block {
+            steps: Vec::new(),
+            end: block.end.clone(),
+        };
         end.each_expr(&mut |e| at_end.extend(free_names(e, &HashSet::new())));
         let mut used = HashSet::new();
         let mut field = |of, stem: Symbol, encoding| Field {
@@ -226,14 +268,25 @@ impl Stager<'_> {
             encoding,
         };
         let variables = assigned_variables(&[steps]).into_iter();
-        let mut fields: Vec<_> =
-            variables.map(|v| field(FreeName::Variable(v), self.stem(v), self.encoding(v, steps))).collect();
+        let mut fields: Vec<_> = variables
+            .map(|v| field(FreeName::Variable(v), self.stem(v), self.encoding(v, steps)))
+            .collect();
         for step in steps {
-            let (Step::Let { bound, .. } | Step::Pick { bound, .. }) = step else { continue };
+            let (Step::Let { bound, .. } | Step::Pick { bound, .. }) = step else {
+                continue;
+            };
             if at_end.contains(&FreeName::Bound(*bound)) {
                 // The name may be a PlusCal keyword, which `bound_name` avoids.
-                let name = self.lowered.bound_name(&self.lowered.model.bound(*bound).name, &HashSet::new(), 0);
-                fields.push(field(FreeName::Bound(*bound), name.to_symbol(), Encoding::Optional));
+                let name = self.lowered.bound_name(
+                    &self.lowered.model.bound(*bound).name,
+                    &HashSet::new(),
+                    0,
+                );
+                fields.push(field(
+                    FreeName::Bound(*bound),
+                    name.to_symbol(),
+                    Encoding::Optional,
+                ));
             }
         }
         fields
@@ -241,13 +294,25 @@ impl Stager<'_> {
 
     fn encoding(&self, of: VariableId, steps: &[Step]) -> Encoding {
         if !self.lowered.read_temporaries.contains(&of) {
-            let is_mixed = self.lowered.incomparable.contains(&self.lowered.model.variable(of).span);
-            return if is_mixed { Encoding::Tagged } else { Encoding::Plain };
+            let is_mixed = self
+                .lowered
+                .incomparable
+                .contains(&self.lowered.model.variable(of).span);
+            return if is_mixed {
+                Encoding::Tagged
+            } else {
+                Encoding::Plain
+            };
         }
         let mut encoding = Encoding::Flag;
         for step in steps {
             step.each(&mut |step| {
-                let Step::Assign { variable, value, .. } = step else { return };
+                let Step::Assign {
+                    variable, value, ..
+                } = step
+                else {
+                    return;
+                };
                 if *variable == of && !matches!(value.kind, ExprKind::Bool(_)) {
                     encoding = Encoding::Optional;
                 }
@@ -262,7 +327,9 @@ impl Folder<'_, '_> {
     fn initial_state(&self, env: &StagingEnv) -> Term {
         let field = |field: &Field| {
             let value = match (field.encoding, field.of) {
-                (Encoding::Plain, FreeName::Variable(v)) => self.stager.printer(env).variable_name(v).to_string(),
+                (Encoding::Plain, FreeName::Variable(v)) => {
+                    self.stager.printer(env).variable_name(v).to_string()
+                }
                 (Encoding::Tagged, FreeName::Variable(v)) => {
                     format!("<<0, {}>>", self.stager.printer(env).variable_name(v))
                 }
@@ -272,8 +339,11 @@ impl Folder<'_, '_> {
             format!("{} |-> {value}", field.name)
         };
         // TLA+ has no empty record literal, so a list that assigns and chooses nothing gets a dummy field.
-        let fields =
-            if self.fields.is_empty() { "none |-> 0".to_owned() } else { pretty::list(self.fields.iter().map(field)) };
+        let fields = if self.fields.is_empty() {
+            "none |-> 0".to_owned()
+        } else {
+            pretty::list(self.fields.iter().map(field))
+        };
         Term::text(format!("[{fields}]"), false)
     }
 
@@ -282,7 +352,11 @@ impl Folder<'_, '_> {
         let body = self.names.print(self.stager, term);
         let mut needed: Vec<&str> = Vec::new();
         for operator in self.operators.iter().rev() {
-            if needed.iter().chain([&&*body]).any(|text| has_word(text, &operator.name)) {
+            if needed
+                .iter()
+                .chain([&&*body])
+                .any(|text| has_word(text, &operator.name))
+            {
                 needed.push(&operator.definition);
             }
         }
@@ -290,6 +364,9 @@ impl Folder<'_, '_> {
             return body;
         }
         needed.reverse();
-        group(format!("LET {}{BREAK}{BREAK}IN {body}", group(needed.join(&format!("{BREAK}{BREAK}")))))
+        group(format!(
+            "LET {}{BREAK}{BREAK}IN {body}",
+            group(needed.join(&format!("{BREAK}{BREAK}")))
+        ))
     }
 }

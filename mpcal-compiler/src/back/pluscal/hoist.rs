@@ -17,11 +17,18 @@ use crate::ir::resolved::{Expr, ExprKind, Initial, Variable, VariableId};
 /// Returns, for each process, the local variables that must become global so that procedures can access them. The
 /// result is in the order of `lowered.processes`.
 pub(super) fn variables_to_hoist(lowered: &LoweredAlgorithm) -> Vec<Vec<VariableId>> {
-    let mut used: HashSet<_> = super::process_state::variables(lowered).into_iter().map(|(_, id)| id).collect();
+    let mut used: HashSet<_> = super::process_state::variables(lowered)
+        .into_iter()
+        .map(|(_, id)| id)
+        .collect();
     for procedure in &lowered.procedures {
         collect_used_variables(&procedure.sections, &mut used);
     }
-    lowered.processes.iter().map(|p| escaping(lowered, p, &used)).collect()
+    lowered
+        .processes
+        .iter()
+        .map(|p| escaping(lowered, p, &used))
+        .collect()
 }
 
 /// Declares process-local variables as global variables, so that procedures can access them. `hoisted` lists the
@@ -29,21 +36,43 @@ pub(super) fn variables_to_hoist(lowered: &LoweredAlgorithm) -> Vec<Vec<Variable
 ///
 /// For each variable, this stores in `lowered` the text of the global declaration and the text of a use, such as
 /// `x[self]`.
-pub(super) fn declare(lowered: &mut LoweredAlgorithm, hoisted: &[Vec<VariableId>], out: &mut Diagnostics) {
+pub(super) fn declare(
+    lowered: &mut LoweredAlgorithm,
+    hoisted: &[Vec<VariableId>],
+    out: &mut Diagnostics,
+) {
     for (n, hoisted) in hoisted.iter().enumerate() {
         if hoisted.is_empty() {
             continue;
         }
         let process = &lowered.processes[n];
         if matches!(process.selves, Initial::Element(_)) {
-            let unset = hoisted.iter().map(|v| lowered.model.variable(*v)).find(|v| matches!(v.initial, Initial::None));
-            unset.filter(|_| !declares_default(lowered)).iter().for_each(|v| out.push(missing_initializer_error(v)));
+            let unset = hoisted
+                .iter()
+                .map(|v| lowered.model.variable(*v))
+                .find(|v| matches!(v.initial, Initial::None));
+            unset
+                .filter(|_| !declares_default(lowered))
+                .iter()
+                .for_each(|v| out.push(missing_initializer_error(v)));
         }
         let mut names = lowered.names.clone();
         let set = match &process.selves {
-            Initial::Element(set) => Some(ExprPrinter { model: &lowered.model, names: &names }.print(set)),
+            Initial::Element(set) => Some(
+                ExprPrinter {
+                    model: &lowered.model,
+                    names: &names,
+                }
+                .print(set),
+            ),
             Initial::Value(e) => {
-                names.self_id = Some(ExprPrinter { model: &lowered.model, names: &names }.text(e));
+                names.self_id = Some(
+                    ExprPrinter {
+                        model: &lowered.model,
+                        names: &names,
+                    }
+                    .text(e),
+                );
                 None
             }
             Initial::None => None,
@@ -51,14 +80,28 @@ pub(super) fn declare(lowered: &mut LoweredAlgorithm, hoisted: &[Vec<VariableId>
         let own = |v: &VariableId| lowered.names.variables.get(v).copied().unwrap_or_default();
         let bare: Vec<(VariableId, Symbol)> = hoisted.iter().map(|v| (*v, own(v))).collect();
         if set.is_some() {
-            names.variables.extend(bare.iter().map(|(v, name)| (*v, Symbol::from(format!("{name}[self]")))));
+            names.variables.extend(
+                bare.iter()
+                    .map(|(v, name)| (*v, Symbol::from(format!("{name}[self]")))),
+            );
         }
-        let cx = ExprPrinter { model: &lowered.model, names: &names };
-        let declare =
-            |(v, name): &(VariableId, Symbol)| (*v, format!("{name}{}", hoisted_initializer(&cx, *v, set.as_deref())));
+        let cx = ExprPrinter {
+            model: &lowered.model,
+            names: &names,
+        };
+        let declare = |(v, name): &(VariableId, Symbol)| {
+            (
+                *v,
+                format!("{name}{}", hoisted_initializer(&cx, *v, set.as_deref())),
+            )
+        };
         let declarations: Vec<_> = bare.iter().map(declare).collect();
         lowered.hoisted.extend(declarations);
-        lowered.hoisted_spellings.extend(hoisted.iter().filter_map(|v| Some((*v, *names.variables.get(v)?))));
+        lowered.hoisted_spellings.extend(
+            hoisted
+                .iter()
+                .filter_map(|v| Some((*v, *names.variables.get(v)?))),
+        );
     }
 }
 
@@ -79,12 +122,18 @@ fn hoisted_initializer(cx: &ExprPrinter<'_>, variable: VariableId, set: Option<&
 /// of a procedure, has no initializer.
 fn declares_default(lowered: &LoweredAlgorithm) -> bool {
     let unset = |v: &VariableId| matches!(lowered.model.variable(*v).initial, Initial::None);
-    lowered.procedures.iter().any(|p| p.parameters.iter().chain(&p.variables).any(unset))
+    lowered
+        .procedures
+        .iter()
+        .any(|p| p.parameters.iter().chain(&p.variables).any(unset))
         || lowered.model.globals.iter().any(unset)
 }
 
 fn missing_initializer_error(variable: &Variable) -> Diagnostic {
-    let message = format!("`{}` is passed to a procedure and starts without a value", variable.name);
+    let message = format!(
+        "`{}` is passed to a procedure and starts without a value",
+        variable.name
+    );
     Diagnostic::error("call-unsupported", variable.span, message)
         .because("the PlusCal translator defines `defaultInitValue` only where one of its own variables needs it")
         .help("give it an initial value")
@@ -94,12 +143,26 @@ fn missing_initializer_error(variable: &Variable) -> Diagnostic {
 ///
 /// A local variable in `used` must become global, because a PlusCal procedure cannot access it otherwise. So must every
 /// local variable that its initializer reads, because `pcal.trans` initializes global variables before local ones.
-fn escaping(lowered: &LoweredAlgorithm, process: &LoweredProcess, used: &HashSet<VariableId>) -> Vec<VariableId> {
-    let mut moved: HashSet<VariableId> = process.variables.iter().copied().filter(|v| used.contains(v)).collect();
+fn escaping(
+    lowered: &LoweredAlgorithm,
+    process: &LoweredProcess,
+    used: &HashSet<VariableId>,
+) -> Vec<VariableId> {
+    let mut moved: HashSet<VariableId> = process
+        .variables
+        .iter()
+        .copied()
+        .filter(|v| used.contains(v))
+        .collect();
     for v in process.variables.iter().filter(|v| used.contains(v)) {
         add_dependencies(lowered, *v, &process.variables, &mut moved);
     }
-    process.variables.iter().copied().filter(|v| moved.contains(v)).collect()
+    process
+        .variables
+        .iter()
+        .copied()
+        .filter(|v| moved.contains(v))
+        .collect()
 }
 
 /// Finds the local variables that must become global together with `variable`, and adds them to `hoisted`. These are
@@ -111,7 +174,10 @@ fn add_dependencies(
     own: &[VariableId],
     hoisted: &mut HashSet<VariableId>,
 ) {
-    let (Initial::Value(e) | Initial::Element(e)) = &lowered.model.variable(variable).initial else { return };
+    let (Initial::Value(e) | Initial::Element(e)) = &lowered.model.variable(variable).initial
+    else {
+        return;
+    };
     let mut found = HashSet::new();
     collect_variables(e, &mut found);
     for v in found {

@@ -27,7 +27,9 @@ impl Stager<'_> {
         rest: &SectionRemainder<'_>,
     ) -> bool {
         let mentioned = mentioned_variables(env, value);
-        let Some(text) = self.inline_text(env, bound, value, &mentioned, author, rest) else { return false };
+        let Some(text) = self.inline_text(env, bound, value, &mentioned, author, rest) else {
+            return false;
+        };
         env.names.bounds.insert(bound, text);
         env.names.inlined.insert(bound, mentioned);
         true
@@ -90,7 +92,10 @@ impl Stager<'_> {
         }
         if let Some(end) = rest.end.filter(|_| total < all_uses) {
             let (mut own, mut all) = (0, 0);
-            let block = Block { steps: Vec::new(), end: end.clone() };
+            let block = Block {
+                steps: Vec::new(),
+                end: end.clone(),
+            };
             block.each_expr(&mut |e| all += uses(e));
             // The condition is evaluated before either branch assigns anything.
             if let End::If(c, ..) = end {

@@ -71,7 +71,10 @@ impl Instantiation<'_, '_, '_> {
             }
             ExprKind::Opaque(_, ACCESS_KEY) => {
                 let model = &mut self.cx.lowered.model;
-                let prefix = [ExprKind::Str(model.variable(self.target).name), ExprKind::SelfId];
+                let prefix = [
+                    ExprKind::Str(model.variable(self.target).name),
+                    ExprKind::SelfId,
+                ];
                 let prefix = prefix.map(|kind| model.expr(kind, e.span));
                 e.kind = ExprKind::Tuple([&prefix[..], &self.indices].concat());
             }
@@ -92,7 +95,10 @@ impl Instantiation<'_, '_, '_> {
     /// Translates the indices and fields that follow `$variable` in a mapping macro, by prepending the indices of the
     /// access that is being expanded. For an access to `net[i]`, the `.queue` in `$variable.queue` becomes `[i].queue`.
     fn path(&mut self, path: &[PathStep]) -> Vec<PathStep> {
-        self.path_after(self.indices.iter().cloned().map(PathStep::Index).collect(), path)
+        self.path_after(
+            self.indices.iter().cloned().map(PathStep::Index).collect(),
+            path,
+        )
     }
 
     /// Returns `full`, followed by a copy of `path` for this expansion.
@@ -114,15 +120,26 @@ impl Instantiation<'_, '_, '_> {
 
     fn step(&mut self, step: &Step) -> Option<Step> {
         Some(match step {
-            Step::Let { bound, value, author } => {
+            Step::Let {
+                bound,
+                value,
+                author,
+            } => {
                 // A name for a literal or a constant, such as a parameter of the macro, is replaced by its value.
                 let author = *author && !(is_name_or_literal(value) && is_stable(value));
                 let value = self.expr(value);
-                Step::Let { bound: self.rename(*bound), value, author }
+                Step::Let {
+                    bound: self.rename(*bound),
+                    value,
+                    author,
+                }
             }
             Step::Pick { bound, set } => {
                 let set = self.expr(set);
-                Step::Pick { bound: self.rename(*bound), set }
+                Step::Pick {
+                    bound: self.rename(*bound),
+                    set,
+                }
             }
             Step::Await(e) => Step::Await(self.expr(e)),
             Step::Assert(e) => Step::Assert(self.expr(e)),
@@ -131,31 +148,75 @@ impl Instantiation<'_, '_, '_> {
             Step::Either(arms) => Step::Either(arms.iter().map(|a| self.steps(a)).collect()),
             Step::AssignMapped { path, value } => {
                 let value = self.expr(value);
-                Step::Assign { variable: self.target, path: self.path(path), group: None, span: value.span, value }
+                Step::Assign {
+                    variable: self.target,
+                    path: self.path(path),
+                    group: None,
+                    span: value.span,
+                    value,
+                }
             }
             Step::Yield(e) => {
                 let value = self.expr(e);
                 match self.yields {
-                    YieldTarget::Bind(bound) => Step::Let { bound, value, author: false },
-                    YieldTarget::Assign(variable) => {
-                        Step::Assign { variable, path: Vec::new(), group: None, span: value.span, value }
-                    }
-                    YieldTarget::Write(span) => {
-                        Step::Assign { variable: self.target, path: self.path(&[]), value, group: None, span }
-                    }
+                    YieldTarget::Bind(bound) => Step::Let {
+                        bound,
+                        value,
+                        author: false,
+                    },
+                    YieldTarget::Assign(variable) => Step::Assign {
+                        variable,
+                        path: Vec::new(),
+                        group: None,
+                        span: value.span,
+                        value,
+                    },
+                    YieldTarget::Write(span) => Step::Assign {
+                        variable: self.target,
+                        path: self.path(&[]),
+                        value,
+                        group: None,
+                        span,
+                    },
                     YieldTarget::Await(wanted) if !matches!(value.kind, ExprKind::Bool(b) if b == wanted) => {
-                        Step::Await(self.cx.lowered.model.expr(ExprKind::Bool(false), value.span))
+                        Step::Await(
+                            self.cx
+                                .lowered
+                                .model
+                                .expr(ExprKind::Bool(false), value.span),
+                        )
                     }
                     YieldTarget::Await(_) | YieldTarget::None => return None,
                 }
             }
-            Step::Read { bound, parameter: global, span, .. } => {
+            Step::Read {
+                bound,
+                parameter: global,
+                span,
+                ..
+            } => {
                 let value = self.cx.indexed_variable(*global, &[], *span);
-                Step::Let { bound: self.rename(*bound), value, author: false }
+                Step::Let {
+                    bound: self.rename(*bound),
+                    value,
+                    author: false,
+                }
             }
-            Step::Assign { variable, path, value, span, .. } => {
+            Step::Assign {
+                variable,
+                path,
+                value,
+                span,
+                ..
+            } => {
                 let (value, path) = (self.expr(value), self.path_after(Vec::new(), path));
-                Step::Assign { variable: *variable, path, value, group: None, span: *span }
+                Step::Assign {
+                    variable: *variable,
+                    path,
+                    value,
+                    group: None,
+                    span: *span,
+                }
             }
             Step::Write { .. } => return None,
         })

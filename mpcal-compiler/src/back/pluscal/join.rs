@@ -21,23 +21,42 @@ use crate::ir::resolved::VariableId;
 impl Stager<'_> {
     /// Translates an `if` or `either` step. The rest of the critical section (`continuation`) becomes a local TLA+
     /// operator, which each branch calls at its end.
-    pub(super) fn join(&mut self, step: &Step, mut continuation: Continuation<'_, '_>) -> Vec<PlusCalStatement> {
-        let later =
-            SectionRemainder { steps: continuation.steps, end: continuation.rest.end, outer: continuation.rest.outer };
+    pub(super) fn join(
+        &mut self,
+        step: &Step,
+        mut continuation: Continuation<'_, '_>,
+    ) -> Vec<PlusCalStatement> {
+        let later = SectionRemainder {
+            steps: continuation.steps,
+            end: continuation.rest.end,
+            outer: continuation.rest.outer,
+        };
         if later.steps.is_empty() && later.end.is_none() {
             // The step ends a branch of an enclosing join, so its branches can call that join's operator directly.
             return self.branches(step, &later, &continuation.env, continuation.after);
         }
         let (passed, finalized): (Vec<_>, Vec<_>) =
-            assigned_variables(&[std::slice::from_ref(step)]).into_iter().partition(|v| self.is_needed(*v, &later));
+            assigned_variables(&[std::slice::from_ref(step)])
+                .into_iter()
+                .partition(|v| self.is_needed(*v, &later));
         let name = self.fresh("rest").text;
         self.join_names.insert(name.to_string());
-        let branches = self
-            .branches(step, &later, &continuation.env, &mut |cx, env| cx.leave_branch(env, &name, &passed, &finalized));
-        finalized.iter().for_each(|v| self.mark_assigned(&mut continuation.env, *v));
-        let parameters: Vec<_> = passed.iter().map(|v| self.stage(&mut continuation.env, *v).text).collect();
+        let branches = self.branches(step, &later, &continuation.env, &mut |cx, env| {
+            cx.leave_branch(env, &name, &passed, &finalized)
+        });
+        finalized
+            .iter()
+            .for_each(|v| self.mark_assigned(&mut continuation.env, *v));
+        let parameters: Vec<_> = passed
+            .iter()
+            .map(|v| self.stage(&mut continuation.env, *v).text)
+            .collect();
         let head = format!("{name}({})", pretty::list(parameters));
-        vec![PlusCalStatement::Join { head, rest: self.continue_with(continuation), branches }]
+        vec![PlusCalStatement::Join {
+            head,
+            rest: self.continue_with(continuation),
+            branches,
+        }]
     }
 
     /// Translates an `if` or `either` statement branch by branch. The callback `after` supplies the statements to
@@ -50,12 +69,23 @@ impl Stager<'_> {
         after: &mut EmitEnd<'_>,
     ) -> Vec<PlusCalStatement> {
         let arm = |steps| {
-            let rest = SectionRemainder { steps: &[], end: None, outer: Some(later) };
+            let rest = SectionRemainder {
+                steps: &[],
+                end: None,
+                outer: Some(later),
+            };
             self.scoped(|cx| cx.list(steps, rest, env.clone(), after))
         };
         let mut arms: Vec<_> = step.inner().into_iter().map(arm).collect();
-        let Step::If(condition, ..) = step else { return vec![PlusCalStatement::Either(arms)] };
-        vec![PlusCalStatement::If(self.print(env, condition), arms.remove(0), arms.remove(0), condition.span)]
+        let Step::If(condition, ..) = step else {
+            return vec![PlusCalStatement::Either(arms)];
+        };
+        vec![PlusCalStatement::If(
+            self.print(env, condition),
+            arms.remove(0),
+            arms.remove(0),
+            condition.span,
+        )]
     }
 
     /// Returns the statements that end one branch of an `if` or `either`.
@@ -71,8 +101,11 @@ impl Stager<'_> {
         finalized: &[VariableId],
     ) -> Vec<PlusCalStatement> {
         let is_virtual = |v: &VariableId| self.lowered.read_temporaries.contains(v);
-        let mut unchanged: Vec<_> =
-            finalized.iter().copied().filter(|v| !is_virtual(v) && !self.restored.contains(v)).collect();
+        let mut unchanged: Vec<_> = finalized
+            .iter()
+            .copied()
+            .filter(|v| !is_virtual(v) && !self.restored.contains(v))
+            .collect();
         let assignment = self.flush(&mut env, Some(&unchanged));
         unchanged.retain(|v| env.names.variables.get(v) != self.new_names.get(v));
         let argument = |v: &VariableId| match is_virtual(v) && !env.is_pending(*v) {
@@ -80,7 +113,13 @@ impl Stager<'_> {
             true => "FALSE".into(),
             false => self.printer(&env).variable_name(*v),
         };
-        let call = format!("{rest}({})", pretty::list(passed.iter().map(argument).map(|text| text.to_string())));
-        assignment.into_iter().chain([PlusCalStatement::Continue { unchanged, call }]).collect()
+        let call = format!(
+            "{rest}({})",
+            pretty::list(passed.iter().map(argument).map(|text| text.to_string()))
+        );
+        assignment
+            .into_iter()
+            .chain([PlusCalStatement::Continue { unchanged, call }])
+            .collect()
     }
 }

@@ -45,16 +45,27 @@ pub(crate) enum PlusCalStatement {
     ///
     /// To avoid copying `rest` into every branch, it is printed as a local operator: `LET head == rest IN branches`.
     /// Each branch ends in a `Continue`, which calls the operator.
-    Join { head: String, rest: Vec<PlusCalStatement>, branches: Vec<PlusCalStatement> },
+    Join {
+        head: String,
+        rest: Vec<PlusCalStatement>,
+        branches: Vec<PlusCalStatement>,
+    },
     /// The jump from the end of a branch to the code that all branches of a `Join` share. Used only in TLA+ output.
     ///
     /// It is printed as an `UNCHANGED` clause for the variables in `unchanged`, followed by `call`. That is the text of
     /// a call to the operator that holds the shared code.
-    Continue { unchanged: Vec<VariableId>, call: String },
+    Continue {
+        unchanged: Vec<VariableId>,
+        call: String,
+    },
     /// Statements that are printed as `head`, a call of a local operator. Used only in TLA+ output.
     ///
     /// The definition, `head == body`, precedes all statements of the critical section.
-    Action { comment: Vec<String>, head: String, body: Vec<PlusCalStatement> },
+    Action {
+        comment: Vec<String>,
+        head: String,
+        body: Vec<PlusCalStatement>,
+    },
 }
 
 /// An assignment to a variable or to a part of it, such as `x[i] := e`.
@@ -115,10 +126,23 @@ pub(crate) struct PrintedBinding {
 
 impl PrintedBinding {
     /// Creates a strict or lazy binding of `name` to a single value.
-    pub(crate) fn of_value(name: &str, value: String, is_strict: bool, origin: Option<Span>) -> Self {
-        let (kind, value) =
-            if is_strict { (BindingKind::Strict, format!("{{{value}}}")) } else { (BindingKind::Lazy, value) };
-        Self { name: name.to_owned(), kind, value, origin }
+    pub(crate) fn of_value(
+        name: &str,
+        value: String,
+        is_strict: bool,
+        origin: Option<Span>,
+    ) -> Self {
+        let (kind, value) = if is_strict {
+            (BindingKind::Strict, format!("{{{value}}}"))
+        } else {
+            (BindingKind::Lazy, value)
+        };
+        Self {
+            name: name.to_owned(),
+            kind,
+            value,
+            origin,
+        }
     }
 }
 
@@ -142,14 +166,18 @@ impl PlusCalStatement {
                 | PlusCalStatement::Exit(_)
                 | PlusCalStatement::Continue { .. } => 0,
                 PlusCalStatement::With(_, inside) => 1 + Self::depth(inside),
-                PlusCalStatement::If(_, a, b, _) | PlusCalStatement::Join { rest: a, branches: b, .. } => {
-                    1 + Self::depth(a).max(Self::depth(b))
+                PlusCalStatement::If(_, a, b, _)
+                | PlusCalStatement::Join {
+                    rest: a,
+                    branches: b,
+                    ..
+                } => 1 + Self::depth(a).max(Self::depth(b)),
+                PlusCalStatement::Either(arms) => {
+                    1 + arms.iter().map(|a| Self::depth(a)).max().unwrap_or(0)
                 }
-                PlusCalStatement::Either(arms) => 1 + arms.iter().map(|a| Self::depth(a)).max().unwrap_or(0),
                 PlusCalStatement::While(_, inside) => Self::LOOP_DEPTH + Self::depth(inside),
-                PlusCalStatement::Labelled(_, _, list) | PlusCalStatement::Action { body: list, .. } => {
-                    Self::depth(list)
-                }
+                PlusCalStatement::Labelled(_, _, list)
+                | PlusCalStatement::Action { body: list, .. } => Self::depth(list),
             })
             .max()
             .unwrap_or(0)
@@ -157,26 +185,32 @@ impl PlusCalStatement {
 
     /// Returns `true` if `list` has no statements other than comments.
     pub(crate) fn is_blank(list: &[PlusCalStatement]) -> bool {
-        list.iter().all(|s| matches!(s, PlusCalStatement::Comment(_)))
+        list.iter()
+            .all(|s| matches!(s, PlusCalStatement::Comment(_)))
     }
 
     /// Returns `true` if `name` occurs as a whole word in an expression of this statement or of a nested statement.
     pub(crate) fn mentions(&self, name: &str) -> bool {
         let inside = |list: &[PlusCalStatement]| list.iter().any(|s| s.mentions(name));
         match self {
-            PlusCalStatement::Await(e, _) | PlusCalStatement::Assert(e, _) | PlusCalStatement::Print(e, _) => {
-                has_word(e, name)
+            PlusCalStatement::Await(e, _)
+            | PlusCalStatement::Assert(e, _)
+            | PlusCalStatement::Print(e, _) => has_word(e, name),
+            PlusCalStatement::Assign(all) => all
+                .iter()
+                .any(|a| has_word(&a.path, name) || has_word(&a.value.text, name)),
+            PlusCalStatement::Call(call, _) => {
+                call.arguments.iter().any(|(e, _)| has_word(&e.text, name))
             }
-            PlusCalStatement::Assign(all) => {
-                all.iter().any(|a| has_word(&a.path, name) || has_word(&a.value.text, name))
+            PlusCalStatement::Comment(_) | PlusCalStatement::Skip | PlusCalStatement::Exit(_) => {
+                false
             }
-            PlusCalStatement::Call(call, _) => call.arguments.iter().any(|(e, _)| has_word(&e.text, name)),
-            PlusCalStatement::Comment(_) | PlusCalStatement::Skip | PlusCalStatement::Exit(_) => false,
             PlusCalStatement::With(b, list) => has_word(&b.value, name) || inside(list),
             PlusCalStatement::If(c, a, b, _) => has_word(c, name) || inside(a) || inside(b),
             PlusCalStatement::Either(arms) => arms.iter().any(|a| inside(a)),
             PlusCalStatement::While(c, list) => has_word(c, name) || inside(list),
-            PlusCalStatement::Labelled(_, _, list) | PlusCalStatement::Action { body: list, .. } => inside(list),
+            PlusCalStatement::Labelled(_, _, list)
+            | PlusCalStatement::Action { body: list, .. } => inside(list),
             PlusCalStatement::Join { rest, branches, .. } => inside(branches) || inside(rest),
             PlusCalStatement::Continue { call, .. } => has_word(call, name),
         }
@@ -186,8 +220,9 @@ impl PlusCalStatement {
 /// Returns `true` if `word` occurs in `text` other than as a part of a longer name.
 pub(crate) fn has_word(text: &str, word: &str) -> bool {
     let is_part = |c: char| c.is_alphanumeric() || c == '_';
-    text.match_indices(word)
-        .any(|(at, _)| !text[..at].ends_with(is_part) && !text[at + word.len()..].starts_with(is_part))
+    text.match_indices(word).any(|(at, _)| {
+        !text[..at].ends_with(is_part) && !text[at + word.len()..].starts_with(is_part)
+    })
 }
 
 /// Puts `binding` in scope for the statements `rest`, by wrapping them in a `with` statement. To limit nesting, the
@@ -195,13 +230,23 @@ pub(crate) fn has_word(text: &str, word: &str) -> bool {
 ///
 /// If no statement uses the name, the binding is dropped. A choice (`name \in set`) is always kept, because it blocks
 /// if its set is empty.
-pub(crate) fn with(binding: PrintedBinding, mut rest: Vec<PlusCalStatement>) -> Vec<PlusCalStatement> {
-    let used = rest.iter().rposition(|s| s.mentions(&binding.name)).map_or(0, |n| n + 1);
+pub(crate) fn with(
+    binding: PrintedBinding,
+    mut rest: Vec<PlusCalStatement>,
+) -> Vec<PlusCalStatement> {
+    let used = rest
+        .iter()
+        .rposition(|s| s.mentions(&binding.name))
+        .map_or(0, |n| n + 1);
     if used == 0 && binding.kind != BindingKind::Choice {
         return rest;
     }
     let after = rest.split_off(used);
-    let inside = if rest.is_empty() { vec![PlusCalStatement::Skip] } else { rest };
+    let inside = if rest.is_empty() {
+        vec![PlusCalStatement::Skip]
+    } else {
+        rest
+    };
     let mut list = vec![PlusCalStatement::With(binding, inside)];
     list.extend(after);
     list
@@ -218,7 +263,9 @@ pub(crate) fn fall_through(list: &mut Vec<PlusCalStatement>, next: &SectionExit)
             fall_through(a, next);
             fall_through(b, next);
         }
-        Some(PlusCalStatement::Either(arms)) => arms.iter_mut().for_each(|arm| fall_through(arm, next)),
+        Some(PlusCalStatement::Either(arms)) => {
+            arms.iter_mut().for_each(|arm| fall_through(arm, next))
+        }
         _ => {}
     }
 }
@@ -226,7 +273,11 @@ pub(crate) fn fall_through(list: &mut Vec<PlusCalStatement>, next: &SectionExit)
 /// Appends each line of `lines` to `out`, indented by `spaces` spaces.
 pub(crate) fn indent(lines: &str, spaces: usize, out: &mut String) {
     for line in lines.lines() {
-        let _ = writeln!(out, "{}", format!("{}{line}", " ".repeat(spaces)).trim_end());
+        let _ = writeln!(
+            out,
+            "{}",
+            format!("{}{line}", " ".repeat(spaces)).trim_end()
+        );
     }
 }
 
@@ -238,20 +289,37 @@ pub(crate) fn write(list: &[PlusCalStatement], depth: usize, out: &mut String) {
             PlusCalStatement::Await(e, _) => line(&format!("await {e};"), out),
             PlusCalStatement::Assert(e, _) => line(&format!("assert {e};"), out),
             PlusCalStatement::Print(e, _) => line(&format!("print {e};"), out),
-            PlusCalStatement::Join { .. } | PlusCalStatement::Continue { .. } | PlusCalStatement::Action { .. } => {
+            PlusCalStatement::Join { .. }
+            | PlusCalStatement::Continue { .. }
+            | PlusCalStatement::Action { .. } => {
                 unreachable!("joins and actions are only made for TLA+")
             }
-            PlusCalStatement::Comment(lines) => {
-                indent(&pretty::comment_lines(lines, 2 * depth).join("\n"), 2 * depth, out)
-            }
+            PlusCalStatement::Comment(lines) => indent(
+                &pretty::comment_lines(lines, 2 * depth).join("\n"),
+                2 * depth,
+                out,
+            ),
             PlusCalStatement::Skip => line("skip;", out),
             PlusCalStatement::Assign(all) => {
-                let all: Vec<_> =
-                    all.iter().map(|a| hang(&format!("{}{} :=", a.name, a.path), &a.value.text)).collect();
+                let all: Vec<_> = all
+                    .iter()
+                    .map(|a| hang(&format!("{}{} :=", a.name, a.path), &a.value.text))
+                    .collect();
                 line(&format!("{};", all.join(&format!("{FILL}|| "))), out);
             }
-            PlusCalStatement::Call(Call { name, arguments, .. }, exit) => {
-                line(&format!("call {name}({});", pretty::list(arguments.iter().map(|(e, _)| &*e.text))), out);
+            PlusCalStatement::Call(
+                Call {
+                    name, arguments, ..
+                },
+                exit,
+            ) => {
+                line(
+                    &format!(
+                        "call {name}({});",
+                        pretty::list(arguments.iter().map(|(e, _)| &*e.text))
+                    ),
+                    out,
+                );
                 exit.iter().for_each(|exit| line(&exit_text(exit), out));
             }
             PlusCalStatement::Exit(exit) => line(&exit_text(exit), out),
@@ -263,7 +331,15 @@ pub(crate) fn write(list: &[PlusCalStatement], depth: usize, out: &mut String) {
                     inside = deeper;
                 }
                 let binding = |b: &&PrintedBinding| {
-                    let head = format!("{} {}", b.name, if b.kind == BindingKind::Lazy { "=" } else { "\\in" });
+                    let head = format!(
+                        "{} {}",
+                        b.name,
+                        if b.kind == BindingKind::Lazy {
+                            "="
+                        } else {
+                            "\\in"
+                        }
+                    );
                     // A value of several lines starts on its own line, which leaves more room for it.
                     match b.value.contains(pretty::BREAK) {
                         true => group(format!("{head}{}{}", pretty::BREAK, b.value)),
@@ -271,7 +347,10 @@ pub(crate) fn write(list: &[PlusCalStatement], depth: usize, out: &mut String) {
                     }
                 };
                 let list: Vec<_> = bindings.iter().map(binding).collect();
-                line(&format!("with ({}) {{", group(list.join(&format!(";{LINE}")))), out);
+                line(
+                    &format!("with ({}) {{", group(list.join(&format!(";{LINE}")))),
+                    out,
+                );
                 write(inside, depth + 1, out);
                 line("};", out);
             }
@@ -309,7 +388,9 @@ fn exit_text(exit: &SectionExit) -> String {
 
 /// Prints an `if` statement after the prefix `start`, flattening nested `if`s into an `else if` chain.
 fn write_if(s: &PlusCalStatement, start: &str, depth: usize, out: &mut String) {
-    let PlusCalStatement::If(c, a, b, _) = s else { return };
+    let PlusCalStatement::If(c, a, b, _) = s else {
+        return;
+    };
     write_line(2 * depth, &format!("{start}if ({c}) {{"), out);
     write(a, depth + 1, out);
     if let [nested @ PlusCalStatement::If(..)] = &b[..] {

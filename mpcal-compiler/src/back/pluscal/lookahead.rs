@@ -47,9 +47,15 @@ impl SectionRemainder<'_> {
     fn any(&self, predicate: &dyn Fn(&Expr) -> bool) -> bool {
         let mut found = false;
         let mut visit = |e: &Expr| found |= predicate(e);
-        self.steps.iter().for_each(|s| s.each(&mut |s| s.each_expr(&mut visit)));
+        self.steps
+            .iter()
+            .for_each(|s| s.each(&mut |s| s.each_expr(&mut visit)));
         if let Some(end) = self.end {
-            Block { steps: Vec::new(), end: end.clone() }.each_expr(&mut visit);
+            Block {
+                steps: Vec::new(),
+                end: end.clone(),
+            }
+            .each_expr(&mut visit);
         }
         found || self.outer.is_some_and(|o| o.any(predicate))
     }
@@ -77,7 +83,8 @@ pub(super) fn assigns(step: &Step, variable: VariableId) -> bool {
 
 /// Returns `true` if a step in one of the branches of the terminator `end` assigns `variable`.
 pub(super) fn end_assigns(end: &End, variable: VariableId) -> bool {
-    let block = |b: &Block| b.steps.iter().any(|s| assigns(s, variable)) || end_assigns(&b.end, variable);
+    let block =
+        |b: &Block| b.steps.iter().any(|s| assigns(s, variable)) || end_assigns(&b.end, variable);
     match end {
         End::If(_, a, b) => block(a) || block(b),
         End::Either(arms) => arms.iter().any(block),
@@ -88,7 +95,14 @@ pub(super) fn end_assigns(end: &End, variable: VariableId) -> bool {
 /// Returns `true` if the step `next` is an assignment to `variable` that reads the variable at most once. An assignment
 /// to a part of the variable, such as `x[i] := e`, counts as one read.
 pub(super) fn next_step_overwrites(next: Option<&Step>, variable: VariableId) -> bool {
-    let Some(step @ Step::Assign { variable: v, path, .. }) = next else { return false };
+    let Some(
+        step @ Step::Assign {
+            variable: v, path, ..
+        },
+    ) = next
+    else {
+        return false;
+    };
     let mut count = usize::from(!path.is_empty());
     step.each_expr(&mut |e| {
         e.any(&mut |e| {

@@ -24,8 +24,8 @@ use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, Body, End, Jump, Normal, Section, Step};
 use crate::ir::regions::RegionId;
 use crate::ir::resolved::{
-    Argument, BoundId, Expr, ExprKind, Initial, MappingMacroId, Model, PathStep, ProcedureId, Variable, VariableId,
-    VariableKind,
+    Argument, BoundId, Expr, ExprKind, Initial, MappingMacroId, Model, PathStep, ProcedureId,
+    Variable, VariableId, VariableKind,
 };
 use crate::syntax::ast::{self, Fairness};
 
@@ -209,7 +209,11 @@ pub(crate) fn lower(
     let mut lowered = cx.lowered;
     tail_calls::fix_parameter_restoration(&mut lowered.procedures);
     let hoisted = hoist::variables_to_hoist(&lowered);
-    symbols::assign(&mut lowered, scope, &hoisted.iter().flatten().copied().collect());
+    symbols::assign(
+        &mut lowered,
+        scope,
+        &hoisted.iter().flatten().copied().collect(),
+    );
     super::process_state::spell(&mut lowered, scope);
     super::bound_names::rename(&mut lowered);
     hoist::declare(&mut lowered, &hoisted, out);
@@ -224,18 +228,33 @@ impl Lowerer<'_, '_> {
         let archetype = self.lowered.model.archetypes[process.archetype.index()].clone();
         let mut frame = VariableMap::default();
         let mut variables = Vec::new();
-        for ((parameter, argument), mapping) in
-            archetype.parameters.iter().zip(&process.arguments).zip(&process.mappings)
+        for ((parameter, argument), mapping) in archetype
+            .parameters
+            .iter()
+            .zip(&process.arguments)
+            .zip(&process.mappings)
         {
             match argument {
                 Argument::Ref(passed, ..) => {
-                    frame.refs.insert(*parameter, RefBinding { variable: *passed, mapping: *mapping });
+                    frame.refs.insert(
+                        *parameter,
+                        RefBinding {
+                            variable: *passed,
+                            mapping: *mapping,
+                        },
+                    );
                 }
                 Argument::Value(e) => {
                     let fresh = self.fresh_variable(*parameter, Initial::Value(e.clone()));
                     variables.push(fresh);
                     if let VariableKind::Ref(_) = self.lowered.model.variable(*parameter).kind {
-                        frame.refs.insert(*parameter, RefBinding { variable: fresh, mapping: *mapping });
+                        frame.refs.insert(
+                            *parameter,
+                            RefBinding {
+                                variable: fresh,
+                                mapping: *mapping,
+                            },
+                        );
                     } else {
                         frame.variables.insert(*parameter, fresh);
                     }
@@ -276,7 +295,11 @@ impl Lowerer<'_, '_> {
     /// `of`, except that it starts as `initial`. [`symbols`] later gives it a unique name.
     fn fresh_variable(&mut self, of: VariableId, initial: Initial) -> VariableId {
         let v = self.lowered.model.variable(of).clone();
-        self.lowered.model.variables.push(Variable { kind: VariableKind::Local, initial, ..v });
+        self.lowered.model.variables.push(Variable {
+            kind: VariableKind::Local,
+            initial,
+            ..v
+        });
         VariableId(self.lowered.model.variables.len() as u32 - 1)
     }
 
@@ -301,11 +324,22 @@ impl Lowerer<'_, '_> {
         let end = match &block.end {
             End::Goto(jump) => End::Goto(jump.clone()),
             End::Return => End::Return,
-            End::Call(procedure, arguments, to) => self.call(frame, *procedure, arguments, to.as_ref()),
+            End::Call(procedure, arguments, to) => {
+                self.call(frame, *procedure, arguments, to.as_ref())
+            }
             End::If(c, a, b) => {
-                let (mut c, marks) = (self.expr(frame, c), self.marks(entered.into_iter().map(|id| (id, 0))));
-                self.lowered.marks.add_to_condition(&mut self.lowered.model, &mut c, marks);
-                End::If(c, Box::new(self.block(frame, a)), Box::new(self.block(frame, b)))
+                let (mut c, marks) = (
+                    self.expr(frame, c),
+                    self.marks(entered.into_iter().map(|id| (id, 0))),
+                );
+                self.lowered
+                    .marks
+                    .add_to_condition(&mut self.lowered.model, &mut c, marks);
+                End::If(
+                    c,
+                    Box::new(self.block(frame, a)),
+                    Box::new(self.block(frame, b)),
+                )
             }
             End::Either(arms) => End::Either(arms.iter().map(|a| self.block(frame, a)).collect()),
         };
@@ -315,13 +349,22 @@ impl Lowerer<'_, '_> {
     /// Lowers a procedure call. Plain PlusCal has no `ref` parameters, so the call is redirected to a copy of the
     /// procedure that is specialized for its `ref` arguments. The procedure id in the result is the index of that copy
     /// in `lowered.procedures`.
-    fn call(&mut self, frame: &VariableMap, procedure: ProcedureId, arguments: &[Argument], to: Option<&Jump>) -> End {
+    fn call(
+        &mut self,
+        frame: &VariableMap,
+        procedure: ProcedureId,
+        arguments: &[Argument],
+        to: Option<&Jump>,
+    ) -> End {
         let (mut refs, mut values, mut is_possible) = (Vec::new(), Vec::new(), true);
         for argument in arguments {
             match argument {
                 Argument::Ref(passed, _, span) => {
                     let own = frame.variables.get(passed).unwrap_or(passed);
-                    let bound = frame.refs.get(passed).copied().unwrap_or(RefBinding { variable: *own, mapping: None });
+                    let bound = frame.refs.get(passed).copied().unwrap_or(RefBinding {
+                        variable: *own,
+                        mapping: None,
+                    });
                     if self.procedure_variables.contains(&bound.variable) {
                         is_possible = false;
                         let name = &self.lowered.model.variable(*passed).name;
@@ -396,11 +439,19 @@ impl Lowerer<'_, '_> {
             }
             let model = &self.lowered.model;
             let span = |v: &VariableId| model.variable(*v).span;
-            let global = |v: &VariableId| model.globals.iter().copied().find(|g| span(g) == span(v));
-            let refs = model.procedures[n].parameters.iter().map(|p| match model.variable(*p).kind {
-                VariableKind::Ref(_) => global(p).map(|variable| RefBinding { variable, mapping: None }),
-                VariableKind::Global | VariableKind::Local | VariableKind::Value => None,
-            });
+            let global =
+                |v: &VariableId| model.globals.iter().copied().find(|g| span(g) == span(v));
+            let refs =
+                model.procedures[n]
+                    .parameters
+                    .iter()
+                    .map(|p| match model.variable(*p).kind {
+                        VariableKind::Ref(_) => global(p).map(|variable| RefBinding {
+                            variable,
+                            mapping: None,
+                        }),
+                        VariableKind::Global | VariableKind::Local | VariableKind::Value => None,
+                    });
             let refs = refs.collect();
             self.specialize(SpecializationKey { procedure, refs });
             self.lower_called_procedures();
@@ -413,10 +464,16 @@ impl Lowerer<'_, '_> {
         let mut order: Vec<usize> = (0..self.lowered.procedures.len()).collect();
         order.sort_by_key(|n| self.lowered.procedures[*n].of);
         let mut new_index = vec![0; order.len()];
-        order.iter().enumerate().for_each(|(new, old)| new_index[*old] = new);
+        order
+            .iter()
+            .enumerate()
+            .for_each(|(new, old)| new_index[*old] = new);
         self.lowered.procedures.sort_by_key(|p| p.of);
         let procedures = self.lowered.procedures.iter_mut().map(|p| &mut p.sections);
-        for section in procedures.chain(self.lowered.processes.iter_mut().map(|p| &mut p.sections)).flatten() {
+        for section in procedures
+            .chain(self.lowered.processes.iter_mut().map(|p| &mut p.sections))
+            .flatten()
+        {
             section.block.each_mut(&mut |b| {
                 if let End::Call(callee, ..) = &mut b.end {
                     callee.0 = new_index[callee.index()] as u32;
@@ -440,7 +497,13 @@ impl Lowerer<'_, '_> {
                     let fresh = self.fresh_variable(*parameter, Initial::None);
                     parameters.push(fresh);
                     if let VariableKind::Ref(_) = self.lowered.model.variable(*parameter).kind {
-                        frame.refs.insert(*parameter, RefBinding { variable: fresh, mapping: None });
+                        frame.refs.insert(
+                            *parameter,
+                            RefBinding {
+                                variable: fresh,
+                                mapping: None,
+                            },
+                        );
                     } else {
                         frame.variables.insert(*parameter, fresh);
                     }
@@ -460,7 +523,8 @@ impl Lowerer<'_, '_> {
                 self.lowered.model.variables[fresh.index()].initial = initial;
             }
         }
-        self.procedure_variables.extend(parameters.iter().chain(&variables));
+        self.procedure_variables
+            .extend(parameters.iter().chain(&variables));
         let body = self.normal.procedures[signature.procedure.index()].clone();
         let sections = self.sections(&frame, &body);
         let target = &mut self.lowered.procedures[at];
@@ -491,10 +555,21 @@ impl Lowerer<'_, '_> {
             let statement = self.lowered.model.regions.of_step(step);
             let (entered, start) = (self.enter(statement), out.len());
             match step {
-                Step::Let { bound, value, author } => {
-                    out.push(Step::Let { bound: *bound, value: self.expr(frame, value), author: *author });
+                Step::Let {
+                    bound,
+                    value,
+                    author,
+                } => {
+                    out.push(Step::Let {
+                        bound: *bound,
+                        value: self.expr(frame, value),
+                        author: *author,
+                    });
                 }
-                Step::Pick { bound, set } => out.push(Step::Pick { bound: *bound, set: self.expr(frame, set) }),
+                Step::Pick { bound, set } => out.push(Step::Pick {
+                    bound: *bound,
+                    set: self.expr(frame, set),
+                }),
                 Step::Await(e) => out.push(Step::Await(self.expr(frame, e))),
                 Step::Assert(e) => out.push(Step::Assert(self.expr(frame, e))),
                 Step::Print(e) => out.push(Step::Print(self.expr(frame, e))),
@@ -502,8 +577,16 @@ impl Lowerer<'_, '_> {
                     let c = self.expr(frame, c);
                     out.push(Step::If(c, self.steps(frame, a), self.steps(frame, b)));
                 }
-                Step::Either(arms) => out.push(Step::Either(arms.iter().map(|a| self.steps(frame, a)).collect())),
-                Step::Assign { variable, path, value, group, span } => {
+                Step::Either(arms) => out.push(Step::Either(
+                    arms.iter().map(|a| self.steps(frame, a)).collect(),
+                )),
+                Step::Assign {
+                    variable,
+                    path,
+                    value,
+                    group,
+                    span,
+                } => {
                     let variable = frame.variables.get(variable).copied().unwrap_or(*variable);
                     let value = self.expr(frame, value);
                     out.push(Step::Assign {
@@ -514,14 +597,30 @@ impl Lowerer<'_, '_> {
                         span: *span,
                     });
                 }
-                Step::Read { bound, parameter, indices, span } => {
+                Step::Read {
+                    bound,
+                    parameter,
+                    indices,
+                    span,
+                } => {
                     let indices: Vec<_> = indices.iter().map(|e| self.expr(frame, e)).collect();
-                    let read = access::Read { bound: *bound, parameter: *parameter, indices, span: *span };
+                    let read = access::Read {
+                        bound: *bound,
+                        parameter: *parameter,
+                        indices,
+                        span: *span,
+                    };
                     if self.read(frame, read, list.peek().copied(), &mut out) {
                         list.next();
                     }
                 }
-                Step::Write { parameter, indices, value, group, span } => {
+                Step::Write {
+                    parameter,
+                    indices,
+                    value,
+                    group,
+                    span,
+                } => {
                     let indices: Vec<_> = indices.iter().map(|e| self.expr(frame, e)).collect();
                     let value = self.expr(frame, value);
                     self.write(frame, *parameter, indices, value, (*span, *group), &mut out);
@@ -549,7 +648,10 @@ impl LoweredAlgorithm {
     /// Returns the 1-based position of the action for `label`, in the order in which the translated module defines its
     /// actions. Returns `usize::MAX` for an unknown label.
     pub(crate) fn position(&self, label: &str) -> usize {
-        self.action_positions.get(label).copied().unwrap_or(usize::MAX)
+        self.action_positions
+            .get(label)
+            .copied()
+            .unwrap_or(usize::MAX)
     }
 
     /// Returns `true` if binding `name` inside an action of the generated TLA+ module would shadow another name, which
@@ -557,7 +659,11 @@ impl LoweredAlgorithm {
     ///
     /// The unusable names are the reserved names, the name of the action itself, and the names of all earlier actions.
     pub(crate) fn is_taken(&self, name: &str, at: usize) -> bool {
-        self.reserved_names.contains(name) || self.action_positions.get(name).is_some_and(|defined| *defined <= at)
+        self.reserved_names.contains(name)
+            || self
+                .action_positions
+                .get(name)
+                .is_some_and(|defined| *defined <= at)
     }
 
     /// Returns a fresh name, based on `name`, that can be bound inside the module's `at`-th action definition.
@@ -572,7 +678,15 @@ impl LoweredAlgorithm {
     ///
     /// `last` carries the progress between calls: it counts the numeric suffixes that are known to be in use. This call
     /// skips those suffixes, and increases `last` for each further one that it finds in use.
-    pub(crate) fn numbered_name(&self, name: &str, others: &HashSet<String>, at: usize, last: &mut usize) -> ExprText {
-        ExprText::atom(fresh_name_after(name, last, |n| !self.is_taken(n, at) && !others.contains(n)))
+    pub(crate) fn numbered_name(
+        &self,
+        name: &str,
+        others: &HashSet<String>,
+        at: usize,
+        last: &mut usize,
+    ) -> ExprText {
+        ExprText::atom(fresh_name_after(name, last, |n| {
+            !self.is_taken(n, at) && !others.contains(n)
+        }))
     }
 }

@@ -16,7 +16,13 @@ use crate::syntax::comments;
 const MAX_QUOTE_LENGTH: usize = 40;
 
 /// Words that the TLA+ tools or this compiler search for in the whole file, even inside comments.
-const SEARCHED_WORDS: [&str; 5] = ["TRANSLATION", "--algorithm", "--fair", "--mpcal", "defaultInitValue"];
+const SEARCHED_WORDS: [&str; 5] = [
+    "TRANSLATION",
+    "--algorithm",
+    "--fair",
+    "--mpcal",
+    "defaultInitValue",
+];
 
 /// A note on a step.
 #[derive(Clone)]
@@ -66,7 +72,11 @@ impl Mark {
 
 /// Returns the text of `span` on one line, or `...` if that is too long for a comment.
 pub(crate) fn quote(sources: &Sources, span: Span) -> String {
-    let text = sources.slice(span).split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = sources
+        .slice(span)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
     if text.chars().count() > MAX_QUOTE_LENGTH {
         return "...".to_owned();
     }
@@ -77,10 +87,18 @@ pub(crate) fn quote(sources: &Sources, span: Span) -> String {
 pub(crate) fn harmless(lines: Vec<String>) -> Vec<String> {
     let clean = |line: String| {
         let is_printable = |c: &char| !c.is_control() && !('\u{fdd0}'..='\u{fdef}').contains(c);
-        let line: String = line.replace('\t', " ").chars().filter(is_printable).collect();
+        let line: String = line
+            .replace('\t', " ")
+            .chars()
+            .filter(is_printable)
+            .collect();
         line.replace("(*", "( *").replace("*)", "* )")
     };
-    lines.into_iter().map(clean).filter(|line| !SEARCHED_WORDS.iter().any(|word| line.contains(word))).collect()
+    lines
+        .into_iter()
+        .map(clean)
+        .filter(|line| !SEARCHED_WORDS.iter().any(|word| line.contains(word)))
+        .collect()
 }
 
 /// The identity of a step: the id of its first expression, and the number of `either` steps around that expression
@@ -98,12 +116,16 @@ pub(crate) struct Marks {
 impl Marks {
     /// Returns the marks of `step`, outermost first.
     pub(crate) fn of_step(&self, step: &Step) -> &[Mark] {
-        key(step).and_then(|key| self.by_step.get(&key)).map_or(&[], |marks| marks)
+        key(step)
+            .and_then(|key| self.by_step.get(&key))
+            .map_or(&[], |marks| marks)
     }
 
     /// Returns the marks of the `if` statement that ends a block and has the given condition.
     pub(crate) fn of_condition(&self, condition: &Expr) -> &[Mark] {
-        self.by_step.get(&(condition.id, 0)).map_or(&[], |marks| marks)
+        self.by_step
+            .get(&(condition.id, 0))
+            .map_or(&[], |marks| marks)
     }
 
     /// Puts `marks` around the marks that `step` already has.
@@ -118,7 +140,12 @@ impl Marks {
     }
 
     /// Adds `marks` to the `if` statement that ends a block and has the given condition.
-    pub(crate) fn add_to_condition(&mut self, model: &mut Model, condition: &mut Expr, marks: Vec<Mark>) {
+    pub(crate) fn add_to_condition(
+        &mut self,
+        model: &mut Model,
+        condition: &mut Expr,
+        marks: Vec<Mark>,
+    ) {
         self.make_unique(model, condition);
         self.by_step.insert((condition.id, 0), marks);
     }
@@ -133,7 +160,11 @@ impl Marks {
 
 fn key(step: &Step) -> Option<StepKey> {
     if let Step::Either(arms) = step {
-        return arms.iter().flatten().find_map(key).map(|(id, depth)| (id, depth + 1));
+        return arms
+            .iter()
+            .flatten()
+            .find_map(key)
+            .map(|(id, depth)| (id, depth + 1));
     }
     let mut first = None;
     step.each_expr(&mut |e| first = first.or(Some((e.id, 0))));
@@ -143,7 +174,10 @@ fn key(step: &Step) -> Option<StepKey> {
 /// Calls `f` on the expression whose id is in the [`key`] of `step`. Returns `false` if there is none.
 fn with_first_expr(step: &mut Step, f: &mut dyn FnMut(&mut Expr)) -> bool {
     if let Step::Either(arms) = step {
-        return arms.iter_mut().flatten().any(|step| with_first_expr(step, f));
+        return arms
+            .iter_mut()
+            .flatten()
+            .any(|step| with_first_expr(step, f));
     }
     let mut is_found = false;
     step.each_expr_mut(&mut |e| {

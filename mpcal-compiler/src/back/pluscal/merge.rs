@@ -22,29 +22,46 @@ impl Stager<'_> {
     /// For PlusCal output, the step is flattened into `with` bindings and guarded statements, and `continuation` is
     /// nested inside the bindings. For TLA+ output, this is done only for an `if` that just binds and assigns values.
     /// In the other cases, `continuation` becomes a local operator that each branch calls.
-    pub(super) fn merge(&mut self, step: &Step, mut continuation: Continuation<'_, '_>) -> Vec<PlusCalStatement> {
+    pub(super) fn merge(
+        &mut self,
+        step: &Step,
+        mut continuation: Continuation<'_, '_>,
+    ) -> Vec<PlusCalStatement> {
         if self.lowered.language == TargetLanguage::Tla && !only_assigns(step) {
             return self.join(step, continuation);
         }
         let mut line = Vec::new();
         let env = &mut continuation.env;
         let old = env.clone();
-        let later =
-            SectionRemainder { steps: continuation.steps, end: continuation.rest.end, outer: continuation.rest.outer };
+        let later = SectionRemainder {
+            steps: continuation.steps,
+            end: continuation.rest.end,
+            outer: continuation.rest.outer,
+        };
         let split = split_assignments(step, &|v| self.is_needed(v, &later));
-        let (step, residual) = split.as_ref().map_or((step, None), |(merged, residual)| (merged, Some(residual)));
+        let (step, residual) = split
+            .as_ref()
+            .map_or((step, None), |(merged, residual)| (merged, Some(residual)));
         // Flattening interleaves the statements of the branches, so their comments all come first.
         let comments = self.branch_comments(step).concat();
         if !comments.is_empty() {
             let heading = "The statements below merge these branches:".to_owned();
-            line.push(FlatItem::Statement(PlusCalStatement::Comment([heading].into_iter().chain(comments).collect())));
+            line.push(FlatItem::Statement(PlusCalStatement::Comment(
+                [heading].into_iter().chain(comments).collect(),
+            )));
         }
         self.flatten(step, None, env, &mut line);
-        let changed: Vec<_> =
-            assigned_variables(&[std::slice::from_ref(step)]).into_iter().filter(|v| env.is_pending(*v)).collect();
+        let changed: Vec<_> = assigned_variables(&[std::slice::from_ref(step)])
+            .into_iter()
+            .filter(|v| env.is_pending(*v))
+            .collect();
         let last: Vec<_> = changed
             .into_iter()
-            .filter(|v| !self.lowered.read_temporaries.contains(v) && !self.restored.contains(v) && !later.assigns(*v))
+            .filter(|v| {
+                !self.lowered.read_temporaries.contains(v)
+                    && !self.restored.contains(v)
+                    && !later.assigns(*v)
+            })
             .collect();
         let mut inside = Vec::new();
         inside.extend(self.flush(env, Some(&last)));
@@ -56,7 +73,10 @@ impl Stager<'_> {
                 _ => None,
             });
             let condition = named.unwrap_or(condition);
-            let (a, b) = (self.branch(a, &[a, b], &later, &old), self.branch(b, &[a, b], &later, &old));
+            let (a, b) = (
+                self.branch(a, &[a, b], &later, &old),
+                self.branch(b, &[a, b], &later, &old),
+            );
             inside.push(PlusCalStatement::If(condition, a, b, c.span));
             self.mark_all_assigned(env, &[std::slice::from_ref(residual)]);
         }
@@ -67,13 +87,19 @@ impl Stager<'_> {
     /// Returns the lines of the comments inside the branches of `step`. Each comment starts with the keywords of the
     /// branches that contain it.
     fn branch_comments(&self, step: &Step) -> Vec<Vec<String>> {
-        let keywords = if matches!(step, Step::If(..)) { ["if", "else"] } else { ["either", "or"] };
+        let keywords = if matches!(step, Step::If(..)) {
+            ["if", "else"]
+        } else {
+            ["either", "or"]
+        };
         let mut comments = Vec::new();
         for (n, branch) in step.inner().into_iter().enumerate() {
             for inner in branch {
                 let own = self.lowered.marks.of_step(inner).iter().map(Mark::lines);
                 for mut lines in own.chain(self.branch_comments(inner)) {
-                    let Some(first) = lines.first_mut() else { continue };
+                    let Some(first) = lines.first_mut() else {
+                        continue;
+                    };
                     first.insert_str(0, &format!("{}: ", keywords[n.min(1)]));
                     comments.push(lines);
                 }
@@ -94,7 +120,11 @@ impl Stager<'_> {
         match step {
             // Straight-line code assigns no variable, so a name or literal keeps its value to the end and needs no
             // binding.
-            Step::Let { bound, value, author: false } if is_name_or_literal(value) => {
+            Step::Let {
+                bound,
+                value,
+                author: false,
+            } if is_name_or_literal(value) => {
                 let text = self.text(env, value);
                 env.names.bounds.insert(*bound, text);
             }
@@ -111,51 +141,84 @@ impl Stager<'_> {
                 line.push(FlatItem::element(&name, set));
             }
             Step::Await(e) => {
-                line.push(FlatItem::Statement(PlusCalStatement::Await(guarded(guard, &self.text(env, e)), e.span)));
+                line.push(FlatItem::Statement(PlusCalStatement::Await(
+                    guarded(guard, &self.text(env, e)),
+                    e.span,
+                )));
             }
             Step::Assert(e) => {
-                line.push(FlatItem::Statement(PlusCalStatement::Assert(guarded(guard, &self.text(env, e)), e.span)));
+                line.push(FlatItem::Statement(PlusCalStatement::Assert(
+                    guarded(guard, &self.text(env, e)),
+                    e.span,
+                )));
             }
             Step::Print(e) => {
                 let print = PlusCalStatement::Print(self.print(env, e), e.span);
                 line.push(FlatItem::Statement(match guard {
                     None => print,
-                    Some(g) => PlusCalStatement::If(g.text.to_string(), vec![print], Vec::new(), e.span),
+                    Some(g) => {
+                        PlusCalStatement::If(g.text.to_string(), vec![print], Vec::new(), e.span)
+                    }
                 }));
             }
-            Step::Assign { variable, path, value, .. } if path.is_empty() && is_name_or_literal(value) => {
+            Step::Assign {
+                variable,
+                path,
+                value,
+                ..
+            } if path.is_empty() && is_name_or_literal(value) => {
                 let text = self.text(env, value).as_operand(ATOM);
                 self.set_pending(env, *variable, ExprText::atom(text));
             }
-            Step::Assign { variable, path, value, span, .. } => {
+            Step::Assign {
+                variable,
+                path,
+                value,
+                span,
+                ..
+            } => {
                 let value = self.new_value(env, *variable, path, value);
                 let name = self.stage(env, *variable);
                 line.push(FlatItem::lazy(&name, value).at(*span));
             }
             Step::If(c, a, b) => {
                 let condition = self.name_condition(env, c, line);
-                let negated = ExprText { text: format!("~{}", condition.as_operand(16)).into(), precedence: 4 };
-                let arms = [(conjoin(guard, &condition), &a[..]), (conjoin(guard, &negated), &b[..])];
+                let negated = ExprText {
+                    text: format!("~{}", condition.as_operand(16)).into(),
+                    precedence: 4,
+                };
+                let arms = [
+                    (conjoin(guard, &condition), &a[..]),
+                    (conjoin(guard, &negated), &b[..]),
+                ];
                 let tests = vec![condition.text.to_string()];
                 self.flatten_arms(&arms, &tests, Some(c.span), guard, env, line);
             }
             Step::Either(arms) => {
                 let name = self.fresh("branch");
                 let all = format!("1..{}", arms.len());
-                let set = guard.map_or(all.clone(), |g| format!("IF {} THEN {all} ELSE {{1}}", g.text));
+                let set = guard.map_or(all.clone(), |g| {
+                    format!("IF {} THEN {all} ELSE {{1}}", g.text)
+                });
                 line.push(FlatItem::element(&name, set));
-                let tests: Vec<_> = (1..arms.len()).map(|n| format!("{} = {n}", name.text)).collect();
+                let tests: Vec<_> = (1..arms.len())
+                    .map(|n| format!("{} = {n}", name.text))
+                    .collect();
                 let arms: Vec<_> = arms
                     .iter()
                     .enumerate()
                     .map(|(n, a)| {
-                        let test = ExprText { text: format!("{} = {}", name.text, n + 1).into(), precedence: 5 };
+                        let test = ExprText {
+                            text: format!("{} = {}", name.text, n + 1).into(),
+                            precedence: 5,
+                        };
                         (conjoin(guard, &test), &a[..])
                     })
                     .collect();
                 self.flatten_arms(&arms, &tests, None, guard, env, line);
             }
-            Step::Read { .. } | Step::Write { .. } | Step::AssignMapped { .. } | Step::Yield(_) => {}
+            Step::Read { .. } | Step::Write { .. } | Step::AssignMapped { .. } | Step::Yield(_) => {
+            }
         }
     }
 
@@ -197,24 +260,39 @@ impl Stager<'_> {
         for variable in assigned_variables(&lists) {
             // An arm of a mapped read that does not yield never reaches this point, so any value will do for it.
             let known = ends.iter().find(|e| e.is_pending(variable)).unwrap_or(env);
-            let unread = |e: &&StagingEnv| self.lowered.read_temporaries.contains(&variable) && !e.is_pending(variable);
-            let of = |e: &StagingEnv| self.printer(if unread(&e) { known } else { e }).variable_name(variable);
+            let unread = |e: &&StagingEnv| {
+                self.lowered.read_temporaries.contains(&variable) && !e.is_pending(variable)
+            };
+            let of = |e: &StagingEnv| {
+                self.printer(if unread(&e) { known } else { e })
+                    .variable_name(variable)
+            };
             let mut values: Vec<String> = ends.iter().map(|end| of(end).to_string()).collect();
             // TLA+ output keeps each value apart, so that the source map leads from it to its assignment.
-            for n in (0..values.len()).filter(|_| self.lowered.language == TargetLanguage::PlusCal) {
+            for n in (0..values.len()).filter(|_| self.lowered.language == TargetLanguage::PlusCal)
+            {
                 let is_shared = |name: &str| {
                     let other = |end: &StagingEnv| end.has_other_pending(variable, name);
-                    values.iter().filter(|value| *value == name).count() > 1 || ends.iter().any(other)
+                    values.iter().filter(|value| *value == name).count() > 1
+                        || ends.iter().any(other)
                 };
-                if let Some(at) = unused_binding(&line[start..], &values[n]).filter(|_| !is_shared(&values[n])) {
-                    let FlatItem::Bind(binding) = line.remove(start + at) else { continue };
+                if let Some(at) =
+                    unused_binding(&line[start..], &values[n]).filter(|_| !is_shared(&values[n]))
+                {
+                    let FlatItem::Bind(binding) = line.remove(start + at) else {
+                        continue;
+                    };
                     self.temporaries.release(&binding.name);
                     values[n] = binding.value;
                 }
             }
             let Some(last) = values.pop() else { continue };
             let arms: Vec<_> = tests.iter().cloned().zip(values).collect();
-            let value = if arms.is_empty() { last } else { conditional(&arms, &last) };
+            let value = if arms.is_empty() {
+                last
+            } else {
+                conditional(&arms, &last)
+            };
             let name = self.stage(env, variable);
             // If the guard is false, the value must not be evaluated, so the binding stays lazy.
             let item = if guard.is_some() {
@@ -229,10 +307,12 @@ impl Stager<'_> {
 
 /// Returns the statements of `line`, followed by `inside`. Each binding encloses the statements that use it.
 pub(super) fn nest(line: Vec<FlatItem>, inside: Vec<PlusCalStatement>) -> Vec<PlusCalStatement> {
-    line.into_iter().rev().fold(inside, |inside, item| match item {
-        FlatItem::Bind(binding) => with(binding, inside),
-        FlatItem::Statement(s) => std::iter::once(s).chain(inside).collect(),
-    })
+    line.into_iter()
+        .rev()
+        .fold(inside, |inside, item| match item {
+            FlatItem::Bind(binding) => with(binding, inside),
+            FlatItem::Statement(s) => std::iter::once(s).chain(inside).collect(),
+        })
 }
 
 /// Returns the position in `line` of the lazy binding of `name`, unless a later item uses the name.
@@ -252,7 +332,9 @@ fn unused_binding(line: &[FlatItem], name: &str) -> Option<usize> {
 /// other variables, and remains an ordinary `if`. Returns `None` if the second would be empty, or if the branches
 /// contain anything but independent assignments.
 fn split_assignments(step: &Step, is_needed: &dyn Fn(VariableId) -> bool) -> Option<(Step, Step)> {
-    let Step::If(condition, a, b) = step else { return None };
+    let Step::If(condition, a, b) = step else {
+        return None;
+    };
     // The assignments are independent if none reads or reassigns a variable that an earlier one assigned.
     let is_plain = |list: &[Step]| {
         list.iter().enumerate().all(|(n, step)| {
@@ -268,8 +350,10 @@ fn split_assignments(step: &Step, is_needed: &dyn Fn(VariableId) -> bool) -> Opt
         Step::If(condition.clone(), pick(a), pick(b))
     };
     let (needed, residual) = (part(true), part(false));
-    (is_plain(a) && is_plain(b) && !assigned_variables(&[std::slice::from_ref(&residual)]).is_empty())
-        .then_some((needed, residual))
+    (is_plain(a)
+        && is_plain(b)
+        && !assigned_variables(&[std::slice::from_ref(&residual)]).is_empty())
+    .then_some((needed, residual))
 }
 
 /// Returns `true` if `step` is an `if` whose branches only bind names and assign variables. Such an `if` can be
@@ -288,25 +372,43 @@ impl FlatItem {
     /// Sets the location in the model of a binding's value.
     fn at(self, origin: impl Into<Option<Span>>) -> Self {
         match self {
-            Self::Bind(binding) => Self::Bind(PrintedBinding { origin: origin.into(), ..binding }),
+            Self::Bind(binding) => Self::Bind(PrintedBinding {
+                origin: origin.into(),
+                ..binding
+            }),
             Self::Statement(_) => self,
         }
     }
 
     pub(super) fn lazy(name: &ExprText, value: String) -> Self {
-        FlatItem::Bind(PrintedBinding { name: name.text.to_string(), kind: BindingKind::Lazy, value, origin: None })
+        FlatItem::Bind(PrintedBinding {
+            name: name.text.to_string(),
+            kind: BindingKind::Lazy,
+            value,
+            origin: None,
+        })
     }
 
     /// Creates a strict binding, `name \in {e}`, which TLC evaluates exactly once. `value` is the text of the singleton
     /// set, including its braces.
     pub(super) fn strict(name: &ExprText, value: String) -> Self {
-        FlatItem::Bind(PrintedBinding { name: name.text.to_string(), kind: BindingKind::Strict, value, origin: None })
+        FlatItem::Bind(PrintedBinding {
+            name: name.text.to_string(),
+            kind: BindingKind::Strict,
+            value,
+            origin: None,
+        })
     }
 
     /// Creates the binding `with (name \in value)`, which chooses any element of a set. `value` is the TLA+ text of the
     /// set.
     pub(super) fn element(name: &ExprText, value: String) -> Self {
-        FlatItem::Bind(PrintedBinding { name: name.text.to_string(), kind: BindingKind::Choice, value, origin: None })
+        FlatItem::Bind(PrintedBinding {
+            name: name.text.to_string(),
+            kind: BindingKind::Choice,
+            value,
+            origin: None,
+        })
     }
 }
 
@@ -320,9 +422,14 @@ fn guarded(guard: Option<&ExprText>, e: &ExprText) -> String {
 
 /// Returns `true` if `value` is a name or a literal, and is therefore cheap to repeat.
 pub(super) fn is_name_or_literal(value: &Expr) -> bool {
-    let literal = matches!(value.kind, ExprKind::Bool(_) | ExprKind::Int(_) | ExprKind::Str(_) | ExprKind::DefaultInit);
-    let name =
-        matches!(value.kind, ExprKind::SelfId | ExprKind::Bound(_) | ExprKind::Constant(_) | ExprKind::Variable(_));
+    let literal = matches!(
+        value.kind,
+        ExprKind::Bool(_) | ExprKind::Int(_) | ExprKind::Str(_) | ExprKind::DefaultInit
+    );
+    let name = matches!(
+        value.kind,
+        ExprKind::SelfId | ExprKind::Bound(_) | ExprKind::Constant(_) | ExprKind::Variable(_)
+    );
     literal || name
 }
 
@@ -330,6 +437,9 @@ pub(super) fn is_name_or_literal(value: &Expr) -> bool {
 fn conjoin(guard: Option<&ExprText>, test: &ExprText) -> ExprText {
     match guard {
         None => test.clone(),
-        Some(g) => ExprText { text: format!("{} /\\ {}", g.as_operand(3), test.as_operand(4)).into(), precedence: 3 },
+        Some(g) => ExprText {
+            text: format!("{} /\\ {}", g.as_operand(3), test.as_operand(4)).into(),
+            precedence: 3,
+        },
     }
 }

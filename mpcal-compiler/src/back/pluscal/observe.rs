@@ -28,48 +28,117 @@ pub(crate) fn observe(
     out: &mut Diagnostics,
 ) -> Option<TranslatedNames> {
     let scope = FileScope::new(sources, &file.module, modules, &file.block);
-    let lowered = lower::lower(sources, model, normal, &file.block, &scope, lower::TargetLanguage::PlusCal, out)?;
-    let name = |v: VariableId| lowered.names.variables.get(&v).copied().unwrap_or(lowered.model.variable(v).name);
+    let lowered = lower::lower(
+        sources,
+        model,
+        normal,
+        &file.block,
+        &scope,
+        lower::TargetLanguage::PlusCal,
+        out,
+    )?;
+    let name = |v: VariableId| {
+        lowered
+            .names
+            .variables
+            .get(&v)
+            .copied()
+            .unwrap_or(lowered.model.variable(v).name)
+    };
     let mut names = TranslatedNames::default();
     // Maps each lowered process variable to the index of its process and the original variable.
     let mut own = HashMap::new();
     for (n, (process, of)) in lowered.processes.iter().zip(&model.processes).enumerate() {
         let archetype = &model.archetypes[of.archetype.index()];
         let arguments = archetype.parameters.iter().zip(&of.arguments);
-        let values = arguments.filter(|(_, a)| matches!(a, Argument::Value(_))).map(|(parameter, _)| parameter);
+        let values = arguments
+            .filter(|(_, a)| matches!(a, Argument::Value(_)))
+            .map(|(parameter, _)| parameter);
         for (variable, fresh) in values.chain(&archetype.locals).zip(&process.variables) {
             own.insert(*fresh, (n, *variable));
-            names.observed.push(ObservedName { name: name(*fresh), what: Observation::OfProcess(n, *variable) });
+            names.observed.push(ObservedName {
+                name: name(*fresh),
+                what: Observation::OfProcess(n, *variable),
+            });
         }
-        names.labels.push(labels(&normal.archetypes[of.archetype.index()].sections, &process.sections));
+        names.labels.push(labels(
+            &normal.archetypes[of.archetype.index()].sections,
+            &process.sections,
+        ));
     }
     for (n, copy) in lowered.procedures.iter().enumerate() {
         let procedure = &model.procedures[copy.of.index()];
-        let parameters = procedure.parameters.iter().zip(&copy.refs).filter(|(_, bound)| bound.is_none());
-        let variables = parameters.map(|(parameter, _)| parameter).chain(&procedure.locals);
+        let parameters = procedure
+            .parameters
+            .iter()
+            .zip(&copy.refs)
+            .filter(|(_, bound)| bound.is_none());
+        let variables = parameters
+            .map(|(parameter, _)| parameter)
+            .chain(&procedure.locals);
         for (variable, fresh) in variables.zip(copy.parameters.iter().chain(&copy.variables)) {
-            names.observed.push(ObservedName { name: name(*fresh), what: Observation::OfProcedure(n, *variable) });
+            names.observed.push(ObservedName {
+                name: name(*fresh),
+                what: Observation::OfProcedure(n, *variable),
+            });
         }
         let passed = |bound: &RefBinding| match own.get(&bound.variable) {
-            Some((process, variable)) => {
-                RefArgument { process: Some(*process), variable: *variable, mapping: bound.mapping }
-            }
-            None => RefArgument { process: None, variable: bound.variable, mapping: bound.mapping },
+            Some((process, variable)) => RefArgument {
+                process: Some(*process),
+                variable: *variable,
+                mapping: bound.mapping,
+            },
+            None => RefArgument {
+                process: None,
+                variable: bound.variable,
+                mapping: bound.mapping,
+            },
         };
-        let refs = copy.refs.iter().map(|bound| bound.as_ref().map(passed)).collect();
+        let refs = copy
+            .refs
+            .iter()
+            .map(|bound| bound.as_ref().map(passed))
+            .collect();
         let labels = labels(&normal.procedures[copy.of.index()].sections, &copy.sections);
-        names.copies.push(ProcedureCopy { name: copy.name, of: copy.of, refs, labels });
+        names.copies.push(ProcedureCopy {
+            name: copy.name,
+            of: copy.of,
+            refs,
+            labels,
+        });
     }
-    names.variables.extend(model.globals.iter().map(|global| model.variable(*global).name));
-    names.variables.extend(names.observed.iter().map(|observed| observed.name));
-    names.variables.extend(pc_varies(&lowered).then(|| Symbol::from("pc")));
-    names.variables.extend((!lowered.procedures.is_empty()).then(|| Symbol::from("stack")));
-    let common =
-        [("pc", Observation::ProgramCounter), ("ProcSet", Observation::Identifiers), ("vars", Observation::Everything)];
-    names.observed.extend(common.map(|(name, what)| ObservedName { name: name.into(), what }));
+    names.variables.extend(
+        model
+            .globals
+            .iter()
+            .map(|global| model.variable(*global).name),
+    );
+    names
+        .variables
+        .extend(names.observed.iter().map(|observed| observed.name));
+    names
+        .variables
+        .extend(pc_varies(&lowered).then(|| Symbol::from("pc")));
+    names
+        .variables
+        .extend((!lowered.procedures.is_empty()).then(|| Symbol::from("stack")));
+    let common = [
+        ("pc", Observation::ProgramCounter),
+        ("ProcSet", Observation::Identifiers),
+        ("vars", Observation::Everything),
+    ];
+    names
+        .observed
+        .extend(common.map(|(name, what)| ObservedName {
+            name: name.into(),
+            what,
+        }));
     Some(names)
 }
 
 fn labels(of: &[Section], lowered: &[Section]) -> Labels {
-    of.iter().zip(lowered).map(|(section, copy)| (section.label, copy.label)).collect()
+    of.iter()
+        .zip(lowered)
+        .map(|(section, copy)| (section.label, copy.label))
+        .collect()
 }

@@ -41,7 +41,10 @@ pub(crate) fn group(text: impl AsRef<str>) -> String {
 
 /// Returns a comma-separated list that fills its lines.
 pub(crate) fn list<T: AsRef<str>>(items: impl IntoIterator<Item = T>) -> String {
-    let items: Vec<_> = items.into_iter().map(|item| item.as_ref().to_owned()).collect();
+    let items: Vec<_> = items
+        .into_iter()
+        .map(|item| item.as_ref().to_owned())
+        .collect();
     match &items[..] {
         [] | [_] => items.concat(),
         _ => group(items.join(&format!(",{FILL}"))),
@@ -55,18 +58,34 @@ pub(crate) fn hang(head: &str, body: &str) -> String {
 
 /// Returns a conjunction or disjunction. Each item comes with `true` if it needs parentheses as an infix operand.
 pub(crate) fn junction(symbol: &str, items: impl Iterator<Item = (String, bool)>) -> String {
-    let operand = |(text, is_loose)| if is_loose { format!("{OPERAND}({text}){CLOSE}") } else { group(text) };
+    let operand = |(text, is_loose)| {
+        if is_loose {
+            format!("{OPERAND}({text}){CLOSE}")
+        } else {
+            group(text)
+        }
+    };
     let items: Vec<_> = items.map(operand).collect();
-    format!("{JUNCTION}{}{CLOSE}", items.join(&format!("{LINE}{symbol} ")))
+    format!(
+        "{JUNCTION}{}{CLOSE}",
+        items.join(&format!("{LINE}{symbol} "))
+    )
 }
 
 /// Returns `IF c THEN a ELSE IF d THEN b ELSE otherwise` for the pairs `(c, a)` and `(d, b)` in `arms`.
 pub(crate) fn conditional<T: AsRef<str>>(arms: &[(T, T)], otherwise: &str) -> String {
     let arm = |(n, (condition, value)): (usize, &(T, T))| {
         let keyword = if n == 0 { "IF" } else { "ELSE IF" };
-        group(format!("{keyword} {}{LINE}THEN {}", condition.as_ref(), value.as_ref())) + &LINE.to_string()
+        group(format!(
+            "{keyword} {}{LINE}THEN {}",
+            condition.as_ref(),
+            value.as_ref()
+        )) + &LINE.to_string()
     };
-    group(format!("{}ELSE {otherwise}", arms.iter().enumerate().map(arm).collect::<String>()))
+    group(format!(
+        "{}ELSE {otherwise}",
+        arms.iter().enumerate().map(arm).collect::<String>()
+    ))
 }
 
 /// Returns text from the model whose lines must keep their relative columns.
@@ -125,8 +144,20 @@ pub(crate) fn write_line(indent: usize, text: &str, out: &mut String) {
 /// Returns the byte offsets of each visible character in `text` and in `out`, for source maps.
 pub(crate) fn write(text: &str, out: &mut String) -> Vec<(usize, usize)> {
     let column = out.chars().rev().take_while(|c| *c != '\n').count();
-    let mut printer = Printer { out, column, line_count: 0, offsets: Vec::new() };
-    printer.group(&parse(text), column, Follower { width: 0, ends_list: true });
+    let mut printer = Printer {
+        out,
+        column,
+        line_count: 0,
+        offsets: Vec::new(),
+    };
+    printer.group(
+        &parse(text),
+        column,
+        Follower {
+            width: 0,
+            ends_list: true,
+        },
+    );
     printer.offsets
 }
 
@@ -168,24 +199,42 @@ fn parse(text: &str) -> Group<'_> {
         inner.width = inner.nodes.iter().map(Node::width).sum();
         current.nodes.push(Node::Group(inner));
     }
-    let empty = |kind, offset| Group { kind, offset, nodes: Vec::new(), width: 0 };
+    let empty = |kind, offset| Group {
+        kind,
+        offset,
+        nodes: Vec::new(),
+        width: 0,
+    };
     let (mut current, mut open) = (empty(GROUP, 0), Vec::new());
     let (mut start, mut string) = (0, StringScanner::default());
     for (at, c) in text.char_indices() {
-        let is_text = if matches!(current.kind, VERBATIM | COMMENT) { c != CLOSE } else { string.is_inside(c) };
+        let is_text = if matches!(current.kind, VERBATIM | COMMENT) {
+            c != CLOSE
+        } else {
+            string.is_inside(c)
+        };
         if is_text || !(GROUP..=BREAK).contains(&c) {
             continue;
         }
-        current.nodes.extend((start < at).then(|| Node::Text(&text[start..at], start)));
+        current
+            .nodes
+            .extend((start < at).then(|| Node::Text(&text[start..at], start)));
         start = at + c.len_utf8();
         match c {
             GROUP..=COMMENT => open.push(std::mem::replace(&mut current, empty(c, at))),
-            CLOSE => open.pop().into_iter().for_each(|outer| close(&mut current, outer)),
+            CLOSE => open
+                .pop()
+                .into_iter()
+                .for_each(|outer| close(&mut current, outer)),
             _ => current.nodes.push(Node::Space(c)),
         }
     }
-    current.nodes.extend((start < text.len()).then(|| Node::Text(&text[start..], start)));
-    open.into_iter().rev().for_each(|outer| close(&mut current, outer));
+    current
+        .nodes
+        .extend((start < text.len()).then(|| Node::Text(&text[start..], start)));
+    open.into_iter()
+        .rev()
+        .for_each(|outer| close(&mut current, outer));
     current.width = current.nodes.iter().map(Node::width).sum();
     current
 }
@@ -222,12 +271,20 @@ fn followers(nodes: &[Node<'_>], mut last: Follower) -> Vec<Follower> {
     for node in nodes.iter().rev() {
         all.push(last);
         last = match node {
-            Node::Space(code) => Follower { width: 0, ends_list: matches!(*code, LINE | BREAK) },
+            Node::Space(code) => Follower {
+                width: 0,
+                ends_list: matches!(*code, LINE | BREAK),
+            },
             Node::Text(text, _) => Follower {
                 width: last.width + node.width(),
-                ends_list: [")", "]", "}", ">>", ",", ";", " THEN", " IN"].iter().any(|end| text.starts_with(end)),
+                ends_list: [")", "]", "}", ">>", ",", ";", " THEN", " IN"]
+                    .iter()
+                    .any(|end| text.starts_with(end)),
             },
-            Node::Group(group) => Follower { width: last.width + group.width, ends_list: false },
+            Node::Group(group) => Follower {
+                width: last.width + group.width,
+                ends_list: false,
+            },
         };
     }
     all.reverse();
@@ -251,7 +308,8 @@ impl Printer<'_> {
 
     fn push(&mut self, text: &str, offset: usize) {
         let visible = text.char_indices().filter(|(_, c)| !c.is_whitespace());
-        self.offsets.extend(visible.map(|(at, _)| (offset + at, self.out.len() + at)));
+        self.offsets
+            .extend(visible.map(|(at, _)| (offset + at, self.out.len() + at)));
         self.out.push_str(text);
         self.column += text.chars().count();
     }
@@ -267,17 +325,25 @@ impl Printer<'_> {
     /// Prints a group. `margin` is the column at which the lines of the enclosing group start.
     fn group(&mut self, group: &Group<'_>, margin: usize, follower: Follower) {
         // A group that starts far to the right gives up its alignment.
-        let base = if self.column + MIN_ROOM > WIDTH { self.column.min(margin + 2) } else { self.column };
+        let base = if self.column + MIN_ROOM > WIDTH {
+            self.column.min(margin + 2)
+        } else {
+            self.column
+        };
         match (group.kind, &group.nodes[..]) {
             (VERBATIM, [Node::Text(text, offset)]) => self.lines(text.split('\n'), *offset),
             (COMMENT, [Node::Text(text, offset)]) => {
                 let lines = comment_lines(&text.split('\n').collect::<Vec<_>>(), self.column);
                 self.lines(lines.iter().map(String::as_str), *offset);
             }
-            (_, nodes) if self.column + group.width + follower.width <= WIDTH.max(base + MIN_ROOM) => {
+            (_, nodes)
+                if self.column + group.width + follower.width <= WIDTH.max(base + MIN_ROOM) =>
+            {
                 nodes.iter().for_each(|node| self.flat(node));
             }
-            (JUNCTION, [_, _, Node::Text(bullet, _), ..]) if follower.ends_list && base == self.column => {
+            (JUNCTION, [_, _, Node::Text(bullet, _), ..])
+                if follower.ends_list && base == self.column =>
+            {
                 self.bullets(group, bullet, follower);
             }
             (_, nodes) => self.broken(nodes, base, follower),
@@ -303,13 +369,25 @@ impl Printer<'_> {
             if n > 0 {
                 self.new_line(column);
             }
-            self.offsets.push((if n == 0 { junction.offset } else { item.offset }, self.out.len()));
+            self.offsets.push((
+                if n == 0 { junction.offset } else { item.offset },
+                self.out.len(),
+            ));
             self.out.push_str(bullet);
             self.column += bullet.len();
-            let follower = if n + 1 == junction.nodes.len() { follower } else { Follower { width: 0, ..follower } };
+            let follower = if n + 1 == junction.nodes.len() {
+                follower
+            } else {
+                Follower {
+                    width: 0,
+                    ..follower
+                }
+            };
             match &item.nodes[..] {
                 // The bullets delimit the item, so it needs no parentheses.
-                [Node::Text("(", _), Node::Group(inner), Node::Text(")", _)] if item.kind == OPERAND => {
+                [Node::Text("(", _), Node::Group(inner), Node::Text(")", _)]
+                    if item.kind == OPERAND =>
+                {
                     self.group(inner, self.column, follower);
                 }
                 _ => self.group(item, self.column, follower),
@@ -330,7 +408,11 @@ impl Printer<'_> {
                 Node::Space(FILL) if fits && piece_start == self.line_count => self.flat(node),
                 Node::Space(HANG) if fits || self.column <= base + SHORT_HEAD => self.flat(node),
                 Node::Space(code) => {
-                    margin = if matches!(*code, HANG | INDENT) { base + 2 } else { base };
+                    margin = if matches!(*code, HANG | INDENT) {
+                        base + 2
+                    } else {
+                        base
+                    };
                     self.new_line(margin);
                     piece_start = self.line_count;
                 }
@@ -341,8 +423,14 @@ impl Printer<'_> {
     /// Prints text without layout codes. As a last resort, lines break at spaces outside string literals.
     fn words(&mut self, text: &str, mut offset: usize, margin: usize, limit: usize) {
         let mut string = StringScanner::default();
-        for (n, word) in text.split_inclusive(move |c| !string.is_inside(c) && c == ' ').enumerate() {
-            if n > 0 && self.column + word.trim_end().chars().count() > limit && self.column > margin + SHORT_HEAD {
+        for (n, word) in text
+            .split_inclusive(move |c| !string.is_inside(c) && c == ' ')
+            .enumerate()
+        {
+            if n > 0
+                && self.column + word.trim_end().chars().count() > limit
+                && self.column > margin + SHORT_HEAD
+            {
                 self.new_line(margin);
             }
             self.push(word, offset);
@@ -367,18 +455,30 @@ mod tests {
 
     #[test]
     fn a_long_junction_becomes_a_bulleted_list() {
-        let both = junction("/\\", [(either_of_two(), true), ("y".to_owned(), false)].into_iter());
-        assert_eq!(printed(&hang("a ==", &both)), "a == /\\ \\/ X\n        \\/ X\n     /\\ y");
+        let both = junction(
+            "/\\",
+            [(either_of_two(), true), ("y".to_owned(), false)].into_iter(),
+        );
+        assert_eq!(
+            printed(&hang("a ==", &both)),
+            "a == /\\ \\/ X\n        \\/ X\n     /\\ y"
+        );
     }
 
     #[test]
     fn a_junction_before_an_operator_stays_infix() {
-        assert_eq!(printed(&format!("{} => y", either_of_two())), "X\n\\/ X => y");
+        assert_eq!(
+            printed(&format!("{} => y", either_of_two())),
+            "X\n\\/ X => y"
+        );
     }
 
     #[test]
     fn a_string_is_never_broken() {
         let string = format!("\"{0} \\\" {LINE} {0}\"", "x".repeat(70));
-        assert_eq!(printed(&format!("print {string}")), format!("print \"X \\\" {LINE} X\""));
+        assert_eq!(
+            printed(&format!("print {string}")),
+            format!("print \"X \\\" {LINE} X\"")
+        );
     }
 }

@@ -15,9 +15,18 @@ use crate::ir::resolved::{Expr, ExprKind, VariableId};
 pub(super) fn variables(lowered: &LoweredAlgorithm) -> Vec<(ObservedLocal, VariableId)> {
     let with_copy = |local: &ObservedLocal| {
         let mut variables = lowered.processes.get(local.process)?.variables.iter();
-        Some((*local, *variables.find(|id| lowered.model.variable(**id).name == local.name)?))
+        Some((
+            *local,
+            *variables.find(|id| lowered.model.variable(**id).name == local.name)?,
+        ))
     };
-    lowered.model.observed.locals.iter().filter_map(with_copy).collect()
+    lowered
+        .model
+        .observed
+        .locals
+        .iter()
+        .filter_map(with_copy)
+        .collect()
 }
 
 /// Replaces the placeholders of the observed variables, which must have their final names.
@@ -34,7 +43,9 @@ pub(super) fn spell(lowered: &mut LoweredAlgorithm, scope: &FileScope) {
 
         let spelling = ExprKind::Opaque(name, "it is a name of the translation");
         for section in sections(lowered) {
-            section.block.each_expr_mut(&mut |e| e.rewrite(&mut |e| local.is_placeholder(e).then(|| spelling.clone())));
+            section.block.each_expr_mut(&mut |e| {
+                e.rewrite(&mut |e| local.is_placeholder(e).then(|| spelling.clone()))
+            });
         }
     }
     keep_pc(lowered);
@@ -42,12 +53,19 @@ pub(super) fn spell(lowered: &mut LoweredAlgorithm, scope: &FileScope) {
 
 /// Makes `pcal.trans` declare `pc` if a mapping macro may read it. It omits `pc` if each process is one `while (TRUE)`.
 fn keep_pc(lowered: &mut LoweredAlgorithm) {
-    if lowered.language != TargetLanguage::PlusCal || lowered.model.mapping_macros.is_empty() || pc_varies(lowered) {
+    if lowered.language != TargetLanguage::PlusCal
+        || lowered.model.mapping_macros.is_empty()
+        || pc_varies(lowered)
+    {
         return;
     }
 
     let reads_pc = |e: &Expr| e.any(&mut |e| e.is_pc());
-    let mut is_read = lowered.model.operators.iter().any(|operator| reads_pc(&operator.body));
+    let mut is_read = lowered
+        .model
+        .operators
+        .iter()
+        .any(|operator| reads_pc(&operator.body));
     for section in sections(lowered) {
         section.block.each_expr(&mut |e| is_read |= reads_pc(e));
     }
@@ -58,6 +76,14 @@ fn keep_pc(lowered: &mut LoweredAlgorithm) {
 }
 
 fn sections(lowered: &mut LoweredAlgorithm) -> impl Iterator<Item = &mut Section> {
-    let of_procedures = lowered.procedures.iter_mut().flat_map(|procedure| &mut procedure.sections);
-    of_procedures.chain(lowered.processes.iter_mut().flat_map(|process| &mut process.sections))
+    let of_procedures = lowered
+        .procedures
+        .iter_mut()
+        .flat_map(|procedure| &mut procedure.sections);
+    of_procedures.chain(
+        lowered
+            .processes
+            .iter_mut()
+            .flat_map(|process| &mut process.sections),
+    )
 }

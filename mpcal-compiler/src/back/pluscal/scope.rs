@@ -70,8 +70,26 @@ const EXTRA_STANDARD_OPERATORS: &[(&str, &[&str])] = &[
             "TLCEvalDefinition",
         ],
     ),
-    ("Randomization", &["RandomSubset", "RandomSetOfSubsets", "TestRandomSetOfSubsets", "RandomSubsetSet"]),
-    ("Json", &["ToJson", "ToJsonArray", "ToJsonObject", "JsonSerialize", "JsonDeserialize", "ndJsonSerialize"]),
+    (
+        "Randomization",
+        &[
+            "RandomSubset",
+            "RandomSetOfSubsets",
+            "TestRandomSetOfSubsets",
+            "RandomSubsetSet",
+        ],
+    ),
+    (
+        "Json",
+        &[
+            "ToJson",
+            "ToJsonArray",
+            "ToJsonObject",
+            "JsonSerialize",
+            "JsonDeserialize",
+            "ndJsonSerialize",
+        ],
+    ),
 ];
 
 impl FileScope {
@@ -82,12 +100,16 @@ impl FileScope {
         let source = sources.model();
         let mut scope = Self::default();
         scope.read_words(source);
-        let at = source.span(translation_offset(source, block)..source.text.len()).start;
+        let at = source
+            .span(translation_offset(source, block)..source.text.len())
+            .start;
         for name in &own.extends {
             collect_exported(&name.text, modules, true, &mut vec![], &mut scope.before);
         }
         if own.extends.is_empty() && own.name.is_none() {
-            STANDARD_MODULES.iter().for_each(|m| collect_standard(m, &mut scope.before));
+            STANDARD_MODULES
+                .iter()
+                .for_each(|m| collect_standard(m, &mut scope.before));
         }
         for unit in &own.units {
             scope.unit(unit, at, modules);
@@ -108,7 +130,13 @@ impl FileScope {
         let mut found = NameSources::new();
         if let Unit::Instance(instance) = unit {
             if instance.name.is_none() {
-                collect_exported(&instance.module.text, modules, false, &mut vec![], &mut found);
+                collect_exported(
+                    &instance.module.text,
+                    modules,
+                    false,
+                    &mut vec![],
+                    &mut found,
+                );
             }
         }
         let mut is_after = false;
@@ -146,8 +174,13 @@ impl FileScope {
             in_pluscal |= is_marker(text, "\\* BEGIN PLUSCAL TRANSLATION");
             if !in_tla && !in_pluscal {
                 let is_word = |c: char| c.is_alphanumeric() || c == '_';
-                self.words.extend(line.split(|c| !is_word(c)).filter(|w| !w.is_empty()).map(str::to_owned));
-                self.strings.extend(line.split('"').skip(1).step_by(2).map(str::to_owned));
+                self.words.extend(
+                    line.split(|c| !is_word(c))
+                        .filter(|w| !w.is_empty())
+                        .map(str::to_owned),
+                );
+                self.strings
+                    .extend(line.split('"').skip(1).step_by(2).map(str::to_owned));
             }
             in_tla &= !is_marker(text, END_TRANSLATION);
             in_pluscal &= !is_marker(text, "\\* END PLUSCAL TRANSLATION");
@@ -163,7 +196,9 @@ impl FileScope {
 
     /// Returns `true` if `name` occurs nowhere in the file and is not defined by an imported module.
     pub(crate) fn is_unused(&self, name: &str) -> bool {
-        !self.words.contains(name) && self.clash(name).is_none() && !self.bound_in_define.contains_key(name)
+        !self.words.contains(name)
+            && self.clash(name).is_none()
+            && !self.bound_in_define.contains_key(name)
     }
 
     /// Returns `true` if the model's file might refer to `label` in a test such as `pc[p] = "label"`. Renaming the
@@ -178,7 +213,9 @@ impl FileScope {
 /// Returns the byte offset at which `pcal.trans` writes its TLA+ translation.
 fn translation_offset(source: &Source, block: &Block) -> usize {
     let found = markers(&source.text, BEGIN_TRANSLATION).next();
-    found.or_else(|| source.text.find("\\* END PLUSCAL TRANSLATION")).unwrap_or(source.range(block.span).end)
+    found
+        .or_else(|| source.text.find("\\* END PLUSCAL TRANSLATION"))
+        .unwrap_or(source.range(block.span).end)
 }
 
 /// Adds to `out` the names that become visible by importing the TLA+ module `name`.
@@ -186,11 +223,20 @@ fn translation_offset(source: &Source, block: &Block) -> usize {
 /// Pass `true` for `constants` if the import is an `EXTENDS`, which also imports constants and variables. Pass `false`
 /// for an `INSTANCE`. `open` is the stack of modules that are being visited. It prevents endless recursion if modules
 /// import each other.
-fn collect_exported(name: &str, modules: &[Module], constants: bool, open: &mut Vec<Symbol>, out: &mut NameSources) {
+fn collect_exported(
+    name: &str,
+    modules: &[Module],
+    constants: bool,
+    open: &mut Vec<Symbol>,
+    out: &mut NameSources,
+) {
     if open.iter().any(|m| **m == *name) {
         return;
     }
-    let Some(module) = modules.iter().find(|m| m.name.as_ref().is_some_and(|n| *n.text == *name)) else {
+    let Some(module) = modules
+        .iter()
+        .find(|m| m.name.as_ref().is_some_and(|n| *n.text == *name))
+    else {
         collect_standard(name, out);
         return;
     };
@@ -203,7 +249,9 @@ fn collect_exported(name: &str, modules: &[Module], constants: bool, open: &mut 
             Unit::Constants(_) | Unit::Variables(_) if !constants => {}
             Unit::Definition(d) if d.local => {}
             Unit::Instance(i) if i.local => {}
-            Unit::Instance(i) if i.name.is_none() => collect_exported(&i.module.text, modules, false, open, out),
+            Unit::Instance(i) if i.name.is_none() => {
+                collect_exported(&i.module.text, modules, false, open, out)
+            }
             _ => for_each_name(unit, false, &mut |n| {
                 out.insert(n.text, NameSource::Text(n.span));
             }),
@@ -215,11 +263,23 @@ fn collect_exported(name: &str, modules: &[Module], constants: bool, open: &mut 
 /// Adds the operators of the standard module `name`, and of the modules that it extends, to `out`.
 fn collect_standard(name: &str, out: &mut NameSources) {
     let bags: &[&str] = if name == "Bags" { &["TLC"] } else { &[] };
-    for module in std::iter::once(name).chain(extended_by(name).iter().copied()).chain(bags.iter().copied()) {
-        let more =
-            EXTRA_STANDARD_OPERATORS.iter().filter(|(m, _)| *m == module).flat_map(|(_, names)| names.iter().copied());
-        let known = OPERATORS.iter().filter(|o| o.module == module).map(|o| o.name);
-        out.extend(known.chain(more).map(|n| (Symbol::from(n), NameSource::Standard(Symbol::from(module)))));
+    for module in std::iter::once(name)
+        .chain(extended_by(name).iter().copied())
+        .chain(bags.iter().copied())
+    {
+        let more = EXTRA_STANDARD_OPERATORS
+            .iter()
+            .filter(|(m, _)| *m == module)
+            .flat_map(|(_, names)| names.iter().copied());
+        let known = OPERATORS
+            .iter()
+            .filter(|o| o.module == module)
+            .map(|o| o.name);
+        out.extend(
+            known
+                .chain(more)
+                .map(|n| (Symbol::from(n), NameSource::Standard(Symbol::from(module)))),
+        );
     }
 }
 
@@ -244,13 +304,22 @@ fn collect_bound_in_unit(unit: &Unit, out: &mut NameSources) {
     match unit {
         Unit::Definition(d) => {
             let parameters = d.parameters.iter().map(|(n, _)| n);
-            add(parameters.chain(d.domain.iter().flatten().flat_map(|b| &b.names)), out);
-            d.domain.iter().flatten().filter_map(|b| b.set.as_deref()).for_each(|e| collect_bound_in_expr(e, out));
+            add(
+                parameters.chain(d.domain.iter().flatten().flat_map(|b| &b.names)),
+                out,
+            );
+            d.domain
+                .iter()
+                .flatten()
+                .filter_map(|b| b.set.as_deref())
+                .for_each(|e| collect_bound_in_expr(e, out));
             collect_bound_in_expr(&d.body, out);
         }
         Unit::Instance(i) => {
             add(i.parameters.iter().map(|(n, _)| n), out);
-            i.with.iter().for_each(|(_, e)| collect_bound_in_expr(e, out));
+            i.with
+                .iter()
+                .for_each(|(_, e)| collect_bound_in_expr(e, out));
         }
         Unit::Assume(e) => collect_bound_in_expr(e, out),
         Unit::Constants(_)
@@ -268,12 +337,15 @@ fn add<'n>(names: impl Iterator<Item = &'n Name>, out: &mut NameSources) {
 
 /// Adds the names that are bound inside the expression `e` to `out`.
 fn collect_bound_in_expr(e: &Expr, out: &mut NameSources) {
-    let bindings = |list: &[Binding], out: &mut NameSources| add(list.iter().flat_map(|b| &b.names), out);
+    let bindings =
+        |list: &[Binding], out: &mut NameSources| add(list.iter().flat_map(|b| &b.names), out);
     // `walk` needs mutable access, so it runs on a copy.
     let mut copy = e.clone();
     crate::syntax::expand::walk(&mut copy, &mut |kind| match kind {
         ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => bindings(std::slice::from_ref(b), out),
-        ExprKind::Map(_, list) | ExprKind::Function(list, _) | ExprKind::Quantified(_, list, _) => bindings(list, out),
+        ExprKind::Map(_, list) | ExprKind::Function(list, _) | ExprKind::Quantified(_, list, _) => {
+            bindings(list, out)
+        }
         ExprKind::Lambda(list, _) => add(list.iter(), out),
         ExprKind::Let(units, _) => {
             for unit in units {

@@ -110,15 +110,31 @@ pub(crate) fn assigned_before_call(section: &Section) -> Diagnostic {
 /// statements before each test of its condition. The only steps allowed there are compiler-generated bindings, which
 /// can be inlined into the condition.
 pub(crate) fn is_while(section: &Section) -> bool {
-    let Block { steps, end: End::If(condition, ..) } = &section.block else { return false };
+    let Block {
+        steps,
+        end: End::If(condition, ..),
+    } = &section.block
+    else {
+        return false;
+    };
     let is_read = |s: &Step| matches!(s, Step::Let { author: false, .. });
     section.is_loop && steps.iter().all(is_read) && !matches!(condition.kind, ExprKind::Bool(false))
 }
 
-fn stager<'l>(lowered: &'l LoweredAlgorithm, owner: SectionContext<'l>, section: &Section) -> Stager<'l> {
+fn stager<'l>(
+    lowered: &'l LoweredAlgorithm,
+    owner: SectionContext<'l>,
+    section: &Section,
+) -> Stager<'l> {
     let (position, block) = (lowered.position(&section.label), &section.block);
-    let (own, procedure) = owner.procedure.map_or((Vec::new(), None), |(n, own)| (own.to_vec(), Some(n)));
-    let restored = if returns_or_recurses(block, procedure) { own } else { Vec::new() };
+    let (own, procedure) = owner
+        .procedure
+        .map_or((Vec::new(), None), |(n, own)| (own.to_vec(), Some(n)));
+    let restored = if returns_or_recurses(block, procedure) {
+        own
+    } else {
+        Vec::new()
+    };
     // Later statements are nested inside each new `with`, and TLA+ forbids shadowing, so new names must avoid the
     // section's own binders.
     let used_names = binder_names(lowered, owner.names, block);
@@ -158,7 +174,11 @@ impl Stager<'_> {
     /// is set. A `goto` is omitted if control falls through to its label anyway.
     fn statements(&mut self, block: &Block, targets: FallThrough<'_>) -> Vec<PlusCalStatement> {
         let mut env = StagingEnv::start(self.names);
-        let end = if self.procedure.is_some() { "Error" } else { "Done" };
+        let end = if self.procedure.is_some() {
+            "Error"
+        } else {
+            "Done"
+        };
         let next = SectionExit::Goto(targets.next.unwrap_or(end).into());
         if let (Some(body), End::If(condition, inside, outside)) = (targets.body, &block.end) {
             // Nothing is assigned before the loop condition, so the values that it reads can be inlined.
@@ -188,11 +208,18 @@ impl Stager<'_> {
 /// Collects the names that are introduced inside the expressions of `block`, such as the `x` in `\A x \in S : …`. Each
 /// name is spelled as it will be in the output.
 fn binder_names(lowered: &LoweredAlgorithm, names: &Spellings, block: &Block) -> HashSet<String> {
-    let printer = ExprPrinter { model: &lowered.model, names };
+    let printer = ExprPrinter {
+        model: &lowered.model,
+        names,
+    };
     let mut found = HashSet::new();
     block.each_expr(&mut |e| {
         e.any(&mut |e| {
-            found.extend(bound_by(e).into_iter().map(|b| printer.bound(b).text.to_string()));
+            found.extend(
+                bound_by(e)
+                    .into_iter()
+                    .map(|b| printer.bound(b).text.to_string()),
+            );
             false
         });
     });

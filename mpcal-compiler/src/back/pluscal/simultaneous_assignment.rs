@@ -34,14 +34,20 @@ impl Stager<'_> {
         rest: &SectionRemainder<'_>,
     ) -> Option<(PlusCalStatement, usize)> {
         let (read, parts, count) = match_group(steps)?;
-        let later = SectionRemainder { steps: &steps[count..], end: rest.end, outer: rest.outer };
+        let later = SectionRemainder {
+            steps: &steps[count..],
+            end: rest.end,
+            outer: rest.outer,
+        };
         let mut written: HashMap<VariableId, bool> = HashMap::new();
         for part in &parts {
-            let staged =
-                self.lowered.read_temporaries.contains(&part.variable) || self.restored.contains(&part.variable);
+            let staged = self.lowered.read_temporaries.contains(&part.variable)
+                || self.restored.contains(&part.variable);
             // `pcal.trans` accepts a variable in several targets only if each target is a part of that variable.
             let whole = part.path.is_empty();
-            let clashes = written.insert(part.variable, whole).is_some_and(|before| before || whole);
+            let clashes = written
+                .insert(part.variable, whole)
+                .is_some_and(|before| before || whole);
             if staged || clashes || env.is_pending(part.variable) || later.assigns(part.variable) {
                 return None;
             }
@@ -56,12 +62,25 @@ impl Stager<'_> {
             old.names.bounds.insert(bound, text);
         }
         let p = self.printer(&old);
-        let assignment = |AssignmentPart { variable, path, value, span }: &AssignmentPart<'_>| {
+        let assignment = |AssignmentPart {
+                              variable,
+                              path,
+                              value,
+                              span,
+                          }: &AssignmentPart<'_>| {
             let name = self.target_name(*variable);
-            Assignment { variable: *variable, name, path: p.path(path), value: p.text(value), origin: Some(*span) }
+            Assignment {
+                variable: *variable,
+                name,
+                path: p.path(path),
+                value: p.text(value),
+                origin: Some(*span),
+            }
         };
         let list = parts.iter().map(assignment).collect();
-        parts.iter().for_each(|part| self.mark_assigned(env, part.variable));
+        parts
+            .iter()
+            .for_each(|part| self.mark_assigned(env, part.variable));
         Some((PlusCalStatement::Assign(list), count))
     }
 }
@@ -74,7 +93,12 @@ type AssignmentGroup<'s> = (Vec<(BoundId, &'s Expr)>, Vec<AssignmentPart<'s>>, u
 fn match_group(steps: &[Step]) -> Option<AssignmentGroup<'_>> {
     let mut read = Vec::new();
     let mut at = 0;
-    while let Some(Step::Let { bound, value, author: false }) = steps.get(at) {
+    while let Some(Step::Let {
+        bound,
+        value,
+        author: false,
+    }) = steps.get(at)
+    {
         // The last binding may belong to the first assignment, if that assigns only a part of its variable.
         if match_assignment(&steps[at..]).is_some() {
             break;
@@ -82,7 +106,9 @@ fn match_group(steps: &[Step]) -> Option<AssignmentGroup<'_>> {
         read.push((*bound, value));
         at += 1;
     }
-    let (_, Some(group), _) = match_assignment(&steps[at..])? else { return None };
+    let (_, Some(group), _) = match_assignment(&steps[at..])? else {
+        return None;
+    };
     let mut found = Vec::new();
     while let Some((part, Some(own), count)) = match_assignment(&steps[at..]) {
         if own != group {
@@ -103,18 +129,52 @@ fn match_group(steps: &[Step]) -> Option<AssignmentGroup<'_>> {
 /// a step that updates it with `EXCEPT`.
 fn match_assignment(steps: &[Step]) -> Option<(AssignmentPart<'_>, Option<u32>, usize)> {
     match steps {
-        [Step::Assign { variable, path, value, group, span }, ..] => {
-            Some((AssignmentPart { variable: *variable, path, value, span: *span }, *group, 1))
-        }
-        [Step::Let { bound, value: whole, author: false }, Step::Assign { variable, path, value, group, span }, ..] => {
-            let is_whole = matches!(whole.kind, ExprKind::Variable(v) if v == *variable) && path.is_empty();
-            let ExprKind::Except(base, updates) = &value.kind else { return None };
-            let ([update], true) = (&updates[..], is_whole) else { return None };
-            let uses = |e: &Expr, name| e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == name));
+        [Step::Assign {
+            variable,
+            path,
+            value,
+            group,
+            span,
+        }, ..] => Some((
+            AssignmentPart {
+                variable: *variable,
+                path,
+                value,
+                span: *span,
+            },
+            *group,
+            1,
+        )),
+        [Step::Let {
+            bound,
+            value: whole,
+            author: false,
+        }, Step::Assign {
+            variable,
+            path,
+            value,
+            group,
+            span,
+        }, ..] => {
+            let is_whole =
+                matches!(whole.kind, ExprKind::Variable(v) if v == *variable) && path.is_empty();
+            let ExprKind::Except(base, updates) = &value.kind else {
+                return None;
+            };
+            let ([update], true) = (&updates[..], is_whole) else {
+                return None;
+            };
+            let uses =
+                |e: &Expr, name| e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == name));
             let is_base = matches!(base.kind, ExprKind::Bound(b) if b == *bound);
             let plain = is_base && !uses(&update.value, update.at) && !uses(&update.value, *bound);
             plain.then_some((
-                AssignmentPart { variable: *variable, path: &update.path, value: &update.value, span: *span },
+                AssignmentPart {
+                    variable: *variable,
+                    path: &update.path,
+                    value: &update.value,
+                    span: *span,
+                },
                 *group,
                 2,
             ))

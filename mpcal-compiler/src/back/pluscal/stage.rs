@@ -19,7 +19,9 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::expr::{except, update, ExprPrinter, ExprText, Spellings};
 use super::fold::Folding;
-use super::layout::{with, Assignment, BindingKind, Call, PlusCalStatement, PrintedBinding, SectionExit};
+use super::layout::{
+    with, Assignment, BindingKind, Call, PlusCalStatement, PrintedBinding, SectionExit,
+};
 use super::lookahead::{assigned_variables, next_step_overwrites, SectionRemainder};
 use super::lower::{LoweredAlgorithm, LoweredProcedure, TargetLanguage};
 use super::marks::Mark;
@@ -85,7 +87,10 @@ pub(super) struct StagingEnv {
 impl StagingEnv {
     /// Returns the translation state for the start of a critical section, where no assignment has been postponed yet.
     pub(super) fn start(names: &Spellings) -> Self {
-        Self { names: names.clone(), pending: BTreeMap::new() }
+        Self {
+            names: names.clone(),
+            pending: BTreeMap::new(),
+        }
     }
 
     /// Returns `true` if an assignment to `variable` has been postponed and is not in the output yet.
@@ -95,7 +100,9 @@ impl StagingEnv {
 
     /// Returns `true` if the postponed value of a variable other than `variable` is the name `name`.
     pub(super) fn has_other_pending(&self, variable: VariableId, name: &str) -> bool {
-        self.pending.iter().any(|(other, value)| *other != variable && *value.text == *name)
+        self.pending
+            .iter()
+            .any(|(other, value)| *other != variable && *value.text == *name)
     }
 }
 
@@ -127,7 +134,10 @@ fn goto(jump: &Jump) -> SectionExit {
 
 impl Stager<'_> {
     pub(super) fn printer<'e>(&'e self, env: &'e StagingEnv) -> ExprPrinter<'e> {
-        ExprPrinter { model: &self.lowered.model, names: &env.names }
+        ExprPrinter {
+            model: &self.lowered.model,
+            names: &env.names,
+        }
     }
 
     pub(super) fn text(&self, env: &StagingEnv, e: &Expr) -> ExprText {
@@ -140,7 +150,11 @@ impl Stager<'_> {
 
     /// Returns the comments that stand for `marks`.
     pub(super) fn comments(marks: &[Mark]) -> impl Iterator<Item = PlusCalStatement> + '_ {
-        marks.iter().map(Mark::lines).filter(|lines| !lines.is_empty()).map(PlusCalStatement::Comment)
+        marks
+            .iter()
+            .map(Mark::lines)
+            .filter(|lines| !lines.is_empty())
+            .map(PlusCalStatement::Comment)
     }
 
     /// Chooses an unused name to print for the bound name `bound`, and returns it. The choice is recorded in `env`, so
@@ -199,7 +213,11 @@ impl Stager<'_> {
         }
         self.list(
             &block.steps,
-            SectionRemainder { steps: &[], end: Some(&block.end), outer: None },
+            SectionRemainder {
+                steps: &[],
+                end: Some(&block.end),
+                outer: None,
+            },
             env,
             &mut |cx, env| cx.end(&block.end, env),
         )
@@ -209,8 +227,17 @@ impl Stager<'_> {
     /// assignments to other variables stay postponed.
     ///
     /// Returns `None` if there is nothing to assign.
-    pub(super) fn flush(&self, env: &mut StagingEnv, only: Option<&[VariableId]>) -> Option<PlusCalStatement> {
-        let variables: Vec<_> = env.pending.keys().copied().filter(|v| only.is_none_or(|o| o.contains(v))).collect();
+    pub(super) fn flush(
+        &self,
+        env: &mut StagingEnv,
+        only: Option<&[VariableId]>,
+    ) -> Option<PlusCalStatement> {
+        let variables: Vec<_> = env
+            .pending
+            .keys()
+            .copied()
+            .filter(|v| only.is_none_or(|o| o.contains(v)))
+            .collect();
         let mut list = Vec::new();
         for v in variables {
             let value = env.pending[&v].clone();
@@ -247,7 +274,9 @@ impl Stager<'_> {
                 out.push(PlusCalStatement::If(condition, a, b, c.span));
             }
             End::Either(arms) => {
-                let arms = arms.iter().map(|arm| self.scoped(|cx| cx.block(arm, env.clone())));
+                let arms = arms
+                    .iter()
+                    .map(|arm| self.scoped(|cx| cx.block(arm, env.clone())));
                 out.push(PlusCalStatement::Either(arms.collect()));
             }
             End::Goto(jump) => {
@@ -262,7 +291,13 @@ impl Stager<'_> {
             End::Call(procedure, arguments, to) => {
                 let arguments: Vec<_> = arguments
                     .iter()
-                    .filter_map(|a| if let Argument::Value(e) = a { Some((self.text(&env, e), e.span)) } else { None })
+                    .filter_map(|a| {
+                        if let Argument::Value(e) = a {
+                            Some((self.text(&env, e), e.span))
+                        } else {
+                            None
+                        }
+                    })
                     .collect();
                 let callee = &self.lowered.procedures[procedure.index()];
                 let is_self_tail_call = to.is_none() && Some(procedure.index()) == self.procedure;
@@ -273,13 +308,25 @@ impl Stager<'_> {
                 if to.is_none() {
                     self.discard_restored(&mut env);
                 } else if Some(procedure.index()) == self.procedure {
-                    self.assigns_before_call |= env.pending.keys().any(|v| self.restored.contains(v));
+                    self.assigns_before_call |=
+                        env.pending.keys().any(|v| self.restored.contains(v));
                 }
                 out.extend(self.flush(&mut env, None));
-                callee.parameters.iter().for_each(|v| self.mark_assigned(&mut env, *v));
+                callee
+                    .parameters
+                    .iter()
+                    .for_each(|v| self.mark_assigned(&mut env, *v));
                 let initials = self.initialize_locals(callee, &mut env);
-                let call = Call { procedure: procedure.index(), name: callee.name, arguments, initials };
-                out.push(PlusCalStatement::Call(call, Some(to.as_ref().map_or(SectionExit::Return, goto))));
+                let call = Call {
+                    procedure: procedure.index(),
+                    name: callee.name,
+                    arguments,
+                    initials,
+                };
+                out.push(PlusCalStatement::Call(
+                    call,
+                    Some(to.as_ref().map_or(SectionExit::Return, goto)),
+                ));
             }
         }
         out
@@ -289,19 +336,33 @@ impl Stager<'_> {
     /// variables and jumps to its first label.
     ///
     /// An ordinary `call` is avoided here, because `pcal.trans` would generate an empty conjunct for it.
-    fn restart_procedure(&self, own: &LoweredProcedure, mut env: StagingEnv) -> Vec<PlusCalStatement> {
+    fn restart_procedure(
+        &self,
+        own: &LoweredProcedure,
+        mut env: StagingEnv,
+    ) -> Vec<PlusCalStatement> {
         self.discard_restored(&mut env);
         let mut out: Vec<_> = self.flush(&mut env, None).into_iter().collect();
         out.extend(
-            self.initialize_locals(own, &mut env).into_iter().map(|initial| PlusCalStatement::Assign(vec![initial])),
+            self.initialize_locals(own, &mut env)
+                .into_iter()
+                .map(|initial| PlusCalStatement::Assign(vec![initial])),
         );
-        out.extend(own.sections.first().map(|s| PlusCalStatement::Exit(SectionExit::Goto(s.label))));
+        out.extend(
+            own.sections
+                .first()
+                .map(|s| PlusCalStatement::Exit(SectionExit::Goto(s.label))),
+        );
         out
     }
 
     /// Returns the assignments that give the local variables of `procedure` their initial values on entry to it, in
     /// declaration order.
-    fn initialize_locals(&self, procedure: &LoweredProcedure, env: &mut StagingEnv) -> Vec<Assignment> {
+    fn initialize_locals(
+        &self,
+        procedure: &LoweredProcedure,
+        env: &mut StagingEnv,
+    ) -> Vec<Assignment> {
         let initial = |v: &VariableId| {
             let (value, origin) = match &self.lowered.model.variable(*v).initial {
                 Initial::Value(e) => (self.text(env, e), Some(e.span)),
@@ -337,20 +398,39 @@ impl Stager<'_> {
                 out.extend(self.action(
                     &marks[at],
                     skipped + at + 1,
-                    Continuation { steps: &steps[n..], rest, env, after },
+                    Continuation {
+                        steps: &steps[n..],
+                        rest,
+                        env,
+                        after,
+                    },
                 ));
                 return out;
             }
             out.extend(Self::comments(marks));
-            if let Some((statement, count)) = self.simultaneous_assignment(&mut env, &steps[n..], &rest) {
-                out.extend(steps[n + 1..n + count].iter().flat_map(|s| Self::comments(self.lowered.marks.of_step(s))));
+            if let Some((statement, count)) =
+                self.simultaneous_assignment(&mut env, &steps[n..], &rest)
+            {
+                out.extend(
+                    steps[n + 1..n + count]
+                        .iter()
+                        .flat_map(|s| Self::comments(self.lowered.marks.of_step(s))),
+                );
                 out.push(statement);
                 done = n + count;
                 continue;
             }
-            let rest_of = SectionRemainder { steps: &steps[n + 1..], end: rest.end, outer: rest.outer };
+            let rest_of = SectionRemainder {
+                steps: &steps[n + 1..],
+                end: rest.end,
+                outer: rest.outer,
+            };
             match step {
-                Step::Let { bound, value, author } => {
+                Step::Let {
+                    bound,
+                    value,
+                    author,
+                } => {
                     if self.try_inline(&mut env, *bound, value, *author, &rest_of) {
                         continue;
                     }
@@ -358,23 +438,42 @@ impl Stager<'_> {
                     let text = self.print(&env, value);
                     let name = self.bind(&mut env, *bound);
                     let inside = self.list(&steps[n + 1..], rest, env, after);
-                    out.extend(with(PrintedBinding::of_value(&name.text, text, is_strict, Some(value.span)), inside));
+                    out.extend(with(
+                        PrintedBinding::of_value(&name.text, text, is_strict, Some(value.span)),
+                        inside,
+                    ));
                     return out;
                 }
                 Step::Pick { bound, set } => {
                     let value = self.print(&env, set);
                     let name = self.bind(&mut env, *bound);
                     let inside = self.list(&steps[n + 1..], rest, env, after);
-                    let (name, kind, origin) = (name.text.to_string(), BindingKind::Choice, Some(set.span));
-                    out.extend(with(PrintedBinding { name, kind, value, origin }, inside));
+                    let (name, kind, origin) =
+                        (name.text.to_string(), BindingKind::Choice, Some(set.span));
+                    out.extend(with(
+                        PrintedBinding {
+                            name,
+                            kind,
+                            value,
+                            origin,
+                        },
+                        inside,
+                    ));
                     return out;
                 }
                 Step::Await(e) => out.push(PlusCalStatement::Await(self.print(&env, e), e.span)),
                 Step::Assert(e) => out.push(PlusCalStatement::Assert(self.print(&env, e), e.span)),
                 Step::Print(e) => out.push(PlusCalStatement::Print(self.print(&env, e), e.span)),
-                Step::Assign { variable, path, value, span, .. } => {
+                Step::Assign {
+                    variable,
+                    path,
+                    value,
+                    span,
+                    ..
+                } => {
                     let origin = (!std::mem::take(&mut has_inlined)).then_some(*span);
-                    let staged = self.lowered.read_temporaries.contains(variable) || self.restored.contains(variable);
+                    let staged = self.lowered.read_temporaries.contains(variable)
+                        || self.restored.contains(variable);
                     if staged || rest_of.assigns(*variable) {
                         if next_step_overwrites(steps.get(n + 1), *variable) {
                             // The next step overwrites the variable and reads it at most once, so the value can be
@@ -384,7 +483,9 @@ impl Stager<'_> {
                                 false => self.new_value(&env, *variable, path, value),
                             };
                             if flat(&text).len() < INLINE_LENGTH_LIMIT {
-                                has_inlined = origin.is_none() || !path.is_empty() || !is_name_or_literal(value);
+                                has_inlined = origin.is_none()
+                                    || !path.is_empty()
+                                    || !is_name_or_literal(value);
                                 self.set_pending(&mut env, *variable, ExprText::atom(text));
                                 continue;
                             }
@@ -399,24 +500,44 @@ impl Stager<'_> {
                         // A value that builds on a pending value is bound strictly, because `=` would evaluate the
                         // earlier value at each use of the later one. In TLA+, only the result of a mapped read stays
                         // lazy.
-                        let is_strict =
-                            env.is_pending(*variable) || is_tla && !self.lowered.read_temporaries.contains(variable);
+                        let is_strict = env.is_pending(*variable)
+                            || is_tla && !self.lowered.read_temporaries.contains(variable);
                         let value = self.new_value(&env, *variable, path, value);
                         let name = self.stage(&mut env, *variable);
                         let inside = self.list(&steps[n + 1..], rest, env, after);
-                        out.extend(with(PrintedBinding::of_value(&name.text, value, is_strict, origin), inside));
+                        out.extend(with(
+                            PrintedBinding::of_value(&name.text, value, is_strict, origin),
+                            inside,
+                        ));
                         return out;
                     }
                     out.push(self.final_assignment(&mut env, *variable, path, value, origin));
                 }
                 Step::If(c, a, b) => {
-                    if let Some((variable, yielded)) = self.as_yield_expr(&env, std::slice::from_ref(step)) {
-                        let continuation = Continuation { steps: &steps[n + 1..], rest, env, after };
-                        out.extend(self.bind_yield_expr(variable, yielded, Some(c.span), continuation));
+                    if let Some((variable, yielded)) =
+                        self.as_yield_expr(&env, std::slice::from_ref(step))
+                    {
+                        let continuation = Continuation {
+                            steps: &steps[n + 1..],
+                            rest,
+                            env,
+                            after,
+                        };
+                        out.extend(self.bind_yield_expr(
+                            variable,
+                            yielded,
+                            Some(c.span),
+                            continuation,
+                        ));
                         return out;
                     }
                     if self.must_merge(&[a, b], &rest_of) {
-                        let continuation = Continuation { steps: &steps[n + 1..], rest, env, after };
+                        let continuation = Continuation {
+                            steps: &steps[n + 1..],
+                            rest,
+                            env,
+                            after,
+                        };
                         out.extend(self.merge(step, continuation));
                         return out;
                     }
@@ -430,22 +551,40 @@ impl Stager<'_> {
                 }
                 Step::Either(arms) => {
                     let lists: Vec<&[Step]> = arms.iter().map(|a| &a[..]).collect();
-                    if let Some((variable, yielded)) = self.as_yield_expr(&env, std::slice::from_ref(step)) {
-                        let continuation = Continuation { steps: &steps[n + 1..], rest, env, after };
+                    if let Some((variable, yielded)) =
+                        self.as_yield_expr(&env, std::slice::from_ref(step))
+                    {
+                        let continuation = Continuation {
+                            steps: &steps[n + 1..],
+                            rest,
+                            env,
+                            after,
+                        };
                         out.extend(self.bind_yield_expr(variable, yielded, None, continuation));
                         return out;
                     }
                     if self.must_merge(&lists, &rest_of) {
-                        let continuation = Continuation { steps: &steps[n + 1..], rest, env, after };
+                        let continuation = Continuation {
+                            steps: &steps[n + 1..],
+                            rest,
+                            env,
+                            after,
+                        };
                         out.extend(self.merge(step, continuation));
                         return out;
                     }
-                    let arms = arms.iter().map(|a| self.branch(a, &lists, &rest_of, &env)).collect();
+                    let arms = arms
+                        .iter()
+                        .map(|a| self.branch(a, &lists, &rest_of, &env))
+                        .collect();
                     out.push(PlusCalStatement::Either(arms));
                     self.mark_all_assigned(&mut env, &lists);
                 }
                 // Lowering has eliminated these steps.
-                Step::Read { .. } | Step::Write { .. } | Step::AssignMapped { .. } | Step::Yield(_) => {}
+                Step::Read { .. }
+                | Step::Write { .. }
+                | Step::AssignMapped { .. }
+                | Step::Yield(_) => {}
             }
         }
         out.extend(after(self, env));
@@ -453,12 +592,21 @@ impl Stager<'_> {
     }
 
     /// Returns the value of the whole variable after `variable.path := value`, using `EXCEPT` if `path` is not empty.
-    pub(super) fn new_value(&self, env: &StagingEnv, variable: VariableId, path: &[PathStep], value: &Expr) -> String {
+    pub(super) fn new_value(
+        &self,
+        env: &StagingEnv,
+        variable: VariableId,
+        path: &[PathStep],
+        value: &Expr,
+    ) -> String {
         let p = self.printer(env);
         if path.is_empty() {
             return p.print(value);
         }
-        except(&p.variable_name(variable), [update(&p.path(path), &p.print(value))])
+        except(
+            &p.variable_name(variable),
+            [update(&p.path(path), &p.print(value))],
+        )
     }
 
     /// Emits an assignment to `variable` that no later step on the same path overwrites. An earlier assignment to the
@@ -472,19 +620,30 @@ impl Stager<'_> {
         origin: Option<Span>,
     ) -> PlusCalStatement {
         let name = self.target_name(variable);
-        if let (true, false, ExprKind::Except(base, updates)) =
-            (path.is_empty(), env.pending.contains_key(&variable), &value.kind)
-        {
+        if let (true, false, ExprKind::Except(base, updates)) = (
+            path.is_empty(),
+            env.pending.contains_key(&variable),
+            &value.kind,
+        ) {
             // Simplify `x := [x EXCEPT ![i] = e]` to `x[i] := e`, unless `e` uses `@`.
             if let ([update], true) = (&updates[..], self.print(env, base) == *name) {
                 let at = |e: &Expr| matches!(e.kind, ExprKind::Bound(b) if b == update.at);
                 if !update.value.any(&mut |e| at(e)) {
-                    return self.final_assignment(env, variable, &update.path, &update.value, origin);
+                    return self.final_assignment(
+                        env,
+                        variable,
+                        &update.path,
+                        &update.value,
+                        origin,
+                    );
                 }
             }
         }
         let (path, value) = if env.pending.contains_key(&variable) && !path.is_empty() {
-            (String::new(), ExprText::atom(self.new_value(env, variable, path, value)))
+            (
+                String::new(),
+                ExprText::atom(self.new_value(env, variable, path, value)),
+            )
         } else {
             let p = self.printer(env);
             (p.path(path), p.text(value))
@@ -493,8 +652,20 @@ impl Stager<'_> {
         PlusCalStatement::Assign(vec![self.assignment(variable, path, value, origin)])
     }
 
-    fn assignment(&self, variable: VariableId, path: String, value: ExprText, origin: Option<Span>) -> Assignment {
-        Assignment { variable, name: self.target_name(variable), path, value, origin }
+    fn assignment(
+        &self,
+        variable: VariableId,
+        path: String,
+        value: ExprText,
+        origin: Option<Span>,
+    ) -> Assignment {
+        Assignment {
+            variable,
+            name: self.target_name(variable),
+            path,
+            value,
+            origin,
+        }
     }
 
     /// Returns `true` if an `if` or `either` cannot be printed as an ordinary branching statement. `lists` holds its
@@ -503,7 +674,9 @@ impl Stager<'_> {
     /// That is the case if a branch contains an assignment that must be postponed (see `is_needed`). The branches are
     /// then merged, so that `rest` can read the assigned value under a single name.
     fn must_merge(&self, lists: &[&[Step]], rest: &SectionRemainder<'_>) -> bool {
-        assigned_variables(lists).into_iter().any(|v| self.is_needed(v, rest))
+        assigned_variables(lists)
+            .into_iter()
+            .any(|v| self.is_needed(v, rest))
     }
 
     /// Returns `true` if an assignment to `v` must be postponed: its value is then bound to a name instead of being
@@ -539,11 +712,17 @@ impl Stager<'_> {
         env: &StagingEnv,
     ) -> Vec<PlusCalStatement> {
         let all = assigned_variables(siblings);
-        let inner = SectionRemainder { steps: &[], end: None, outer: Some(rest) };
+        let inner = SectionRemainder {
+            steps: &[],
+            end: None,
+            outer: Some(rest),
+        };
         let after: &mut EmitEnd<'_> = &mut |cx, mut env| {
             // If unmerged branches assign a variable that `return` restores, every path returns, so the value is
             // dropped.
-            all.iter().filter(|v| cx.restored.contains(v)).for_each(|v| cx.mark_assigned(&mut env, *v));
+            all.iter()
+                .filter(|v| cx.restored.contains(v))
+                .for_each(|v| cx.mark_assigned(&mut env, *v));
             cx.flush(&mut env, Some(&all)).into_iter().collect()
         };
         self.scoped(|cx| cx.list(steps, inner, env.clone(), after))
@@ -558,7 +737,15 @@ impl Stager<'_> {
     }
 
     /// Translates the rest of a critical section, as described by `continuation`, to PlusCal statements.
-    pub(super) fn continue_with(&mut self, continuation: Continuation<'_, '_>) -> Vec<PlusCalStatement> {
-        self.list(continuation.steps, continuation.rest, continuation.env, continuation.after)
+    pub(super) fn continue_with(
+        &mut self,
+        continuation: Continuation<'_, '_>,
+    ) -> Vec<PlusCalStatement> {
+        self.list(
+            continuation.steps,
+            continuation.rest,
+            continuation.env,
+            continuation.after,
+        )
     }
 }

@@ -17,13 +17,19 @@ impl Stager<'_> {
     /// Returns `true` if the binding `bound = value` should be printed so that TLC evaluates `value` once, up front,
     /// instead of at each use. This must save work, and must not change the behaviour of `rest`, the code after the
     /// binding.
-    pub(super) fn is_strict(&self, bound: BoundId, value: &Expr, rest: &SectionRemainder<'_>) -> bool {
+    pub(super) fn is_strict(
+        &self,
+        bound: BoundId,
+        value: &Expr,
+        rest: &SectionRemainder<'_>,
+    ) -> bool {
         // A bound name counts as costly, because it may itself stand for a lazy value.
         let is_costly = !is_name_or_literal(value) || matches!(value.kind, ExprKind::Bound(_));
         let is_repeated = is_costly && self.use_counts.get(&bound).is_some_and(|count| *count > 1);
         self.lowered.language == TargetLanguage::Tla
             && is_repeated
-            && (self.lowered.write_values.contains(&bound) || self.is_evaluated(vec![bound], rest.steps, rest.end))
+            && (self.lowered.write_values.contains(&bound)
+                || self.is_evaluated(vec![bound], rest.steps, rest.end))
     }
 
     /// Returns `true` if the code in `steps` and `end` is certain to evaluate one of the bound `names`. On every path,
@@ -32,8 +38,10 @@ impl Stager<'_> {
         for step in steps {
             match step {
                 Step::Let { bound, value, .. } if evaluates(value, &names) => names.push(*bound),
-                Step::Assign { variable, value, .. }
-                    if !self.lowered.read_temporaries.contains(variable) && evaluates(value, &names) =>
+                Step::Assign {
+                    variable, value, ..
+                } if !self.lowered.read_temporaries.contains(variable)
+                    && evaluates(value, &names) =>
                 {
                     return true
                 }
@@ -42,7 +50,10 @@ impl Stager<'_> {
                     return evaluates(e, &names)
                 }
                 Step::If(c, a, b) => {
-                    return evaluates(c, &names) || [a, b].iter().all(|arm| self.is_evaluated(names.clone(), arm, None))
+                    return evaluates(c, &names)
+                        || [a, b]
+                            .iter()
+                            .all(|arm| self.is_evaluated(names.clone(), arm, None))
                 }
                 Step::Either(_)
                 | Step::Read { .. }
@@ -68,7 +79,9 @@ fn evaluates(e: &Expr, names: &[BoundId]) -> bool {
         ExprKind::Builtin(op, items) if matches!(op.id, Op::Implies | Op::And | Op::Or) => {
             items.first().is_some_and(inner)
         }
-        ExprKind::Builtin(_, items) | ExprKind::Tuple(items) | ExprKind::Set(items) => items.iter().any(inner),
+        ExprKind::Builtin(_, items) | ExprKind::Tuple(items) | ExprKind::Set(items) => {
+            items.iter().any(inner)
+        }
         ExprKind::Record(fields) => fields.iter().any(|(_, value)| inner(value)),
         // In `f[i]`, TLC evaluates `f` only at `i`.
         ExprKind::Index(_, e) | ExprKind::Field(e, _) | ExprKind::Except(e, _) => inner(e),

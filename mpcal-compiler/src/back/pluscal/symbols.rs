@@ -18,8 +18,16 @@ use crate::ir::normal::{End, Jump, Section};
 use crate::ir::resolved::{Initial, VariableId};
 
 /// The names that `pcal.trans` itself defines or declares in most modules.
-pub(crate) const TRANSLATOR_DEFINES: [&str; 8] =
-    ["Init", "Next", "Spec", "vars", "ProcSet", "Terminating", "Termination", "defaultInitValue"];
+pub(crate) const TRANSLATOR_DEFINES: [&str; 8] = [
+    "Init",
+    "Next",
+    "Spec",
+    "vars",
+    "ProcSet",
+    "Terminating",
+    "Termination",
+    "defaultInitValue",
+];
 
 /// The PlusCal keywords, which `pcal.trans` does not accept as names in every position.
 pub(crate) const KEYWORDS: [&str; 26] = [
@@ -115,12 +123,18 @@ impl NameEntry {
 ///
 /// `hoisted` holds the process-local variables that become global. Their declarations precede the algorithm's `define`
 /// block, so their names must also differ from every name bound inside that block.
-pub(crate) fn assign(lowered: &mut LoweredAlgorithm, scope: &FileScope, hoisted: &HashSet<VariableId>) {
+pub(crate) fn assign(
+    lowered: &mut LoweredAlgorithm,
+    scope: &FileScope,
+    hoisted: &HashSet<VariableId>,
+) {
     make_owners_unique(lowered, scope);
     let mut symbols = build_table(lowered);
     loop {
         disambiguate(&mut symbols);
-        let clashing: Vec<usize> = (0..symbols.len()).filter(|n| must_change(&symbols[*n], scope, hoisted)).collect();
+        let clashing: Vec<usize> = (0..symbols.len())
+            .filter(|n| must_change(&symbols[*n], scope, hoisted))
+            .collect();
         if clashing.is_empty() {
             break;
         }
@@ -131,11 +145,31 @@ pub(crate) fn assign(lowered: &mut LoweredAlgorithm, scope: &FileScope, hoisted:
         }
     }
     apply(lowered, &symbols);
-    let reserved = TRANSLATOR_DEFINES.iter().chain(&KEYWORDS).chain(&["self", "pc", "stack"]).map(|n| (*n).to_owned());
+    let reserved = TRANSLATOR_DEFINES
+        .iter()
+        .chain(&KEYWORDS)
+        .chain(&["self", "pc", "stack"])
+        .map(|n| (*n).to_owned());
     lowered.reserved_names.extend(reserved);
-    lowered.reserved_names.extend(scope.before.keys().chain(scope.define.keys()).map(ToString::to_string));
-    let actions = |s: &&NameEntry| matches!(s.kind, NameKind::Label | NameKind::Procedure | NameKind::Process);
-    lowered.reserved_names.extend(symbols.iter().filter(|s| !actions(s)).map(|s| s.spelling.to_string()));
+    lowered.reserved_names.extend(
+        scope
+            .before
+            .keys()
+            .chain(scope.define.keys())
+            .map(ToString::to_string),
+    );
+    let actions = |s: &&NameEntry| {
+        matches!(
+            s.kind,
+            NameKind::Label | NameKind::Procedure | NameKind::Process
+        )
+    };
+    lowered.reserved_names.extend(
+        symbols
+            .iter()
+            .filter(|s| !actions(s))
+            .map(|s| s.spelling.to_string()),
+    );
     lowered.action_positions = compute_action_positions(lowered);
     lowered.symbols = symbols;
 }
@@ -177,40 +211,94 @@ fn build_table(lowered: &LoweredAlgorithm) -> Vec<NameEntry> {
     let mut list = Vec::new();
     let none: Symbol = Symbol::from("");
     let mut add = |kind, name: &Symbol, owner: &Symbol, span, item| {
-        list.push(NameEntry { kind, name: *name, owner: *owner, spelling: *name, span, item });
+        list.push(NameEntry {
+            kind,
+            name: *name,
+            owner: *owner,
+            spelling: *name,
+            span,
+            item,
+        });
     };
-    let predefined = if lowered.procedures.is_empty() { &["pc"][..] } else { &["pc", "stack"] };
-    predefined
-        .iter()
-        .for_each(|name| add(NameKind::Global, &Symbol::from(*name), &none, Span::default(), NamedItem::Translator));
+    let predefined = if lowered.procedures.is_empty() {
+        &["pc"][..]
+    } else {
+        &["pc", "stack"]
+    };
+    predefined.iter().for_each(|name| {
+        add(
+            NameKind::Global,
+            &Symbol::from(*name),
+            &none,
+            Span::default(),
+            NamedItem::Translator,
+        )
+    });
     let variable = |v: &VariableId| {
         let named = lowered.names.variables.get(v).copied();
-        (named.unwrap_or_else(|| lowered.model.variable(*v).name), lowered.model.variable(*v).span)
+        (
+            named.unwrap_or_else(|| lowered.model.variable(*v).name),
+            lowered.model.variable(*v).span,
+        )
     };
     for v in &lowered.model.globals {
         let (name, span) = variable(v);
-        add(NameKind::Global, &name, &none, span, NamedItem::Variable(*v));
+        add(
+            NameKind::Global,
+            &name,
+            &none,
+            span,
+            NamedItem::Variable(*v),
+        );
     }
     for (n, p) in lowered.procedures.iter().enumerate() {
-        add(NameKind::Procedure, &p.name, &none, p.span, NamedItem::Procedure(n));
+        add(
+            NameKind::Procedure,
+            &p.name,
+            &none,
+            p.span,
+            NamedItem::Procedure(n),
+        );
         let own = p.variables.iter().map(|v| (v, NameKind::ProcedureVariable));
         for (v, kind) in own.chain(p.parameters.iter().map(|v| (v, NameKind::Parameter))) {
             let (name, span) = variable(v);
             add(kind, &name, &p.name, span, NamedItem::Variable(*v));
         }
-        p.sections.iter().for_each(|s| add(NameKind::Label, &s.label, &p.name, s.span, NamedItem::Section));
+        p.sections.iter().for_each(|s| {
+            add(
+                NameKind::Label,
+                &s.label,
+                &p.name,
+                s.span,
+                NamedItem::Section,
+            )
+        });
     }
     for (n, p) in lowered.processes.iter().enumerate() {
         let is_uniprocess = matches!(p.selves, Initial::None);
         if !is_uniprocess {
-            add(NameKind::Process, &p.name, &none, p.span, NamedItem::Process(n));
+            add(
+                NameKind::Process,
+                &p.name,
+                &none,
+                p.span,
+                NamedItem::Process(n),
+            );
         }
         let owner = if is_uniprocess { &none } else { &p.name };
         for v in &p.variables {
             let (name, span) = variable(v);
-            add(NameKind::ProcessVariable, &name, owner, span, NamedItem::Variable(*v));
+            add(
+                NameKind::ProcessVariable,
+                &name,
+                owner,
+                span,
+                NamedItem::Variable(*v),
+            );
         }
-        p.sections.iter().for_each(|s| add(NameKind::Label, &s.label, owner, s.span, NamedItem::Section));
+        p.sections
+            .iter()
+            .for_each(|s| add(NameKind::Label, &s.label, owner, s.span, NamedItem::Section));
     }
     list
 }
@@ -230,7 +318,8 @@ fn disambiguate(symbols: &mut [NameEntry]) {
             let more = std::iter::repeat(char::from_digit(kind as u32, 10).unwrap_or('_'));
             let mut letters = suffix.chain(more);
             while count.get(&s.spelling).is_some_and(|n| *n > 1) {
-                let longer: Symbol = Symbol::from(format!("{}{}", s.spelling, letters.next().unwrap_or('_')));
+                let longer: Symbol =
+                    Symbol::from(format!("{}{}", s.spelling, letters.next().unwrap_or('_')));
                 *count.entry(s.spelling).or_default() -= 1;
                 *count.entry(longer).or_default() += 1;
                 s.spelling = longer;
@@ -245,12 +334,17 @@ fn disambiguate(symbols: &mut [NameEntry]) {
 /// A global variable is never renamed. Nor is a label that the model may refer to in a test such as `pc = "label"`,
 /// unless the label is a PlusCal keyword.
 fn must_change(s: &NameEntry, scope: &FileScope, hoisted: &HashSet<VariableId>) -> bool {
-    let compared =
-        s.kind == NameKind::Label && scope.may_compare_pc_with(&s.spelling) && !KEYWORDS.contains(&&*s.spelling);
+    let compared = s.kind == NameKind::Label
+        && scope.may_compare_pc_with(&s.spelling)
+        && !KEYWORDS.contains(&&*s.spelling);
     let fixed = s.kind == NameKind::Global || compared;
     let is_hoisted = matches!(s.item, NamedItem::Variable(v) if hoisted.contains(&v));
     let taken = scope.clash(&s.spelling).is_some()
-        || TRANSLATOR_DEFINES.iter().chain(&KEYWORDS).chain(&["self"]).any(|word| **word == *s.spelling)
+        || TRANSLATOR_DEFINES
+            .iter()
+            .chain(&KEYWORDS)
+            .chain(&["self"])
+            .any(|word| **word == *s.spelling)
         || (is_hoisted && scope.bound_in_define.contains_key(&s.spelling));
     taken && !fixed
 }
@@ -273,7 +367,11 @@ fn apply(lowered: &mut LoweredAlgorithm, symbols: &[NameEntry]) {
         rename_labels(&mut p.sections, labels.get(&*p.name).unwrap_or(&none));
     }
     for p in &mut lowered.processes {
-        let owner = if matches!(p.selves, Initial::None) { "" } else { &p.name };
+        let owner = if matches!(p.selves, Initial::None) {
+            ""
+        } else {
+            &p.name
+        };
         rename_labels(&mut p.sections, labels.get(owner).unwrap_or(&none));
     }
     for s in symbols {
@@ -287,12 +385,18 @@ fn apply(lowered: &mut LoweredAlgorithm, symbols: &[NameEntry]) {
 
 /// Renames the labels of a body to `new`, and updates all jumps and references to enclosing loops.
 fn rename_labels(sections: &mut [Section], new: &[Symbol]) {
-    let map: HashMap<Symbol, Symbol> = sections.iter().map(|s| s.label).zip(new.iter().copied()).collect();
+    let map: HashMap<Symbol, Symbol> = sections
+        .iter()
+        .map(|s| s.label)
+        .zip(new.iter().copied())
+        .collect();
     for s in sections {
         s.label = map.get(&s.label).copied().unwrap_or(s.label);
         s.inside = s.inside.as_ref().map(|l| map.get(l).copied().unwrap_or(*l));
         s.block.each_mut(&mut |b| {
-            if let End::Goto(Jump::Label(label)) | End::Call(_, _, Some(Jump::Label(label))) = &mut b.end {
+            if let End::Goto(Jump::Label(label)) | End::Call(_, _, Some(Jump::Label(label))) =
+                &mut b.end
+            {
                 *label = map.get(label).copied().unwrap_or(*label);
             }
         });

@@ -18,7 +18,9 @@ use crate::ir::normal::{Block, End, Jump, Section};
 ///
 /// Each call in `procedures` must identify its callee by an index into that slice.
 pub(super) fn fix_parameter_restoration(procedures: &mut [LoweredProcedure]) {
-    let affected: Vec<usize> = (0..procedures.len()).filter(|n| needs_return_label(procedures, *n)).collect();
+    let affected: Vec<usize> = (0..procedures.len())
+        .filter(|n| needs_return_label(procedures, *n))
+        .collect();
     for n in affected {
         let own = &mut procedures[n];
         let label = fresh_label(&own.sections);
@@ -35,7 +37,10 @@ pub(super) fn fix_parameter_restoration(procedures: &mut [LoweredProcedure]) {
             span,
             is_loop: false,
             inside: None,
-            block: Block { steps: Vec::new(), end: End::Return },
+            block: Block {
+                steps: Vec::new(),
+                end: End::Return,
+            },
         });
     }
 }
@@ -46,9 +51,14 @@ pub(super) fn fix_parameter_restoration(procedures: &mut [LoweredProcedure]) {
 /// the procedure has parameters, makes such a call, and can be on the call stack twice.
 fn needs_return_label(procedures: &[LoweredProcedure], own: usize) -> bool {
     let procedure = &procedures[own];
-    let non_tail_callees = calls(procedure).into_iter().filter(|(_, is_tail)| !is_tail).map(|(callee, _)| callee);
+    let non_tail_callees = calls(procedure)
+        .into_iter()
+        .filter(|(_, is_tail)| !is_tail)
+        .map(|(callee, _)| callee);
     !procedure.parameters.is_empty()
-        && calls(procedure).into_iter().any(|(callee, is_tail)| is_tail && callee != own)
+        && calls(procedure)
+            .into_iter()
+            .any(|(callee, is_tail)| is_tail && callee != own)
         && reaches(procedures, non_tail_callees.collect(), own)
 }
 
@@ -71,7 +81,10 @@ fn calls(procedure: &LoweredProcedure) -> Vec<(usize, bool)> {
             found.push((callee.index(), to.is_none()));
         }
     };
-    procedure.sections.iter().for_each(|s| s.block.each(&mut visit));
+    procedure
+        .sections
+        .iter()
+        .for_each(|s| s.block.each(&mut visit));
     found
 }
 
@@ -91,5 +104,7 @@ fn redirect_tail_calls(block: &mut Block, own: usize, label: &Symbol) -> bool {
 }
 
 fn fresh_label(sections: &[Section]) -> Symbol {
-    Symbol::from(fresh_name("back", |n| sections.iter().all(|s| *s.label != *n)))
+    Symbol::from(fresh_name("back", |n| {
+        sections.iter().all(|s| *s.label != *n)
+    }))
 }

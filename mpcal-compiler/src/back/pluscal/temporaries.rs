@@ -25,7 +25,12 @@ pub(super) struct Temporaries {
 
 impl Temporaries {
     pub(super) fn avoiding(used: HashSet<String>) -> Self {
-        Self { used, suffix_counts: HashMap::new(), generated: Vec::new(), ended: HashSet::new() }
+        Self {
+            used,
+            suffix_counts: HashMap::new(),
+            generated: Vec::new(),
+            ended: HashSet::new(),
+        }
     }
 
     pub(super) fn contains(&self, name: &str) -> bool {
@@ -34,13 +39,24 @@ impl Temporaries {
 
     /// Returns the generated names that are in scope, oldest first.
     pub(super) fn in_scope(&self) -> Vec<String> {
-        self.generated.iter().map(|(name, ..)| name.clone()).collect()
+        self.generated
+            .iter()
+            .map(|(name, ..)| name.clone())
+            .collect()
     }
 
     /// Makes a generated name available again, because its binding was inlined.
     pub(super) fn release(&mut self, name: &str) {
-        let Some((_, stem, count)) = self.generated.iter().rfind(|(generated, ..)| generated == name) else { return };
-        self.suffix_counts.entry(*stem).and_modify(|current| *current = (*current).min(*count));
+        let Some((_, stem, count)) = self
+            .generated
+            .iter()
+            .rfind(|(generated, ..)| generated == name)
+        else {
+            return;
+        };
+        self.suffix_counts
+            .entry(*stem)
+            .and_modify(|current| *current = (*current).min(*count));
         self.used.remove(name);
     }
 }
@@ -51,7 +67,9 @@ impl Stager<'_> {
         let (names, stem) = (&mut self.temporaries, Symbol::from(stem));
         let count = names.suffix_counts.entry(stem).or_default();
         let before = *count;
-        let name = self.lowered.numbered_name(&stem, &names.used, self.position, count);
+        let name = self
+            .lowered
+            .numbered_name(&stem, &names.used, self.position, count);
         names.used.insert(name.text.to_string());
         names.generated.push((name.text.to_string(), stem, before));
         name
@@ -61,7 +79,9 @@ impl Stager<'_> {
     pub(super) fn fresh_in_section(&mut self, stem: &str) -> String {
         let names = &mut self.temporaries;
         let is_free = |name: &str| !names.used.contains(name) && !names.ended.contains(name);
-        let name = fresh_name(stem, |name| is_free(name) && !self.lowered.is_taken(name, self.position));
+        let name = fresh_name(stem, |name| {
+            is_free(name) && !self.lowered.is_taken(name, self.position)
+        });
         names.used.insert(name.clone());
         name
     }

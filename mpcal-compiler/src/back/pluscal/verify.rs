@@ -12,7 +12,13 @@ use crate::syntax::ast::{Block, Module, Name};
 
 /// Checks that `text`, the compiler's own output, is valid plain PlusCal. A failure is a compiler bug, and is reported
 /// as an internal error. `at` is the span for that error: the name of the model's MPCal block.
-pub(crate) fn verify(text: &str, own: &Module, modules: &[Module], at: Span, out: &mut Diagnostics) {
+pub(crate) fn verify(
+    text: &str,
+    own: &Module,
+    modules: &[Module],
+    at: Span,
+    out: &mut Diagnostics,
+) {
     let sources = Sources::new(Source::new("translation", text));
     let problems = problems(&sources, own, modules);
     let errors = problems.errors();
@@ -22,7 +28,14 @@ pub(crate) fn verify(text: &str, own: &Module, modules: &[Module], at: Span, out
     }
     if let Some(first) = errors.first() {
         let (line, _) = sources.model().line_column(first.primary.span.start);
-        let found = sources.model().text.lines().nth(line - 1).unwrap_or("").trim().to_owned();
+        let found = sources
+            .model()
+            .text
+            .lines()
+            .nth(line - 1)
+            .unwrap_or("")
+            .trim()
+            .to_owned();
         out.push(
             Diagnostic::error("internal-error", at, "the translation of this block is not plain PlusCal")
                 .because(format!("{}: {}, in line {line} of the translation: {found}", first.code, first.message))
@@ -34,7 +47,9 @@ pub(crate) fn verify(text: &str, own: &Module, modules: &[Module], at: Span, out
 /// Parses, resolves and checks the translation, and returns all diagnostics.
 fn problems(sources: &Sources, own: &Module, modules: &[Module]) -> Diagnostics {
     let mut out = Diagnostics::default();
-    let Some(mut block) = crate::syntax::parse_algorithm(sources.model(), &mut out) else { return out };
+    let Some(mut block) = crate::syntax::parse_algorithm(sources.model(), &mut out) else {
+        return out;
+    };
     reject_mpcal_constructs(&block, &mut out);
     if out.has_errors() || !crate::syntax::expand::expand(&mut block, &mut out) {
         return out;
@@ -42,22 +57,53 @@ fn problems(sources: &Sources, own: &Module, modules: &[Module]) -> Diagnostics 
     let mut own = own.clone();
     if !own.extends.is_empty() {
         // `assert` and `print` need the module `TLC`, but `pcal.trans` generates those uses itself.
-        own.extends.push(Name { text: "TLC".into(), span: Span::default() });
+        own.extends.push(Name {
+            text: "TLC".into(),
+            span: Span::default(),
+        });
     }
-    let model =
-        crate::front::resolve::resolve(sources, &own, modules, &block, &Configuration::default(), None, &mut out);
+    let model = crate::front::resolve::resolve(
+        sources,
+        &own,
+        modules,
+        &block,
+        &Configuration::default(),
+        None,
+        &mut out,
+    );
     if !out.has_errors() {
-        check(&block, &model, Rules { no_multiple_writes: true, plain: true }, &mut out);
+        check(
+            &block,
+            &model,
+            Rules {
+                no_multiple_writes: true,
+                plain: true,
+            },
+            &mut out,
+        );
     }
     out
 }
 
 /// Reports the MPCal constructs that remain in `block`: archetypes, mapping macros and `ref` parameters.
 fn reject_mpcal_constructs(block: &Block, out: &mut Diagnostics) {
-    let names = block.mapping_macros.iter().map(|m| &m.name).chain(block.archetypes.iter().map(|a| &a.name));
-    let by_ref = block.procedures.iter().flat_map(|p| &p.parameters).filter(|p| p.by_ref.is_some()).map(|p| &p.name);
+    let names = block
+        .mapping_macros
+        .iter()
+        .map(|m| &m.name)
+        .chain(block.archetypes.iter().map(|a| &a.name));
+    let by_ref = block
+        .procedures
+        .iter()
+        .flat_map(|p| &p.parameters)
+        .filter(|p| p.by_ref.is_some())
+        .map(|p| &p.name);
     for name in names.chain(by_ref) {
-        out.push(Diagnostic::error("syntax", name.span, format!("`{}` is not part of plain PlusCal", name.text)));
+        out.push(Diagnostic::error(
+            "syntax",
+            name.span,
+            format!("`{}` is not part of plain PlusCal", name.text),
+        ));
     }
 }
 
@@ -84,7 +130,10 @@ mod tests {
         ];
         for (body, code) in faults {
             let found = errors_in_process(body);
-            assert!(found.len() == 1 && found[0].starts_with(code), "{body}: {found:?}");
+            assert!(
+                found.len() == 1 && found[0].starts_with(code),
+                "{body}: {found:?}"
+            );
         }
     }
 
@@ -98,18 +147,45 @@ mod tests {
             );
             let mut out = Diagnostics::default();
             verify(&text, &Module::default(), &[], Span::default(), &mut out);
-            out.sorted().into_iter().map(|d| d.primary.text).collect::<Vec<_>>()
+            out.sorted()
+                .into_iter()
+                .map(|d| d.primary.text)
+                .collect::<Vec<_>>()
         };
-        let fine = ["x := 1; call q(l); return;", "l := 1; call q(l);", "if (x = 1) { l := 1; } else { return; };"];
-        for body in fine.into_iter().chain(["call p(l); return;", "while (x = 1) { l := 1; }; call p(l);"]) {
-            assert!(in_procedure("a", body).is_empty(), "{body}: {:?}", in_procedure("a", body));
+        let fine = [
+            "x := 1; call q(l); return;",
+            "l := 1; call q(l);",
+            "if (x = 1) { l := 1; } else { return; };",
+        ];
+        for body in fine.into_iter().chain([
+            "call p(l); return;",
+            "while (x = 1) { l := 1; }; call p(l);",
+        ]) {
+            assert!(
+                in_procedure("a", body).is_empty(),
+                "{body}: {:?}",
+                in_procedure("a", body)
+            );
         }
-        let faults = ["l := 1; return;", "a := 1; call q(l); return;", "l := 1; call p(x);"];
-        for body in faults.into_iter().chain(["if (x = 1) { a := x; }; call p(x); return;"]) {
+        let faults = [
+            "l := 1; return;",
+            "a := 1; call q(l); return;",
+            "l := 1; call p(x);",
+        ];
+        for body in faults
+            .into_iter()
+            .chain(["if (x = 1) { a := x; }; call p(x); return;"])
+        {
             let found = in_procedure("a", body);
-            assert!(found.len() == 1 && found[0].starts_with("assigned-before-call"), "{body}: {found:?}");
+            assert!(
+                found.len() == 1 && found[0].starts_with("assigned-before-call"),
+                "{body}: {found:?}"
+            );
         }
         let found = in_procedure("", "x := x + 1; call p(); return;");
-        assert!(found.len() == 1 && found[0].starts_with("assigned-before-call"), "{found:?}");
+        assert!(
+            found.len() == 1 && found[0].starts_with("assigned-before-call"),
+            "{found:?}"
+        );
     }
 }

@@ -16,42 +16,66 @@ impl Stager<'_> {
     ///
     /// Returns the temporary variable that receives the value read, and the expression. Returns `None` if the macro
     /// does anything other than branch and yield.
-    pub(super) fn as_yield_expr(&self, env: &StagingEnv, list: &[Step]) -> Option<(VariableId, YieldExpr)> {
+    pub(super) fn as_yield_expr(
+        &self,
+        env: &StagingEnv,
+        list: &[Step],
+    ) -> Option<(VariableId, YieldExpr)> {
         let [step] = list else { return None };
         match step {
-            Step::Assign { variable, path, value, .. }
-                if path.is_empty() && self.lowered.read_temporaries.contains(variable) =>
-            {
+            Step::Assign {
+                variable,
+                path,
+                value,
+                ..
+            } if path.is_empty() && self.lowered.read_temporaries.contains(variable) => {
                 Some((*variable, YieldExpr::Value(self.print(env, value))))
             }
             Step::If(c, a, b) => {
-                let ((variable, a), (_, b)) = (self.as_yield_expr(env, a)?, self.as_yield_expr(env, b)?);
+                let ((variable, a), (_, b)) =
+                    (self.as_yield_expr(env, a)?, self.as_yield_expr(env, b)?);
                 let c = self.print(env, c);
                 Some((
                     variable,
                     match (a, b) {
-                        (YieldExpr::Value(a), YieldExpr::Value(b)) => YieldExpr::Value(conditional(&[(c, a)], &b)),
+                        (YieldExpr::Value(a), YieldExpr::Value(b)) => {
+                            YieldExpr::Value(conditional(&[(c, a)], &b))
+                        }
                         (a, b) => YieldExpr::Set(conditional(&[(c, a.into_set())], &b.into_set())),
                     },
                 ))
             }
             Step::Either(arms) => {
-                let arms: Option<Vec<_>> = arms.iter().map(|a| self.as_yield_expr(env, a)).collect();
+                let arms: Option<Vec<_>> =
+                    arms.iter().map(|a| self.as_yield_expr(env, a)).collect();
                 let arms = arms?;
                 let variable = arms.first()?.0;
-                let values: Option<Vec<&str>> =
-                    arms.iter().map(|(_, y)| if let YieldExpr::Value(v) = y { Some(&v[..]) } else { None }).collect();
+                let values: Option<Vec<&str>> = arms
+                    .iter()
+                    .map(|(_, y)| {
+                        if let YieldExpr::Value(v) = y {
+                            Some(&v[..])
+                        } else {
+                            None
+                        }
+                    })
+                    .collect();
                 // TLC compares the elements of a set, which fails if their types differ. TLA+ output can use a join
                 // point instead.
-                let is_boolean = matches!(values.as_deref(), Some(["TRUE", "FALSE"] | ["FALSE", "TRUE"]));
+                let is_boolean = matches!(
+                    values.as_deref(),
+                    Some(["TRUE", "FALSE"] | ["FALSE", "TRUE"])
+                );
                 if self.lowered.language == TargetLanguage::Tla && !is_boolean {
                     return None;
                 }
                 let set = match values {
                     Some(values) => format!("{{{}}}", pretty::list(values)),
-                    None => {
-                        arms.into_iter().map(|(_, y)| format!("({})", y.into_set())).collect::<Vec<_>>().join(" \\cup ")
-                    }
+                    None => arms
+                        .into_iter()
+                        .map(|(_, y)| format!("({})", y.into_set()))
+                        .collect::<Vec<_>>()
+                        .join(" \\cup "),
                 };
                 Some((variable, YieldExpr::Set(set)))
             }
@@ -75,7 +99,15 @@ impl Stager<'_> {
             YieldExpr::Value(value) => (BindingKind::Lazy, value),
             YieldExpr::Set(set) => (BindingKind::Choice, set),
         };
-        with(PrintedBinding { name: name.text.to_string(), kind, value, origin }, inside)
+        with(
+            PrintedBinding {
+                name: name.text.to_string(),
+                kind,
+                value,
+                origin,
+            },
+            inside,
+        )
     }
 }
 

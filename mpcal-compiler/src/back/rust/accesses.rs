@@ -16,25 +16,42 @@ use crate::ir::resolved::{BoundId, Expr, ExprKind, PathStep, VariableId};
 impl Emitter<'_> {
     /// Returns the resource or variable that a `ref` parameter is bound to in `scope`.
     fn target(parameter: VariableId, scope: &Scope) -> RefTarget {
-        scope.refs.get(&parameter).copied().unwrap_or(RefTarget::Resource(parameter))
+        scope
+            .refs
+            .get(&parameter)
+            .copied()
+            .unwrap_or(RefTarget::Resource(parameter))
     }
 
     /// Generates the owned value of a read of `parameter`. The flag is `true` if that is just the resource's `read`.
-    pub(super) fn read_value(&self, parameter: VariableId, indices: &[Expr], scope: &Scope) -> (Code, bool) {
+    pub(super) fn read_value(
+        &self,
+        parameter: VariableId,
+        indices: &[Expr],
+        scope: &Scope,
+    ) -> (Code, bool) {
         let t = &self.types.refs[&parameter].read;
         let target = Self::target(parameter, scope);
         let code = match target {
             RefTarget::Resource(target) => {
-                let (index, resource) = (self.resource_index(target, indices, scope), self.resource_name(target));
+                let (index, resource) = (
+                    self.resource_index(target, indices, scope),
+                    self.resource_name(target),
+                );
                 let read = rust!(self.#resource.read(section, #index)).tried();
                 Code::owned(read, self.types.refs[&target].read.clone())
             }
             RefTarget::Local(v) | RefTarget::Own(v) => {
-                indices.iter().fold(self.variable(v, scope), |code, i| self.index_of_code(code, i, scope))
+                indices.iter().fold(self.variable(v, scope), |code, i| {
+                    self.index_of_code(code, i, scope)
+                })
             }
         };
         let is_plain = matches!(target, RefTarget::Resource(_)) && code.ty == *t;
-        (Code::owned(self.coerce(code, t).into_owned(), t.clone()), is_plain)
+        (
+            Code::owned(self.coerce(code, t).into_owned(), t.clone()),
+            is_plain,
+        )
     }
 
     /// Generates a read of the `ref` parameter `parameter`. Later code refers to the value read by the name `bound`.
@@ -58,13 +75,27 @@ impl Emitter<'_> {
     }
 
     /// Generates `with (x = r)`, the first two of `steps`, as one `let`. Returns `None` if `steps` start otherwise.
-    pub(super) fn named_read(&self, steps: &[Step], end: Option<&End>, scope: &mut Scope) -> Option<TokenStream> {
-        let [Step::Read { bound: read, parameter, indices, .. }, Step::Let { bound, value, author: true }, rest @ ..] =
-            steps
+    pub(super) fn named_read(
+        &self,
+        steps: &[Step],
+        end: Option<&End>,
+        scope: &mut Scope,
+    ) -> Option<TokenStream> {
+        let [Step::Read {
+            bound: read,
+            parameter,
+            indices,
+            ..
+        }, Step::Let {
+            bound,
+            value,
+            author: true,
+        }, rest @ ..] = steps
         else {
             return None;
         };
-        let is_copy = matches!(value.kind, ExprKind::Bound(b) if b == *read) && !is_mentioned(*read, rest, end);
+        let is_copy = matches!(value.kind, ExprKind::Bound(b) if b == *read)
+            && !is_mentioned(*read, rest, end);
         let ty = &self.types.bounds[bound.index()];
         if scope.mapped.is_some() || !is_copy || *ty != self.types.refs[parameter].read {
             return None;
@@ -72,12 +103,24 @@ impl Emitter<'_> {
         let value = self.read_value(*parameter, indices, scope);
         let is_deferred = !indices.is_empty() && !self.is_always_used(*bound, rest, end);
         let name = self.bind(*bound, ty.clone(), scope);
-        Some(bind_read((*bound, &name), value, is_deferred, (rest, end), scope))
+        Some(bind_read(
+            (*bound, &name),
+            value,
+            is_deferred,
+            (rest, end),
+            scope,
+        ))
     }
 
     /// Generates a write to a `ref` parameter. If the parameter refers to an external resource, this calls the
     /// resource's `write` method. If it refers to one of the process's own variables, this is a plain assignment.
-    pub(super) fn write(&self, parameter: VariableId, indices: &[Expr], written: &Expr, scope: &Scope) -> TokenStream {
+    pub(super) fn write(
+        &self,
+        parameter: VariableId,
+        indices: &[Expr],
+        written: &Expr,
+        scope: &Scope,
+    ) -> TokenStream {
         let parameter = match Self::target(parameter, scope) {
             RefTarget::Resource(target) => target,
             RefTarget::Local(v) | RefTarget::Own(v) => {
@@ -86,9 +129,15 @@ impl Emitter<'_> {
             }
         };
         let value = self.owned(written, &self.types.refs[&parameter].write, scope);
-        let (index, resource) = (self.resource_index(parameter, indices, scope), self.resource_name(parameter));
+        let (index, resource) = (
+            self.resource_index(parameter, indices, scope),
+            self.resource_name(parameter),
+        );
         // Evaluate a fallible value before the resource is borrowed, and give a long value its own line.
-        let is_long = matches!(written.kind, ExprKind::Record(_) | ExprKind::If(..) | ExprKind::Case(..));
+        let is_long = matches!(
+            written.kind,
+            ExprKind::Record(_) | ExprKind::If(..) | ExprKind::Case(..)
+        );
         if is_long || value.fails() {
             quote!(let value = #value; self.#resource.write(section, #index, value)?;)
         } else {
@@ -140,7 +189,11 @@ impl Emitter<'_> {
         match (indices, &types[..]) {
             ([one], [t]) => self.by_ref(one, t, scope),
             _ => {
-                let items: Vec<_> = indices.iter().zip(types).map(|(e, t)| self.owned(e, t, scope)).collect();
+                let items: Vec<_> = indices
+                    .iter()
+                    .zip(types)
+                    .map(|(e, t)| self.owned(e, t, scope))
+                    .collect();
                 if indices.is_empty() {
                     rust!(&())
                 } else {
@@ -160,11 +213,19 @@ fn bind_read(
     scope: &mut Scope,
 ) -> TokenStream {
     if is_deferred {
-        scope.bounds.insert(bound, Code::new(rust!(#name), ValueCategory::Deferred, ty));
-        let read = if is_plain { read.into_result() } else { rust!(Ok(#read)) };
+        scope
+            .bounds
+            .insert(bound, Code::new(rust!(#name), ValueCategory::Deferred, ty));
+        let read = if is_plain {
+            read.into_result()
+        } else {
+            rust!(Ok(#read))
+        };
         return quote!(let #name = rt::read_for_later(|| #read)?;);
     }
-    scope.bounds.insert(bound, Code::new(rust!(#name), ValueCategory::Place, ty));
+    scope
+        .bounds
+        .insert(bound, Code::new(rust!(#name), ValueCategory::Place, ty));
     move_if_used_once(bound, rest, end, scope);
     quote!(let #name = #read;)
 }
@@ -181,10 +242,17 @@ fn can_inline_read(bound: BoundId, rest: &[Step], end: Option<&End>) -> bool {
         return false;
     }
     let mut uses = 0;
-    let mut count = |e: &Expr| uses += usize::from(e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == bound)));
-    rest.iter().for_each(|s| s.each(&mut |s| s.each_expr(&mut count)));
+    let mut count = |e: &Expr| {
+        uses += usize::from(e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == bound)))
+    };
+    rest.iter()
+        .for_each(|s| s.each(&mut |s| s.each_expr(&mut count)));
     if let Some(end) = end {
-        Block { steps: Vec::new(), end: end.clone() }.each_expr(&mut count);
+        Block {
+            steps: Vec::new(),
+            end: end.clone(),
+        }
+        .each_expr(&mut count);
     }
     uses == 1 && is_evaluated_first(bound, next)
 }
@@ -197,9 +265,16 @@ fn is_evaluated_first(bound: BoundId, e: &Expr) -> bool {
         ExprKind::Builtin(op, args) => {
             let is_strict = matches!(
                 op.id,
-                Op::Plus | Op::Minus | Op::Times | Op::Less | Op::LessEqual | Op::Greater | Op::GreaterEqual
+                Op::Plus
+                    | Op::Minus
+                    | Op::Times
+                    | Op::Less
+                    | Op::LessEqual
+                    | Op::Greater
+                    | Op::GreaterEqual
             );
-            let is_other = |e: &Expr| !e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == bound));
+            let is_other =
+                |e: &Expr| !e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == bound));
             is_strict && is_evaluated_first(bound, &args[0]) && args[1..].iter().all(is_other)
         }
         _ => false,

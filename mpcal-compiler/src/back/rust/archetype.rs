@@ -18,7 +18,9 @@ use super::procedure::ProcedureInstance;
 use super::quotation::quotations;
 use super::Emitter;
 use crate::ir::normal::{Block, End, Section, Step};
-use crate::ir::resolved::{ArchetypeId, ExprKind, Initial, MappingMacro, MappingMacroId, VariableId};
+use crate::ir::resolved::{
+    ArchetypeId, ExprKind, Initial, MappingMacro, MappingMacroId, VariableId,
+};
 use crate::ir::types::Type;
 use crate::syntax::ast::SeamEnd;
 
@@ -39,11 +41,18 @@ impl<'m> Emitter<'m> {
             return self.seam_marker(&name, m, seam);
         }
         let origin = self.origin(&format!("Mapping macro `{}`", m.name), m.span);
-        let origin = format!("{origin}. Implement this marker trait only for resources that behave like the macro.");
+        let origin = format!(
+            "{origin}. Implement this marker trait only for resources that behave like the macro."
+        );
         let doc = self.documented(origin, m.span);
-        let message = format!("`{{Self}}` is not declared to implement the mapping macro `{}`", m.name);
+        let message = format!(
+            "`{{Self}}` is not declared to implement the mapping macro `{}`",
+            m.name
+        );
         let label = format!("the parameter is mapped via `{}`", m.name);
-        let note = format!("if the resource behaves like the macro, declare that with `impl {name} for …`");
+        let note = format!(
+            "if the resource behaves like the macro, declare that with `impl {name} for …`"
+        );
         quote! {
             #doc
             #[diagnostic::on_unimplemented(message = #message, label = #label, note = #note)]
@@ -56,8 +65,17 @@ impl<'m> Emitter<'m> {
     /// whichever the macro describes.
     fn seam_marker(&self, name: &Ident, m: &MappingMacro, seam: &SeamEnd) -> TokenStream {
         let (direction, id) = (if seam.speaks { "sending" } else { "receiving" }, seam.id);
-        let doc = self.origin(&format!("Marker trait for the {direction} end of the seam `{}`", seam.name), m.span);
-        let message = format!("`{{Self}}` is not an end of this version of the seam `{}`", seam.name);
+        let doc = self.origin(
+            &format!(
+                "Marker trait for the {direction} end of the seam `{}`",
+                seam.name
+            ),
+            m.span,
+        );
+        let message = format!(
+            "`{{Self}}` is not an end of this version of the seam `{}`",
+            seam.name
+        );
         let label = format!("the parameter is mapped via `{}` of the seam", m.name);
         let note =
             "`mpcal_runtime::resource::seam` links two models only if both were compiled with the same seam module";
@@ -89,7 +107,9 @@ impl<'m> Emitter<'m> {
         let types = &self.types.refs[&parameter];
         let index = self.index_type(&types.indices);
         let read = self.rust_type(&types.read);
-        let write = (types.write != types.read).then(|| self.rust_type(&types.write)).into_iter();
+        let write = (types.write != types.read)
+            .then(|| self.rust_type(&types.write))
+            .into_iter();
         let marker = match self.common_mapping(archetype, parameter) {
             Some(Some(id)) => {
                 let name = self.marker_name(id);
@@ -116,10 +136,22 @@ impl<'m> Emitter<'m> {
     /// Returns `Some(None)` if no instance applies a macro. Returns `None` if the archetype has no instances, or if
     /// they use different mappings. No marker trait is required then, because a trait bound cannot express "either of
     /// these traits".
-    fn common_mapping(&self, archetype: ArchetypeId, parameter: VariableId) -> Option<Option<MappingMacroId>> {
-        let at = self.model.archetypes[archetype.index()].parameters.iter().position(|p| *p == parameter)?;
-        let instances = self.model.processes.iter().filter(|p| p.archetype == archetype);
-        let mut mappings = instances.map(|p| p.mappings[at].map(|m| self.model.mapping_macros[m.index()].declaration));
+    fn common_mapping(
+        &self,
+        archetype: ArchetypeId,
+        parameter: VariableId,
+    ) -> Option<Option<MappingMacroId>> {
+        let at = self.model.archetypes[archetype.index()]
+            .parameters
+            .iter()
+            .position(|p| *p == parameter)?;
+        let instances = self
+            .model
+            .processes
+            .iter()
+            .filter(|p| p.archetype == archetype);
+        let mut mappings = instances
+            .map(|p| p.mappings[at].map(|m| self.model.mapping_macros[m.index()].declaration));
         let first = mappings.next()?;
         mappings.all(|m| m == first).then_some(first)
     }
@@ -129,25 +161,39 @@ impl<'m> Emitter<'m> {
         let archetype = &self.model.archetypes[n];
         let names = &self.names.archetypes[n];
         let (name, module) = (ident(&names.name), ident(&names.module));
-        let doc =
-            self.documented(self.origin(&format!("Archetype `{}`", archetype.name), archetype.span), archetype.span);
+        let doc = self.documented(
+            self.origin(&format!("Archetype `{}`", archetype.name), archetype.span),
+            archetype.span,
+        );
         let mut label_names = LabelNames::new();
         let members = Rc::new(Members::default());
-        let scope = Scope { members: Some(members.clone()), ..self.scope_of_sections(n, &mut label_names) };
+        let scope = Scope {
+            members: Some(members.clone()),
+            ..self.scope_of_sections(n, &mut label_names)
+        };
         let sections = self.sections(n, &scope, label_names);
         let (methods, (sets, set_values)) = (members.definitions(), self.set_fields(&members));
         let (labels, bodies) = (label_enum(&sections), sections.iter().map(|s| &s.body));
         let macro_call = self.archetype_macro_call(n, &scope, &sections);
-        let constants = (bodies.clone().chain(&methods).any(|body| mentions(body, "constants")))
-            .then(|| quote!(constants: ::std::sync::Arc<Constants>,));
+        let constants = (bodies
+            .clone()
+            .chain(&methods)
+            .any(|body| mentions(body, "constants")))
+        .then(|| quote!(constants: ::std::sync::Arc<Constants>,));
         let state = self.state(n, !scope.instances.is_empty());
         let frames = self.frames(&scope.instances);
         let parameters = self.parameters(ArchetypeId(n as u32));
         let new = self.constructor(n, &parameters, &scope, constants.is_some(), &set_values);
         let builder = self.builder(ArchetypeId(n as u32));
         let self_rust = self.rust_type(&self.types.selves[n]);
-        let Parameters { definition, fields: resources, .. } = &parameters;
-        let parameters_name = (!definition.is_empty()).then(|| ident(&names.parameters)).into_iter();
+        let Parameters {
+            definition,
+            fields: resources,
+            ..
+        } = &parameters;
+        let parameters_name = (!definition.is_empty())
+            .then(|| ident(&names.parameters))
+            .into_iter();
         quote! {
             pub mod #module {
                 use super::*;
@@ -198,21 +244,41 @@ impl<'m> Emitter<'m> {
     /// Generates the critical sections of archetype `n`, followed by those of each procedure instance that it can call.
     fn sections(&self, n: usize, scope: &Scope, mut names: LabelNames) -> Vec<EmittedSection> {
         let quoted = |body| quotations(self.source.model(), body);
-        let mut bodies = vec![(&self.normal.archetypes[n], quoted(&self.model.archetypes[n].body), scope.clone())];
+        let mut bodies = vec![(
+            &self.normal.archetypes[n],
+            quoted(&self.model.archetypes[n].body),
+            scope.clone(),
+        )];
         for instance in scope.instances.iter() {
-            let (id, scope) = (instance.procedure.index(), self.instance_scope(instance, scope));
-            bodies.push((&self.normal.procedures[id], quoted(&self.model.procedures[id].body), scope));
+            let (id, scope) = (
+                instance.procedure.index(),
+                self.instance_scope(instance, scope),
+            );
+            bodies.push((
+                &self.normal.procedures[id],
+                quoted(&self.model.procedures[id].body),
+                scope,
+            ));
         }
         let mut all = Vec::new();
         for (body, quoted, scope) in &bodies {
-            let named = |s: &'m Section| (s, quoted.get(&s.span), names.function(&scope.labels[&s.label]), scope);
+            let named = |s: &'m Section| {
+                (
+                    s,
+                    quoted.get(&s.span),
+                    names.function(&scope.labels[&s.label]),
+                    scope,
+                )
+            };
             all.extend(body.sections.iter().map(named));
         }
         // The sections have the first choice of method names.
         if let Some(members) = &scope.members {
             members.reserved.replace(names.into_reserved());
         }
-        all.into_iter().map(|(s, quoted, function, scope)| self.section(s, quoted, function, scope)).collect()
+        all.into_iter()
+            .map(|(s, quoted, function, scope)| self.section(s, quoted, function, scope))
+            .collect()
     }
 
     /// Generates the method `function` for one critical section.
@@ -228,10 +294,23 @@ impl<'m> Emitter<'m> {
         let label = scope.labels[&section.label].clone();
         let origin = self.origin(&format!("`{}`", section.label), section.span);
         let doc = self.documented(origin.clone(), section.span);
-        let mut scope = Scope { entered: self.calls_around_loop(section), ..scope.clone() };
-        let facts = self.function_facts(function.to_string().trim_start_matches("r#"), &section.block, &scope);
-        scope.function = Rc::new(Function { has_comments: quoted.is_none(), ..facts });
-        let quoted = quoted.into_iter().flatten().map(|line| format!("{QUOTED}{line}").trim_end().to_owned());
+        let mut scope = Scope {
+            entered: self.calls_around_loop(section),
+            ..scope.clone()
+        };
+        let facts = self.function_facts(
+            function.to_string().trim_start_matches("r#"),
+            &section.block,
+            &scope,
+        );
+        scope.function = Rc::new(Function {
+            has_comments: quoted.is_none(),
+            ..facts
+        });
+        let quoted = quoted
+            .into_iter()
+            .flatten()
+            .map(|line| format!("{QUOTED}{line}").trim_end().to_owned());
         let bindings = self.bind_assigned(section, &mut scope);
         let (prologue, body) = (&scope.open_frame, self.block(&section.block, &scope));
         EmittedSection {
@@ -282,7 +361,10 @@ impl<'m> Emitter<'m> {
     }
 
     fn value_parameters(&self, n: usize) -> Vec<VariableId> {
-        self.parameters_of(ArchetypeId(n as u32)).into_iter().filter(|p| self.is_value(*p)).collect()
+        self.parameters_of(ArchetypeId(n as u32))
+            .into_iter()
+            .filter(|p| self.is_value(*p))
+            .collect()
     }
 
     /// Generates the types for an archetype's call stack: one stack frame struct for each of `instances`, and a `Frame`
@@ -293,7 +375,10 @@ impl<'m> Emitter<'m> {
             return quote!();
         }
         let frames = instances.iter().map(|c| self.frame(c));
-        let (names, structs) = (instances.iter().map(|c| &c.name), instances.iter().map(|c| &c.frame));
+        let (names, structs) = (
+            instances.iter().map(|c| &c.name),
+            instances.iter().map(|c| &c.frame),
+        );
         quote! {
             #(#frames)*
 
@@ -308,16 +393,35 @@ impl<'m> Emitter<'m> {
 
     /// Generates the `rt::archetype!` call, which describes the archetype's labels, variables, resources, fairness and
     /// procedures to the runtime.
-    fn archetype_macro_call(&self, n: usize, scope: &Scope, sections: &[EmittedSection]) -> TokenStream {
-        let (name, text) = (ident(&self.names.archetypes[n].name), &self.model.archetypes[n].name);
+    fn archetype_macro_call(
+        &self,
+        n: usize,
+        scope: &Scope,
+        sections: &[EmittedSection],
+    ) -> TokenStream {
+        let (name, text) = (
+            ident(&self.names.archetypes[n].name),
+            &self.model.archetypes[n].name,
+        );
         let spelling = spelling(&name, text);
-        let labels = sections.iter().map(|EmittedSection { label, text, function, .. }| {
-            let spelling = self::spelling(function, text);
-            quote!(#label #spelling => #function)
-        });
+        let labels = sections.iter().map(
+            |EmittedSection {
+                 label,
+                 text,
+                 function,
+                 ..
+             }| {
+                let spelling = self::spelling(function, text);
+                quote!(#label #spelling => #function)
+            },
+        );
         let local = sections.iter().filter(|s| s.is_local).map(|s| &s.label);
         let marked = |modifier: char, word: &str| {
-            let labels: Vec<_> = sections.iter().filter(|s| s.modifier == Some(modifier)).map(|s| &s.label).collect();
+            let labels: Vec<_> = sections
+                .iter()
+                .filter(|s| s.modifier == Some(modifier))
+                .map(|s| &s.label)
+                .collect();
             let word = ident(word);
             (!labels.is_empty()).then(|| quote!(; #word #(#labels),*))
         };
@@ -325,14 +429,24 @@ impl<'m> Emitter<'m> {
         let variables = self.with_spellings(&self.state_variables(n));
         let variables = (!variables.is_empty()).then(|| quote!((#(#variables),*)));
         let frames = scope.instances.iter().map(|instance| {
-            let (variant, own) = (&instance.name, self.with_spellings(&self.frame_variables(instance)));
-            let spelling = self::spelling(variant, &self.model.procedures[instance.procedure.index()].name);
+            let (variant, own) = (
+                &instance.name,
+                self.with_spellings(&self.frame_variables(instance)),
+            );
+            let spelling = self::spelling(
+                variant,
+                &self.model.procedures[instance.procedure.index()].name,
+            );
             let stored_name = self.stored_name(instance);
-            let first = &instance.labels[&self.normal.procedures[instance.procedure.index()].sections[0].label];
+            let first = &instance.labels
+                [&self.normal.procedures[instance.procedure.index()].sections[0].label];
             quote!(#variant #spelling { #(#own),* } as #stored_name from #first)
         });
         let calls = (!scope.instances.is_empty()).then(|| quote!(; calls { #(#frames),* }));
-        let refs = self.model.archetypes[n].parameters.iter().filter(|p| self.is_ref(**p));
+        let refs = self.model.archetypes[n]
+            .parameters
+            .iter()
+            .filter(|p| self.is_ref(**p));
         let refs: Vec<_> = refs.map(|p| self.resource_name(*p)).collect();
         let refs = (!refs.is_empty()).then(|| quote!(; refs(#(#refs),*)));
         quote!(rt::archetype!(#name #spelling #variables { #(#labels),* } #(, #local is local)* #refs #strong #unfair #calls);)
@@ -364,13 +478,29 @@ impl<'m> Emitter<'m> {
         let self_rust = self.rust_type(self_type);
         let (id_type, into) = self.id_parameter(self_type);
         let take_id = (!into.is_empty()).then(|| quote!(let #id: #self_rust = #id #into;));
-        let id_field = if *id == "id" { quote!(id) } else { quote!(id: #id) };
-        let Parameters { argument, values, bound, .. } = parameters;
+        let id_field = if *id == "id" {
+            quote!(id)
+        } else {
+            quote!(id: #id)
+        };
+        let Parameters {
+            argument,
+            values,
+            bound,
+            ..
+        } = parameters;
         let value_parameters = self.value_parameters(n);
-        let (initials, locals) = self.initializers(id, &value_parameters, &self.model.archetypes[n].locals, self_type);
+        let (initials, locals) = self.initializers(
+            id,
+            &value_parameters,
+            &self.model.archetypes[n].locals,
+            self_type,
+        );
         let first = self.normal.archetypes[n].sections.first();
         let first = first.map_or_else(|| ident("Done"), |s| scope.labels[&s.label].clone());
-        let value_parameters = value_parameters.into_iter().map(|v| self.name(&self.model.variable(v).name));
+        let value_parameters = value_parameters
+            .into_iter()
+            .map(|v| self.name(&self.model.variable(v).name));
         let stack = (!scope.instances.is_empty()).then(|| quote!(, stack: Vec::new()));
         let constants = keeps_constants.then(|| quote!(constants: constants.clone(),));
         quote! {
@@ -403,11 +533,16 @@ impl<'m> Emitter<'m> {
         self_type: &Type,
     ) -> (TokenStream, Vec<TokenStream>) {
         let (mut lets, mut fields) = (TokenStream::new(), Vec::new());
-        let mut scope =
-            Scope { self_id: Some((rust!(#id_name), self_type.clone())), ..Scope::of_constants(rust!(constants)) };
+        let mut scope = Scope {
+            self_id: Some((rust!(#id_name), self_type.clone())),
+            ..Scope::of_constants(rust!(constants))
+        };
         for v in value_parameters {
             let name = self.name(&self.model.variable(*v).name);
-            scope.names.insert(*v, self.local_binding(*v, &name, self.types.variables[v.index()].clone()));
+            scope.names.insert(
+                *v,
+                self.local_binding(*v, &name, self.types.variables[v.index()].clone()),
+            );
         }
         for v in locals {
             let name = self.name(&self.model.variable(*v).name);
@@ -434,13 +569,19 @@ impl<'m> Emitter<'m> {
     /// Returns `true` if the local variable `v` can be initialized independently of the other `locals`. Its initial
     /// value must not mention any variable or `self`, and no other initial value may mention `v`.
     fn has_independent_initializer(&self, v: VariableId, locals: &[VariableId]) -> bool {
-        let mentions = |of: VariableId, test: &dyn Fn(&ExprKind) -> bool| match &self.model.variable(of).initial {
+        let mentions = |of: VariableId, test: &dyn Fn(&ExprKind) -> bool| match &self
+            .model
+            .variable(of)
+            .initial
+        {
             Initial::None => false,
             Initial::Value(e) | Initial::Element(e) => e.any(&mut |e| test(&e.kind)),
         };
-        let is_v = |kind: &ExprKind| matches!(kind, ExprKind::Variable(mentioned) if *mentioned == v);
-        !mentions(v, &|kind| matches!(kind, ExprKind::Variable(_) | ExprKind::SelfId))
-            && !locals.iter().any(|other| mentions(*other, &is_v))
+        let is_v =
+            |kind: &ExprKind| matches!(kind, ExprKind::Variable(mentioned) if *mentioned == v);
+        !mentions(v, &|kind| {
+            matches!(kind, ExprKind::Variable(_) | ExprKind::SelfId)
+        }) && !locals.iter().any(|other| mentions(*other, &is_v))
     }
 }
 
@@ -461,7 +602,10 @@ struct EmittedSection {
 
 /// Generates the `Label` enum, with a variant for each critical section and `Done`.
 fn label_enum(sections: &[EmittedSection]) -> TokenStream {
-    let (docs, labels) = (sections.iter().map(|s| &s.doc), sections.iter().map(|s| &s.label));
+    let (docs, labels) = (
+        sections.iter().map(|s| &s.doc),
+        sections.iter().map(|s| &s.label),
+    );
     quote! {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -489,7 +633,14 @@ fn spelling(name: &Ident, text: &str) -> TokenStream {
 fn is_local(block: &Block) -> bool {
     let mut local = true;
     block.each_step(&mut |s| {
-        local &= matches!(s, Step::Let { .. } | Step::Assign { .. } | Step::Assert(_) | Step::Print(_) | Step::If(..));
+        local &= matches!(
+            s,
+            Step::Let { .. }
+                | Step::Assign { .. }
+                | Step::Assert(_)
+                | Step::Print(_)
+                | Step::If(..)
+        );
     });
     local && ends_locally(block)
 }

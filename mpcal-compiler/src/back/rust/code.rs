@@ -152,14 +152,24 @@ pub(super) struct Code {
 
 impl Code {
     pub(super) fn new(rust: Rust, form: ValueCategory, ty: Type) -> Self {
-        Self { rust, form, ty, slot: None, is_last_use: false, is_computed: false }
+        Self {
+            rust,
+            form,
+            ty,
+            slot: None,
+            is_last_use: false,
+            is_computed: false,
+        }
     }
 
     /// Returns code that reads a variable that may be unassigned. `slot` is the Rust expression for the `rt::Slot` that
     /// stores the variable. The code fails at run time if the variable has no value.
     pub(super) fn in_slot(slot: Rust, ty: Type) -> Self {
         let value = rust!(#slot.get()).tried();
-        Self { slot: Some(slot), ..Self::new(value, ValueCategory::Ref, ty) }
+        Self {
+            slot: Some(slot),
+            ..Self::new(value, ValueCategory::Ref, ty)
+        }
     }
 
     pub(super) fn owned(rust: Rust, ty: Type) -> Self {
@@ -205,7 +215,9 @@ impl Code {
     pub(super) fn into_receiver(self) -> Rust {
         match self.form {
             ValueCategory::Deferred => self.force(),
-            ValueCategory::Place | ValueCategory::Ref | ValueCategory::Owned => self.rust.receiver(),
+            ValueCategory::Place | ValueCategory::Ref | ValueCategory::Owned => {
+                self.rust.receiver()
+            }
         }
     }
 
@@ -220,7 +232,10 @@ impl Code {
     /// temporary that the original expression borrowed from.
     pub(super) fn detach(self) -> Self {
         let (slot, ty) = (self.slot.clone(), self.ty.clone());
-        Self { slot, ..Self::owned(self.into_owned(), ty) }
+        Self {
+            slot,
+            ..Self::owned(self.into_owned(), ty)
+        }
     }
 
     /// Prevents a dangling reference in generated code. The caller sets `temporary` if this expression was derived from

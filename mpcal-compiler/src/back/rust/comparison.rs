@@ -16,14 +16,17 @@ impl Emitter<'_> {
     /// Generates `a = b`, or `a # b` if `negated` is `true`.
     pub(super) fn equality(&self, a: &Expr, b: &Expr, negated: bool, s: &Scope) -> Rust {
         for (x, empty) in [(a, b), (b, a)] {
-            let is_empty = matches!(&empty.kind, ExprKind::Tuple(l) | ExprKind::Set(l) if l.is_empty());
+            let is_empty =
+                matches!(&empty.kind, ExprKind::Tuple(l) | ExprKind::Set(l) if l.is_empty());
             let code = self.code(x, None, s);
             let same = matches!(
                 (&empty.kind, &code.ty),
                 (ExprKind::Tuple(_), Type::Seq(_)) | (ExprKind::Set(_), Type::Set(_))
             );
             if is_empty && same {
-                let x = self.domain_function(x, s).unwrap_or_else(|| code.into_receiver());
+                let x = self
+                    .domain_function(x, s)
+                    .unwrap_or_else(|| code.into_receiver());
                 return rust!(#x.is_empty()).negated_if(negated);
             }
         }
@@ -46,9 +49,15 @@ impl Emitter<'_> {
             None
         };
         if let Some(t) = common.filter(|t| t.is_comparable(&self.types.records)) {
-            return self.coerce(ca, &t).into_operand().compared(operator, self.coerce(cb, &t).into_operand());
+            return self
+                .coerce(ca, &t)
+                .into_operand()
+                .compared(operator, self.coerce(cb, &t).into_operand());
         }
-        let (a, b) = (self.coerce(ca, &Type::Value).into_ref(), self.coerce(cb, &Type::Value).into_ref());
+        let (a, b) = (
+            self.coerce(ca, &Type::Value).into_ref(),
+            self.coerce(cb, &Type::Value).into_ref(),
+        );
         rust!(rt::equal(#a, #b)).tried().negated_if(negated)
     }
 
@@ -67,7 +76,10 @@ impl Emitter<'_> {
                 rust!(#y.holds(#a))
             }
             _ => {
-                let (a, b) = (self.coerce(a, &Type::Value).into_ref(), self.coerce(b, &Type::Value).into_ref());
+                let (a, b) = (
+                    self.coerce(a, &Type::Value).into_ref(),
+                    self.coerce(b, &Type::Value).into_ref(),
+                );
                 rust!(rt::equal(#a, #b)).tried()
             }
         };
@@ -91,28 +103,46 @@ impl Emitter<'_> {
             _ => pattern = rust!(_),
         }
         let test = self.value_membership(x, set, &inner);
-        rust!(match &#slot { rt::Slot::Value(#pattern) => #test, rt::Slot::Uninit => false }).at(Precedence::Block)
+        rust!(match &#slot { rt::Slot::Value(#pattern) => #test, rt::Slot::Uninit => false })
+            .at(Precedence::Block)
     }
 
     /// Returns `true` if `set` may contain `defaultInitValue`, the value of an unassigned variable.
     fn may_contain_unassigned(&self, set: &Expr, s: &Scope) -> bool {
         match &set.kind {
-            ExprKind::Set(items) if items.iter().any(|item| self.code(item, None, s).slot.is_some()) => true,
-            ExprKind::Builtin(op, args) if op.id == Op::Union => args.iter().any(|a| self.may_contain_unassigned(a, s)),
-            _ => !is_lazy(set) && matches!(self.type_of(set), Type::Set(element) if *element == Type::Value),
+            ExprKind::Set(items)
+                if items
+                    .iter()
+                    .any(|item| self.code(item, None, s).slot.is_some()) =>
+            {
+                true
+            }
+            ExprKind::Builtin(op, args) if op.id == Op::Union => {
+                args.iter().any(|a| self.may_contain_unassigned(a, s))
+            }
+            _ => {
+                !is_lazy(set)
+                    && matches!(self.type_of(set), Type::Set(element) if *element == Type::Value)
+            }
         }
     }
 
     /// Generates `x \in set` without first checking that `x` is assigned.
     fn value_membership(&self, x: &Expr, set: &Expr, s: &Scope) -> Rust {
-        if let Some(test) = self.opaque_membership(x, set, s).or_else(|| self.named_range_membership(x, set, s)) {
+        if let Some(test) = self
+            .opaque_membership(x, set, s)
+            .or_else(|| self.named_range_membership(x, set, s))
+        {
             return test;
         }
         let ty = self.type_of(x);
         match &set.kind {
             ExprKind::Builtin(op, args) => match (op.id, &ty) {
                 (Op::Range, Type::Int) => {
-                    let (low, high) = (self.owned(&args[0], &Type::Int, s), self.owned(&args[1], &Type::Int, s));
+                    let (low, high) = (
+                        self.owned(&args[0], &Type::Int, s),
+                        self.owned(&args[1], &Type::Int, s),
+                    );
                     let x = self.by_ref(x, &Type::Int, s);
                     return rust!((#low..=#high).contains(#x));
                 }
@@ -120,7 +150,9 @@ impl Emitter<'_> {
                     let x = self.owned(x, &Type::Int, s);
                     return x.compared(">=", rust!(0));
                 }
-                (Op::Int, Type::Int) | (Op::Boolean, Type::Bool) | (Op::String, Type::Str) => return rust!(true),
+                (Op::Int, Type::Int) | (Op::Boolean, Type::Bool) | (Op::String, Type::Str) => {
+                    return rust!(true)
+                }
                 (Op::Domain, _) => {
                     let f = self.code(&args[0], None, s);
                     if matches!(&f.ty, Type::Function(k, _) if **k == ty && !matches!(ty, Type::Value | Type::Kinds(..)))
@@ -130,7 +162,10 @@ impl Emitter<'_> {
                     }
                 }
                 (Op::Union, _) => {
-                    return membership_in_either(self.membership(x, &args[0], s), self.membership(x, &args[1], s));
+                    return membership_in_either(
+                        self.membership(x, &args[0], s),
+                        self.membership(x, &args[1], s),
+                    );
                 }
                 _ => {}
             },
@@ -140,14 +175,23 @@ impl Emitter<'_> {
                 let t = self.types.bounds[b.names[0].index()].clone();
                 let value = self.by_ref(x, &t, s);
                 let mut inner = s.clone();
-                inner.bounds.insert(b.names[0], Code::new(rust!(#name), ValueCategory::Ref, t));
+                inner
+                    .bounds
+                    .insert(b.names[0], Code::new(rust!(#name), ValueCategory::Ref, t));
                 let p = self.condition(p, &inner);
                 let test = rust!({ let #name = #value; #p }).at(Precedence::Block);
                 return Rust::joined(vec![inside, test], Precedence::And);
             }
             ExprKind::Set(items) if items.len() <= 4 => {
-                let tests: Vec<_> = items.iter().map(|i| self.equality(x, i, false, s)).collect();
-                return if tests.is_empty() { rust!(false) } else { Rust::joined(tests, Precedence::Or) };
+                let tests: Vec<_> = items
+                    .iter()
+                    .map(|i| self.equality(x, i, false, s))
+                    .collect();
+                return if tests.is_empty() {
+                    rust!(false)
+                } else {
+                    Rust::joined(tests, Precedence::Or)
+                };
             }
             _ => {}
         }
@@ -157,23 +201,35 @@ impl Emitter<'_> {
             return rust!({ let #tested = #x; #test }).at(Precedence::Block);
         }
         let code = self.code(set, None, s);
-        let element = if let Type::Set(t) = &code.ty { (**t).clone() } else { Type::Value };
+        let element = if let Type::Set(t) = &code.ty {
+            (**t).clone()
+        } else {
+            Type::Value
+        };
         if matches!(element, Type::Value | Type::Kinds(..)) {
-            let set = self.coerce(code, &Type::Set(Box::new(Type::Value))).into_ref();
+            let set = self
+                .coerce(code, &Type::Set(Box::new(Type::Value)))
+                .into_ref();
             let x = self.by_ref(x, &Type::Value, s);
             return rust!(rt::member(#x, #set)).tried();
         }
         if matches!(&ty, Type::Optional(_, t) if **t == element) {
-            let set = self.coerce(code, &Type::Set(Box::new(element))).into_receiver();
+            let set = self
+                .coerce(code, &Type::Set(Box::new(element)))
+                .into_receiver();
             return self.optional_membership(x, &set, s);
         }
         // If `x` may not convert to the element type, compare dynamic values: the test must then be false, not fail.
         if conversion_may_fail(&ty, &element) {
-            let set = self.coerce(code, &Type::Set(Box::new(Type::Value))).into_ref();
+            let set = self
+                .coerce(code, &Type::Set(Box::new(Type::Value)))
+                .into_ref();
             let x = self.by_ref(x, &Type::Value, s);
             return rust!(rt::member(#x, #set)).tried();
         }
-        let set = self.coerce(code, &Type::Set(Box::new(element.clone()))).into_receiver();
+        let set = self
+            .coerce(code, &Type::Set(Box::new(element.clone())))
+            .into_receiver();
         let x = self.by_ref(x, &element, s);
         rust!(#set.contains(#x))
     }
@@ -186,8 +242,12 @@ fn conversion_may_fail(from: &Type, to: &Type) -> bool {
         (Type::Value | Type::Kinds(..) | Type::Str | Type::Atom | Type::Enum(_), _) => true,
         (Type::Optional(..) | Type::Record(_) | Type::Opaque(_), _) | (_, Type::Opaque(_)) => true,
         (Type::Set(a), Type::Set(b)) | (Type::Seq(a), Type::Seq(b)) => conversion_may_fail(a, b),
-        (Type::Function(k, v), Type::Function(l, w)) => conversion_may_fail(k, l) || conversion_may_fail(v, w),
-        (Type::Tuple(xs), Type::Tuple(ys)) => xs.iter().zip(ys).any(|(x, y)| conversion_may_fail(x, y)),
+        (Type::Function(k, v), Type::Function(l, w)) => {
+            conversion_may_fail(k, l) || conversion_may_fail(v, w)
+        }
+        (Type::Tuple(xs), Type::Tuple(ys)) => {
+            xs.iter().zip(ys).any(|(x, y)| conversion_may_fail(x, y))
+        }
         _ => false,
     }
 }
@@ -248,7 +308,10 @@ impl Emitter<'_> {
                     let tests: Vec<_> = args.iter().map(test).collect();
                     rust!(rt::in_product(#x, &[#(#tests),*])).tried()
                 }
-                Op::Union => membership_in_either(self.value_in(x.clone(), &args[0], s), self.value_in(x, &args[1], s)),
+                Op::Union => membership_in_either(
+                    self.value_in(x.clone(), &args[0], s),
+                    self.value_in(x, &args[1], s),
+                ),
                 _ => self.value_in_enumerated(&x, set, s),
             },
             _ => self.value_in_enumerated(&x, set, s),

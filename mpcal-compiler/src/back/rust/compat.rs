@@ -20,13 +20,17 @@ impl Emitter<'_> {
         let (name, parameters) = (ident(&names.name), ident(&names.parameters));
         let self_type = &self.types.selves[archetype.index()];
         let (id_type, into) = self.id_parameter(self_type);
-        let stored = (!into.is_empty()).then(|| self.rust_type(self_type)).into_iter();
+        let stored = (!into.is_empty())
+            .then(|| self.rust_type(self_type))
+            .into_iter();
         let id = quote!(#id_type #(as #stored)*);
         if all.is_empty() {
             return quote!(rt::builder!(#name(#id)););
         }
         let types = all.iter().map(|p| self.field_type_of(archetype, *p));
-        let bounded = all.iter().filter_map(|p| Some((self.generic(*p), self.bounds_of(archetype, *p)?)));
+        let bounded = all
+            .iter()
+            .filter_map(|p| Some((self.generic(*p), self.bounds_of(archetype, *p)?)));
         let (generics, bounds): (Vec<_>, Vec<_>) = bounded.unzip();
         quote! {
             rt::builder!(#name(#id), #parameters<#(#generics),*> { #(#fields: #types),* } where #(#generics: #bounds),*);

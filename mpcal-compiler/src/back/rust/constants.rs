@@ -45,7 +45,11 @@ impl<'m> Emitter<'m> {
                 },
             })
         };
-        (0..).map(ConstantId).zip(&self.model.constants).filter_map(field).collect()
+        (0..)
+            .map(ConstantId)
+            .zip(&self.model.constants)
+            .filter_map(field)
+            .collect()
     }
 
     /// Returns the fields of `Constants` that a production node uses, in declaration order.
@@ -53,16 +57,29 @@ impl<'m> Emitter<'m> {
         let used = production::used_constants(self.model, self.normal);
         // The field of an opaque set has only the checker's samples.
         let is_used = |id| used.contains(&id) && self.model.opaque_type(id).is_none();
-        self.constant_fields().into_iter().filter(|field| is_used(field.id)).collect()
+        self.constant_fields()
+            .into_iter()
+            .filter(|field| is_used(field.id))
+            .collect()
     }
 
     /// Returns the names of the production methods. An operator of the same name keeps that name, and the production
     /// method gets a number.
     pub(super) fn production_methods(&self) -> ProductionMethods {
-        let is_free = |name: &str| self.model.operators.iter().all(|o| self.names.operator(&o.name) != name);
-        let [constructor, check, identity] = ["for_production", "check_production", "production_identity"]
-            .map(|name| ident(&fresh_snake_name(name, is_free)));
-        ProductionMethods { constructor, check, identity }
+        let is_free = |name: &str| {
+            self.model
+                .operators
+                .iter()
+                .all(|o| self.names.operator(&o.name) != name)
+        };
+        let [constructor, check, identity] =
+            ["for_production", "check_production", "production_identity"]
+                .map(|name| ident(&fresh_snake_name(name, is_free)));
+        ProductionMethods {
+            constructor,
+            check,
+            identity,
+        }
     }
 
     /// Generates `Constants` and the `const` items. Must run after all other code that calls operators, because only
@@ -72,7 +89,8 @@ impl<'m> Emitter<'m> {
         let check = self.assumptions(self.model.assumes.iter());
         let checked = self.checked_constructor(&fields);
         let production = self.production_items(&fields);
-        let (names, types): (Vec<_>, Vec<_>) = fields.iter().map(|f| (&f.name, &f.rust_type)).unzip();
+        let (names, types): (Vec<_>, Vec<_>) =
+            fields.iter().map(|f| (&f.name, &f.rust_type)).unzip();
         let docs = fields
             .iter()
             .map(|f| f.constant)
@@ -114,8 +132,14 @@ impl<'m> Emitter<'m> {
             };
             (derives, quote!(rt::identity!(Constants);))
         } else {
-            let values = fields.iter().filter(|f| f.constant.arity == 0).map(|f| &f.name);
-            (quote!(#[derive(Clone, Debug)]), quote!(rt::identity!(Constants(#(#values),*));))
+            let values = fields
+                .iter()
+                .filter(|f| f.constant.arity == 0)
+                .map(|f| &f.name);
+            (
+                quote!(#[derive(Clone, Debug)]),
+                quote!(rt::identity!(Constants(#(#values),*));),
+            )
         };
         quote! {
             #(#literals)*
@@ -141,7 +165,13 @@ impl<'m> Emitter<'m> {
     /// no value in the configuration.
     fn checked_constructor(&self, constants: &[ConstantField<'_>]) -> TokenStream {
         let (mut operators, mut fields) = (Vec::new(), Vec::new());
-        for ConstantField { id, constant, name, rust_type } in constants {
+        for ConstantField {
+            id,
+            constant,
+            name,
+            rust_type,
+        } in constants
+        {
             if constant.arity > 0 {
                 operators.push(quote!(#name: #rust_type));
                 fields.push(quote!(#name));
@@ -162,25 +192,46 @@ impl<'m> Emitter<'m> {
 
     /// Generates the [`ProductionMethods`].
     fn production_items(&self, fields: &[ConstantField<'_>]) -> TokenStream {
-        let ProductionMethods { constructor, check, identity } = self.production_methods();
+        let ProductionMethods {
+            constructor,
+            check,
+            identity,
+        } = self.production_methods();
         let used = self.production_fields();
-        let (used_fields, checker_only): (Vec<_>, Vec<_>) =
-            fields.iter().partition(|field| used.iter().any(|own| own.id == field.id));
-        let (names, types): (Vec<_>, Vec<_>) = used_fields.iter().map(|f| (&f.name, &f.rust_type)).unzip();
+        let (used_fields, checker_only): (Vec<_>, Vec<_>) = fields
+            .iter()
+            .partition(|field| used.iter().any(|own| own.id == field.id));
+        let (names, types): (Vec<_>, Vec<_>) =
+            used_fields.iter().map(|f| (&f.name, &f.rust_type)).unzip();
         let defaults = checker_only.iter().map(|field| {
             let (name, value) = (&field.name, self.checker_only_value(field));
             quote!(#name: #value)
         });
         let is_production = |e: &&Expr| {
             let mentioned = production::constants_of(self.model, vec![*e]);
-            checker_only.iter().all(|field| !mentioned.contains(&field.id))
+            checker_only
+                .iter()
+                .all(|field| !mentioned.contains(&field.id))
         };
-        let tests = self.assumptions(self.model.assumes.iter().flat_map(conjuncts).filter(is_production));
+        let tests = self.assumptions(
+            self.model
+                .assumes
+                .iter()
+                .flat_map(conjuncts)
+                .filter(is_production),
+        );
         // Serde implements `Serialize` only for short tuples, so these nest. Nesting does not change the encoding.
-        let mut hashed: Vec<_> =
-            used.iter().filter(|f| f.constant.arity == 0).map(|f| &f.name).map(|name| quote!(&self.#name)).collect();
+        let mut hashed: Vec<_> = used
+            .iter()
+            .filter(|f| f.constant.arity == 0)
+            .map(|f| &f.name)
+            .map(|name| quote!(&self.#name))
+            .collect();
         while hashed.len() > MAX_SERDE_TUPLE {
-            hashed = hashed.chunks(MAX_SERDE_TUPLE).map(|chunk| quote!((#(#chunk,)*))).collect();
+            hashed = hashed
+                .chunks(MAX_SERDE_TUPLE)
+                .map(|chunk| quote!((#(#chunk,)*)))
+                .collect();
         }
         quote! {
             /// Creates the constants from those that production uses. The others are for the model checker only.
@@ -199,14 +250,20 @@ impl<'m> Emitter<'m> {
     }
 
     /// Generates the value that a checker-only constant has in production: the configuration's, or else a placeholder.
-    fn checker_only_value(&self, ConstantField { id, constant, .. }: &ConstantField<'_>) -> TokenStream {
+    fn checker_only_value(
+        &self,
+        ConstantField { id, constant, .. }: &ConstantField<'_>,
+    ) -> TokenStream {
         match &constant.given {
             Some(given) => self.literal(given, &self.types.constants[id.index()]),
             None if constant.arity == 0 => quote!(rt::placeholder()),
             None if !self.types.constant_operators.contains_key(id) => quote!(()),
             None => {
                 let ignored = (0..constant.arity).map(|_| quote!(_));
-                let message = format!("the checker-only operator {} has no definition", constant.name);
+                let message = format!(
+                    "the checker-only operator {} has no definition",
+                    constant.name
+                );
                 quote!(|#(#ignored),*| Err(rt::EvalError(#message.to_owned())))
             }
         }
@@ -214,7 +271,9 @@ impl<'m> Emitter<'m> {
 
     /// Returns the function pointer type of a constant that is an operator.
     fn function_type(&self, id: ConstantId) -> TokenStream {
-        let Some(operator) = self.types.constant_operators.get(&id) else { return quote!(()) };
+        let Some(operator) = self.types.constant_operators.get(&id) else {
+            return quote!(());
+        };
         let parameters = operator.parameters.iter().map(|t| self.parameter_type(t));
         let result = self.rust_type(&operator.result);
         quote!(fn(#(#parameters),*) -> rt::Eval<#result>)
@@ -234,7 +293,9 @@ impl<'m> Emitter<'m> {
                 (quote!(rt::Str::literal(#text)), Type::Str)
             }
             Literal::Model(name)
-                if !untyped && *ty != Type::Atom && self.model.opaque_type_of_sample(*name).is_some() =>
+                if !untyped
+                    && *ty != Type::Atom
+                    && self.model.opaque_type_of_sample(*name).is_some() =>
             {
                 let (name, rust) = (&**name, self.rust_type(ty));
                 return match ty {
@@ -247,7 +308,11 @@ impl<'m> Emitter<'m> {
                 (quote!(rt::Atom::literal(#name)), Type::Atom)
             }
             Literal::Set(items) => {
-                let element = if let Type::Set(t) = ty { &**t } else { &Type::Value };
+                let element = if let Type::Set(t) = ty {
+                    &**t
+                } else {
+                    &Type::Value
+                };
                 let items = items.iter().map(|i| self.literal(i, element));
                 (quote!(rt::Set::from([#(#items),*])), ty.clone())
             }
@@ -273,7 +338,11 @@ impl<'m> Emitter<'m> {
             let can_run = self.problems.borrow().len() == before;
             self.problems.borrow_mut().truncate(before);
             if can_run {
-                let message = format!("ASSUME {} ({})", self.source.slice(e.span), self.location(e.span));
+                let message = format!(
+                    "ASSUME {} ({})",
+                    self.source.slice(e.span),
+                    self.location(e.span)
+                );
                 tests.push(quote!(rt::assume(#test, #message)));
             }
         }

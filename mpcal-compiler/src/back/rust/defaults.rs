@@ -35,7 +35,12 @@ pub(super) struct Defaults(Vec<(Symbol, DefaultLiteral)>);
 
 impl Defaults {
     /// Collects the `@default` annotations in `sources`, and warns about each one that is invalid.
-    pub(super) fn find(sources: &Sources, model: &Model, types: &Types, out: &mut Diagnostics) -> Self {
+    pub(super) fn find(
+        sources: &Sources,
+        model: &Model,
+        types: &Types,
+        out: &mut Diagnostics,
+    ) -> Self {
         let mut found = Self(Vec::new());
         for (span, text) in sources.files().flat_map(annotations) {
             match text.and_then(|text| parse(text, model)).and_then(|default| found.validate(default, types)) {
@@ -57,25 +62,49 @@ impl Defaults {
         (field, value): (Symbol, DefaultLiteral),
         types: &Types,
     ) -> Result<(Symbol, DefaultLiteral), String> {
-        let with_field: Vec<_> = types.records.iter().filter_map(|record| record.fields.get(&field)).collect();
-        let Some(first) = with_field.first() else { return Err(format!("no record type has a field `{field}`")) };
-        let fitting: Vec<_> = with_field.iter().filter(|ty| value.fits(ty, types)).collect();
+        let with_field: Vec<_> = types
+            .records
+            .iter()
+            .filter_map(|record| record.fields.get(&field))
+            .collect();
+        let Some(first) = with_field.first() else {
+            return Err(format!("no record type has a field `{field}`"));
+        };
+        let fitting: Vec<_> = with_field
+            .iter()
+            .filter(|ty| value.fits(ty, types))
+            .collect();
         if fitting.is_empty() {
-            return Err(format!("the value is not of the type of `{field}`, which is `{}`", types.text(first)));
+            return Err(format!(
+                "the value is not of the type of `{field}`, which is `{}`",
+                types.text(first)
+            ));
         }
-        if fitting.iter().any(|ty| self.get(&field, ty, types).is_some()) {
+        if fitting
+            .iter()
+            .any(|ty| self.get(&field, ty, types).is_some())
+        {
             return Err(format!("`{field}` already has a default"));
         }
         Ok((field, value))
     }
 
     fn get(&self, field: &Symbol, ty: &Type, types: &Types) -> Option<&DefaultLiteral> {
-        self.0.iter().find(|(name, value)| name == field && value.fits(ty, types)).map(|(_, value)| value)
+        self.0
+            .iter()
+            .find(|(name, value)| name == field && value.fits(ty, types))
+            .map(|(_, value)| value)
     }
 
     /// Returns `None` if `field` has no default of type `ty`, and otherwise the default if it is a string or model value.
     pub(super) fn tag_of(&self, field: &Symbol, ty: &Type, types: &Types) -> Option<Option<&Tag>> {
-        self.get(field, ty, types).map(|value| if let DefaultLiteral::Tag(tag) = value { Some(tag) } else { None })
+        self.get(field, ty, types).map(|value| {
+            if let DefaultLiteral::Tag(tag) = value {
+                Some(tag)
+            } else {
+                None
+            }
+        })
     }
 
     /// Generates the list of default field values for `record`, as `; defaults { … }`. The list ends the `rt::record!`
@@ -101,21 +130,27 @@ fn annotations(file: &Source) -> impl Iterator<Item = (Span, Result<&str, String
         let rest = file.text[at + KEYWORD.len()..].split(['\n', '\r']).next()?;
         let is_first = before.ends_with("\\*") || before.ends_with("(*");
         // Prose and strings may mention the keyword, too.
-        let is_meant = rest.starts_with([':', ' ']) && rest.contains('=') && !before.contains(['`', '"']);
+        let is_meant =
+            rest.starts_with([':', ' ']) && rest.contains('=') && !before.contains(['`', '"']);
         let text = match rest.strip_prefix(':') {
             Some(text) if is_first => Ok(text),
             _ if !is_meant => return None,
             Some(_) => Err("`@default:` must be the first word of its comment".to_owned()),
             None => Err("`@default` is not followed by `:`".to_owned()),
         };
-        Some((file.span(at..at + KEYWORD.len() + usize::from(rest.starts_with(':'))), text))
+        Some((
+            file.span(at..at + KEYWORD.len() + usize::from(rest.starts_with(':'))),
+            text,
+        ))
     })
 }
 
 fn parse(line: &str, model: &Model) -> Result<(Symbol, DefaultLiteral), String> {
     let (field, rest) = line.split_once('=').ok_or("the annotation has no `=`")?;
     // A string may contain `;`, so try each `;` as the end of the value.
-    let value = rest.match_indices(';').find_map(|(end, _)| expression(&rest[..end]));
+    let value = rest
+        .match_indices(';')
+        .find_map(|(end, _)| expression(&rest[..end]));
     let value = value.ok_or("`=` is not followed by a value and `;`")?;
     Ok((field.trim().into(), DefaultLiteral::of(&value, model)?))
 }
@@ -123,8 +158,14 @@ fn parse(line: &str, model: &Model) -> Result<(Symbol, DefaultLiteral), String> 
 /// Parses `text` as a TLA+ expression by wrapping it in a module.
 fn expression(text: &str) -> Option<ast::Expr> {
     let mut problems = Diagnostics::default();
-    let source = Source::new("Default.tla", format!("---- MODULE Default ----\nDefault == {text}\n====\n"));
-    match (&parse_module(&source, &mut problems).units[..], problems.has_errors()) {
+    let source = Source::new(
+        "Default.tla",
+        format!("---- MODULE Default ----\nDefault == {text}\n====\n"),
+    );
+    match (
+        &parse_module(&source, &mut problems).units[..],
+        problems.has_errors(),
+    ) {
         ([Unit::Definition(definition)], false) => Some(definition.body.clone()),
         _ => None,
     }
@@ -132,7 +173,12 @@ fn expression(text: &str) -> Option<ast::Expr> {
 
 impl DefaultLiteral {
     fn of(expr: &ast::Expr, model: &Model) -> Result<Self, String> {
-        let all = |items: &[ast::Expr]| items.iter().map(|item| Self::of(item, model)).collect::<Result<_, _>>();
+        let all = |items: &[ast::Expr]| {
+            items
+                .iter()
+                .map(|item| Self::of(item, model))
+                .collect::<Result<_, _>>()
+        };
         let not_literal = || "the value is not a literal".to_owned();
         Ok(match &expr.kind {
             ExprKind::Number(n) => Self::Int(*n),
@@ -141,14 +187,19 @@ impl DefaultLiteral {
                 _ => return Err(not_literal()),
             },
             ExprKind::String(text) => Self::Tag(Tag::Str(*text)),
-            ExprKind::Name(name) if matches!(&**name, "TRUE" | "FALSE") => Self::Bool(&**name == "TRUE"),
-            ExprKind::Name(name) => {
-                Self::Tag(named_tag(name, model).ok_or_else(|| format!("`{name}` is not a model value or a string"))?)
+            ExprKind::Name(name) if matches!(&**name, "TRUE" | "FALSE") => {
+                Self::Bool(&**name == "TRUE")
             }
+            ExprKind::Name(name) => Self::Tag(
+                named_tag(name, model)
+                    .ok_or_else(|| format!("`{name}` is not a model value or a string"))?,
+            ),
             ExprKind::Set(items) => Self::Set(all(items)?),
             ExprKind::Tuple(items) => Self::Seq(all(items)?),
             ExprKind::Record(fields) => {
-                let fields = fields.iter().map(|(name, value)| Ok((name.text, Self::of(value, model)?)));
+                let fields = fields
+                    .iter()
+                    .map(|(name, value)| Ok((name.text, Self::of(value, model)?)));
                 let mut fields = fields.collect::<Result<Vec<_>, String>>()?;
                 fields.sort_by_key(|(name, _)| *name);
                 Self::Record(fields)
@@ -160,8 +211,7 @@ impl DefaultLiteral {
     /// Returns `true` if this literal is a value of type `ty`.
     fn fits(&self, ty: &Type, types: &Types) -> bool {
         let all_fit = |items: &[DefaultLiteral], ty| items.iter().all(|item| item.fits(ty, types));
-        let is_variant =
-            |id: &usize| matches!(self, Self::Tag(tag) if types.enums[*id].tags.iter().any(|(t, _)| t == tag));
+        let is_variant = |id: &usize| matches!(self, Self::Tag(tag) if types.enums[*id].tags.iter().any(|(t, _)| t == tag));
         match ty {
             Type::Value => true,
             Type::Bool => matches!(self, Self::Bool(_)),
@@ -180,10 +230,19 @@ impl DefaultLiteral {
                 matches!(self, Self::Seq(items) if items.is_empty() || Self::Int(1).fits(key, types) && all_fit(items, result))
             }
             Type::Record(id) => {
-                let (Self::Record(fields), record) = (self, &types.records[*id]) else { return false };
-                let fits =
-                    |(name, value): &(Symbol, Self)| record.fields.get(name).is_some_and(|ty| value.fits(ty, types));
-                record.shapes.iter().any(|shape| shape.fields.iter().eq(fields.iter().map(|(name, _)| name)))
+                let (Self::Record(fields), record) = (self, &types.records[*id]) else {
+                    return false;
+                };
+                let fits = |(name, value): &(Symbol, Self)| {
+                    record
+                        .fields
+                        .get(name)
+                        .is_some_and(|ty| value.fits(ty, types))
+                };
+                record
+                    .shapes
+                    .iter()
+                    .any(|shape| shape.fields.iter().eq(fields.iter().map(|(name, _)| name)))
                     && fields.iter().all(fits)
             }
         }
@@ -214,7 +273,10 @@ impl DefaultLiteral {
                 quote!(rt::Value::Seq(#items))
             }
             Self::Record(fields) => {
-                let (names, values) = (fields.iter().map(|(name, _)| &**name), fields.iter().map(|(_, v)| v.tokens()));
+                let (names, values) = (
+                    fields.iter().map(|(name, _)| &**name),
+                    fields.iter().map(|(_, v)| v.tokens()),
+                );
                 quote!(rt::Value::record([#((#names, #values)),*]))
             }
         }
@@ -223,8 +285,12 @@ impl DefaultLiteral {
 
 /// Returns the model value or string that a constant or an operator stands for.
 fn named_tag(name: &Symbol, model: &Model) -> Option<Tag> {
-    let constant = (0..).zip(&model.constants).find(|(_, constant)| constant.name == *name);
-    let operator = (0..).zip(&model.operators).find(|(_, operator)| operator.name == *name);
+    let constant = (0..)
+        .zip(&model.constants)
+        .find(|(_, constant)| constant.name == *name);
+    let operator = (0..)
+        .zip(&model.operators)
+        .find(|(_, operator)| operator.name == *name);
     let of_constant = constant.and_then(|(id, _)| model.constant_tag(ConstantId(id)));
     of_constant.or_else(|| model.tag_of(OperatorId(operator?.0)))
 }

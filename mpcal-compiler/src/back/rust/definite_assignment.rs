@@ -27,24 +27,32 @@ impl Emitter<'_> {
         if self.unoptimized {
             return assigned;
         }
-        let Some(first) = body.sections.first() else { return assigned };
+        let Some(first) = body.sections.first() else {
+            return assigned;
+        };
         assigned.insert(first.label, HashSet::new());
         // The sets only shrink, so the iteration reaches a fixed point.
         let mut worklist = vec![first.label];
         while let Some(label) = worklist.pop() {
-            let Some(section) = body.sections.iter().find(|s| s.label == label) else { continue };
+            let Some(section) = body.sections.iter().find(|s| s.label == label) else {
+                continue;
+            };
             let at_start = assigned[&label].clone();
-            self.visit_exits(&section.block, at_start, &mut |to, at_end| match assigned.get_mut(to) {
-                Some(before) => {
-                    let count = before.len();
-                    before.retain(|v| at_end.contains(v));
-                    worklist.extend((before.len() < count).then_some(*to));
-                }
-                None => {
-                    assigned.insert(*to, at_end);
-                    worklist.push(*to);
-                }
-            });
+            self.visit_exits(
+                &section.block,
+                at_start,
+                &mut |to, at_end| match assigned.get_mut(to) {
+                    Some(before) => {
+                        let count = before.len();
+                        before.retain(|v| at_end.contains(v));
+                        worklist.extend((before.len() < count).then_some(*to));
+                    }
+                    None => {
+                        assigned.insert(*to, at_end);
+                        worklist.push(*to);
+                    }
+                },
+            );
         }
         assigned
     }
@@ -71,7 +79,11 @@ impl Emitter<'_> {
                 }
             }
             End::Goto(Jump::Done | Jump::Error) | End::Return | End::If(..) | End::Either(_) => {
-                block.end.blocks().into_iter().for_each(|b| self.visit_exits(b, assigned.clone(), visit));
+                block
+                    .end
+                    .blocks()
+                    .into_iter()
+                    .for_each(|b| self.visit_exits(b, assigned.clone(), visit));
             }
         }
     }
@@ -80,7 +92,12 @@ impl Emitter<'_> {
     fn apply_steps(&self, steps: &[Step], assigned: &mut HashSet<VariableId>) {
         for step in steps {
             match step {
-                Step::Assign { variable, path, value, .. } if path.is_empty() => {
+                Step::Assign {
+                    variable,
+                    path,
+                    value,
+                    ..
+                } if path.is_empty() => {
                     if self.slots.may_be_unassigned(value) {
                         assigned.remove(variable);
                     } else {
@@ -88,7 +105,9 @@ impl Emitter<'_> {
                     }
                 }
                 Step::If(_, a, b) => self.join(&[a, b], assigned),
-                Step::Either(arms) => self.join(&arms.iter().map(|a| &a[..]).collect::<Vec<_>>(), assigned),
+                Step::Either(arms) => {
+                    self.join(&arms.iter().map(|a| &a[..]).collect::<Vec<_>>(), assigned)
+                }
                 _ => {}
             }
         }
@@ -113,7 +132,9 @@ impl Emitter<'_> {
     /// read but not changed there.
     pub(super) fn bind_assigned(&self, section: &Section, scope: &mut Scope) -> TokenStream {
         let (block, all) = (&section.block, scope.assigned.clone());
-        let Some(assigned) = all.get(&section.label) else { return TokenStream::new() };
+        let Some(assigned) = all.get(&section.label) else {
+            return TokenStream::new();
+        };
         let mut read = Vec::new();
         block.each_expr(&mut |e| {
             each_variable(e, &mut |v| {
@@ -123,7 +144,10 @@ impl Emitter<'_> {
             });
         });
         let mut out = TokenStream::new();
-        for v in read.into_iter().filter(|v| assigned.contains(v) && self.is_slot(*v)) {
+        for v in read
+            .into_iter()
+            .filter(|v| assigned.contains(v) && self.is_slot(*v))
+        {
             if is_changed(v, &block.steps, Some(&block.end), scope) {
                 continue;
             }
@@ -153,10 +177,13 @@ impl Emitter<'_> {
         }
         let mut is_read = false;
         let mut find_reads = |e: &Expr| each_variable(e, &mut |v| is_read |= v == variable);
-        rest.iter().for_each(|s| s.each(&mut |s| s.each_expr(&mut find_reads)));
+        rest.iter()
+            .for_each(|s| s.each(&mut |s| s.each_expr(&mut find_reads)));
         end.into_iter().for_each(|end| {
             end.each_expr(&mut find_reads);
-            end.blocks().into_iter().for_each(|b| b.each_expr(&mut find_reads));
+            end.blocks()
+                .into_iter()
+                .for_each(|b| b.each_expr(&mut find_reads));
         });
         if !is_read {
             return None;
@@ -168,24 +195,46 @@ impl Emitter<'_> {
 
     /// Generates a local for `reference`, which refers to the value of `variable`, and makes later reads in `scope` use
     /// it. In a function that calls methods, the local is a copy, because those borrow the whole process.
-    fn bind_variable(&self, variable: VariableId, reference: Rust, scope: &mut Scope) -> TokenStream {
+    fn bind_variable(
+        &self,
+        variable: VariableId,
+        reference: Rust,
+        scope: &mut Scope,
+    ) -> TokenStream {
         let name = self.fresh_name(&self.name(&self.model.variable(variable).name), scope);
         let ty = self.types.variables[variable.index()].clone();
         let (value, form) = match scope.function.may_call {
-            true => (Code::new(reference, ValueCategory::Ref, ty.clone()).into_owned(), ValueCategory::Place),
+            true => (
+                Code::new(reference, ValueCategory::Ref, ty.clone()).into_owned(),
+                ValueCategory::Place,
+            ),
             false => (reference, ValueCategory::Ref),
         };
-        scope.names.insert(variable, Code::new(rust!(#name), form, ty));
+        scope
+            .names
+            .insert(variable, Code::new(rust!(#name), form, ty));
         quote!(let #name = #value;)
     }
 }
 
 /// Returns `true` if `steps` or `end` may change `variable`, including by passing it to a procedure as a `ref`.
-pub(super) fn is_changed(variable: VariableId, steps: &[Step], end: Option<&End>, scope: &Scope) -> bool {
-    let is_passed = |argument: &Argument| matches!(argument, Argument::Ref(passed, ..) if *passed == variable);
-    steps.iter().any(|s| Scrutinee::Variable(variable).is_changed_by(s, scope))
+pub(super) fn is_changed(
+    variable: VariableId,
+    steps: &[Step],
+    end: Option<&End>,
+    scope: &Scope,
+) -> bool {
+    let is_passed =
+        |argument: &Argument| matches!(argument, Argument::Ref(passed, ..) if *passed == variable);
+    steps
+        .iter()
+        .any(|s| Scrutinee::Variable(variable).is_changed_by(s, scope))
         || matches!(end, Some(End::Call(_, arguments, _)) if arguments.iter().any(is_passed))
-        || end.is_some_and(|e| e.blocks().iter().any(|b| is_changed(variable, &b.steps, Some(&b.end), scope)))
+        || end.is_some_and(|e| {
+            e.blocks()
+                .iter()
+                .any(|b| is_changed(variable, &b.steps, Some(&b.end), scope))
+        })
 }
 
 /// Calls `f` for each occurrence of a variable in `e`.

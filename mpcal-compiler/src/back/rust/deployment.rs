@@ -26,7 +26,9 @@ use super::name_allocator::NameSet;
 use super::names::{ident, pascal, snake};
 use super::Emitter;
 use crate::ir::normal::Step;
-use crate::ir::resolved::{Argument, ExprKind, Initial, MappingMacroId, Model, Process, Standard, VariableId};
+use crate::ir::resolved::{
+    Argument, ExprKind, Initial, MappingMacroId, Model, Process, Standard, VariableId,
+};
 use crate::ir::storage::uses::{self, Access};
 use crate::ir::storage::{Backing, Delivery, ParameterStorage, ProcessStorage};
 use crate::ir::types::Type;
@@ -34,9 +36,15 @@ use crate::middle::infer::{MappingUse, RefType};
 
 /// Returns `true` if `model` imports a standard mapping macro or marks something as durable.
 pub(super) fn is_implied(model: &Model) -> bool {
-    model.mapping_macros.iter().any(|mapping| mapping.standard.is_some())
+    model
+        .mapping_macros
+        .iter()
+        .any(|mapping| mapping.standard.is_some())
         || model.variables.iter().any(|variable| variable.is_durable)
-        || model.archetypes.iter().any(|archetype| archetype.is_durable)
+        || model
+            .archetypes
+            .iter()
+            .any(|archetype| archetype.is_durable)
 }
 
 /// Returns the delivery of a link, or `None` if `standard` is not a link.
@@ -97,7 +105,10 @@ impl Instance<'_> {
     /// Returns the parameters that a client handle pairs: the only `Requests` and the only `Replies`.
     fn client(&self) -> Option<(&Slot<'_>, &Slot<'_>)> {
         let only = |standard| {
-            let mut all = self.slots.iter().filter(move |slot| slot.standard == Some(standard));
+            let mut all = self
+                .slots
+                .iter()
+                .filter(move |slot| slot.standard == Some(standard));
             all.next().filter(|_| all.next().is_none())
         };
         only(Standard::Requests).zip(only(Standard::Replies))
@@ -107,10 +118,17 @@ impl Instance<'_> {
 impl Slot<'_> {
     /// Returns `true` if the process uses only the index `self`, so that its resource needs no index.
     fn accepts_unindexed(&self, instance: &Instance<'_>) -> bool {
-        let is_own = |access: &Access<'_>| access.indices.iter().all(|index| matches!(index.kind, ExprKind::SelfId));
+        let is_own = |access: &Access<'_>| {
+            access
+                .indices
+                .iter()
+                .all(|index| matches!(index.kind, ExprKind::SelfId))
+        };
         // The runtime's `OwnIndex` is implemented for these types.
-        matches!(instance.id_type, Type::Int | Type::Str | Type::Atom | Type::Value)
-            && self.types.indices == [instance.id_type.clone()]
+        matches!(
+            instance.id_type,
+            Type::Int | Type::Str | Type::Atom | Type::Value
+        ) && self.types.indices == [instance.id_type.clone()]
             && self.accesses.iter().all(is_own)
     }
 
@@ -132,24 +150,43 @@ impl Slot<'_> {
 impl Emitter<'_> {
     /// Generates the deployment, or nothing if the model has no processes.
     pub(super) fn deployment(&self) -> TokenStream {
-        let Some(last) = self.names.archetypes.last().filter(|_| !self.model.processes.is_empty()) else {
+        let Some(last) = self
+            .names
+            .archetypes
+            .last()
+            .filter(|_| !self.model.processes.is_empty())
+        else {
             return quote!();
         };
         let (mut types, mut methods) = (last.taken.clone(), NameSet::of(&[&["serve_process"]]));
         let name = ident(&types.take("Deployment", "Builder"));
-        let processes = self.model.processes.iter().enumerate().filter(|(_, process)| self.model.is_instance(process));
-        let mut instances: Vec<_> = processes.map(|(n, p)| self.instance(n, p, &mut types, &mut methods)).collect();
+        let processes = self
+            .model
+            .processes
+            .iter()
+            .enumerate()
+            .filter(|(_, process)| self.model.is_instance(process));
+        let mut instances: Vec<_> = processes
+            .map(|(n, p)| self.instance(n, p, &mut types, &mut methods))
+            .collect();
         self.name_bindings(&mut instances);
 
         let deployment = self.deployment_type(&name, &instances);
         let handles = instances.iter().map(|instance| self.handle_type(instance));
         let slots = instances.iter().flat_map(|instance| &instance.slots);
-        let custom = slots.filter(|slot| slot.standard.is_none()).filter_map(|slot| slot.mapping);
+        let custom = slots
+            .filter(|slot| slot.standard.is_none())
+            .filter_map(|slot| slot.mapping);
         let markers: BTreeSet<_> = custom.map(|id| self.marker_name(id)).collect();
-        let wires = instances.iter().map(|instance| self.wire(instance, &instances)).collect();
+        let wires = instances
+            .iter()
+            .map(|instance| self.wire(instance, &instances))
+            .collect();
         let (initial, wire) = self.with_initial_values(&mut types, &instances, &wires);
         let (model, constants) = (&*self.model.name, self.constant_sources());
-        let ProductionMethods { check, identity, .. } = self.production_methods();
+        let ProductionMethods {
+            check, identity, ..
+        } = self.production_methods();
         let opaque_sets = self.opaque_set_list();
         quote! {
             #deployment
@@ -183,7 +220,10 @@ impl Emitter<'_> {
         types: &mut NameSet,
         methods: &mut NameSet,
     ) -> Instance<'m> {
-        let (id, id_type) = (&self.temporaries.id, &self.types.selves[process.archetype.index()]);
+        let (id, id_type) = (
+            &self.temporaries.id,
+            &self.types.selves[process.archetype.index()],
+        );
         let mut scope = Scope {
             self_id: Some((rust!(#id), id_type.clone())),
             globals: GlobalAccess::Fields,
@@ -192,13 +232,31 @@ impl Emitter<'_> {
         let parameters = &self.model.archetypes[process.archetype.index()].parameters;
         let mut values = Vec::new();
         for (parameter, argument) in parameters.iter().copied().zip(&process.arguments) {
-            if let (Argument::Value(e), true) = (argument, self.is_value(parameter) && !self.is_slot(parameter)) {
-                let name = format!("{}_{}", snake(&process.name), snake(&self.model.variable(parameter).name));
+            if let (Argument::Value(e), true) = (
+                argument,
+                self.is_value(parameter) && !self.is_slot(parameter),
+            ) {
+                let name = format!(
+                    "{}_{}",
+                    snake(&process.name),
+                    snake(&self.model.variable(parameter).name)
+                );
                 let method = methods.take(&format!("set_{name}"), "_argument");
-                let (local, t) = (ident(&format!("{name}_{}", values.len())), &self.types.variables[parameter.index()]);
+                let (local, t) = (
+                    ident(&format!("{name}_{}", values.len())),
+                    &self.types.variables[parameter.index()],
+                );
                 let default = self.owned(e, t, &scope);
-                scope.names.insert(parameter, Code::new(rust!(#local), ValueCategory::Place, t.clone()));
-                values.push(ValueParameter { parameter, method, local, default });
+                scope.names.insert(
+                    parameter,
+                    Code::new(rust!(#local), ValueCategory::Place, t.clone()),
+                );
+                values.push(ValueParameter {
+                    parameter,
+                    method,
+                    local,
+                    default,
+                });
             }
         }
         let storage = ProcessStorage::new(self.model, self.normal, process);
@@ -208,15 +266,23 @@ impl Emitter<'_> {
                 fixed.push(variable);
                 continue;
             }
-            let Initial::Value(value) = &self.model.variable(variable).initial else { continue };
-            if uses::is_fixed(value, &fixed) && !parameters.contains(&variable) && !self.is_slot(variable) {
+            let Initial::Value(value) = &self.model.variable(variable).initial else {
+                continue;
+            };
+            if uses::is_fixed(value, &fixed)
+                && !parameters.contains(&variable)
+                && !self.is_slot(variable)
+            {
                 let t = &self.types.variables[variable.index()];
                 let code = Code::owned(self.owned(value, t, &scope), t.clone());
                 scope.names.insert(variable, code);
                 fixed.push(variable);
             }
         }
-        let slot = |((parameter, argument), mapping): ((&VariableId, &'m Argument), &Option<MappingMacroId>)| {
+        let slot = |((parameter, argument), mapping): (
+            (&VariableId, &'m Argument),
+            &Option<MappingMacroId>,
+        )| {
             let stored = storage.parameter(*parameter)?;
             let global = stored.global;
             let mut slot = Slot {
@@ -226,7 +292,12 @@ impl Emitter<'_> {
                 mapping: *mapping,
                 standard: mapping.and_then(|id| self.model.mapping_macros[id.index()].standard),
                 types: self.types.refs.get(parameter)?,
-                usage: self.find_mapping_use(*mapping, global.unwrap_or(*parameter), *parameter, global.is_some())?,
+                usage: self.find_mapping_use(
+                    *mapping,
+                    global.unwrap_or(*parameter),
+                    *parameter,
+                    global.is_some(),
+                )?,
                 accesses: stored.accesses.clone(),
                 keys: None,
                 binding: String::new(),
@@ -234,10 +305,25 @@ impl Emitter<'_> {
             slot.keys = self.keys(&slot, stored, &fixed, &scope);
             Some(slot)
         };
-        let slots = parameters.iter().zip(&process.arguments).zip(&process.mappings).filter_map(slot).collect();
+        let slots = parameters
+            .iter()
+            .zip(&process.arguments)
+            .zip(&process.mappings)
+            .filter_map(slot)
+            .collect();
         let handle = ident(&types.take(&format!("{}Handle", pascal(&process.name)), ""));
         let serve = methods.take(&format!("serve_{}", snake(&process.name)), "_instance");
-        Instance { position, process, storage, id_type, scope, slots, values, handle, serve }
+        Instance {
+            position,
+            process,
+            storage,
+            id_type,
+            scope,
+            slots,
+            values,
+            handle,
+            serve,
+        }
     }
 
     /// Generates a call for each distinct entry that a process uses. Returns `None` unless all indices are fixed.
@@ -251,12 +337,19 @@ impl Emitter<'_> {
         let (mut keys, mut seen) = (Vec::new(), HashSet::new());
         for key in stored.keys(fixed)? {
             let indices: Vec<_> = key.iter().zip(&slot.types.indices).collect();
-            let parts: Vec<_> = indices.iter().map(|(index, t)| self.owned(index, t, scope)).collect();
+            let parts: Vec<_> = indices
+                .iter()
+                .map(|(index, t)| self.owned(index, t, scope))
+                .collect();
             let (owned, borrowed) = match &indices[..] {
                 [(index, t)] => (parts[0].clone(), self.by_ref(index, t, scope)),
                 _ => (rust!((#(#parts),*)), rust!(&(#(#parts),*))),
             };
-            let key = if owned.fails() { quote!(.try_at(|| Ok(#owned))) } else { quote!(.at(#borrowed)) };
+            let key = if owned.fails() {
+                quote!(.try_at(|| Ok(#owned)))
+            } else {
+                quote!(.at(#borrowed))
+            };
             if seen.insert(key.to_string()) {
                 keys.push(key);
             }
@@ -271,10 +364,20 @@ impl Emitter<'_> {
         let mut signatures: HashMap<String, HashSet<_>> = HashMap::new();
         for instance in instances.iter() {
             for slot in &instance.slots {
-                let (spelling, id) = (self.model.variable(slot.parameter).name, self.rust_type(instance.id_type));
-                let signature =
-                    (spelling, slot.global, id.to_string(), self.resource_bounds(instance, slot).to_string());
-                signatures.entry(name_of(slot)).or_default().insert(signature);
+                let (spelling, id) = (
+                    self.model.variable(slot.parameter).name,
+                    self.rust_type(instance.id_type),
+                );
+                let signature = (
+                    spelling,
+                    slot.global,
+                    id.to_string(),
+                    self.resource_bounds(instance, slot).to_string(),
+                );
+                signatures
+                    .entry(name_of(slot))
+                    .or_default()
+                    .insert(signature);
             }
         }
         let names: Vec<_> = signatures.keys().map(String::as_str).collect();
@@ -283,25 +386,48 @@ impl Emitter<'_> {
             for slot in &mut instance.slots {
                 let name = name_of(slot);
                 let prefixed = format!("{}_{name}", snake(&instance.process.name));
-                slot.binding = if signatures[&name].len() == 1 { name } else { taken.take(&prefixed, "") };
+                slot.binding = if signatures[&name].len() == 1 {
+                    name
+                } else {
+                    taken.take(&prefixed, "")
+                };
             }
         }
     }
 
     /// Generates the methods of `Wiring` that create `Constants` from those that production uses.
     fn constant_sources(&self) -> TokenStream {
-        let (fields, constructor) = (self.production_fields(), self.production_methods().constructor);
-        let given = fields
-            .iter()
-            .map(|field| Some(self.literal(field.constant.given.as_ref()?, &self.types.constants[field.id.index()])));
+        let (fields, constructor) = (
+            self.production_fields(),
+            self.production_methods().constructor,
+        );
+        let given = fields.iter().map(|field| {
+            Some(self.literal(
+                field.constant.given.as_ref()?,
+                &self.types.constants[field.id.index()],
+            ))
+        });
         let checked = match given.collect::<Option<Vec<_>>>() {
             Some(values) => quote!(Some(Constants::#constructor(#(#values),*))),
             None => quote!(None),
         };
-        let values = fields.iter().map(|ConstantField { constant, name: field, .. }| {
-            let (name, read) = (&*constant.name, if constant.arity == 0 { quote!(value) } else { quote!(operator) });
-            quote!(source.#read(#name, base.map(|base| &base.#field))?)
-        });
+        let values = fields.iter().map(
+            |ConstantField {
+                 constant,
+                 name: field,
+                 ..
+             }| {
+                let (name, read) = (
+                    &*constant.name,
+                    if constant.arity == 0 {
+                        quote!(value)
+                    } else {
+                        quote!(operator)
+                    },
+                );
+                quote!(source.#read(#name, base.map(|base| &base.#field))?)
+            },
+        );
         let placeholders: Vec<&str> = self
             .constant_fields()
             .into_iter()
@@ -329,31 +455,64 @@ impl Emitter<'_> {
 
     /// Generates the wiring of all processes of one declaration.
     fn wire(&self, instance: &Instance<'_>, all: &[Instance<'_>]) -> TokenStream {
-        let Instance { position, process, id_type, scope, .. } = instance;
+        let Instance {
+            position,
+            process,
+            id_type,
+            scope,
+            ..
+        } = instance;
         let (id, name) = (&self.temporaries.id, &*process.name);
         let declared = &self.model.archetypes[process.archetype.index()];
-        let values = declared.parameters.iter().zip(&process.arguments).filter(|(p, _)| self.is_value(**p));
+        let values = declared
+            .parameters
+            .iter()
+            .zip(&process.arguments)
+            .filter(|(p, _)| self.is_value(**p));
         let values = values.filter_map(|(parameter, argument)| {
-            let value = match instance.values.iter().find(|value| value.parameter == *parameter) {
+            let value = match instance
+                .values
+                .iter()
+                .find(|value| value.parameter == *parameter)
+            {
                 Some(ValueParameter { local, .. }) => rust!(#local),
-                None => self.process_argument((*position, process), *parameter, argument, None, scope)?,
+                None => {
+                    self.process_argument((*position, process), *parameter, argument, None, scope)?
+                }
             };
             Some((*parameter, value))
         });
-        let arguments = instance.values.iter().map(|ValueParameter { parameter, method, local, default }| {
-            let t = self.stored_type(*parameter);
-            quote!(let #local: #t = process.argument(#method, &#id, || Ok(#default))?;)
-        });
+        let arguments = instance.values.iter().map(
+            |ValueParameter {
+                 parameter,
+                 method,
+                 local,
+                 default,
+             }| {
+                let t = self.stored_type(*parameter);
+                quote!(let #local: #t = process.argument(#method, &#id, || Ok(#default))?;)
+            },
+        );
         // Replies come last, because they use the client handle of the requests.
         let mut slots: Vec<_> = instance.slots.iter().collect();
         slots.sort_by_key(|slot| slot.standard == Some(Standard::Replies));
-        let resources = slots.into_iter().map(|slot| (slot.parameter, self.resource(instance, slot, all)));
-        let fields = resources.chain(values).map(|(parameter, value)| (self.resource_name(parameter), value));
-        let fields: Vec<_> = fields.map(|(field, value)| quote!(#field: #value)).collect();
+        let resources = slots
+            .into_iter()
+            .map(|slot| (slot.parameter, self.resource(instance, slot, all)));
+        let fields = resources
+            .chain(values)
+            .map(|(parameter, value)| (self.resource_name(parameter), value));
+        let fields: Vec<_> = fields
+            .map(|(field, value)| quote!(#field: #value))
+            .collect();
 
         let names = &self.names.archetypes[process.archetype.index()];
         let (archetype, parameters) = (ident(&names.name), ident(&names.parameters));
-        let own_id = if id_type.is_copy() { quote!(#id) } else { quote!(#id.clone()) };
+        let own_id = if id_type.is_copy() {
+            quote!(#id)
+        } else {
+            quote!(#id.clone())
+        };
         let (bind, new) = match fields.is_empty() {
             true => (quote!(), quote!(#archetype::new(#own_id, constants)?)),
             false => (
@@ -362,10 +521,15 @@ impl Emitter<'_> {
             ),
         };
         let (mirrors, new) = self.with_mirrors(instance, all, new);
-        let durable = instance.storage.durable_locals.iter().map(|local| self.model.variable(*local));
+        let durable = instance
+            .storage
+            .durable_locals
+            .iter()
+            .map(|local| self.model.variable(*local));
         let durable = durable.map(|local| (&*local.name, self.name(&local.name)));
-        let durable: Vec<_> =
-            durable.map(|(text, field)| quote!(.local(&mut process, #text, |state| &mut state.#field)?)).collect();
+        let durable: Vec<_> = durable
+            .map(|(text, field)| quote!(.local(&mut process, #text, |state| &mut state.#field)?))
+            .collect();
         let spawn = match (instance.storage.is_durable, durable.is_empty()) {
             (true, _) => quote!(process.spawn_durable(#new)?;),
             (false, true) => quote!(process.spawn(#new);),
@@ -374,8 +538,7 @@ impl Emitter<'_> {
                 process.spawn(archetype);
             },
         };
-        let body =
-            quote!(if let Some(mut process) = node.process(#name, &#id) { #(#arguments)* #bind #mirrors #spawn });
+        let body = quote!(if let Some(mut process) = node.process(#name, &#id) { #(#arguments)* #bind #mirrors #spawn });
         let constants = Scope::of_constants(rust!(constants));
         match &process.selves {
             Initial::Element(e) => {
@@ -394,31 +557,61 @@ impl Emitter<'_> {
     fn resource(&self, instance: &Instance<'_>, slot: &Slot<'_>, all: &[Instance<'_>]) -> Rust {
         let (name, binding) = (&*self.model.variable(slot.parameter).name, &slot.binding);
         let bound_as = (binding != name).then(|| quote!(.bound_as(#binding)));
-        let over = slot.global.map(|global| &*self.model.variable(global).name).map(|global| quote!(.over(#global)));
-        let keys =
-            slot.keys.as_deref().map(|keys| if keys.is_empty() { quote!(.nowhere()) } else { quote!(#(#keys)*) });
+        let over = slot
+            .global
+            .map(|global| &*self.model.variable(global).name)
+            .map(|global| quote!(.over(#global)));
+        let keys = slot.keys.as_deref().map(|keys| {
+            if keys.is_empty() {
+                quote!(.nowhere())
+            } else {
+                quote!(#(#keys)*)
+            }
+        });
         let written = (slot.standard.is_none() && slot.is_written()).then(|| quote!(.written()));
-        let domain = slot.needs_domain().then(|| self.initial_variable(instance, slot));
+        let domain = slot
+            .needs_domain()
+            .then(|| self.initial_variable(instance, slot));
         let domain = domain.map(|initial| quote!(.domain(#initial)));
         let requests = self.request_facts(instance, slot, all);
         let default = self.default_resource(instance, slot, all);
-        Rust::new(quote!(process.parameter(#name) #bound_as #over #keys #domain #written #requests.#default?), true)
+        Rust::new(
+            quote!(process.parameter(#name) #bound_as #over #keys #domain #written #requests.#default?),
+            true,
+        )
     }
 
     /// Generates the method call that chooses the default resource of a parameter.
-    fn default_resource(&self, instance: &Instance<'_>, slot: &Slot<'_>, all: &[Instance<'_>]) -> TokenStream {
+    fn default_resource(
+        &self,
+        instance: &Instance<'_>,
+        slot: &Slot<'_>,
+        all: &[Instance<'_>],
+    ) -> TokenStream {
         let initial = self.initial_variable(instance, slot);
         let in_memory = || self.in_memory(instance, slot);
         let Some(standard) = slot.standard else {
             if let Some(mapping) = slot.mapping {
-                let (mapping, in_memory) = (&*self.model.mapping_macros[mapping.index()].name, in_memory());
+                let (mapping, in_memory) = (
+                    &*self.model.mapping_macros[mapping.index()].name,
+                    in_memory(),
+                );
                 return quote!(custom(#mapping, #in_memory));
             }
-            let is_durable = instance.storage.parameter(slot.parameter).is_some_and(|p| p.backing == Backing::Log);
-            let (entry, arity) =
-                (self.rust_type(&slot.usage.stored), Literal::usize_unsuffixed(slot.types.indices.len()));
+            let is_durable = instance
+                .storage
+                .parameter(slot.parameter)
+                .is_some_and(|p| p.backing == Backing::Log);
+            let (entry, arity) = (
+                self.rust_type(&slot.usage.stored),
+                Literal::usize_unsuffixed(slot.types.indices.len()),
+            );
             if let Some(paths) = self.entry_paths(slot) {
-                let method = if is_durable { quote!(durable_nested_entries) } else { quote!(nested_entries) };
+                let method = if is_durable {
+                    quote!(durable_nested_entries)
+                } else {
+                    quote!(nested_entries)
+                };
                 return quote!(#method::<#entry, _>(#initial, #paths));
             }
             return match (slot.types.indices.is_empty(), is_durable) {
@@ -446,8 +639,22 @@ impl Emitter<'_> {
                 let reply = self.rust_type(&types.write);
                 quote!(requests_with::<#reply>(#binding))
             }
-            (Standard::Replies, Some((Slot { types, binding, parameter, .. }, _))) => {
-                let (request, name) = (self.rust_type(&types.read), &*self.model.variable(*parameter).name);
+            (
+                Standard::Replies,
+                Some((
+                    Slot {
+                        types,
+                        binding,
+                        parameter,
+                        ..
+                    },
+                    _,
+                )),
+            ) => {
+                let (request, name) = (
+                    self.rust_type(&types.read),
+                    &*self.model.variable(*parameter).name,
+                );
                 quote!(replies_to::<#request>(#name, #binding))
             }
             (Standard::Call, _) => {
@@ -464,7 +671,8 @@ impl Emitter<'_> {
         if slot.types.indices.len() < 2 || self.is_slot(slot.usage.variable) {
             return None;
         }
-        let (mut entry, mut get, mut get_mut) = (self.whole_type(slot.usage), quote!(whole), quote!(whole));
+        let (mut entry, mut get, mut get_mut) =
+            (self.whole_type(slot.usage), quote!(whole), quote!(whole));
         for (n, index) in slot.types.indices.iter().enumerate() {
             let at = Literal::usize_unsuffixed(n);
             let key;
@@ -474,10 +682,14 @@ impl Emitter<'_> {
                 _ => return None,
             };
             let tried = (n > 0).then(|| quote!(?));
-            (get, get_mut) = (quote!(#get #tried.at(#key)), quote!(#get_mut #tried.at_mut(#key)));
+            (get, get_mut) = (
+                quote!(#get #tried.at(#key)),
+                quote!(#get_mut #tried.at_mut(#key)),
+            );
         }
         let index = self.index_type(&slot.types.indices);
-        (entry == slot.usage.stored).then(|| quote!(|whole, index: &#index| #get, |whole, index: &#index| #get_mut))
+        (entry == slot.usage.stored)
+            .then(|| quote!(|whole, index: &#index| #get, |whole, index: &#index| #get_mut))
     }
 
     /// Returns the index and message types and the delivery of the link over the variable of `slot`. All parameters
@@ -486,11 +698,21 @@ impl Emitter<'_> {
         let slots = all.iter().flat_map(|instance| &instance.slots);
         let mut links = slots.filter(|other| other.usage.variable == slot.usage.variable);
         if let Some((link, delivery)) = links.find_map(|link| Some((link, link.delivery()?))) {
-            let (index, message) = (self.index_type(&link.types.indices), self.rust_type(&link.types.read));
+            let (index, message) = (
+                self.index_type(&link.types.indices),
+                self.rust_type(&link.types.read),
+            );
             return (quote!(#index, #message), delivery);
         }
-        let delivery = if slot.standard == Some(Standard::Broadcast) { quote!(Reliable) } else { quote!(Relaxed) };
-        (quote!(rt::Value, rt::Value), quote!(rt::wiring::Delivery::#delivery))
+        let delivery = if slot.standard == Some(Standard::Broadcast) {
+            quote!(Reliable)
+        } else {
+            quote!(Relaxed)
+        };
+        (
+            quote!(rt::Value, rt::Value),
+            quote!(rt::wiring::Delivery::#delivery),
+        )
     }
 
     /// Generates a reference to the field that has the initial value of the parameter's variable.
@@ -499,8 +721,10 @@ impl Emitter<'_> {
             let field = self.name(&self.model.variable(global).name);
             return quote!(&self.#field);
         }
-        let (field, id) =
-            (ident(&self.names.own_variables[&(instance.position, slot.parameter)]), &self.temporaries.id);
+        let (field, id) = (
+            ident(&self.names.own_variables[&(instance.position, slot.parameter)]),
+            &self.temporaries.id,
+        );
         match instance.process.selves {
             Initial::Element(_) => quote!(&self.#field.of(&#id)?),
             Initial::Value(_) | Initial::None => quote!(&self.#field),

@@ -11,8 +11,17 @@ use crate::ir::resolved::{Definition, Initial, Process, VariableId};
 use crate::syntax::comments;
 
 /// The words that may precede a name on the first line of its declaration.
-const KEYWORDS: [&str; 9] =
-    ["archetype", "procedure", "mapping", "macro", "variable", "variables", "CONSTANT", "CONSTANTS", "LOCAL"];
+const KEYWORDS: [&str; 9] = [
+    "archetype",
+    "procedure",
+    "mapping",
+    "macro",
+    "variable",
+    "variables",
+    "CONSTANT",
+    "CONSTANTS",
+    "LOCAL",
+];
 
 /// The prefix that marks a generated doc line for conversion to a plain `//` comment after printing.
 ///
@@ -27,7 +36,10 @@ const MAX_COLUMNS: usize = 100;
 pub(super) fn code_span(text: &str) -> String {
     let text = text.replace('\n', "\\n");
     let longest_run = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
-    let (fence, padding) = ("`".repeat(longest_run + 1), if longest_run == 0 { "" } else { " " });
+    let (fence, padding) = (
+        "`".repeat(longest_run + 1),
+        if longest_run == 0 { "" } else { " " },
+    );
     format!("{fence}{padding}{text}{padding}{fence}")
 }
 
@@ -40,7 +52,10 @@ fn markdown(line: &str) -> String {
         let is_markup = match c {
             '`' => !has_spans,
             '[' | '<' | '~' | '*' => true,
-            '\\' => line[at + 1..].chars().next().is_none_or(|next| next.is_ascii_punctuation()),
+            '\\' => line[at + 1..]
+                .chars()
+                .next()
+                .is_none_or(|next| next.is_ascii_punctuation()),
             '#' | '>' | '|' => at == 0,
             _ => false,
         };
@@ -53,7 +68,9 @@ fn markdown(line: &str) -> String {
 
 /// Generates a doc comment from the lines of the model's `comment` and a line that gives the item's `origin`.
 pub(super) fn doc_comment(comment: &[String], origin: &str) -> TokenStream {
-    let lines = comment.iter().map(|line| format!(" {}", markdown(line)).trim_end().to_owned());
+    let lines = comment
+        .iter()
+        .map(|line| format!(" {}", markdown(line)).trim_end().to_owned());
     let gap = (!comment.is_empty()).then(|| quote!(#[doc = ""]));
     quote!(#(#[doc = #lines])* #gap #[doc = #origin])
 }
@@ -61,7 +78,9 @@ pub(super) fn doc_comment(comment: &[String], origin: &str) -> TokenStream {
 /// Formats a file name for a doc comment, as a code span if it contains characters that Markdown could interpret.
 pub(super) fn file_name(file: &Source) -> String {
     let name = file.file_name();
-    let is_plain = name.chars().all(|c| c.is_alphanumeric() || matches!(c, '.' | '_' | '-' | ' '));
+    let is_plain = name
+        .chars()
+        .all(|c| c.is_alphanumeric() || matches!(c, '.' | '_' | '-' | ' '));
     if is_plain {
         name.to_owned()
     } else {
@@ -91,7 +110,11 @@ impl Emitter<'_> {
     /// Formats a line for a generated doc comment that says where an item is defined in the model. The line has the
     /// description `what`, a comma, and the location of `span`, such as `Model.tla:12`.
     pub(super) fn origin(&self, what: &str, span: Span) -> String {
-        format!(" {what}, {}:{}", file_name(self.source.file(span)), self.source.file(span).line(span.start))
+        format!(
+            " {what}, {}:{}",
+            file_name(self.source.file(span)),
+            self.source.file(span).line(span.start)
+        )
     }
 
     /// Generates the doc comment for the declaration at `span`: the model's comment on it, then the line `origin`.
@@ -99,37 +122,82 @@ impl Emitter<'_> {
         let file = self.source.file(span);
         let before = file.text.get(..file.range(span).start).unwrap_or_default();
         let keywords = before.rsplit('\n').next().unwrap_or_default().trim_start();
-        let is_first = keywords.split_whitespace().all(|word| KEYWORDS.contains(&word));
-        let start = Span { start: span.start - keywords.len() as u32, ..span };
-        doc_comment(&if is_first { comments::above(self.source, start) } else { Vec::new() }, &origin)
+        let is_first = keywords
+            .split_whitespace()
+            .all(|word| KEYWORDS.contains(&word));
+        let start = Span {
+            start: span.start - keywords.len() as u32,
+            ..span
+        };
+        doc_comment(
+            &if is_first {
+                comments::above(self.source, start)
+            } else {
+                Vec::new()
+            },
+            &origin,
+        )
     }
 
     /// Returns `region` and those around it that the code in `scope` has not entered yet, outermost first.
     pub(super) fn regions_up_to(&self, region: RegionId, scope: &Scope) -> Vec<RegionId> {
         let regions = &self.model.regions;
-        let entered: Vec<_> = scope.region.into_iter().flat_map(|id| regions.ancestors(id)).collect();
-        let mut new: Vec<_> = regions.ancestors(region).take_while(|id| !entered.contains(id)).collect();
+        let entered: Vec<_> = scope
+            .region
+            .into_iter()
+            .flat_map(|id| regions.ancestors(id))
+            .collect();
+        let mut new: Vec<_> = regions
+            .ancestors(region)
+            .take_while(|id| !entered.contains(id))
+            .collect();
         new.reverse();
         new
     }
 
     /// Generates the model's comments on the statements and branches that start with `region`, and names the macros
     /// that start there. `region` itself is named only if `names_last` is `true`.
-    pub(super) fn comments_up_to(&self, region: Option<RegionId>, names_last: bool, scope: &mut Scope) -> TokenStream {
-        let Some(region) = region else { return quote!() };
+    pub(super) fn comments_up_to(
+        &self,
+        region: Option<RegionId>,
+        names_last: bool,
+        scope: &mut Scope,
+    ) -> TokenStream {
+        let Some(region) = region else {
+            return quote!();
+        };
         let (regions, mut lines) = (&self.model.regions, Vec::new());
         let of_branch = |id: RegionId| comments::of_branch(self.source, regions.get(id).span);
-        for id in self.regions_up_to(region, scope).into_iter().filter(|_| scope.function.has_comments) {
+        for id in self
+            .regions_up_to(region, scope)
+            .into_iter()
+            .filter(|_| scope.function.has_comments)
+        {
             let is_branch = |id: &RegionId| matches!(regions.get(*id).kind, RegionKind::Branch);
             let span = regions.get(id).span;
-            let own = if is_branch(&id) { of_branch(id) } else { comments::above(self.source, span) };
+            let own = if is_branch(&id) {
+                of_branch(id)
+            } else {
+                comments::above(self.source, span)
+            };
             // The comment of a branch is also the one above its first statement.
-            if !regions.ancestors(id).nth(1).filter(is_branch).is_some_and(|branch| of_branch(branch).ends_with(&own)) {
+            if !regions
+                .ancestors(id)
+                .nth(1)
+                .filter(is_branch)
+                .is_some_and(|branch| of_branch(branch).ends_with(&own))
+            {
                 lines.extend(own);
             }
-            if let (RegionKind::Macro(call), true) = (&regions.get(id).kind, names_last || id != region) {
+            if let (RegionKind::Macro(call), true) =
+                (&regions.get(id).kind, names_last || id != region)
+            {
                 let text = self.one_line(span);
-                lines.push(if text.len() <= MAX_COLUMNS { text } else { format!("{}(…)", call.name) });
+                lines.push(if text.len() <= MAX_COLUMNS {
+                    text
+                } else {
+                    format!("{}(…)", call.name)
+                });
             }
         }
         scope.region = Some(region);
@@ -142,11 +210,18 @@ impl Emitter<'_> {
         let quoted = if definition.parameters.is_empty() {
             format!("{} == {body}", definition.name)
         } else {
-            let names: Vec<&str> = definition.parameters.iter().map(|p| &*self.model.bound(*p).name).collect();
+            let names: Vec<&str> = definition
+                .parameters
+                .iter()
+                .map(|p| &*self.model.bound(*p).name)
+                .collect();
             format!("{}({}) == {body}", definition.name, names.join(", "))
         };
         let short = quoted.len() <= MAX_COLUMNS && !quoted.contains('`');
-        let origin = self.origin(&format!("`{}`", if short { &quoted } else { &*definition.name }), definition.span);
+        let origin = self.origin(
+            &format!("`{}`", if short { &quoted } else { &*definition.name }),
+            definition.span,
+        );
         self.documented(origin, definition.span)
     }
 
@@ -159,19 +234,30 @@ impl Emitter<'_> {
             Initial::Element(e) => format!("{} \\in {}", variable.name, self.one_line(e.span)),
         };
         let short = quoted.len() <= MAX_COLUMNS && !quoted.contains('`');
-        let origin = self.origin(&format!("`{}`", if short { &quoted } else { &*variable.name }), variable.span);
+        let origin = self.origin(
+            &format!("`{}`", if short { &quoted } else { &*variable.name }),
+            variable.span,
+        );
         self.documented(origin, variable.span)
     }
 
     /// Returns the doc comment for a variable that belongs to `process` alone. Such a variable is generated when the
     /// process passes an expression, instead of a global variable, for the `ref` parameter `parameter`.
     pub(super) fn own_variable_doc(&self, process: &Process, parameter: VariableId) -> TokenStream {
-        let what = format!("`{}` of `{}`", self.model.variable(parameter).name, process.name);
+        let what = format!(
+            "`{}` of `{}`",
+            self.model.variable(parameter).name,
+            process.name
+        );
         doc_comment(&[], &self.origin(&what, process.span))
     }
 
     fn one_line(&self, span: Span) -> String {
-        self.source.slice(span).split_whitespace().collect::<Vec<_>>().join(" ")
+        self.source
+            .slice(span)
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 }
 
@@ -181,18 +267,27 @@ mod tests {
 
     #[test]
     fn a_comment_keeps_its_code_spans_and_no_other_markup() {
-        assert_eq!(markdown(r"`f[x]` \in  [a](b) <i> \["), r"`f[x]` \in \[a](b) \<i> \\\[");
+        assert_eq!(
+            markdown(r"`f[x]` \in  [a](b) <i> \["),
+            r"`f[x]` \in \[a](b) \<i> \\\["
+        );
         assert_eq!(markdown("```rust ~~~"), r"\`\`\`rust \~\~\~");
     }
 
     #[test]
     fn user_text_cannot_leave_a_code_span() {
         assert_eq!(code_span("[a](b)"), "`[a](b)`");
-        assert_eq!(code_span("`<b>\n```\npanic!()"), r"```` `<b>\n```\npanic!() ````");
+        assert_eq!(
+            code_span("`<b>\n```\npanic!()"),
+            r"```` `<b>\n```\npanic!() ````"
+        );
     }
 
     #[test]
     fn controls_are_escaped() {
-        assert_eq!(escape_controls("/// ü\u{202b}\r\t\n"), "/// ü\\u{202b}\\u{d}\t\n");
+        assert_eq!(
+            escape_controls("/// ü\u{202b}\r\t\n"),
+            "/// ü\\u{202b}\\u{d}\t\n"
+        );
     }
 }

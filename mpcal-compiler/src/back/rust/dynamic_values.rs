@@ -18,29 +18,57 @@ use crate::middle::infer::TypedModel;
 /// is found.
 pub(crate) fn find_dynamic_value(
     rust: &str,
-    TypedModel { model, normal, types }: &TypedModel,
+    TypedModel {
+        model,
+        normal,
+        types,
+    }: &TypedModel,
     block: Span,
 ) -> Option<Diagnostic> {
     if !rust.parse().is_ok_and(uses_value) {
         return None;
     }
     let is_dynamic = |t: &Type| t.has_value(&types.records);
-    let constants = model.constants.iter().zip(&types.constants).enumerate().filter(|(n, (constant, t))| {
-        constant.arity == 0 && is_dynamic(t) && model.constant_tag(crate::ir::resolved::ConstantId(*n as u32)).is_none()
-    });
+    let constants = model
+        .constants
+        .iter()
+        .zip(&types.constants)
+        .enumerate()
+        .filter(|(n, (constant, t))| {
+            constant.arity == 0
+                && is_dynamic(t)
+                && model
+                    .constant_tag(crate::ir::resolved::ConstantId(*n as u32))
+                    .is_none()
+        });
     let constants = constants.map(|(_, (constant, _))| (constant.span, constant.name));
-    let variables = model.variables.iter().zip(&types.variables).filter(|(_, t)| is_dynamic(t));
+    let variables = model
+        .variables
+        .iter()
+        .zip(&types.variables)
+        .filter(|(_, t)| is_dynamic(t));
     let warning = |span, subject: &str| {
-        Diagnostic::warning("untyped", span, format!("{subject} uses the dynamic type `Value` in Rust"))
+        Diagnostic::warning(
+            "untyped",
+            span,
+            format!("{subject} uses the dynamic type `Value` in Rust"),
+        )
     };
-    if let Some((span, name)) = constants.chain(variables.map(|(variable, _)| (variable.span, variable.name))).next() {
+    if let Some((span, name)) = constants
+        .chain(variables.map(|(variable, _)| (variable.span, variable.name)))
+        .next()
+    {
         return Some(
             warning(span, &format!("`{name}`"))
                 .because("its uses do not determine a type")
                 .help("annotate the type above the declaration, e.g. `\\* @type: Set(Int);`"),
         );
     }
-    if let Some(process) = model.processes.iter().find(|process| matches!(process.selves, Initial::None)) {
+    if let Some(process) = model
+        .processes
+        .iter()
+        .find(|process| matches!(process.selves, Initial::None))
+    {
         return Some(
             warning(process.span, "the process identifier")
                 .because("an algorithm without processes has no identifier to infer the type from")
@@ -48,7 +76,11 @@ pub(crate) fn find_dynamic_value(
         );
     }
     let mut expression = None;
-    let sections = normal.archetypes.iter().chain(&normal.procedures).flat_map(|body| &body.sections);
+    let sections = normal
+        .archetypes
+        .iter()
+        .chain(&normal.procedures)
+        .flat_map(|body| &body.sections);
     let mut visit = |e: &Expr| {
         e.any(&mut |e| {
             expression = expression.or(is_dynamic(types.of(e.id)).then_some(e.span));
@@ -56,7 +88,10 @@ pub(crate) fn find_dynamic_value(
         });
     };
     sections.for_each(|section| section.block.each_expr(&mut visit));
-    let line = rust.lines().map(str::trim).find(|line| line.contains("rt::Value") || line.contains("::to_value"));
+    let line = rust
+        .lines()
+        .map(str::trim)
+        .find(|line| line.contains("rt::Value") || line.contains("::to_value"));
     Some(
         warning(expression.unwrap_or(block), if expression.is_some() { "this expression" } else { "this block" })
             .because(format!("the generated module contains `{}`", line.unwrap_or("rt::Value")))
@@ -74,5 +109,7 @@ fn uses_value(tokens: TokenStream) -> bool {
         _ => false,
     };
     tokens.windows(4).any(is_path)
-        || tokens.iter().any(|token| matches!(token, TokenTree::Group(group) if uses_value(group.stream())))
+        || tokens
+            .iter()
+            .any(|token| matches!(token, TokenTree::Group(group) if uses_value(group.stream())))
 }

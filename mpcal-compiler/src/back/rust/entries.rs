@@ -14,20 +14,27 @@ impl Emitter<'_> {
     /// Generates `key :> value @@ f` as an insertion into `f`, or returns `None` if `entry` is not `key :> value` or
     /// `ty` is not a function type.
     pub(super) fn with_entry(&self, entry: &Expr, f: &Expr, ty: &Type, s: &Scope) -> Option<Code> {
-        let (ExprKind::Builtin(op, entry), Type::Function(k, v)) = (&entry.kind, ty) else { return None };
+        let (ExprKind::Builtin(op, entry), Type::Function(k, v)) = (&entry.kind, ty) else {
+            return None;
+        };
         if op.id != Op::Single {
             return None;
         }
         let (key, value) = (self.owned(&entry[0], k, s), self.owned(&entry[1], v, s));
         let f = self.owned(f, ty, s);
-        Some(Code::owned(rust!(rt::with_entry(#key, #value, #f)), ty.clone()))
+        Some(Code::owned(
+            rust!(rt::with_entry(#key, #value, #f)),
+            ty.clone(),
+        ))
     }
 
     /// Recognizes the expression `DOMAIN f`, and returns the code for `f`. The caller can then look keys up in `f`
     /// without building the set of all keys. Returns `None` for any other expression, or if `f` does not have a
     /// function type.
     pub(super) fn domain_function(&self, domain: &Expr, s: &Scope) -> Option<Rust> {
-        let ExprKind::Builtin(op, f) = &domain.kind else { return None };
+        let ExprKind::Builtin(op, f) = &domain.kind else {
+            return None;
+        };
         let f = (op.id == Op::Domain).then(|| self.code(&f[0], None, s))?;
         matches!(f.ty, Type::Function(..)).then(|| f.into_receiver())
     }
@@ -40,26 +47,51 @@ impl Emitter<'_> {
         bindings: &'e [Binding],
         body: &'e Expr,
     ) -> Option<(&'e Expr, &'e Expr)> {
-        let [Binding { set, names, tuple: false }] = bindings else { return None };
-        let (ExprKind::Builtin(difference, sides), ExprKind::Index(f, key)) = (&set.kind, &body.kind) else {
+        let [Binding {
+            set,
+            names,
+            tuple: false,
+        }] = bindings
+        else {
             return None;
         };
-        let ([name], ExprKind::Bound(bound), Op::Difference) = (&names[..], &key.kind, difference.id) else {
+        let (ExprKind::Builtin(difference, sides), ExprKind::Index(f, key)) =
+            (&set.kind, &body.kind)
+        else {
             return None;
         };
-        let ExprKind::Builtin(domain, of) = &sides[0].kind else { return None };
+        let ([name], ExprKind::Bound(bound), Op::Difference) =
+            (&names[..], &key.kind, difference.id)
+        else {
+            return None;
+        };
+        let ExprKind::Builtin(domain, of) = &sides[0].kind else {
+            return None;
+        };
         let is_match = domain.id == Op::Domain && name == bound && is_same_place(&of[0], f);
         is_match.then_some((&**f, &sides[1]))
     }
 
     /// Generates `[key \in DOMAIN f \ keys |-> f[key]]` as a removal of `keys` that does not visit the other entries.
     /// Returns `None` for any other function constructor.
-    pub(super) fn without_entries(&self, bindings: &[Binding], body: &Expr, ty: &Type, s: &Scope) -> Option<Code> {
-        let ((f, keys), Type::Function(k, _)) = (self.match_key_removal(bindings, body)?, ty) else { return None };
+    pub(super) fn without_entries(
+        &self,
+        bindings: &[Binding],
+        body: &Expr,
+        ty: &Type,
+        s: &Scope,
+    ) -> Option<Code> {
+        let ((f, keys), Type::Function(k, _)) = (self.match_key_removal(bindings, body)?, ty)
+        else {
+            return None;
+        };
         if self.type_of(f) != *ty {
             return None;
         }
-        let (f, keys) = (self.owned(f, ty, s), self.by_ref(keys, &Type::Set(k.clone()), s));
+        let (f, keys) = (
+            self.owned(f, ty, s),
+            self.by_ref(keys, &Type::Set(k.clone()), s),
+        );
         Some(Code::owned(rust!(rt::without(#f, #keys)), ty.clone()))
     }
 
@@ -73,20 +105,38 @@ impl Emitter<'_> {
         ty: &Type,
         s: &Scope,
     ) -> Option<Rust> {
-        let (ExprKind::Builtin(is_in, sides), ExprKind::Index(f, key)) = (&condition.kind, &found.kind) else {
+        let (ExprKind::Builtin(is_in, sides), ExprKind::Index(f, key)) =
+            (&condition.kind, &found.kind)
+        else {
             return None;
         };
-        let ExprKind::Builtin(domain, of) = &sides.get(1)?.kind else { return None };
-        let is_lookup =
-            is_in.id == Op::In && domain.id == Op::Domain && is_same_place(&sides[0], key) && is_same_place(&of[0], f);
-        let function = if is_lookup { self.code(f, None, s) } else { return None };
-        let Type::Function(k, v) = function.ty.clone() else { return None };
+        let ExprKind::Builtin(domain, of) = &sides.get(1)?.kind else {
+            return None;
+        };
+        let is_lookup = is_in.id == Op::In
+            && domain.id == Op::Domain
+            && is_same_place(&sides[0], key)
+            && is_same_place(&of[0], f);
+        let function = if is_lookup {
+            self.code(f, None, s)
+        } else {
+            return None;
+        };
+        let Type::Function(k, v) = function.ty.clone() else {
+            return None;
+        };
         let has_value = self.code(key, None, s).slot.is_none() && function.slot.is_none();
         if !has_value || *k != self.type_of(key) || matches!(*k, Type::Value | Type::Kinds(..)) {
             return None;
         }
-        let (function, key, tested) = (function.into_receiver(), self.by_ref(key, &k, s), &self.temporaries.tested);
-        let found = self.coerce(Code::new(rust!(#tested), ValueCategory::Ref, *v), ty).into_owned();
+        let (function, key, tested) = (
+            function.into_receiver(),
+            self.by_ref(key, &k, s),
+            &self.temporaries.tested,
+        );
+        let found = self
+            .coerce(Code::new(rust!(#tested), ValueCategory::Ref, *v), ty)
+            .into_owned();
         let other = other();
         let lookup = rust!(match #function.get(#key) { Some(#tested) => #found, None => #other });
         Some(lookup.at(Precedence::Block))

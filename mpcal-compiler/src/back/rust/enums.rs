@@ -29,7 +29,10 @@ impl Emitter<'_> {
                 Type::Enum(id) | Type::Optional(id, _) => {
                     let e = &self.types.enums[*id];
                     if let Some(at) = e.tags.iter().position(|(t, _)| t == tag) {
-                        let (name, variant) = (self.enum_name(*id), ident(&self.names.enum_variants[*id][at]));
+                        let (name, variant) = (
+                            self.enum_name(*id),
+                            ident(&self.names.enum_variants[*id][at]),
+                        );
                         return Code::owned(rust!(#name::#variant), ty.clone());
                     }
                 }
@@ -38,10 +41,15 @@ impl Emitter<'_> {
         }
         let text = &**tag.text();
         match (tag, own) {
-            (Tag::Str(_), Type::Value) => Code::owned(rust!(rt::Value::Str(rt::Str::literal(#text))), Type::Value),
+            (Tag::Str(_), Type::Value) => {
+                Code::owned(rust!(rt::Value::Str(rt::Str::literal(#text))), Type::Value)
+            }
             (Tag::Str(_), _) => Code::owned(rust!(rt::Str::literal(#text)), Type::Str),
             (Tag::Model(_), Type::Atom) => Code::owned(rust!(rt::Atom::literal(#text)), Type::Atom),
-            (Tag::Model(_), _) => Code::owned(rust!(rt::Value::Model(rt::Str::literal(#text))), Type::Value),
+            (Tag::Model(_), _) => Code::owned(
+                rust!(rt::Value::Model(rt::Str::literal(#text))),
+                Type::Value,
+            ),
         }
     }
 
@@ -74,7 +82,8 @@ impl Emitter<'_> {
     pub(super) fn optional_membership(&self, x: &Expr, set: &Rust, s: &Scope) -> Rust {
         let x = self.code(x, None, s).into_receiver();
         let present = &self.temporaries.present;
-        rust!(match #x.get() { Ok(#present) => #set.contains(#present), Err(_) => false }).at(Precedence::Block)
+        rust!(match #x.get() { Ok(#present) => #set.contains(#present), Err(_) => false })
+            .at(Precedence::Block)
     }
 
     /// Generates the Rust enum for a type whose values include a fixed set of strings or model values, and the macro
@@ -82,13 +91,20 @@ impl Emitter<'_> {
     pub(super) fn tag_enum(&self, id: usize) -> TokenStream {
         let e = &self.types.enums[id];
         let name = self.enum_name(id);
-        let variants: Vec<_> = self.names.enum_variants[id].iter().map(|n| ident(n)).collect();
+        let variants: Vec<_> = self.names.enum_variants[id]
+            .iter()
+            .map(|n| ident(n))
+            .collect();
         let docs = e.tags.iter().map(|(tag, _)| match tag {
             Tag::Str(text) => format!(" {}", code_span(&format!("{text:?}"))),
             Tag::Model(text) => format!(" The model value `{text}`."),
         });
-        let tags: Vec<_> = docs.zip(&variants).map(|(doc, variant)| quote!(#[doc = #doc] #variant,)).collect();
-        let are_strings = e.payload.is_none() && e.tags.iter().all(|(tag, _)| matches!(tag, Tag::Str(_)));
+        let tags: Vec<_> = docs
+            .zip(&variants)
+            .map(|(doc, variant)| quote!(#[doc = #doc] #variant,))
+            .collect();
+        let are_strings =
+            e.payload.is_none() && e.tags.iter().all(|(tag, _)| matches!(tag, Tag::Str(_)));
         let values = e.tags.iter().zip(&variants).map(|((tag, _), variant)| {
             let text = &**tag.text();
             match tag {
@@ -107,9 +123,18 @@ impl Emitter<'_> {
             Some(t) => {
                 let rust = self.rust_type(t);
                 // The derived `Ord` must match TLC's order of values: model values, numbers, strings, then the rest.
-                let models = e.tags.iter().filter(|(tag, _)| matches!(tag, Tag::Model(_))).count();
-                let at = if matches!(t, Type::Bool | Type::Int) { models } else { tags.len() };
-                let ((before, after), position) = (tags.split_at(at), Literal::usize_unsuffixed(at));
+                let models = e
+                    .tags
+                    .iter()
+                    .filter(|(tag, _)| matches!(tag, Tag::Model(_)))
+                    .count();
+                let at = if matches!(t, Type::Bool | Type::Int) {
+                    models
+                } else {
+                    tags.len()
+                };
+                let ((before, after), position) =
+                    (tags.split_at(at), Literal::usize_unsuffixed(at));
                 let attribute = probe_attribute(&name);
                 let some = quote!(
                     /// An ordinary value.

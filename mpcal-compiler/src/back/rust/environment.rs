@@ -63,21 +63,42 @@ impl Emitter<'_> {
     /// Generates the module with `Variables`, `VariablesSnapshot` and the mapping macro resources, or nothing if the
     /// model has no processes.
     pub(super) fn environment(&self) -> TokenStream {
-        let mappings: Vec<_> =
-            self.types.mappings.iter().filter(|m| self.plain_resource(m).is_none()).map(|m| self.mapping(m)).collect();
+        let mappings: Vec<_> = self
+            .types
+            .mappings
+            .iter()
+            .filter(|m| self.plain_resource(m).is_none())
+            .map(|m| self.mapping(m))
+            .collect();
         if self.model.processes.is_empty() {
             return quote!();
         }
         let (globals, own) = (self.globals(), self.own_variables());
         let (names, types): (Vec<_>, Vec<_>) = globals.iter().map(|v| (&v.name, &v.value)).unzip();
-        let (own_names, own_types): (Vec<_>, Vec<_>) = own.iter().map(|v| (&v.name, &v.value)).unzip();
+        let (own_names, own_types): (Vec<_>, Vec<_>) =
+            own.iter().map(|v| (&v.name, &v.value)).unzip();
         let all = || globals.iter().chain(&own);
-        let fields = all().map(|VariableField { name, doc, field_type, .. }| quote!(#doc pub #name: #field_type));
-        let initials = all().map(|VariableField { name, initial, .. }| quote!(let #name = #initial;));
+        let fields = all().map(
+            |VariableField {
+                 name,
+                 doc,
+                 field_type,
+                 ..
+             }| quote!(#doc pub #name: #field_type),
+        );
+        let initials =
+            all().map(|VariableField { name, initial, .. }| quote!(let #name = #initial;));
         let field_inits = all().map(|v| v.initializer());
-        let own_fields = if own.is_empty() { quote!() } else { quote!(; #(#own_names),*) };
+        let own_fields = if own.is_empty() {
+            quote!()
+        } else {
+            quote!(; #(#own_names),*)
+        };
         let fair = self.model.is_fair.then(|| quote!(node.fair_algorithm();));
-        let deadlock = self.model.end_is_deadlock.then(|| quote!(node.end_is_deadlock();));
+        let deadlock = self
+            .model
+            .end_is_deadlock
+            .then(|| quote!(node.end_is_deadlock();));
         let (spawns, spawn_methods) = self.spawns();
         let items = quote! {
             #(#mappings)*
@@ -132,13 +153,22 @@ impl Emitter<'_> {
     fn spawns(&self) -> (Vec<TokenStream>, Vec<TokenStream>) {
         let processes = &self.model.processes;
         let spawns = processes.iter().enumerate().map(|(n, p)| self.spawn(n, p));
-        if processes.len() == 1 || processes.iter().map(|p| 2 + p.arguments.len()).sum::<usize>() <= MAX_SPAWN_LINES {
+        if processes.len() == 1
+            || processes
+                .iter()
+                .map(|p| 2 + p.arguments.len())
+                .sum::<usize>()
+                <= MAX_SPAWN_LINES
+        {
             return (spawns.collect(), Vec::new());
         }
         let mut taken = NameSet::default();
         let method = |(process, spawn): (&Process, TokenStream)| {
             let name = ident(&taken.take(&format!("spawn_{}", snake(&process.name)), "_"));
-            let doc = self.origin(&format!("Starts the process `{}`", process.name), process.span);
+            let doc = self.origin(
+                &format!("Starts the process `{}`", process.name),
+                process.span,
+            );
             let method = quote! {
                 #[doc = #doc]
                 fn #name(&self, node: &mut impl rt::Spawn, constants: &::std::sync::Arc<Constants>) -> rt::Eval<()> {
@@ -153,7 +183,10 @@ impl Emitter<'_> {
 
     /// Returns the fields of `Variables` for the model's global variables.
     pub(super) fn globals(&self) -> Vec<VariableField> {
-        let scope = Scope { globals: GlobalAccess::Names, ..Scope::of_constants(rust!(constants)) };
+        let scope = Scope {
+            globals: GlobalAccess::Names,
+            ..Scope::of_constants(rust!(constants))
+        };
         let field = |id: VariableId| {
             let variable = self.model.variable(id);
             let value = self.stored_type(id);
@@ -183,7 +216,11 @@ impl Emitter<'_> {
         let mut fields = Vec::new();
         for (n, process) in self.model.processes.iter().enumerate() {
             let archetype = &self.model.archetypes[process.archetype.index()];
-            let arguments = archetype.parameters.iter().zip(&process.arguments).zip(&process.mappings);
+            let arguments = archetype
+                .parameters
+                .iter()
+                .zip(&process.arguments)
+                .zip(&process.mappings);
             for ((parameter, argument), mapping) in arguments {
                 if let Argument::Value(e) = argument {
                     fields.extend(self.own_variable(n, process, *parameter, *mapping, e));
@@ -204,12 +241,19 @@ impl Emitter<'_> {
         let name = ident(self.names.own_variables.get(&(n, parameter))?);
         let t = self.whole_type(self.find_mapping_use(mapping, parameter, parameter, false)?);
         let value = self.rust_type(&t);
-        let value = if self.is_slot(parameter) { quote!(rt::Slot<#value>) } else { value };
+        let value = if self.is_slot(parameter) {
+            quote!(rt::Slot<#value>)
+        } else {
+            value
+        };
         let id = &self.temporaries.id;
         let self_type = self.types.selves[process.archetype.index()].clone();
         let constants = Scope::of_constants(rust!(constants));
-        let scope =
-            Scope { self_id: Some((rust!(#id), self_type.clone())), globals: GlobalAccess::Names, ..constants.clone() };
+        let scope = Scope {
+            self_id: Some((rust!(#id), self_type.clone())),
+            globals: GlobalAccess::Names,
+            ..constants.clone()
+        };
         let initial = self.stored_as(parameter, &t, e, &scope);
         let doc = self.own_variable_doc(process, parameter);
         let self_rust = self.rust_type(&self_type);
@@ -258,7 +302,11 @@ impl Emitter<'_> {
         let named = rust!(#id);
         match &p.selves {
             Initial::Element(e) => {
-                let set = self.by_ref(e, &Type::Set(Box::new(self_type)), &Scope::of_constants(rust!(constants)));
+                let set = self.by_ref(
+                    e,
+                    &Type::Set(Box::new(self_type)),
+                    &Scope::of_constants(rust!(constants)),
+                );
                 let start = self.start(n, p, named);
                 quote!(for #id in (#set).iter().cloned() { #start })
             }
@@ -282,17 +330,26 @@ impl Emitter<'_> {
         let name = ident(&self.names.archetypes[p.archetype.index()].name);
         let archetype = &self.model.archetypes[p.archetype.index()];
         let self_type = self.types.selves[p.archetype.index()].clone();
-        let own_id = if self_type.is_copy() { quote!(#id) } else { quote!(#id.clone()) };
+        let own_id = if self_type.is_copy() {
+            quote!(#id)
+        } else {
+            quote!(#id.clone())
+        };
         let scope = Scope {
             self_id: Some((id, self_type)),
             globals: GlobalAccess::Fields,
             ..Scope::of_constants(rust!(constants))
         };
-        let arguments = archetype.parameters.iter().zip(&p.arguments).zip(&p.mappings);
+        let arguments = archetype
+            .parameters
+            .iter()
+            .zip(&p.arguments)
+            .zip(&p.mappings);
         let fields: Vec<_> = arguments
             .filter_map(|((parameter, argument), mapping)| {
                 let field = self.resource_name(*parameter);
-                let value = self.process_argument((n, p), *parameter, argument, *mapping, &scope)?;
+                let value =
+                    self.process_argument((n, p), *parameter, argument, *mapping, &scope)?;
                 Some(quote!(#field: #value))
             })
             .collect();
@@ -307,7 +364,11 @@ impl Emitter<'_> {
         let instance = self.mirrored(n, instance);
 
         // The body of an algorithm without processes has no fairness of its own: the algorithm's fairness applies.
-        let fairness = if matches!(p.selves, Initial::None) { Fairness::Unfair } else { p.fairness };
+        let fairness = if matches!(p.selves, Initial::None) {
+            Fairness::Unfair
+        } else {
+            p.fairness
+        };
         match fairness {
             Fairness::Unfair => quote!(#bind_parameters node.spawn(#instance);),
             Fairness::Weak => quote!(#bind_parameters node.spawn_fair(#instance);),
@@ -330,13 +391,22 @@ impl Emitter<'_> {
                 let value = self.stored(parameter, e, scope);
                 let t = self.stored_type(parameter);
                 // The parameter accepts any `impl Into<_>`, so the type of the slot must be spelled out.
-                Some(if self.is_slot(parameter) { rust!(<#t>::from(#value)) } else { value })
+                Some(if self.is_slot(parameter) {
+                    rust!(<#t>::from(#value))
+                } else {
+                    value
+                })
             }
             Argument::Value(_) => {
                 let m = self.find_mapping_use(mapping, parameter, parameter, false)?;
-                let (name, id) = (ident(self.names.own_variables.get(&(n, parameter))?), &self.temporaries.id);
+                let (name, id) = (
+                    ident(self.names.own_variables.get(&(n, parameter))?),
+                    &self.temporaries.id,
+                );
                 Some(match (&process.selves, self.plain_resource(m)) {
-                    (Initial::Element(_), Some(PlainResource::Whole)) => rust!(self.#name.of(&#id)).tried(),
+                    (Initial::Element(_), Some(PlainResource::Whole)) => {
+                        rust!(self.#name.of(&#id)).tried()
+                    }
                     (Initial::Element(_), _) => self.view(m, &rust!(self.#name.of(&#id)).tried()),
                     (_, Some(PlainResource::Whole)) => rust!(self.#name.clone()),
                     _ => self.view(m, &rust!(self.#name)),
@@ -376,7 +446,9 @@ impl Emitter<'_> {
         }
         match (&m.types.indices[..], self.whole_type(m)) {
             ([], whole) => (whole == m.stored).then_some(PlainResource::Whole),
-            ([index], Type::Function(k, v)) => (*k == *index && *v == m.stored).then_some(PlainResource::Indexed),
+            ([index], Type::Function(k, v)) => {
+                (*k == *index && *v == m.stored).then_some(PlainResource::Indexed)
+            }
             _ => None,
         }
     }
@@ -392,7 +464,10 @@ impl Emitter<'_> {
     ) -> Option<&MappingUse> {
         let count = self.types.refs.get(&parameter)?.indices.len();
         self.types.mappings.iter().find(|m| {
-            m.mapping == mapping && m.variable == variable && m.global == global && m.types.indices.len() == count
+            m.mapping == mapping
+                && m.variable == variable
+                && m.global == global
+                && m.types.indices.len() == count
         })
     }
 }

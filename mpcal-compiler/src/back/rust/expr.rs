@@ -74,7 +74,8 @@ impl Emitter<'_> {
     /// Converts `code` to type `want` through the dynamic `Value`. The conversion fails at run time if `want` cannot
     /// represent the value.
     fn converted(&self, code: Code, want: &Type) -> Code {
-        self.converts_argument.set(self.converts_argument.get() || code.is_computed);
+        self.converts_argument
+            .set(self.converts_argument.get() || code.is_computed);
         let to = self.rust_type(want);
         let from = self.rust_type(&code.ty);
         let value = code.into_ref();
@@ -88,7 +89,9 @@ impl Emitter<'_> {
     /// Generates access to the payload of an optional value, such as the integer in "an integer or `Nil`". The access
     /// fails at run time if the value is a tag such as `Nil`. Returns `code` unchanged if its type is not optional.
     pub(super) fn unwrap_optional(&self, code: Code) -> Code {
-        let Type::Optional(_, t) = code.ty.clone() else { return code };
+        let Type::Optional(_, t) = code.ty.clone() else {
+            return code;
+        };
         let temporary = code.is_temporary();
         let base = code.into_receiver();
         Code::new(rust!(#base.get()).tried(), ValueCategory::Ref, *t).detach_if(temporary)
@@ -124,7 +127,11 @@ impl Emitter<'_> {
     fn bound(&self, id: BoundId, s: &Scope) -> Code {
         s.bounds.get(&id).cloned().unwrap_or_else(|| {
             let name = self.name(&self.model.bound(id).name);
-            Code::new(rust!(#name), ValueCategory::Place, self.types.bounds[id.index()].clone())
+            Code::new(
+                rust!(#name),
+                ValueCategory::Place,
+                self.types.bounds[id.index()].clone(),
+            )
         })
     }
 
@@ -168,18 +175,27 @@ impl Emitter<'_> {
             ExprKind::Bool(b) => Code::owned(rust!(#b), Type::Bool),
             ExprKind::Int(n) => {
                 // rustc infers `i32` for a literal whose type nothing else determines.
-                let n = if i32::try_from(*n).is_ok() { Literal::i64_unsuffixed(*n) } else { Literal::i64_suffixed(*n) };
+                let n = if i32::try_from(*n).is_ok() {
+                    Literal::i64_unsuffixed(*n)
+                } else {
+                    Literal::i64_suffixed(*n)
+                };
                 Code::owned(rust!(#n), Type::Int)
             }
             ExprKind::Str(text) => self.tag(&Tag::Str(*text), &ty, want),
             ExprKind::ModelValue(name) => self.tag(&Tag::Model(*name), &ty, want),
             ExprKind::SelfId => match &s.self_id {
                 Some((tokens, ty)) => Code::new(tokens.clone(), ValueCategory::Place, ty.clone()),
-                None => self.unsupported_expr(e, "`self`", "this expression is not inside a process"),
+                None => {
+                    self.unsupported_expr(e, "`self`", "this expression is not inside a process")
+                }
             },
             ExprKind::DefaultInit => Code::owned(rust!(rt::Value::DEFAULT_INIT), Type::Value),
             ExprKind::Variable(id) if self.is_hidden_global(*id, s) => {
-                let what = format!("an operator that mentions the global variable `{}`", self.model.variable(*id).name);
+                let what = format!(
+                    "an operator that mentions the global variable `{}`",
+                    self.model.variable(*id).name
+                );
                 self.unsupported_expr(
                     e,
                     &what,
@@ -189,23 +205,34 @@ impl Emitter<'_> {
             ExprKind::Variable(id) => self.variable(*id, s),
             ExprKind::Bound(id) => self.mark_last_use(e, self.bound(*id, s), s),
             ExprKind::Constant(id) if self.model.constant_tag(*id).is_some() => {
-                let tag = self.model.constant_tag(*id).unwrap_or(Tag::Model("".into()));
+                let tag = self
+                    .model
+                    .constant_tag(*id)
+                    .unwrap_or(Tag::Model("".into()));
                 self.tag(&tag, &ty, want)
             }
             ExprKind::Constant(id) => {
                 let name = self.operator_name(&self.model.constants[id.index()].name);
                 let constants = &s.constants;
-                Code::new(rust!(#constants.#name), ValueCategory::Place, self.types.constants[id.index()].clone())
+                Code::new(
+                    rust!(#constants.#name),
+                    ValueCategory::Place,
+                    self.types.constants[id.index()].clone(),
+                )
             }
             ExprKind::MappedVariable => match &s.mapped {
                 Some(m) => {
                     let variable = &m.variable;
                     match m.is_slot {
                         true => Code::in_slot(rust!(#variable), m.stored.clone()),
-                        false => Code::new(rust!(#variable), ValueCategory::Place, m.stored.clone()),
+                        false => {
+                            Code::new(rust!(#variable), ValueCategory::Place, m.stored.clone())
+                        }
                     }
                 }
-                None => self.unsupported_expr(e, "`$variable`", "it exists only in a mapping macro"),
+                None => {
+                    self.unsupported_expr(e, "`$variable`", "it exists only in a mapping macro")
+                }
             },
             ExprKind::MappedValue => match &s.mapped {
                 Some(m) => {
@@ -215,7 +242,9 @@ impl Emitter<'_> {
                 None => self.unsupported_expr(e, "`$value`", "it exists only in a mapping macro"),
             },
             ExprKind::Call(id, args) => {
-                let known = self.named_tag(*id, e, want).or_else(|| self.constant_set(*id, s));
+                let known = self
+                    .named_tag(*id, e, want)
+                    .or_else(|| self.constant_set(*id, s));
                 known.unwrap_or_else(|| self.call(*id, args, s))
             }
             ExprKind::CallBound(id, args) => self.call_bound(*id, args, ty, s),
@@ -223,23 +252,36 @@ impl Emitter<'_> {
                 let name = self.operator_name(&self.model.constants[id.index()].name);
                 let constants = &s.constants;
                 let Some(operator) = self.types.constant_operators.get(id) else {
-                    return self.unsupported_expr(e, "this call", "no type was inferred for the operator");
+                    return self.unsupported_expr(
+                        e,
+                        "this call",
+                        "no type was inferred for the operator",
+                    );
                 };
-                let args: Vec<_> = args.iter().zip(&operator.parameters).map(|(a, t)| self.argument(a, t, s)).collect();
-                Code::owned(rust!((#constants.#name)(#(#args),*)).tried(), operator.result.clone())
+                let args: Vec<_> = args
+                    .iter()
+                    .zip(&operator.parameters)
+                    .map(|(a, t)| self.argument(a, t, s))
+                    .collect();
+                Code::owned(
+                    rust!((#constants.#name)(#(#args),*)).tried(),
+                    operator.result.clone(),
+                )
             }
-            ExprKind::OperatorRef(_) | ExprKind::BuiltinRef(_) | ExprKind::Lambda(..) => self.unsupported_expr(
-                e,
-                "an operator as a value",
-                "this use of a higher-order operator is not supported",
-            ),
+            ExprKind::OperatorRef(_) | ExprKind::BuiltinRef(_) | ExprKind::Lambda(..) => self
+                .unsupported_expr(
+                    e,
+                    "an operator as a value",
+                    "this use of a higher-order operator is not supported",
+                ),
             ExprKind::Opaque(_, why) => self.unsupported_expr(e, "this expression", why),
             ExprKind::Read(parameter, _) => self.read_in_initial_value(e, *parameter),
             ExprKind::And(items) => self.junction(items, Precedence::And, s),
             ExprKind::Or(items) => self.junction(items, Precedence::Or, s),
             ExprKind::Index(f, i) => self.index(f, i, s),
             ExprKind::Field(r, field) => {
-                let code = Self::field_of_variant(r, field, s).unwrap_or_else(|| self.field(r, field, s));
+                let code =
+                    Self::field_of_variant(r, field, s).unwrap_or_else(|| self.field(r, field, s));
                 self.mark_last_use(e, code, s)
             }
             ExprKind::Tuple(items) => self.tuple(items, &ty, s),
@@ -258,13 +300,15 @@ impl Emitter<'_> {
                 let set = Type::Set(Box::new(self.element_type(b)));
                 self.quantifier(&ident("filter"), b, p, set, s)
             }
-            ExprKind::Choose(b, p) => self
-                .extremum(b, p, s)
-                .unwrap_or_else(|| self.quantifier(&ident("choose"), b, p, self.element_type(b), s)),
+            ExprKind::Choose(b, p) => self.extremum(b, p, s).unwrap_or_else(|| {
+                self.quantifier(&ident("choose"), b, p, self.element_type(b), s)
+            }),
             ExprKind::Map(body, bindings) => {
                 let element = element_of(&ty);
                 let (set, pattern, inner) = self.product(bindings, s);
-                let body = self.owned(body, &element, &inner).closure(&pattern, &self.rust_type(&element));
+                let body = self
+                    .owned(body, &element, &inner)
+                    .closure(&pattern, &self.rust_type(&element));
                 let map = rust!(rt::map(#set, #body)).tried();
                 Code::owned(map, Type::Set(Box::new(element)))
             }
@@ -272,10 +316,16 @@ impl Emitter<'_> {
             ExprKind::RecordSet(fields) => self.record_set(fields, ty, e, s),
             ExprKind::Function(bindings, body) => self.function(bindings, body, ty, s),
             ExprKind::FunctionSet(a, b) => {
-                let (k, v) = (Box::new(element_of(&self.type_of(a))), Box::new(element_of(&self.type_of(b))));
+                let (k, v) = (
+                    Box::new(element_of(&self.type_of(a))),
+                    Box::new(element_of(&self.type_of(b))),
+                );
                 let a = self.by_ref(a, &Type::Set(k.clone()), s);
                 let b = self.by_ref(b, &Type::Set(v.clone()), s);
-                Code::owned(rust!(rt::function_set(#a, #b)).tried(), Type::Set(Box::new(Type::Function(k, v))))
+                Code::owned(
+                    rust!(rt::function_set(#a, #b)).tried(),
+                    Type::Set(Box::new(Type::Function(k, v))),
+                )
             }
             ExprKind::Except(base, updates) => {
                 if let Some(new) = self.struct_update(e, base, updates, s) {
@@ -283,14 +333,25 @@ impl Emitter<'_> {
                 }
                 let start = self.owned(base, &ty, s);
                 let changed = &self.temporaries.changed;
-                let update =
-                    |u: &Update| self.update(u, self.place_of(Lvalue::named(rust!(#changed), &ty), &u.path, s), s);
-                let statements: Vec<_> =
-                    [rust!(let mut #changed = #start;)].into_iter().chain(updates.iter().map(update)).collect();
+                let update = |u: &Update| {
+                    self.update(
+                        u,
+                        self.place_of(Lvalue::named(rust!(#changed), &ty), &u.path, s),
+                        s,
+                    )
+                };
+                let statements: Vec<_> = [rust!(let mut #changed = #start;)]
+                    .into_iter()
+                    .chain(updates.iter().map(update))
+                    .collect();
                 Code::owned(Rust::block(&statements, rust!(#changed)), ty)
             }
             ExprKind::Quantified(q, bindings, p) => {
-                let f = ident(if *q == Quantifier::ForAll { "for_all" } else { "exists" });
+                let f = ident(if *q == Quantifier::ForAll {
+                    "for_all"
+                } else {
+                    "exists"
+                });
                 Code::owned(self.nested_quantifiers(&f, bindings, p, s), Type::Bool)
             }
             ExprKind::If(c, a, b) => {
@@ -307,12 +368,19 @@ impl Emitter<'_> {
             ExprKind::Case(arms, other) => {
                 let other = match other {
                     Some(e) => self.owned(e, &ty, s),
-                    None => rust!(return Err(rt::EvalError("no arm of a CASE is true".to_owned()).into())),
+                    None => rust!(
+                        return Err(rt::EvalError("no arm of a CASE is true".to_owned()).into())
+                    ),
                 };
                 let case = arms.iter().rev().fold(other, |other, (guard, value)| {
                     let lookup = self.entry_or(guard, value, || other.clone(), &ty, s);
-                    lookup
-                        .unwrap_or_else(|| Rust::branch(&self.condition(guard, s), &self.owned(value, &ty, s), &other))
+                    lookup.unwrap_or_else(|| {
+                        Rust::branch(
+                            &self.condition(guard, s),
+                            &self.owned(value, &ty, s),
+                            &other,
+                        )
+                    })
                 });
                 Code::owned(case, ty)
             }
@@ -339,7 +407,10 @@ impl Emitter<'_> {
     }
 
     fn junction(&self, items: &[Expr], level: Precedence, s: &Scope) -> Code {
-        Code::owned(Rust::joined(items.iter().map(|e| self.condition(e, s)).collect(), level), Type::Bool)
+        Code::owned(
+            Rust::joined(items.iter().map(|e| self.condition(e, s)).collect(), level),
+            Type::Bool,
+        )
     }
 
     /// Generates the function application `f[i]`.
@@ -363,8 +434,11 @@ impl Emitter<'_> {
                 ExprKind::Int(n) if (1..=items.len() as i64).contains(n) => {
                     let at = *n as usize - 1;
                     let index = Literal::usize_unsuffixed(at);
-                    let form =
-                        if function.form == ValueCategory::Owned { ValueCategory::Owned } else { ValueCategory::Place };
+                    let form = if function.form == ValueCategory::Owned {
+                        ValueCategory::Owned
+                    } else {
+                        ValueCategory::Place
+                    };
                     let f = function.into_receiver();
                     Code::new(rust!(#f.#index), form, items[at].clone())
                 }
@@ -375,11 +449,15 @@ impl Emitter<'_> {
                 _ => self.dynamic_index(function, i, s),
             },
             Type::Optional(..) => self.index_of_code(self.unwrap_optional(function), i, s),
-            Type::Kinds(_, kinds) => match Self::indexable_kind(&kinds, matches!(i.kind, ExprKind::Str(_))) {
-                Some(at) => self.index_of_code(self.downcast(function, at), i, s),
-                None => self.dynamic_index(function, i, s),
-            },
-            Type::Bool | Type::Int | Type::Str | Type::Atom | Type::Enum(_) => self.dynamic_index(function, i, s),
+            Type::Kinds(_, kinds) => {
+                match Self::indexable_kind(&kinds, matches!(i.kind, ExprKind::Str(_))) {
+                    Some(at) => self.index_of_code(self.downcast(function, at), i, s),
+                    None => self.dynamic_index(function, i, s),
+                }
+            }
+            Type::Bool | Type::Int | Type::Str | Type::Atom | Type::Enum(_) => {
+                self.dynamic_index(function, i, s)
+            }
             Type::Opaque(_) | Type::Set(_) | Type::Value => self.dynamic_index(function, i, s),
         }
     }
@@ -403,7 +481,12 @@ impl Emitter<'_> {
                 let r = self.coerce(record, &Type::Value);
                 let (temporary, r) = (r.is_temporary(), r.into_receiver());
                 let name = &**field;
-                Code::new(rust!(#r.field(#name)).tried(), ValueCategory::Ref, Type::Value).detach_if(temporary)
+                Code::new(
+                    rust!(#r.field(#name)).tried(),
+                    ValueCategory::Ref,
+                    Type::Value,
+                )
+                .detach_if(temporary)
             }
         }
     }
@@ -420,21 +503,37 @@ impl Emitter<'_> {
         let r = record.into_receiver();
         if let [only] = &definition.shapes[..] {
             if only.fields.contains(field) {
-                return Code::new(rust!(#r.#name), if owned { ValueCategory::Owned } else { ValueCategory::Place }, ty);
+                return Code::new(
+                    rust!(#r.#name),
+                    if owned {
+                        ValueCategory::Owned
+                    } else {
+                        ValueCategory::Place
+                    },
+                    ty,
+                );
             }
         }
         if definition.tag.as_ref() == Some(field) {
             return Code::owned(rust!(#r.#name()), ty);
         }
         let read = rust!(#r.#name());
-        let read = if definition.always_has_field(field) { read } else { read.tried() };
+        let read = if definition.always_has_field(field) {
+            read
+        } else {
+            read.tried()
+        };
         Code::new(read, ValueCategory::Ref, ty).detach_if(owned)
     }
 
     fn tuple(&self, items: &[Expr], ty: &Type, s: &Scope) -> Code {
         match ty {
             Type::Tuple(types) if types.len() == items.len() => {
-                let items: Vec<_> = items.iter().zip(types).map(|(e, t)| self.owned(e, t, s)).collect();
+                let items: Vec<_> = items
+                    .iter()
+                    .zip(types)
+                    .map(|(e, t)| self.owned(e, t, s))
+                    .collect();
                 Code::owned(rust!((#(#items,)*)), ty.clone())
             }
             Type::Seq(element) => {
@@ -446,8 +545,14 @@ impl Emitter<'_> {
                 Code::owned(rust!(rt::Seq::<#t>::from([#(#items),*])), ty.clone())
             }
             _ => {
-                let items: Vec<_> = items.iter().map(|e| self.owned(e, &Type::Value, s)).collect();
-                Code::owned(rust!(rt::Value::Seq(rt::Seq::from([#(#items),*]))), Type::Value)
+                let items: Vec<_> = items
+                    .iter()
+                    .map(|e| self.owned(e, &Type::Value, s))
+                    .collect();
+                Code::owned(
+                    rust!(rt::Value::Seq(rt::Seq::from([#(#items),*]))),
+                    Type::Value,
+                )
             }
         }
     }
@@ -462,15 +567,21 @@ impl Emitter<'_> {
         let (set, pattern, inner) = self.product(bindings, s);
         match &ty {
             Type::Function(_, v) => {
-                let body = self.owned(body, v, &inner).closure(&pattern, &self.rust_type(v));
+                let body = self
+                    .owned(body, v, &inner)
+                    .closure(&pattern, &self.rust_type(v));
                 Code::owned(rust!(rt::function(#set, #body)).tried(), ty)
             }
             Type::Seq(v) => {
-                let body = self.owned(body, v, &inner).closure(&pattern, &self.rust_type(v));
+                let body = self
+                    .owned(body, v, &inner)
+                    .closure(&pattern, &self.rust_type(v));
                 Code::owned(rust!(rt::seq_function(#set, #body)).tried(), ty)
             }
             _ => {
-                let body = self.owned(body, &Type::Value, &inner).closure(&pattern, &self.rust_type(&Type::Value));
+                let body = self
+                    .owned(body, &Type::Value, &inner)
+                    .closure(&pattern, &self.rust_type(&Type::Value));
                 let f = rust!(rt::function(#set, #body)).tried();
                 Code::owned(rust!(rt::Data::to_value(&#f)), Type::Value)
             }
@@ -493,10 +604,18 @@ impl Emitter<'_> {
         }
         match (&sets[..], &patterns[..]) {
             ([set], [pattern]) => (set.clone(), pattern.clone(), inner),
-            _ if sets.len() <= MAX_TUPLE => (rust!(&rt::product((#(#sets),*))), rust!((#(#patterns),*)), inner),
+            _ if sets.len() <= MAX_TUPLE => (
+                rust!(&rt::product((#(#sets),*))),
+                rust!((#(#patterns),*)),
+                inner,
+            ),
             _ => {
                 let span = bindings.first().map(|b| b.set.span).unwrap_or_default();
-                self.unsupported(span, "more than eight bound names", "split the bindings into nested expressions");
+                self.unsupported(
+                    span,
+                    "more than eight bound names",
+                    "split the bindings into nested expressions",
+                );
                 (rust!(&rt::Set::<i64>::new()), rust!(_), inner)
             }
         }
@@ -519,7 +638,11 @@ impl Emitter<'_> {
             .iter()
             .map(|n| {
                 let name = self.name(&self.model.bound(*n).name);
-                let code = Code::new(rust!(#name), ValueCategory::Ref, self.types.bounds[n.index()].clone());
+                let code = Code::new(
+                    rust!(#name),
+                    ValueCategory::Ref,
+                    self.types.bounds[n.index()].clone(),
+                );
                 inner.bounds.insert(*n, code);
                 rust!(#name)
             })

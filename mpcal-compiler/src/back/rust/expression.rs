@@ -97,7 +97,13 @@ impl Rust {
             fails || !has_early_exit(&tokens),
             "an expression marked as infallible contains `?` or `return`: {tokens}"
         );
-        Self { tokens, level: Precedence::Postfix, fails, tried: None, shape: ExprShape::Other }
+        Self {
+            tokens,
+            level: Precedence::Postfix,
+            fails,
+            tried: None,
+            shape: ExprShape::Other,
+        }
     }
 
     /// Records that the expression's outermost operator has precedence `level`, so that enclosing expressions can
@@ -109,7 +115,13 @@ impl Rust {
     /// Wraps the already generated statements of a critical section, so that they can be used like a block expression.
     /// The result is always marked as possibly returning an error.
     pub(super) fn body(tokens: TokenStream) -> Self {
-        Self { tokens, level: Precedence::Block, fails: true, tried: None, shape: ExprShape::Other }
+        Self {
+            tokens,
+            level: Precedence::Block,
+            fails: true,
+            tried: None,
+            shape: ExprShape::Other,
+        }
     }
 
     /// Returns the block `{ statements value }`, flattening `value` if it is itself a block.
@@ -122,7 +134,10 @@ impl Rust {
             _ => (rust!(#(#statements)*), value),
         };
         let block = rust!({ #statements #value }).at(Precedence::Block);
-        Self { shape: ExprShape::Block(Box::new((statements, value))), ..block }
+        Self {
+            shape: ExprShape::Block(Box::new((statements, value))),
+            ..block
+        }
     }
 
     /// Returns the code to place between braces that the caller writes. If this expression is itself a block, its own
@@ -140,7 +155,10 @@ impl Rust {
     /// Returns `self?`, which propagates the error of a `Result`.
     pub(super) fn tried(self) -> Self {
         let result = self.receiver();
-        Self { tried: Some(Box::new(result.clone())), ..rust!(#result?) }
+        Self {
+            tried: Some(Box::new(result.clone())),
+            ..rust!(#result?)
+        }
     }
 
     /// Converts the expression to one of type `Result`: `x?` becomes `x`, and any other `x` becomes `Ok(x)`.
@@ -149,7 +167,11 @@ impl Rust {
             (Some(result), _) => *result,
             (None, ExprShape::Block(block)) => Self::block(&[block.0], block.1.into_result()),
             (None, shape) => {
-                let value = Self { tried: None, shape, ..self };
+                let value = Self {
+                    tried: None,
+                    shape,
+                    ..self
+                };
                 rust!(Ok(#value))
             }
         }
@@ -160,7 +182,10 @@ impl Rust {
     /// `value` is the Rust type of this expression. If the expression is fallible or block-like, the closure declares
     /// the return type `rt::Eval<value>`.
     pub(super) fn closure(self, patterns: &Self, value: &TokenStream) -> Self {
-        let (is_simple, body) = (self.level > Precedence::Block && !self.fails, self.into_result());
+        let (is_simple, body) = (
+            self.level > Precedence::Block && !self.fails,
+            self.into_result(),
+        );
         if is_simple {
             rust!(|#patterns| #body)
         } else {
@@ -182,7 +207,9 @@ impl Rust {
     /// Returns the identifier that the expression consists of, without a `r#`.
     pub(super) fn as_name(&self) -> Option<String> {
         let mut tokens = self.tokens.clone().into_iter();
-        let (Some(TokenTree::Ident(name)), None) = (tokens.next(), tokens.next()) else { return None };
+        let (Some(TokenTree::Ident(name)), None) = (tokens.next(), tokens.next()) else {
+            return None;
+        };
         Some(name.to_string().trim_start_matches("r#").to_owned())
     }
 
@@ -201,7 +228,11 @@ impl Rust {
 
     /// Returns the borrow `&self`.
     pub(super) fn borrowed(self) -> Self {
-        let e = if self.level == Precedence::Block { self } else { self.within(Precedence::Unary) };
+        let e = if self.level == Precedence::Block {
+            self
+        } else {
+            self.within(Precedence::Unary)
+        };
         rust!(&#e).at(Precedence::Unary)
     }
 
@@ -278,16 +309,29 @@ impl Rust {
     /// Returns `if condition { a } else { b }`. The condition may be a `let` pattern.
     pub(super) fn branch(condition: &Self, a: &Self, b: &Self) -> Self {
         let condition = condition.clone().before_block();
-        let (a, is_branch, b) = (a.in_braces(), matches!(b.shape, ExprShape::Branch), b.in_braces());
-        let branch =
-            if is_branch { rust!(if #condition { #a } else #b) } else { rust!(if #condition { #a } else { #b }) };
-        Self { level: Precedence::Block, shape: ExprShape::Branch, ..branch }
+        let (a, is_branch, b) = (
+            a.in_braces(),
+            matches!(b.shape, ExprShape::Branch),
+            b.in_braces(),
+        );
+        let branch = if is_branch {
+            rust!(if #condition { #a } else #b)
+        } else {
+            rust!(if #condition { #a } else { #b })
+        };
+        Self {
+            level: Precedence::Block,
+            shape: ExprShape::Branch,
+            ..branch
+        }
     }
 
     /// Parenthesizes an operand of `&&` or `||` if necessary, and for readability wherever the two operators are mixed.
     fn within_join(self, level: Precedence) -> Self {
         match self.level {
-            Precedence::And | Precedence::Or if self.level != level => self.within(Precedence::Postfix),
+            Precedence::And | Precedence::Or if self.level != level => {
+                self.within(Precedence::Postfix)
+            }
             _ => self.within(level),
         }
     }
@@ -355,10 +399,13 @@ pub(super) fn mentions(tokens: &TokenStream, name: &str) -> bool {
 pub(super) fn mentions_local(tokens: &TokenStream, name: &Ident) -> bool {
     let tokens: Vec<_> = tokens.clone().into_iter().collect();
     let token_at = |at: Option<usize>| tokens.get(at?);
-    let is = |at, mark: char| matches!(token_at(at), Some(TokenTree::Punct(p)) if p.as_char() == mark);
+    let is =
+        |at, mark: char| matches!(token_at(at), Some(TokenTree::Punct(p)) if p.as_char() == mark);
     tokens.iter().enumerate().any(|(n, token)| match token {
         TokenTree::Ident(found) => {
-            found == name && !is(Some(n + 1), ':') && (!is(n.checked_sub(1), '.') || is(n.checked_sub(2), '.'))
+            found == name
+                && !is(Some(n + 1), ':')
+                && (!is(n.checked_sub(1), '.') || is(n.checked_sub(2), '.'))
         }
         TokenTree::Group(group) => mentions_local(&group.stream(), name),
         TokenTree::Punct(_) | TokenTree::Literal(_) => false,

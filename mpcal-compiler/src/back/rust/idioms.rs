@@ -25,20 +25,36 @@ impl Emitter<'_> {
     /// Generates `CHOOSE x \in S : \A y \in S : y <= x`, or the corresponding minimum, as one pass over `S`. Returns
     /// `None` for any other `CHOOSE`.
     pub(super) fn extremum(&self, outer: &Binding, predicate: &Expr, s: &Scope) -> Option<Code> {
-        let ExprKind::Quantified(Quantifier::ForAll, bindings, test) = &predicate.kind else { return None };
-        let ([inner], ExprKind::Builtin(op, operands)) = (&bindings[..], &test.kind) else { return None };
-        let ([x], [y], [left, right]) = (&outer.names[..], &inner.names[..], &operands[..]) else { return None };
+        let ExprKind::Quantified(Quantifier::ForAll, bindings, test) = &predicate.kind else {
+            return None;
+        };
+        let ([inner], ExprKind::Builtin(op, operands)) = (&bindings[..], &test.kind) else {
+            return None;
+        };
+        let ([x], [y], [left, right]) = (&outer.names[..], &inner.names[..], &operands[..]) else {
+            return None;
+        };
         let is = |e: &Expr, name: &BoundId| matches!(e.kind, ExprKind::Bound(b) if b == *name);
         let is_left = is(left, x) && is(right, y);
         let is_applicable = (is_left || is(left, y) && is(right, x))
             && matches!(op.id, Op::LessEqual | Op::GreaterEqual)
-            && [x, y].iter().all(|name| self.types.bounds[name.index()] == Type::Int)
-            && !(self.unoptimized || outer.tuple || inner.tuple || inner.set.any(&mut |e| is(e, x)));
+            && [x, y]
+                .iter()
+                .all(|name| self.types.bounds[name.index()] == Type::Int)
+            && !(self.unoptimized
+                || outer.tuple
+                || inner.tuple
+                || inner.set.any(&mut |e| is(e, x)));
         if !is_applicable || !self.is_pure(&outer.set, &mut HashSet::new()) {
             return None;
         }
-        let [set, other] = [outer, inner].map(|b| self.by_ref(&b.set, &Type::Set(Box::new(Type::Int)), s));
-        let function = ident(if is_left == (op.id == Op::GreaterEqual) { "greatest" } else { "least" });
+        let [set, other] =
+            [outer, inner].map(|b| self.by_ref(&b.set, &Type::Set(Box::new(Type::Int)), s));
+        let function = ident(if is_left == (op.id == Op::GreaterEqual) {
+            "greatest"
+        } else {
+            "least"
+        });
         let is_same = set.is_name(&other.to_token_stream().to_string());
         is_same.then(|| Code::owned(rust!(rt::#function(#set)).tried(), Type::Int))
     }
@@ -47,9 +63,19 @@ impl Emitter<'_> {
     /// function.
     ///
     /// Operators keep the general form, because it determines that their public methods return `Eval`.
-    pub(super) fn single_entry(&self, bindings: &[Binding], value: &Expr, ty: &Type, s: &Scope) -> Option<Code> {
-        let ([binding], Type::Function(k, v)) = (bindings, ty) else { return None };
-        let ([x], ExprKind::Set(keys)) = (&binding.names[..], &binding.set.kind) else { return None };
+    pub(super) fn single_entry(
+        &self,
+        bindings: &[Binding],
+        value: &Expr,
+        ty: &Type,
+        s: &Scope,
+    ) -> Option<Code> {
+        let ([binding], Type::Function(k, v)) = (bindings, ty) else {
+            return None;
+        };
+        let ([x], ExprKind::Set(keys)) = (&binding.names[..], &binding.set.kind) else {
+            return None;
+        };
         let [key] = &keys[..] else { return None };
         let uses_key = value.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == *x));
         if self.unoptimized || s.members.is_none() || binding.tuple || uses_key {
@@ -62,14 +88,20 @@ impl Emitter<'_> {
     /// Returns the bounds of the operator `id` if it is a short range without parameters, like `Servers == 1..N`.
     pub(super) fn range_of(&self, id: OperatorId) -> Option<&[Expr]> {
         let definition = &self.model.operators[id.index()];
-        let ExprKind::Builtin(op, bounds) = &definition.body.kind else { return None };
-        let is_short = definition.parameters.is_empty() && node_count(&definition.body) <= MAX_RANGE_NODES;
-        (op.id == Op::Range && is_short && !definition.recursive && !self.unoptimized).then_some(bounds)
+        let ExprKind::Builtin(op, bounds) = &definition.body.kind else {
+            return None;
+        };
+        let is_short =
+            definition.parameters.is_empty() && node_count(&definition.body) <= MAX_RANGE_NODES;
+        (op.id == Op::Range && is_short && !definition.recursive && !self.unoptimized)
+            .then_some(bounds)
     }
 
     /// Generates `x \in set` as two comparisons if `set` names a range.
     pub(super) fn named_range_membership(&self, x: &Expr, set: &Expr, s: &Scope) -> Option<Rust> {
-        let ExprKind::Call(id, _) = set.kind else { return None };
+        let ExprKind::Call(id, _) = set.kind else {
+            return None;
+        };
         let bounds = self.range_of(id).filter(|_| self.type_of(x) == Type::Int)?;
         // The operator remains a public method of `Constants`.
         self.operator(id);
@@ -84,17 +116,28 @@ impl Emitter<'_> {
     pub(super) fn constant_set(&self, id: OperatorId, s: &Scope) -> Option<Code> {
         let (members, definition) = (s.members.as_ref()?, &self.model.operators[id.index()]);
         let ty = self.type_of(&definition.body);
-        let is_set = matches!(ty, Type::Set(_)) && definition.parameters.is_empty() && !definition.recursive;
+        let is_set =
+            matches!(ty, Type::Set(_)) && definition.parameters.is_empty() && !definition.recursive;
         let is_name = matches!(definition.body.kind, ExprKind::Constant(_));
-        if self.unoptimized || !is_set || is_name || !self.is_pure(&definition.body, &mut HashSet::new()) {
+        if self.unoptimized
+            || !is_set
+            || is_name
+            || !self.is_pure(&definition.body, &mut HashSet::new())
+        {
             return None;
         }
-        let EmittedOperator::Method(_, fails) = self.operator(id) else { return None };
+        let EmittedOperator::Method(_, fails) = self.operator(id) else {
+            return None;
+        };
         if !members.sets.borrow().contains(&id) {
             members.sets.borrow_mut().push(id);
         }
         let field = self.set_field(id);
-        let set = if fails { rust!(self.#field.try_get()).tried() } else { rust!(self.#field.get()) };
+        let set = if fails {
+            rust!(self.#field.try_get()).tried()
+        } else {
+            rust!(self.#field.get())
+        };
         Some(Code::new(set, ValueCategory::Ref, ty))
     }
 
@@ -106,7 +149,10 @@ impl Emitter<'_> {
             let set = self.rust_type(&self.type_of(&definition.body));
             let fails = matches!(self.operator(*id), EmittedOperator::Method(_, true));
             let value = if fails { quote!(rt::Eval<#set>) } else { set };
-            (quote!(#field: rt::Memo<Constants, #value>), quote!(#field: rt::Memo::new(constants, Constants::#method)))
+            (
+                quote!(#field: rt::Memo<Constants, #value>),
+                quote!(#field: rt::Memo::new(constants, Constants::#method)),
+            )
         };
         members.sets.borrow().iter().map(field).unzip()
     }
@@ -115,13 +161,21 @@ impl Emitter<'_> {
     fn set_field(&self, id: OperatorId) -> Ident {
         let name = self.names.operator(&self.model.operators[id.index()].name);
         let is_field = |name: &str| {
-            ["constants", "id", "state"].contains(&name) || self.names.parameters.values().any(|p| p.field == name)
+            ["constants", "id", "state"].contains(&name)
+                || self.names.parameters.values().any(|p| p.field == name)
         };
         if !is_field(&name) {
             return ident(&name);
         }
-        let is_operator = |name: &str| self.model.operators.iter().any(|o| self.names.operator(&o.name) == name);
-        ident(&fresh_snake_name(&format!("{name}_set"), |name| !is_field(name) && !is_operator(name)))
+        let is_operator = |name: &str| {
+            self.model
+                .operators
+                .iter()
+                .any(|o| self.names.operator(&o.name) == name)
+        };
+        ident(&fresh_snake_name(&format!("{name}_set"), |name| {
+            !is_field(name) && !is_operator(name)
+        }))
     }
 
     /// Returns `true` if evaluating `e` again has no effect and gives the same value. `seen` holds the operators that
@@ -132,8 +186,13 @@ impl Emitter<'_> {
                 seen.insert(*id) && !self.is_pure(&self.model.operators[id.index()].body, seen)
             }
             ExprKind::Builtin(op, _) => {
-                matches!(op.id, Op::Print | Op::PrintT | Op::JavaTime | Op::TLCGet | Op::TLCSet)
-                    || matches!(op.id, Op::RandomElement | Op::RandomSubset | Op::RandomSetOfSubsets)
+                matches!(
+                    op.id,
+                    Op::Print | Op::PrintT | Op::JavaTime | Op::TLCGet | Op::TLCSet
+                ) || matches!(
+                    op.id,
+                    Op::RandomElement | Op::RandomSubset | Op::RandomSetOfSubsets
+                )
             }
             // The program supplies a constant operator.
             kind => matches!(kind, ExprKind::CallConstant(..)),

@@ -31,7 +31,10 @@ impl Emitter<'_> {
     /// variant.
     pub(super) fn getters(&self, id: usize, at: usize) -> Getters {
         let name = snake(&self.names.kind_variants[id][at]);
-        Getters { read: ident(&format!("as_{name}")), change: ident(&format!("as_{name}_mut")) }
+        Getters {
+            read: ident(&format!("as_{name}")),
+            change: ident(&format!("as_{name}_mut")),
+        }
     }
 
     /// Chooses the variant of a union type to use when a value of that type is accessed as `x.f` or `x[i]`. Returns an
@@ -41,7 +44,9 @@ impl Emitter<'_> {
     /// Otherwise a function, sequence or tuple variant is preferred.
     pub(super) fn indexable_kind(kinds: &[Type], is_field: bool) -> Option<usize> {
         let record = kinds.iter().position(|t| matches!(t, Type::Record(_)));
-        let function = kinds.iter().position(|t| matches!(t, Type::Seq(_) | Type::Tuple(_) | Type::Function(..)));
+        let function = kinds
+            .iter()
+            .position(|t| matches!(t, Type::Seq(_) | Type::Tuple(_) | Type::Function(..)));
         if is_field {
             record.or(function)
         } else {
@@ -52,31 +57,52 @@ impl Emitter<'_> {
     /// Generates code that extracts the content of one variant from `code`, a value of a union type. `at` is the index
     /// of that variant. The generated code fails at run time if the value is another variant.
     pub(super) fn downcast(&self, code: Code, at: usize) -> Code {
-        let Type::Kinds(id, kinds) = code.ty.clone() else { return code };
+        let Type::Kinds(id, kinds) = code.ty.clone() else {
+            return code;
+        };
         let (temporary, base) = (code.is_temporary(), code.into_receiver());
         let read = self.getters(id, at).read;
-        Code::new(rust!(#base.#read()).tried(), ValueCategory::Ref, kinds[at].clone()).detach_if(temporary)
+        Code::new(
+            rust!(#base.#read()).tried(),
+            ValueCategory::Ref,
+            kinds[at].clone(),
+        )
+        .detach_if(temporary)
     }
 
     /// Converts the expression `code` to the enum generated for union type `id`, by wrapping it in the variant for its
     /// type. `kinds` lists the union's alternatives. Returns `code` unchanged if no alternative fits.
     pub(super) fn upcast(&self, code: Code, id: usize, kinds: &[Type]) -> Code {
-        let Some((at, t)) = Type::find_same_kind(kinds, &code.ty) else { return code };
+        let Some((at, t)) = Type::find_same_kind(kinds, &code.ty) else {
+            return code;
+        };
         let (name, variant) = (self.kinds_name(id), self.kind_variant(id, at));
         let value = self.coerce(code, t).into_owned();
-        Code::owned(rust!(#name::#variant(#value)), Type::Kinds(id, kinds.to_vec()))
+        Code::owned(
+            rust!(#name::#variant(#value)),
+            Type::Kinds(id, kinds.to_vec()),
+        )
     }
 
     /// Generates the enum for union type `id` and the macro call that implements its traits.
     pub(super) fn kind_enum(&self, id: usize) -> TokenStream {
         let e = &self.types.kinds[id];
         let name = self.kinds_name(id);
-        let variants: Vec<_> = (0..e.kinds.len()).map(|at| self.kind_variant(id, at)).collect();
+        let variants: Vec<_> = (0..e.kinds.len())
+            .map(|at| self.kind_variant(id, at))
+            .collect();
         let types: Vec<_> = e.kinds.iter().map(|(t, _)| self.rust_type(t)).collect();
         let docs = e.kinds.iter().map(|(t, _)| format!(" {}.", description(t)));
         let getters: Vec<_> = (0..e.kinds.len()).map(|at| self.getters(id, at)).collect();
-        let (read, change) = (getters.iter().map(|g| &g.read), getters.iter().map(|g| &g.change));
-        let copy = if e.kinds.iter().all(|(t, _)| t.is_copy()) { quote!(Copy,) } else { quote!() };
+        let (read, change) = (
+            getters.iter().map(|g| &g.read),
+            getters.iter().map(|g| &g.change),
+        );
+        let copy = if e.kinds.iter().all(|(t, _)| t.is_copy()) {
+            quote!(Copy,)
+        } else {
+            quote!()
+        };
         let attributes = (0..types.len()).map(|index| (index == 0).then(|| probe_attribute(&name)));
         quote! {
             /// A value of one of several types.

@@ -54,7 +54,8 @@ impl Emitter<'_> {
     /// case if the operator's `body` computes a modified version of the parameter, which can then be done in place.
     pub(super) fn takes_by_value(&self, parameter: BoundId, body: &Expr) -> bool {
         let ty = &self.types.bounds[parameter.index()];
-        !ty.is_copy() && self.find_last_uses(parameter, ty, |search| drop(search.expression(body, &[])))
+        !ty.is_copy()
+            && self.find_last_uses(parameter, ty, |search| drop(search.expression(body, &[])))
     }
 
     /// Finds and records the places where a value defined by `LET name == …` can be moved instead of cloned. The search
@@ -67,14 +68,21 @@ impl Emitter<'_> {
         strict: &[bool],
         body: &Expr,
     ) {
-        self.find_last_uses(name, ty, |search| drop(search.definitions(later, strict, body, &[])));
+        self.find_last_uses(name, ty, |search| {
+            drop(search.definitions(later, strict, body, &[]))
+        });
     }
 
     /// Finds and records the last uses of `name`, where its value can be moved instead of cloned. `traverse` must run
     /// the finder over the code in which `name` is visible. Each name is analyzed only once.
     ///
     /// Returns `true` if one of the last uses modifies the value.
-    fn find_last_uses(&self, name: BoundId, ty: &Type, traverse: impl FnOnce(&mut LastUseFinder<'_, '_>)) -> bool {
+    fn find_last_uses(
+        &self,
+        name: BoundId,
+        ty: &Type,
+        traverse: impl FnOnce(&mut LastUseFinder<'_, '_>),
+    ) -> bool {
         if self.unoptimized {
             return false;
         }
@@ -83,10 +91,18 @@ impl Emitter<'_> {
         }
         // A provisional answer, so that the analysis of a recursive operator terminates.
         self.last_uses.borrow_mut().names.insert(name, false);
-        let mut finder =
-            LastUseFinder { emitter: self, name, ty, old: Vec::new(), found: HashSet::new(), is_changed: false };
+        let mut finder = LastUseFinder {
+            emitter: self,
+            name,
+            ty,
+            old: Vec::new(),
+            found: HashSet::new(),
+            is_changed: false,
+        };
         traverse(&mut finder);
-        let LastUseFinder { found, is_changed, .. } = finder;
+        let LastUseFinder {
+            found, is_changed, ..
+        } = finder;
         let mut last = self.last_uses.borrow_mut();
         last.expressions.extend(found);
         last.names.insert(name, is_changed);
@@ -99,15 +115,22 @@ impl Emitter<'_> {
         let is_last_use = code.form == ValueCategory::Place
             && self.movable_type(e, s).is_some()
             && self.last_uses.borrow().expressions.contains(&e.id);
-        Code { is_last_use, ..code }
+        Code {
+            is_last_use,
+            ..code
+        }
     }
 
     /// Returns the type of `e` if generated code could move a value out of `e`, and `None` otherwise. A move is
     /// possible out of a bound name that owns its value, and out of the struct fields of such a name.
     fn movable_type<'s>(&'s self, e: &Expr, s: &'s Scope) -> Option<&'s Type> {
         match &e.kind {
-            ExprKind::Bound(name) if s.movable.contains(name) => s.bounds.get(name).map(|code| &code.ty),
-            ExprKind::Field(record, field) => self.field_in_struct(self.movable_type(record, s)?, field),
+            ExprKind::Bound(name) if s.movable.contains(name) => {
+                s.bounds.get(name).map(|code| &code.ty)
+            }
+            ExprKind::Field(record, field) => {
+                self.field_in_struct(self.movable_type(record, s)?, field)
+            }
             _ => None,
         }
     }
@@ -115,9 +138,12 @@ impl Emitter<'_> {
     /// Returns the type of `field` in the record type `record`. Returns `None` if the record lacks that field, or if
     /// the type is not emitted as a Rust struct.
     fn field_in_struct(&self, record: &Type, field: &Symbol) -> Option<&Type> {
-        let Type::Record(id) = record else { return None };
+        let Type::Record(id) = record else {
+            return None;
+        };
         let record = &self.types.records[*id];
-        matches!(&record.shapes[..], [only] if only.fields.contains(field)).then(|| record.fields.get(field))?
+        matches!(&record.shapes[..], [only] if only.fields.contains(field))
+            .then(|| record.fields.get(field))?
     }
 
     /// Generates `e` as the argument of a runtime function that can update that argument in place. A temporary or a
@@ -136,13 +162,22 @@ impl Emitter<'_> {
     ///
     /// The parameter `of` is the type of `base`. It must be a struct, and must also be the type of `e`. Each update
     /// must replace a different top-level field.
-    fn updated_fields<'e>(&self, of: &Type, e: &Expr, updates: &'e [Update]) -> Option<Vec<&'e Symbol>> {
+    fn updated_fields<'e>(
+        &self,
+        of: &Type,
+        e: &Expr,
+        updates: &'e [Update],
+    ) -> Option<Vec<&'e Symbol>> {
         if self.unoptimized || of != self.types.of(e.id) {
             return None;
         }
         let mut new = Vec::new();
         for update in updates {
-            let [PathStep::Field(field) | PathStep::Index(Expr { kind: ExprKind::Str(field), .. })] = &update.path[..]
+            let [PathStep::Field(field)
+            | PathStep::Index(Expr {
+                kind: ExprKind::Str(field),
+                ..
+            })] = &update.path[..]
             else {
                 return None;
             };
@@ -156,12 +191,23 @@ impl Emitter<'_> {
 
     /// Generates `[base EXCEPT !.a = …, !.b = …]` as `Base { a: …, b: …, ..base }`, or returns `None` if struct update
     /// syntax does not apply.
-    pub(super) fn struct_update(&self, e: &Expr, base: &Expr, updates: &[Update], s: &Scope) -> Option<Rust> {
+    pub(super) fn struct_update(
+        &self,
+        e: &Expr,
+        base: &Expr,
+        updates: &[Update],
+        s: &Scope,
+    ) -> Option<Rust> {
         let ty = self.types.of(e.id);
-        let (Type::Record(id), new) = (ty, self.updated_fields(ty, e, updates)?) else { return None };
+        let (Type::Record(id), new) = (ty, self.updated_fields(ty, e, updates)?) else {
+            return None;
+        };
         let record = &self.types.records[*id];
         let is_whole = new.len() == record.fields.len();
-        let mentions_old = |u: &Update| u.value.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == u.at));
+        let mentions_old = |u: &Update| {
+            u.value
+                .any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == u.at))
+        };
         let old = if is_place(base) {
             let old = self.code(base, None, s);
             // Each `@` repeats the base expression, so the base must be an infallible place or reference.
@@ -182,11 +228,16 @@ impl Emitter<'_> {
             .zip(&new)
             .map(|(update, field)| {
                 let (mut inner, field_type) = (s.clone(), &record.fields[*field]);
-                inner.bounds.insert(update.at, self.field_of(old.clone(), *id, field));
+                inner
+                    .bounds
+                    .insert(update.at, self.field_of(old.clone(), *id, field));
                 if self.movable_type(base, s).is_some() {
                     inner.movable.insert(update.at);
                 }
-                let (name, value) = (self.field_name(record, field), self.owned(&update.value, field_type, &inner));
+                let (name, value) = (
+                    self.field_name(record, field),
+                    self.owned(&update.value, field_type, &inner),
+                );
                 if value.is_name(&name.to_string()) {
                     value
                 } else {
@@ -195,7 +246,11 @@ impl Emitter<'_> {
             })
             .collect();
         let (name, rest) = (self.record_name(*id), old.into_owned());
-        Some(if is_whole { rust!(#name { #(#fields),* }) } else { rust!(#name { #(#fields,)* ..#rest }) })
+        Some(if is_whole {
+            rust!(#name { #(#fields),* })
+        } else {
+            rust!(#name { #(#fields,)* ..#rest })
+        })
     }
 }
 
@@ -203,7 +258,9 @@ impl Emitter<'_> {
 fn is_place(e: &Expr) -> bool {
     match &e.kind {
         ExprKind::Field(record, _) => is_place(record),
-        ExprKind::Bound(_) | ExprKind::Variable(_) | ExprKind::Read(..) | ExprKind::Constant(_) => true,
+        ExprKind::Bound(_) | ExprKind::Variable(_) | ExprKind::Read(..) | ExprKind::Constant(_) => {
+            true
+        }
         ExprKind::MappedVariable | ExprKind::MappedValue => true,
         _ => false,
     }
@@ -234,7 +291,9 @@ impl<'a> LastUseFinder<'a, '_> {
                 used
             }
             ExprKind::Case(arms, other) => {
-                let mut used = other.as_ref().map_or_else(Vec::new, |other| self.expression(other, live));
+                let mut used = other
+                    .as_ref()
+                    .map_or_else(Vec::new, |other| self.expression(other, live));
                 for (guard, value) in arms {
                     used.extend(self.expression(value, live));
                     used.extend(self.uses(guard));
@@ -242,14 +301,16 @@ impl<'a> LastUseFinder<'a, '_> {
                 used
             }
             ExprKind::Except(base, updates) => self.except(e, base, updates, live),
-            ExprKind::Function(bindings, body) => match self.emitter.match_key_removal(bindings, body) {
-                Some((f, keys)) => {
-                    let used = self.siblings(&[f, keys], live);
-                    self.is_changed |= self.found.contains(&f.id);
-                    used
+            ExprKind::Function(bindings, body) => {
+                match self.emitter.match_key_removal(bindings, body) {
+                    Some((f, keys)) => {
+                        let used = self.siblings(&[f, keys], live);
+                        self.is_changed |= self.found.contains(&f.id);
+                        used
+                    }
+                    None => self.uses(e),
                 }
-                None => self.uses(e),
-            },
+            }
             // These expressions evaluate their operands repeatedly or inside closures, so nothing can be moved there.
             ExprKind::Quantified(..)
             | ExprKind::Map(..)
@@ -260,15 +321,18 @@ impl<'a> LastUseFinder<'a, '_> {
             ExprKind::Builtin(op, arguments) => {
                 let used = self.siblings(&arguments.iter().collect::<Vec<_>>(), live);
                 let mut arguments = arguments.iter().enumerate();
-                self.is_changed |= arguments.any(|(at, a)| mutates_argument(op.id, at) && self.found.contains(&a.id));
+                self.is_changed |= arguments
+                    .any(|(at, a)| mutates_argument(op.id, at) && self.found.contains(&a.id));
                 used
             }
             ExprKind::Call(id, arguments) => {
                 let used = self.siblings(&arguments.iter().collect::<Vec<_>>(), live);
-                let (emitter, definition) = (self.emitter, &self.emitter.model.operators[id.index()]);
+                let (emitter, definition) =
+                    (self.emitter, &self.emitter.model.operators[id.index()]);
                 let mut passed = arguments.iter().zip(&definition.parameters);
-                self.is_changed |=
-                    passed.any(|(a, p)| self.found.contains(&a.id) && emitter.takes_by_value(*p, &definition.body));
+                self.is_changed |= passed.any(|(a, p)| {
+                    self.found.contains(&a.id) && emitter.takes_by_value(*p, &definition.body)
+                });
                 used
             }
             _ => {
@@ -281,7 +345,12 @@ impl<'a> LastUseFinder<'a, '_> {
 
     /// Searches `e` for last uses of `self.name`, where `e` runs before some code that was already searched. `later`
     /// lists the fields of `self.name` that this code uses. Returns `later` plus the fields that `e` uses.
-    fn sequenced_before(&mut self, e: &Expr, mut later: Vec<FieldPath>, live: &[FieldPath]) -> Vec<FieldPath> {
+    fn sequenced_before(
+        &mut self,
+        e: &Expr,
+        mut later: Vec<FieldPath>,
+        live: &[FieldPath],
+    ) -> Vec<FieldPath> {
         let used = self.expression(e, &[&later, live].concat());
         later.extend(used);
         later
@@ -295,7 +364,11 @@ impl<'a> LastUseFinder<'a, '_> {
         let used: Vec<_> = expressions.iter().map(|e| self.uses(e)).collect();
         for (at, e) in expressions.iter().enumerate() {
             if !used[at].is_empty() {
-                let others = used[..at].iter().chain(&used[at + 1..]).flatten().chain(live);
+                let others = used[..at]
+                    .iter()
+                    .chain(&used[at + 1..])
+                    .flatten()
+                    .chain(live);
                 self.expression(e, &others.cloned().collect::<Vec<_>>());
             }
         }
@@ -312,11 +385,23 @@ impl<'a> LastUseFinder<'a, '_> {
         live: &[FieldPath],
     ) -> Vec<FieldPath> {
         // A lazy definition or local operator is a closure, which borrows everything it uses until the `LET` ends.
-        let borrowed: Vec<_> = definitions.iter().zip(strict).filter(|(_, strict)| !**strict).collect();
-        let borrowed: Vec<_> = borrowed.into_iter().flat_map(|(definition, _)| self.uses(&definition.body)).collect();
+        let borrowed: Vec<_> = definitions
+            .iter()
+            .zip(strict)
+            .filter(|(_, strict)| !**strict)
+            .collect();
+        let borrowed: Vec<_> = borrowed
+            .into_iter()
+            .flat_map(|(definition, _)| self.uses(&definition.body))
+            .collect();
         let live = [live, &borrowed].concat();
         let mut used = self.expression(body, &live);
-        for (definition, _) in definitions.iter().zip(strict).rev().filter(|(_, strict)| **strict) {
+        for (definition, _) in definitions
+            .iter()
+            .zip(strict)
+            .rev()
+            .filter(|(_, strict)| **strict)
+        {
             used = self.sequenced_before(&definition.body, used, &live);
         }
         used.extend(borrowed);
@@ -325,16 +410,28 @@ impl<'a> LastUseFinder<'a, '_> {
 
     /// Searches `e`, which is `[base EXCEPT updates]`, for last uses of `self.name`. Returns the fields of `self.name`
     /// that `e` uses.
-    fn except(&mut self, e: &Expr, base: &Expr, updates: &[Update], live: &[FieldPath]) -> Vec<FieldPath> {
+    fn except(
+        &mut self,
+        e: &Expr,
+        base: &Expr,
+        updates: &[Update],
+        live: &[FieldPath],
+    ) -> Vec<FieldPath> {
         let whole = self.field_path(base);
-        let new = whole.as_ref().and_then(|whole| self.emitter.updated_fields(self.type_of(whole)?, e, updates));
+        let new = whole.as_ref().and_then(|whole| {
+            self.emitter
+                .updated_fields(self.type_of(whole)?, e, updates)
+        });
         let values = updates.iter().map(|update| &update.value);
         let (Some(whole), Some(new)) = (whole, new) else {
             // An index is evaluated a second time for `@`, so the parts that it uses stay live.
-            let indices = updates.iter().flat_map(|update| &update.path).filter_map(|step| match step {
-                PathStep::Index(index) => Some(self.uses(index)),
-                PathStep::Field(_) => None,
-            });
+            let indices = updates
+                .iter()
+                .flat_map(|update| &update.path)
+                .filter_map(|step| match step {
+                    PathStep::Index(index) => Some(self.uses(index)),
+                    PathStep::Field(_) => None,
+                });
             let indices = indices.flatten().collect::<Vec<_>>();
             let all: Vec<_> = std::iter::once(base).chain(values).collect();
             let mut used = self.siblings(&all, &[&indices, live].concat());
@@ -348,14 +445,25 @@ impl<'a> LastUseFinder<'a, '_> {
             _ => Vec::new(),
         };
         // Struct update syntax evaluates the new fields before it moves the remaining fields out of the base.
-        let rest: Vec<_> = fields.into_iter().filter(|name| !new.contains(name)).map(field).collect();
-        let is_last = !rest.iter().any(|part| live.iter().any(|other| overlap(other, part)));
+        let rest: Vec<_> = fields
+            .into_iter()
+            .filter(|name| !new.contains(name))
+            .map(field)
+            .collect();
+        let is_last = !rest
+            .iter()
+            .any(|part| live.iter().any(|other| overlap(other, part)));
         if is_last {
             self.found.insert(base.id);
             self.is_changed = true;
         }
         let rest = if is_last { rest } else { vec![whole.clone()] };
-        self.old.extend(updates.iter().zip(&new).map(|(update, name)| (update.at, field(name))));
+        self.old.extend(
+            updates
+                .iter()
+                .zip(&new)
+                .map(|(update, name)| (update.at, field(name))),
+        );
         let mut used = self.siblings(&values.collect::<Vec<_>>(), &[&rest, live].concat());
         used.extend(rest);
         used
@@ -366,7 +474,11 @@ impl<'a> LastUseFinder<'a, '_> {
     fn field_path(&self, e: &Expr) -> Option<FieldPath> {
         match &e.kind {
             ExprKind::Bound(name) if *name == self.name => Some(FieldPath::new()),
-            ExprKind::Bound(name) => self.old.iter().find(|(at, _)| at == name).map(|(_, part)| part.clone()),
+            ExprKind::Bound(name) => self
+                .old
+                .iter()
+                .find(|(at, _)| at == name)
+                .map(|(_, part)| part.clone()),
             ExprKind::Field(record, field) => {
                 let mut part = self.field_path(record)?;
                 part.push(*field);
@@ -379,7 +491,8 @@ impl<'a> LastUseFinder<'a, '_> {
     /// Returns the type of a nested field of `self.name`, such as the type of `x.a.b` if `part` is `[a, b]`. Returns
     /// `None` if the path passes through anything but a struct, because only struct fields can be moved out of a value.
     fn type_of(&self, part: &[Symbol]) -> Option<&'a Type> {
-        part.iter().try_fold(self.ty, |ty, field| self.emitter.field_in_struct(ty, field))
+        part.iter()
+            .try_fold(self.ty, |ty, field| self.emitter.field_in_struct(ty, field))
     }
 
     /// Returns the fields of `self.name` that `e` mentions, where an empty path stands for the whole value. Records no
@@ -406,5 +519,8 @@ fn overlap(a: &[Symbol], b: &[Symbol]) -> bool {
 /// Returns `true` if passing an argument of `op` by value can save a copy, because the runtime function then modifies
 /// it in place. An example is the sequence in `Append(s, x)`. `argument` is the argument's index.
 pub(super) fn mutates_argument(op: Op, argument: usize) -> bool {
-    matches!((op, argument), (Op::Append | Op::Concat | Op::Tail, 0) | (Op::Merge, _))
+    matches!(
+        (op, argument),
+        (Op::Append | Op::Concat | Op::Tail, 0) | (Op::Merge, _)
+    )
 }

@@ -32,7 +32,9 @@ pub(super) fn allowed() -> String {
                     #[allow(renamed_and_removed_lints, rustdoc::bare_urls, clippy::pedantic)]\n"
         .to_owned();
     for (reason, lints) in GROUPS {
-        let items = lints.split_whitespace().map(|lint| format!("clippy::{lint},"));
+        let items = lints
+            .split_whitespace()
+            .map(|lint| format!("clippy::{lint},"));
         let mut line = "#[allow(".to_owned();
         for item in items.chain([format!("reason = \"{reason}\")]")]) {
             if line.len() + item.len() >= WIDTH {

@@ -30,7 +30,8 @@ impl Emitter<'_> {
     /// Chooses a name like [`fresh_name`](Self::fresh_name) for a local that the model does not bind under that name.
     /// The rules of TLA+ do not keep an expression from shadowing such a local.
     pub(super) fn fresh_local(&self, plain: &Ident, scope: &Scope) -> Ident {
-        let may_be_shadowed = |name: &str| scope.function.binders.contains(name) || self.temporaries.contains(name);
+        let may_be_shadowed =
+            |name: &str| scope.function.binders.contains(name) || self.temporaries.contains(name);
         fresh(plain, |name| is_free(name, scope) && !may_be_shadowed(name))
     }
 
@@ -44,29 +45,51 @@ impl Emitter<'_> {
     ) -> Ident {
         let plain = self.name(&self.model.variable(parameter).name);
         let text = plain.to_string();
-        scope.bounds.retain(|bound, code| !is_local(code, &text) || is_mentioned(*bound, rest, end));
+        scope
+            .bounds
+            .retain(|bound, code| !is_local(code, &text) || is_mentioned(*bound, rest, end));
         self.fresh_local(&plain, scope)
     }
 
     /// Returns the name of the local that holds `bound`, without a `r#`.
     pub(super) fn local_name(&self, bound: BoundId, scope: &Scope) -> String {
-        let local = scope.bounds.get(&bound).and_then(|code| code.slot.as_ref().unwrap_or(&code.rust).as_name());
-        let declared = || self.model.bounds.get(bound.index()).map(|bound| self.names.value(&bound.name));
-        local.or_else(declared).unwrap_or_else(|| "argument".to_owned())
+        let local = scope
+            .bounds
+            .get(&bound)
+            .and_then(|code| code.slot.as_ref().unwrap_or(&code.rust).as_name());
+        let declared = || {
+            self.model
+                .bounds
+                .get(bound.index())
+                .map(|bound| self.names.value(&bound.name))
+        };
+        local
+            .or_else(declared)
+            .unwrap_or_else(|| "argument".to_owned())
     }
 }
 
 fn fresh(plain: &Ident, is_free: impl Fn(&str) -> bool) -> Ident {
-    ident(&fresh_snake_name(plain.to_string().trim_start_matches("r#"), is_free))
+    ident(&fresh_snake_name(
+        plain.to_string().trim_start_matches("r#"),
+        is_free,
+    ))
 }
 
 /// Returns `true` if no local in `scope` is called `name`.
 pub(super) fn is_free(name: &str, scope: &Scope) -> bool {
     let fields = scope.variants.values().flat_map(|fields| fields.values());
-    let mut in_scope = scope.bounds.values().chain(scope.names.values()).chain(fields);
+    let mut in_scope = scope
+        .bounds
+        .values()
+        .chain(scope.names.values())
+        .chain(fields);
     let name = ident(name).to_string();
-    let is_reserved = RESERVED.contains(&&*name) || scope.members.is_none() && RESERVED_ELSEWHERE.contains(&&*name);
-    !is_reserved && scope.locals.iter().all(|local| *local != name) && !in_scope.any(|c| is_local(c, &name))
+    let is_reserved = RESERVED.contains(&&*name)
+        || scope.members.is_none() && RESERVED_ELSEWHERE.contains(&&*name);
+    !is_reserved
+        && scope.locals.iter().all(|local| *local != name)
+        && !in_scope.any(|c| is_local(c, &name))
 }
 
 fn is_local(code: &Code, name: &str) -> bool {

@@ -74,10 +74,18 @@ impl Emitter<'_> {
         scope: &mut Scope,
     ) -> PassedArguments {
         let (arguments, reads) = (Vec::new(), TokenStream::new());
-        let mut passed = PassedArguments { arguments, reads, keeps_expression: false, is_complete: true };
+        let mut passed = PassedArguments {
+            arguments,
+            reads,
+            keeps_expression: false,
+            is_complete: true,
+        };
         for (n, (name, span)) in call.arguments.iter().enumerate() {
             // A macro may pass one of its own arguments on twice.
-            if call.arguments[..n].iter().any(|(_, earlier)| earlier == span) {
+            if call.arguments[..n]
+                .iter()
+                .any(|(_, earlier)| earlier == span)
+            {
                 continue;
             }
             let problem_count = self.problems.borrow().len();
@@ -86,14 +94,19 @@ impl Emitter<'_> {
             let argument = self.macro_argument((*name, *span), &mut new_body, &mut inner);
             let is_valid = self.problems.borrow().len() == problem_count;
             self.problems.borrow_mut().truncate(problem_count);
-            match argument.filter(|(argument, _)| is_valid && (passes_expressions || argument.subject.is_some())) {
+            match argument.filter(|(argument, _)| {
+                is_valid && (passes_expressions || argument.subject.is_some())
+            }) {
                 Some((argument, reads)) => {
                     (*scope, *body) = (inner, new_body);
                     passed.arguments.push(argument);
                     passed.reads.extend(reads);
                 }
                 None => {
-                    passed.keeps_expression |= self.occurrences(body, *span).iter().any(|o| !self.is_simple(o.expr));
+                    passed.keeps_expression |= self
+                        .occurrences(body, *span)
+                        .iter()
+                        .any(|o| !self.is_simple(o.expr));
                     passed.is_complete &= self.source.slice(*span) == &**name;
                 }
             }
@@ -117,8 +130,11 @@ impl Emitter<'_> {
         self.find_prefix(steps, end, &mut prefix);
         let copies: HashSet<ExprId> = occurrences.iter().map(|o| o.expr.id).collect();
         // A copy of a variable that the macro changes would prevent an update in place.
-        let (before_last_use, end_if_used) =
-            if is_place(first) { (&steps[..], end) } else { before_last_use(&copies, steps, end) };
+        let (before_last_use, end_if_used) = if is_place(first) {
+            (&steps[..], end)
+        } else {
+            before_last_use(&copies, steps, end)
+        };
         let (mut reads, mut moved) = (TokenStream::new(), Vec::new());
         for free in free_names(first, &HashSet::new()) {
             match free {
@@ -130,19 +146,26 @@ impl Emitter<'_> {
                 }
                 FreeName::Variable(v) if !is_changed(v, before_last_use, end_if_used, scope) => {}
                 FreeName::SelfId => {}
-                FreeName::Variable(_) | FreeName::MappedVariable | FreeName::MappedValue => return None,
+                FreeName::Variable(_) | FreeName::MappedVariable | FreeName::MappedValue => {
+                    return None
+                }
             }
         }
         let (code, subject) = (self.code(first, None, scope), Scrutinee::of(first));
         let is_same = |other: &Occurrence<'_>| {
-            let is_closed = free_names(other.expr, &HashSet::new()) == free_names(first, &HashSet::new());
+            let is_closed =
+                free_names(other.expr, &HashSet::new()) == free_names(first, &HashSet::new());
             is_closed && !other.needs_syntax && {
                 let other = self.code(other.expr, None, scope);
                 other.ty == code.ty && other.rust.is_name(&code.rust.to_token_stream().to_string())
             }
         };
-        let may_be_unassigned = code.slot.is_some() || subject.is_none() && self.slots.may_be_unassigned(first);
-        if may_be_unassigned || !self.is_pure(first, &mut HashSet::new()) || !occurrences.iter().all(is_same) {
+        let may_be_unassigned =
+            code.slot.is_some() || subject.is_none() && self.slots.may_be_unassigned(first);
+        if may_be_unassigned
+            || !self.is_pure(first, &mut HashSet::new())
+            || !occurrences.iter().all(is_same)
+        {
             return None;
         }
         let bound = self.new_bound();
@@ -154,37 +177,89 @@ impl Emitter<'_> {
         let has_indexed_read = prefix.reads.iter().any(
             |read| matches!(read, Step::Read { bound, indices, .. } if moved.contains(bound) && !indices.is_empty()),
         );
-        let is_harmless = !code.clone().into_owned().fails() && self.is_simple(first) && !has_indexed_read;
+        let is_harmless =
+            !code.clone().into_owned().fails() && self.is_simple(first) && !has_indexed_read;
         if !is_strict && !is_harmless {
             return None;
         }
         let is_kept = |step: &Step| !bound_of(step).is_some_and(|b| moved.contains(&b));
         body.block.each_mut(&mut |block| {
             block.steps.retain(is_kept);
-            let mut remove = |step: &mut Step| step.inner_mut().into_iter().for_each(|list| list.retain(is_kept));
-            block.steps.iter_mut().for_each(|step| step.each_mut(&mut remove));
+            let mut remove = |step: &mut Step| {
+                step.inner_mut()
+                    .into_iter()
+                    .for_each(|list| list.retain(is_kept))
+            };
+            block
+                .steps
+                .iter_mut()
+                .for_each(|step| step.each_mut(&mut remove));
         });
-        body.block.each_expr_mut(&mut |e| replace(e, &copies, bound));
-        let is_computed = code.is_computed || self.tag_of(first).is_some() || adapts_to_its_use(first);
-        let code = if code.form == ValueCategory::Deferred { code.detach() } else { code };
-        Some((MacroArgument { name, bound, code: Code { is_computed, ..code }, subject }, reads))
+        body.block
+            .each_expr_mut(&mut |e| replace(e, &copies, bound));
+        let is_computed =
+            code.is_computed || self.tag_of(first).is_some() || adapts_to_its_use(first);
+        let code = if code.form == ValueCategory::Deferred {
+            code.detach()
+        } else {
+            code
+        };
+        Some((
+            MacroArgument {
+                name,
+                bound,
+                code: Code {
+                    is_computed,
+                    ..code
+                },
+                subject,
+            },
+            reads,
+        ))
     }
 
     /// Generates `read`, which `argument` needs, in front of the macro's `body`. Returns `None` if it cannot move.
-    fn read_before(&self, read: &Step, argument: &Expr, body: &Fragment, scope: &mut Scope) -> Option<TokenStream> {
-        let Step::Read { bound, parameter, indices, .. } = read else { return None };
-        let is_known = |free: FreeName| !matches!(free, FreeName::Bound(b) if !scope.bounds.contains_key(&b));
+    fn read_before(
+        &self,
+        read: &Step,
+        argument: &Expr,
+        body: &Fragment,
+        scope: &mut Scope,
+    ) -> Option<TokenStream> {
+        let Step::Read {
+            bound,
+            parameter,
+            indices,
+            ..
+        } = read
+        else {
+            return None;
+        };
+        let is_known =
+            |free: FreeName| !matches!(free, FreeName::Bound(b) if !scope.bounds.contains_key(&b));
         let mut is_written = false;
-        body.block.each_step(&mut |s| is_written |= matches!(s, Step::Write { parameter: p, .. } if p == parameter));
-        let is_movable = indices.iter().flat_map(|e| free_names(e, &HashSet::new())).all(is_known)
+        body.block.each_step(&mut |s| {
+            is_written |= matches!(s, Step::Write { parameter: p, .. } if p == parameter)
+        });
+        let is_movable = indices
+            .iter()
+            .flat_map(|e| free_names(e, &HashSet::new()))
+            .all(is_known)
             && (indices.is_empty() || self.always_uses(argument, *bound))
-            && !self.slots.may_be_unassigned(&Expr { kind: ExprKind::Bound(*bound), ..argument.clone() });
+            && !self.slots.may_be_unassigned(&Expr {
+                kind: ExprKind::Bound(*bound),
+                ..argument.clone()
+            });
         if is_written && is_place(argument) || !is_movable {
             return None;
         }
-        let Code { rust: value, ty, .. } = self.read_value(*parameter, indices, scope).0;
+        let Code {
+            rust: value, ty, ..
+        } = self.read_value(*parameter, indices, scope).0;
         let name = self.fresh_local(&self.name(&self.model.variable(*parameter).name), scope);
-        scope.bounds.insert(*bound, Code::new(rust!(#name), ValueCategory::Place, ty));
+        scope
+            .bounds
+            .insert(*bound, Code::new(rust!(#name), ValueCategory::Place, ty));
         Some(quote!(let #name = #value;))
     }
 
@@ -195,9 +270,14 @@ impl Emitter<'_> {
             if let Step::Either(_) = step {
                 return;
             } else if let Step::Let { bound, value, .. } = step {
-                prefix.evaluated.extend(self.is_used_before_blocking(*bound, &steps[n + 1..], end).then_some(value));
+                prefix.evaluated.extend(
+                    self.is_used_before_blocking(*bound, &steps[n + 1..], end)
+                        .then_some(value),
+                );
             } else if let Step::Read { .. } = step {
-                prefix.reads.extend((is_unchanged && !self.may_stop(step)).then_some(step));
+                prefix
+                    .reads
+                    .extend((is_unchanged && !self.may_stop(step)).then_some(step));
             } else {
                 step.each_expr(&mut |e| prefix.evaluated.push(e));
                 is_unchanged = false;
@@ -206,16 +286,19 @@ impl Emitter<'_> {
                 return;
             }
         }
-        end.into_iter().for_each(|end| end.each_expr(&mut |e| prefix.evaluated.push(e)));
+        end.into_iter()
+            .for_each(|end| end.each_expr(&mut |e| prefix.evaluated.push(e)));
     }
 
     /// Returns the copies of the argument at `span`.
     fn occurrences<'b>(&self, body: &'b Fragment, span: Span) -> Vec<Occurrence<'b>> {
         let (mut found, mut temporaries) = (Vec::new(), Vec::new());
-        body.block.each_expr(&mut |e| self.find_occurrences(e, span, None, false, &mut found));
-        // A simultaneous assignment binds its operands to temporaries, whose uses have the span of the operand.
         body.block
-            .each_step(&mut |step| temporaries.extend(bound_of(step).filter(|_| matches!(step, Step::Let { .. }))));
+            .each_expr(&mut |e| self.find_occurrences(e, span, None, false, &mut found));
+        // A simultaneous assignment binds its operands to temporaries, whose uses have the span of the operand.
+        body.block.each_step(&mut |step| {
+            temporaries.extend(bound_of(step).filter(|_| matches!(step, Step::Let { .. })))
+        });
         found.retain(|o| !matches!(o.expr.kind, ExprKind::Bound(b) if temporaries.contains(&b)));
         found
     }
@@ -232,19 +315,33 @@ impl Emitter<'_> {
     ) {
         if e.span == span {
             // A tag selects the variant of a record, and a membership test need not build its set.
-            let selects_variant =
-                self.tag_of(e).is_some() && matches!(parent.map(|p| &p.kind), Some(ExprKind::Record(_)));
-            let is_operator =
-                matches!(e.kind, ExprKind::OperatorRef(_) | ExprKind::BuiltinRef(_) | ExprKind::Lambda(..));
-            let needs_syntax = selects_variant || is_operator || in_membership && self.has_direct_test(e);
-            return found.push(Occurrence { expr: e, needs_syntax });
+            let selects_variant = self.tag_of(e).is_some()
+                && matches!(parent.map(|p| &p.kind), Some(ExprKind::Record(_)));
+            let is_operator = matches!(
+                e.kind,
+                ExprKind::OperatorRef(_) | ExprKind::BuiltinRef(_) | ExprKind::Lambda(..)
+            );
+            let needs_syntax =
+                selects_variant || is_operator || in_membership && self.has_direct_test(e);
+            return found.push(Occurrence {
+                expr: e,
+                needs_syntax,
+            });
         }
         let set = match &e.kind {
-            ExprKind::Builtin(op, operands) if matches!(op.id, Op::In | Op::NotIn) => operands.get(1).map(|set| set.id),
+            ExprKind::Builtin(op, operands) if matches!(op.id, Op::In | Op::NotIn) => {
+                operands.get(1).map(|set| set.id)
+            }
             _ => None,
         };
         e.each_child(&mut |child| {
-            self.find_occurrences(child, span, Some(e), in_membership || set == Some(child.id), found)
+            self.find_occurrences(
+                child,
+                span,
+                Some(e),
+                in_membership || set == Some(child.id),
+                found,
+            )
         });
     }
 
@@ -257,15 +354,23 @@ impl Emitter<'_> {
             ExprKind::Constant(id) => self.model.opaque_type(*id).is_some(),
             ExprKind::Call(id, _) => self.range_of(*id).is_some(),
             ExprKind::Set(_) => self.type_of(e) != Type::Set(Box::new(Type::Int)),
-            kind => matches!(kind, ExprKind::Filter(..) | ExprKind::RecordSet(_) | ExprKind::FunctionSet(..)),
+            kind => matches!(
+                kind,
+                ExprKind::Filter(..) | ExprKind::RecordSet(_) | ExprKind::FunctionSet(..)
+            ),
         }
     }
 
     /// Returns `true` if `e` is a literal, a name, or a field or element of one.
     fn is_simple(&self, e: &Expr) -> bool {
         match &e.kind {
-            ExprKind::Bool(_) | ExprKind::Int(_) | ExprKind::Str(_) | ExprKind::ModelValue(_) => true,
-            ExprKind::SelfId | ExprKind::Variable(_) | ExprKind::Bound(_) | ExprKind::Constant(_) => true,
+            ExprKind::Bool(_) | ExprKind::Int(_) | ExprKind::Str(_) | ExprKind::ModelValue(_) => {
+                true
+            }
+            ExprKind::SelfId
+            | ExprKind::Variable(_)
+            | ExprKind::Bound(_)
+            | ExprKind::Constant(_) => true,
             ExprKind::Call(id, operands) => {
                 operands.is_empty() && self.is_simple(&self.model.operators[id.index()].body)
             }
@@ -299,7 +404,11 @@ fn before_last_use<'b>(
     let has_copy = |e: &Expr| e.any(&mut |e| copies.contains(&e.id));
     let mut is_in_end = false;
     if let Some(end) = end {
-        Block { steps: Vec::new(), end: end.clone() }.each_expr(&mut |e| is_in_end |= has_copy(e));
+        Block {
+            steps: Vec::new(),
+            end: end.clone(),
+        }
+        .each_expr(&mut |e| is_in_end |= has_copy(e));
     }
     if is_in_end {
         return (steps, end);
@@ -310,14 +419,21 @@ fn before_last_use<'b>(
         found
     };
     // A step without branches evaluates its expressions before it assigns anything.
-    let count = steps.iter().rposition(uses_copy).map_or(0, |last| last + usize::from(!steps[last].inner().is_empty()));
+    let count = steps.iter().rposition(uses_copy).map_or(0, |last| {
+        last + usize::from(!steps[last].inner().is_empty())
+    });
     (&steps[..count], None)
 }
 
 /// Returns `true` if the code for `e`, or for the expression around it, depends on the type that its use needs.
 fn adapts_to_its_use(e: &Expr) -> bool {
-    matches!(e.kind, ExprKind::Int(_) | ExprKind::If(..) | ExprKind::Case(..) | ExprKind::Let(..))
-        || matches!(e.kind, ExprKind::Set(_) | ExprKind::Map(..) | ExprKind::Tuple(_) | ExprKind::Function(..))
+    matches!(
+        e.kind,
+        ExprKind::Int(_) | ExprKind::If(..) | ExprKind::Case(..) | ExprKind::Let(..)
+    ) || matches!(
+        e.kind,
+        ExprKind::Set(_) | ExprKind::Map(..) | ExprKind::Tuple(_) | ExprKind::Function(..)
+    )
 }
 
 /// Replaces the subexpressions of `e` whose ids are in `copies` by the name `bound`.

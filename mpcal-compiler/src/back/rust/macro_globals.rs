@@ -22,7 +22,13 @@ pub(super) fn globals_of(m: &MappingUse) -> BTreeSet<VariableId> {
         found.extend(read_by_operators(steps));
         steps.iter().for_each(|step| {
             step.each(&mut |step| {
-                if let Step::Read { parameter: global, .. } | Step::Assign { variable: global, .. } = step {
+                if let Step::Read {
+                    parameter: global, ..
+                }
+                | Step::Assign {
+                    variable: global, ..
+                } = step
+                {
                     found.insert(*global);
                 }
             });
@@ -35,10 +41,16 @@ pub(super) fn globals_of(m: &MappingUse) -> BTreeSet<VariableId> {
 fn read_by_operators(steps: &[Step]) -> BTreeSet<VariableId> {
     let mut found = BTreeSet::new();
     let mut add = |e: &Expr| {
-        found.extend(if let ExprKind::Variable(global) = e.kind { Some(global) } else { None });
+        found.extend(if let ExprKind::Variable(global) = e.kind {
+            Some(global)
+        } else {
+            None
+        });
         false
     };
-    steps.iter().for_each(|step| step.each(&mut |step| step.each_expr(&mut |e| _ = e.any(&mut add))));
+    steps
+        .iter()
+        .for_each(|step| step.each(&mut |step| step.each_expr(&mut |e| _ = e.any(&mut add))));
     found
 }
 
@@ -56,16 +68,25 @@ impl Emitter<'_> {
         for global in read_by_operators(steps) {
             let field = self.global_field(global);
             let name = self.fresh_name(&field, scope);
-            scope.names.insert(global, self.copy_of_global(global, &name));
+            scope
+                .names
+                .insert(global, self.copy_of_global(global, &name));
             out.extend(quote!(self.#field.view(section)?; let #name = self.#field.load();));
         }
         out
     }
 
     /// Generates a mapping macro's read of a global variable, whose result is `bound`.
-    pub(super) fn read_global(&self, bound: BoundId, global: VariableId, scope: &mut Scope) -> TokenStream {
+    pub(super) fn read_global(
+        &self,
+        bound: BoundId,
+        global: VariableId,
+        scope: &mut Scope,
+    ) -> TokenStream {
         let name = self.fresh_name(&self.name(&self.model.bound(bound).name), scope);
-        scope.bounds.insert(bound, self.copy_of_global(global, &name));
+        scope
+            .bounds
+            .insert(bound, self.copy_of_global(global, &name));
         let field = self.global_field(global);
         quote!(let #name = self.#field.view(section)?.clone();)
     }
@@ -81,8 +102,15 @@ impl Emitter<'_> {
 
     /// Generates an assignment to `$variable` inside a mapping macro. A non-empty `path` selects the element or field
     /// to assign, as in `$variable[i].f := e`.
-    pub(super) fn assign_mapped(&self, path: &[PathStep], value: &Expr, scope: &Scope) -> TokenStream {
-        let Some(mapped) = &scope.mapped else { return quote!() };
+    pub(super) fn assign_mapped(
+        &self,
+        path: &[PathStep],
+        value: &Expr,
+        scope: &Scope,
+    ) -> TokenStream {
+        let Some(mapped) = &scope.mapped else {
+            return quote!();
+        };
         let (variable, ty, new) = (&mapped.variable, &mapped.stored, &self.temporaries.new);
         if path.is_empty() {
             return mapped.store(&self.owned(value, ty, scope));
@@ -98,15 +126,29 @@ impl Emitter<'_> {
     }
 
     /// Generates a mapping macro's assignment to a global variable, or to the part of it at `path`.
-    pub(super) fn assign_global(&self, global: VariableId, path: &[PathStep], e: &Expr, scope: &Scope) -> TokenStream {
+    pub(super) fn assign_global(
+        &self,
+        global: VariableId,
+        path: &[PathStep],
+        e: &Expr,
+        scope: &Scope,
+    ) -> TokenStream {
         let (field, new) = (self.global_field(global), &self.temporaries.new);
         let whole = rust!(self.#field.get_mut(section));
         if path.is_empty() {
             let value = self.stored(global, e, scope);
             return quote!(let #new = #value; *#whole = #new;);
         }
-        let whole = if self.is_slot(global) { rust!(#whole.get_mut()).tried() } else { whole };
-        let target = self.place_of(Lvalue::behind(whole, &self.types.variables[global.index()]), path, scope);
+        let whole = if self.is_slot(global) {
+            rust!(#whole.get_mut()).tried()
+        } else {
+            whole
+        };
+        let target = self.place_of(
+            Lvalue::behind(whole, &self.types.variables[global.index()]),
+            path,
+            scope,
+        );
         let (value, place) = (self.owned(e, &target.ty, scope), target.write);
         quote!(let #new = #value; #place = #new;)
     }
@@ -124,7 +166,10 @@ impl Emitter<'_> {
         if globals.is_empty() {
             return quote!(rt::over_variable!(#name: #marker, #whole););
         }
-        let fields: Vec<_> = globals.iter().map(|global| self.global_field(*global)).collect();
+        let fields: Vec<_> = globals
+            .iter()
+            .map(|global| self.global_field(*global))
+            .collect();
         let types = globals.iter().map(|global| self.stored_type(*global));
         quote! {
             impl #name {
@@ -144,7 +189,9 @@ impl Emitter<'_> {
 
     /// Generates the arguments that follow `constants` in a call of the constructor, inside a method of `Variables`.
     pub(super) fn global_arguments(&self, m: &MappingUse) -> Rust {
-        let names = globals_of(m).into_iter().map(|global| self.name(&self.model.variable(global).name));
+        let names = globals_of(m)
+            .into_iter()
+            .map(|global| self.name(&self.model.variable(global).name));
         names.fold(rust!(), |list, name| rust!(#list, &self.#name))
     }
 }

@@ -36,17 +36,32 @@ impl Emitter<'_> {
         let value = &self.temporaries.value;
         let whole = self.whole_type(m);
         let whole_rust = self.rust_type(&whole);
-        let whole_rust = if self.is_slot(m.variable) { quote!(rt::Slot<#whole_rust>) } else { whole_rust };
+        let whole_rust = if self.is_slot(m.variable) {
+            quote!(rt::Slot<#whole_rust>)
+        } else {
+            whole_rust
+        };
         // With indices, the slot wraps the whole variable, not the entry that `$variable` stands for.
         let is_slot = self.is_slot(m.variable) && m.types.indices.is_empty();
         let index = self.index_type(&m.types.indices);
-        let (read_type, write_type) = (self.rust_type(&m.types.read), self.rust_type(&m.types.write));
-        let index_name = if m.types.indices.is_empty() { quote!((): ) } else { quote!(index:) };
+        let (read_type, write_type) = (
+            self.rust_type(&m.types.read),
+            self.rust_type(&m.types.write),
+        );
+        let index_name = if m.types.indices.is_empty() {
+            quote!((): )
+        } else {
+            quote!(index:)
+        };
         let marker = match m.mapping {
             Some(id) => self.marker_name(id),
             None => ident("PlainVariable"),
         };
-        let marker = if m.mapping.is_some() { quote!(#marker) } else { quote!(rt::#marker) };
+        let marker = if m.mapping.is_some() {
+            quote!(#marker)
+        } else {
+            quote!(rt::#marker)
+        };
         let doc = match m.mapping {
             Some(id) => format!(
                 " An in-memory resource that runs the mapping macro `{}` over the variable `{of}`.",
@@ -58,7 +73,9 @@ impl Emitter<'_> {
             None => self.plain_access(m, &whole, is_slot),
             Some(_) => self.mapped_access(m, &whole, is_slot),
         };
-        let globals = globals_of(m).into_iter().map(|global| (self.global_field(global), self.stored_type(global)));
+        let globals = globals_of(m)
+            .into_iter()
+            .map(|global| (self.global_field(global), self.stored_type(global)));
         let globals = globals.map(|(field, t)| quote!(#field: rt::Shared<#t>));
         let constructor = self.resource_constructor(m, &name, &marker, &whole_rust);
         quote! {
@@ -83,7 +100,12 @@ impl Emitter<'_> {
 
     /// Generates the bodies of a resource's `read` and `write` methods for a variable without a mapping macro. The
     /// methods convert between the type that the variable stores and the types that the archetype reads and writes.
-    fn plain_access(&self, m: &MappingUse, whole: &Type, is_slot: bool) -> (TokenStream, TokenStream) {
+    fn plain_access(
+        &self,
+        m: &MappingUse,
+        whole: &Type,
+        is_slot: bool,
+    ) -> (TokenStream, TokenStream) {
         let value = &self.temporaries.value;
         let (get, get_mut) = self.entry(m, whole);
         let written = Code::owned(rust!(#value), m.types.write.clone());
@@ -93,14 +115,31 @@ impl Emitter<'_> {
             false => Code::new(get, ValueCategory::Ref, m.stored.clone()),
         };
         let found = self.coerce(found, &m.types.read).into_owned();
-        let new = if is_slot { quote!(rt::Slot::Value(#value)) } else { quote!(#value) };
-        (quote!(Ok(#found)), quote!(let #value = #stored; *#get_mut = #new; Ok(())))
+        let new = if is_slot {
+            quote!(rt::Slot::Value(#value))
+        } else {
+            quote!(#value)
+        };
+        (
+            quote!(Ok(#found)),
+            quote!(let #value = #stored; *#get_mut = #new; Ok(())),
+        )
     }
 
     /// Generates the bodies of a resource's `read` and `write` methods for a variable with a mapping macro. Each method
     /// runs the macro's block of the same name.
-    fn mapped_access(&self, m: &MappingUse, whole: &Type, is_slot: bool) -> (TokenStream, TokenStream) {
-        let TemporaryNames { variable, value, process, .. } = &self.temporaries;
+    fn mapped_access(
+        &self,
+        m: &MappingUse,
+        whole: &Type,
+        is_slot: bool,
+    ) -> (TokenStream, TokenStream) {
+        let TemporaryNames {
+            variable,
+            value,
+            process,
+            ..
+        } = &self.temporaries;
         let (get, get_mut) = self.entry(m, whole);
         let mapped = MappingScope {
             variable: variable.clone(),
@@ -116,14 +155,26 @@ impl Emitter<'_> {
             ..Scope::of_constants(rust!(self.constants))
         };
         let self_rust = self.rust_type(&m.self_type);
-        let process = (mentions_self(&m.read) || mentions_self(&m.write))
-            .then(|| quote!(let #process = <#self_rust as rt::Data>::from_value(section.process())?;));
+        let process = (mentions_self(&m.read) || mentions_self(&m.write)).then(
+            || quote!(let #process = <#self_rust as rt::Data>::from_value(section.process())?;),
+        );
         let changes = m.read.iter().any(has_assignment);
-        let (mutable, store) = if changes { (quote!(mut), quote!(*#get_mut = #variable;)) } else { Default::default() };
-        let is_straight =
-            matches!(m.read.split_last(), Some((Step::Yield(_), before)) if !before.iter().any(has_yield));
-        let yields = if is_straight { YieldMode::Last } else { YieldMode::Result };
-        let context = StepContext { yields, yielded: &m.types.read, end: None };
+        let (mutable, store) = if changes {
+            (quote!(mut), quote!(*#get_mut = #variable;))
+        } else {
+            Default::default()
+        };
+        let is_straight = matches!(m.read.split_last(), Some((Step::Yield(_), before)) if !before.iter().any(has_yield));
+        let yields = if is_straight {
+            YieldMode::Last
+        } else {
+            YieldMode::Result
+        };
+        let context = StepContext {
+            yields,
+            yielded: &m.types.read,
+            end: None,
+        };
         let mut inner = scope.clone();
         let globals = self.load_globals(&m.read, &mut inner);
         let steps = self.steps(&m.read, &context, &mut inner);
@@ -133,13 +184,23 @@ impl Emitter<'_> {
                 (quote!(), quote!(Ok(#name)))
             }
             (true, None) => (quote!(), quote!(Ok(result))),
-            (false, _) => (quote!(let mut result = None;), quote!(result.ok_or(rt::Abort::Retry))),
+            (false, _) => (
+                quote!(let mut result = None;),
+                quote!(result.ok_or(rt::Abort::Retry)),
+            ),
         };
         let read = quote!(#process #globals let #mutable #variable = #get.clone(); #start #steps #store #result);
-        let context = StepContext { yields: YieldMode::Store, yielded: &m.stored, end: None };
+        let context = StepContext {
+            yields: YieldMode::Store,
+            yielded: &m.stored,
+            end: None,
+        };
         let globals = self.load_globals(&m.write, &mut scope);
         let steps = self.steps(&m.write, &context, &mut scope);
-        (read, quote!(#process #globals let mut #variable = #get.clone(); #steps *#get_mut = #variable; Ok(())))
+        (
+            read,
+            quote!(#process #globals let mut #variable = #get.clone(); #steps *#get_mut = #variable; Ok(())),
+        )
     }
 
     /// Returns the type of the entire variable `m.variable`. For an access such as `network[i]`, this is the type of
@@ -168,7 +229,11 @@ impl Emitter<'_> {
         }
         for (n, index_type) in m.types.indices.iter().enumerate() {
             let at = proc_macro2::Literal::usize_unsuffixed(n);
-            let index = if count == 1 { rust!(index) } else { rust!(index.#at).borrowed() };
+            let index = if count == 1 {
+                rust!(index)
+            } else {
+                rust!(index.#at).borrowed()
+            };
             (get, get_mut, t) = match t {
                 Type::Function(k, v) => {
                     let key = if *k == *index_type {
@@ -177,7 +242,11 @@ impl Emitter<'_> {
                         let (from, to) = (self.rust_type(index_type), self.rust_type(&k));
                         rust!(&rt::convert::<#from, #to>(#index)?)
                     };
-                    (rust!(#get.at(#key)).tried(), rust!(#get_mut.at_mut(#key)).tried(), *v)
+                    (
+                        rust!(#get.at(#key)).tried(),
+                        rust!(#get_mut.at_mut(#key)).tried(),
+                        *v,
+                    )
                 }
                 Type::Seq(v) => {
                     let key = if *index_type == Type::Int {
@@ -186,7 +255,11 @@ impl Emitter<'_> {
                         let from = self.rust_type(index_type);
                         rust!(rt::convert::<#from, i64>(#index)).tried()
                     };
-                    (rust!(#get.at(#key)).tried(), rust!(#get_mut.at_mut(#key)).tried(), *v)
+                    (
+                        rust!(#get.at(#key)).tried(),
+                        rust!(#get_mut.at_mut(#key)).tried(),
+                        *v,
+                    )
                 }
                 _ => (
                     rust!(rt::value_at(#get, &rt::Data::to_value(#index))).tried(),
@@ -215,7 +288,9 @@ fn mentions_self(steps: &[Step]) -> bool {
     let mut found = false;
     for s in steps {
         s.each(&mut |s| {
-            s.each_expr(&mut |e| found |= e.any(&mut |e| matches!(e.kind, crate::ir::resolved::ExprKind::SelfId)));
+            s.each_expr(&mut |e| {
+                found |= e.any(&mut |e| matches!(e.kind, crate::ir::resolved::ExprKind::SelfId))
+            });
         });
     }
     found

@@ -19,31 +19,59 @@ impl RustNames {
     pub(super) fn rename_messages(&mut self, model: &Model, types: &Types, mut taken: NameSet) {
         let plain = plain_parameters(model);
         let channel = |id: usize, record: &Record| {
-            let is_alias = model.annotations.aliases.keys().any(|alias| **alias == *record.name);
-            let stem = record.name.strip_suffix("Read").or_else(|| record.name.strip_suffix("Write"));
-            let mut variables = (0..).map(VariableId).zip(&model.variables).filter(|(v, _)| !plain.contains(v));
+            let is_alias = model
+                .annotations
+                .aliases
+                .keys()
+                .any(|alias| **alias == *record.name);
+            let stem = record
+                .name
+                .strip_suffix("Read")
+                .or_else(|| record.name.strip_suffix("Write"));
+            let mut variables = (0..)
+                .map(VariableId)
+                .zip(&model.variables)
+                .filter(|(v, _)| !plain.contains(v));
             let carries = |(v, variable): &(VariableId, &Variable)| {
-                let Some(r) = types.refs.get(v) else { return false };
-                let is_letter = record.name.len() == 1 && [&r.read, &r.write].contains(&&Type::Record(id));
-                (is_letter || stem == Some(&variable.name)) && (!r.indices.is_empty() || record.shapes.len() > 1)
+                let Some(r) = types.refs.get(v) else {
+                    return false;
+                };
+                let is_letter =
+                    record.name.len() == 1 && [&r.read, &r.write].contains(&&Type::Record(id));
+                (is_letter || stem == Some(&variable.name))
+                    && (!r.indices.is_empty() || record.shapes.len() > 1)
             };
-            variables.find(carries).filter(|_| !is_alias).map(|(_, variable)| (id, pascal(&variable.name)))
+            variables
+                .find(carries)
+                .filter(|_| !is_alias)
+                .map(|(_, variable)| (id, pascal(&variable.name)))
         };
-        let messages: Vec<_> = types.records.iter().enumerate().filter_map(|(id, r)| channel(id, r)).collect();
+        let messages: Vec<_> = types
+            .records
+            .iter()
+            .enumerate()
+            .filter_map(|(id, r)| channel(id, r))
+            .collect();
         let archetypes = &self.archetypes;
         let mut claim = |name: &str| {
             // An archetype's module has further names, for its type parameters and stack frames.
-            let is_local = name.ends_with("Frame") || archetypes.iter().any(|a| a.taken.contains(name));
+            let is_local =
+                name.ends_with("Frame") || archetypes.iter().any(|a| a.taken.contains(name));
             (!is_local && !taken.contains(name)).then(|| taken.take(name, ""))
         };
         for (id, channel) in &messages {
             let only = (messages.len() == 1).then(|| claim("Message")).flatten();
-            let Some(new) = only.or_else(|| claim(&format!("{channel}Message"))) else { continue };
+            let Some(new) = only.or_else(|| claim(&format!("{channel}Message"))) else {
+                continue;
+            };
             let old = std::mem::replace(&mut self.records[*id], new.clone());
             for name in self.enums.iter_mut().chain(&mut self.kinds) {
-                let rest = name.strip_prefix(&old).filter(|rest| rest.starts_with(char::is_uppercase));
+                let rest = name
+                    .strip_prefix(&old)
+                    .filter(|rest| rest.starts_with(char::is_uppercase));
                 if let Some(derived) = rest.and_then(|rest| claim(&format!("{new}{rest}"))) {
-                    self.renamed.push((std::mem::replace(name, derived.clone()), derived));
+                    self.renamed
+                        .push((std::mem::replace(name, derived.clone()), derived));
                 }
             }
             self.renamed.push((old, new));
@@ -52,7 +80,11 @@ impl RustNames {
 
     /// Generates the aliases of the renamed types.
     pub(super) fn aliases(&self) -> TokenStream {
-        let (old, new): (Vec<_>, Vec<_>) = self.renamed.iter().map(|(old, new)| (ident(old), ident(new))).unzip();
+        let (old, new): (Vec<_>, Vec<_>) = self
+            .renamed
+            .iter()
+            .map(|(old, new)| (ident(old), ident(new)))
+            .unzip();
         quote!(#(#[doc(hidden)] pub use self::#new as #old;)*)
     }
 }

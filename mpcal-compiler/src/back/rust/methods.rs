@@ -89,7 +89,17 @@ impl Members {
     }
 
     /// Returns the name of the method with this signature and body, and defines the method if it is new.
-    fn define(&self, Heading { name, doc, span, is_macro, .. }: &Heading, rest: &TokenStream) -> Ident {
+    fn define(
+        &self,
+        Heading {
+            name,
+            doc,
+            span,
+            is_macro,
+            ..
+        }: &Heading,
+        rest: &TokenStream,
+    ) -> Ident {
         self.call_count.set(self.call_count.get() + 1);
         let (mut methods, reserved) = (self.methods.borrow_mut(), self.reserved.borrow());
         let key = (*span, rest.to_string());
@@ -97,12 +107,27 @@ impl Members {
             return known.name.clone();
         }
         let suffix = if *is_macro { "macro" } else { "branch" };
-        let stem = if reserved.contains(name) { format!("{name}_{suffix}") } else { name.clone() };
-        let taken: HashSet<String> = methods.iter().map(|method| method.name.to_string().replace("r#", "")).collect();
-        let is_free =
-            |name: &str| !reserved.contains(name) && !taken.contains(name) && !taken.contains(&ident(name).to_string());
+        let stem = if reserved.contains(name) {
+            format!("{name}_{suffix}")
+        } else {
+            name.clone()
+        };
+        let taken: HashSet<String> = methods
+            .iter()
+            .map(|method| method.name.to_string().replace("r#", ""))
+            .collect();
+        let is_free = |name: &str| {
+            !reserved.contains(name)
+                && !taken.contains(name)
+                && !taken.contains(&ident(name).to_string())
+        };
         let name = ident(&fresh_snake_name(&stem, is_free));
-        methods.push(Method { name: name.clone(), key, is_macro: *is_macro, tokens: quote!(#doc fn #name #rest) });
+        methods.push(Method {
+            name: name.clone(),
+            key,
+            is_macro: *is_macro,
+            tokens: quote!(#doc fn #name #rest),
+        });
         name
     }
 }
@@ -117,8 +142,14 @@ impl Emitter<'_> {
         arguments: &[MacroArgument],
         scope: &Scope,
     ) -> TokenStream {
-        let members = scope.members.as_ref().expect("only the code of an archetype is outlined");
-        let Callee { mut parameters, scope: mut inner } = self.callee(heading, body, arguments, scope);
+        let members = scope
+            .members
+            .as_ref()
+            .expect("only the code of an archetype is outlined");
+        let Callee {
+            mut parameters,
+            scope: mut inner,
+        } = self.callee(heading, body, arguments, scope);
         let (result, code) = match body.end() {
             Some(_) => (quote!(Label), self.block(&body.block, &inner)),
             None => {
@@ -127,7 +158,10 @@ impl Emitter<'_> {
             }
         };
         parameters.retain(|parameter| mentions_local(&code, &parameter.name));
-        let (names, types) = (parameters.iter().map(|p| &p.name), parameters.iter().map(|p| &p.rust_type));
+        let (names, types) = (
+            parameters.iter().map(|p| &p.name),
+            parameters.iter().map(|p| &p.rust_type),
+        );
         let frame = mentions(&code, "frame").then_some(&scope.open_frame);
         let rest = quote!((&mut self, section: &mut rt::Section #(, #names: #types)*) -> rt::Step<#result> {
             #frame
@@ -146,9 +180,18 @@ impl Emitter<'_> {
     }
 
     /// Generates the arguments of a call, and the `let` statements for those that are long or borrow the stack frame.
-    fn call_arguments(&self, parameters: Vec<Parameter>, scope: &Scope) -> (TokenStream, Vec<Rust>) {
+    fn call_arguments(
+        &self,
+        parameters: Vec<Parameter>,
+        scope: &Scope,
+    ) -> (TokenStream, Vec<Rust>) {
         let (mut lets, mut taken) = (TokenStream::new(), scope.clone());
-        let argument = |Parameter { name, mut value, is_borrowed, .. }| {
+        let argument = |Parameter {
+                            name,
+                            mut value,
+                            is_borrowed,
+                            ..
+                        }| {
             let tokens = value.to_token_stream();
             if mentions(&tokens, "frame") || tokens.to_string().len() > MAX_INLINE_ARGUMENT {
                 let name = self.fresh_local(&name, &taken);
@@ -167,18 +210,40 @@ impl Emitter<'_> {
     }
 
     /// Returns the scope of the method for `body`, with a parameter for everything of the caller's that it may use.
-    fn callee(&self, heading: &Heading, body: &Fragment, arguments: &[MacroArgument], caller: &Scope) -> Callee {
-        let mut scope = Scope { region: heading.region, ..caller.clone() };
+    fn callee(
+        &self,
+        heading: &Heading,
+        body: &Fragment,
+        arguments: &[MacroArgument],
+        caller: &Scope,
+    ) -> Callee {
+        let mut scope = Scope {
+            region: heading.region,
+            ..caller.clone()
+        };
         scope.bounds.clear();
         scope.names.clear();
         scope.variants.clear();
         scope.locals.clear();
-        scope.function =
-            Rc::new(Function { has_comments: true, ..self.function_facts(&heading.name, &body.block, &scope) });
-        let mut callee = Callee { parameters: Vec::new(), scope };
-        for MacroArgument { name, bound, code, subject, .. } in arguments {
+        scope.function = Rc::new(Function {
+            has_comments: true,
+            ..self.function_facts(&heading.name, &body.block, &scope)
+        });
+        let mut callee = Callee {
+            parameters: Vec::new(),
+            scope,
+        };
+        for MacroArgument {
+            name,
+            bound,
+            code,
+            subject,
+            ..
+        } in arguments
+        {
             let mut uses = 0_usize;
-            body.block.each_expr(&mut |e| uses = uses.saturating_add(weighted_use_count(e, *bound)));
+            body.block
+                .each_expr(&mut |e| uses = uses.saturating_add(weighted_use_count(e, *bound)));
             let name = snake(name);
             let inner = self.add_parameter(&name, code, uses == 1, &mut callee);
             callee.scope.bounds.insert(*bound, inner);
@@ -189,7 +254,10 @@ impl Emitter<'_> {
             let (outer, text) = match subject {
                 Scrutinee::Bound(id) if !caller.bounds.contains_key(&id) => continue,
                 Scrutinee::Bound(id) => (caller.bounds.get(&id), self.local_name(id, caller)),
-                Scrutinee::Variable(id) => (caller.names.get(&id), self.names.value(&self.model.variable(id).name)),
+                Scrutinee::Variable(id) => (
+                    caller.names.get(&id),
+                    self.names.value(&self.model.variable(id).name),
+                ),
             };
             if let Some(outer) = outer {
                 let inner = self.add_parameter(&text, outer, outer.is_temporary(), &mut callee);
@@ -204,11 +272,20 @@ impl Emitter<'_> {
     }
 
     /// Adds a parameter for each field of `subject` that a `match` in the caller has bound.
-    fn add_fields(&self, holder: &str, subject: Scrutinee, fields: Option<&VariantBindings>, callee: &mut Callee) {
+    fn add_fields(
+        &self,
+        holder: &str,
+        subject: Scrutinee,
+        fields: Option<&VariantBindings>,
+        callee: &mut Callee,
+    ) {
         let Some(fields) = fields else { return };
         let mut inner = VariantBindings::new();
         for (field, code) in fields {
-            inner.insert(*field, self.add_parameter(&format!("{holder}_{}", snake(field)), code, false, callee));
+            inner.insert(
+                *field,
+                self.add_parameter(&format!("{holder}_{}", snake(field)), code, false, callee),
+            );
         }
         callee.scope.variants.insert(subject, inner);
     }
@@ -219,21 +296,69 @@ impl Emitter<'_> {
         let name = self.fresh_local(&ident(name), &callee.scope);
         callee.scope.locals.push(name.clone());
         let (ty, t) = (code.ty.clone(), self.rust_type(&code.ty));
-        let local = |form| Code { is_computed: code.is_computed, ..Code::new(rust!(#name), form, ty.clone()) };
-        let borrows_process = ["self", "frame"].iter().any(|owner| mentions(&code.rust.to_token_stream(), owner));
-        let (rust_type, value, is_borrowed, inner) = match (&code.slot, code.form) {
-            (Some(slot), _) => (quote!(rt::Slot<#t>), slot.clone().cloned(), false, Code::in_slot(rust!(#name), ty)),
-            (None, ValueCategory::Deferred) => {
-                (quote!(rt::Eval<#t>), code.rust.clone().cloned(), false, local(ValueCategory::Deferred))
-            }
-            (None, _) if ty.is_copy() => (t, code.clone().into_owned(), false, local(ValueCategory::Place)),
-            (None, _) if is_moved => (t, code.clone().into_owned(), false, local(ValueCategory::Owned)),
-            (None, _) if borrows_process => (quote!(&#t), code.clone().into_owned(), true, local(ValueCategory::Ref)),
-            (None, ValueCategory::Ref) => (quote!(&#t), code.rust.clone(), false, local(ValueCategory::Ref)),
-            (None, ValueCategory::Owned) => (quote!(&#t), code.rust.clone(), true, local(ValueCategory::Ref)),
-            (None, ValueCategory::Place) => (quote!(&#t), code.clone().into_ref(), false, local(ValueCategory::Ref)),
+        let local = |form| Code {
+            is_computed: code.is_computed,
+            ..Code::new(rust!(#name), form, ty.clone())
         };
-        callee.parameters.push(Parameter { name, rust_type, value, is_borrowed });
+        let borrows_process = ["self", "frame"]
+            .iter()
+            .any(|owner| mentions(&code.rust.to_token_stream(), owner));
+        let (rust_type, value, is_borrowed, inner) = match (&code.slot, code.form) {
+            (Some(slot), _) => (
+                quote!(rt::Slot<#t>),
+                slot.clone().cloned(),
+                false,
+                Code::in_slot(rust!(#name), ty),
+            ),
+            (None, ValueCategory::Deferred) => (
+                quote!(rt::Eval<#t>),
+                code.rust.clone().cloned(),
+                false,
+                local(ValueCategory::Deferred),
+            ),
+            (None, _) if ty.is_copy() => (
+                t,
+                code.clone().into_owned(),
+                false,
+                local(ValueCategory::Place),
+            ),
+            (None, _) if is_moved => (
+                t,
+                code.clone().into_owned(),
+                false,
+                local(ValueCategory::Owned),
+            ),
+            (None, _) if borrows_process => (
+                quote!(&#t),
+                code.clone().into_owned(),
+                true,
+                local(ValueCategory::Ref),
+            ),
+            (None, ValueCategory::Ref) => (
+                quote!(&#t),
+                code.rust.clone(),
+                false,
+                local(ValueCategory::Ref),
+            ),
+            (None, ValueCategory::Owned) => (
+                quote!(&#t),
+                code.rust.clone(),
+                true,
+                local(ValueCategory::Ref),
+            ),
+            (None, ValueCategory::Place) => (
+                quote!(&#t),
+                code.clone().into_ref(),
+                false,
+                local(ValueCategory::Ref),
+            ),
+        };
+        callee.parameters.push(Parameter {
+            name,
+            rust_type,
+            value,
+            is_borrowed,
+        });
         inner
     }
 }

@@ -9,7 +9,12 @@ use crate::ir::observed::Mirror;
 impl Emitter<'_> {
     /// Wraps `archetype`, a process of the declaration at `position`, so that it updates the mirrors in `Variables`.
     pub(super) fn mirrored(&self, position: usize, archetype: TokenStream) -> TokenStream {
-        let mirrors = self.model.observed.mirrors.iter().filter(|mirror| mirror.covers(position));
+        let mirrors = self
+            .model
+            .observed
+            .mirrors
+            .iter()
+            .filter(|mirror| mirror.covers(position));
         mirrors.fold(archetype, |archetype, mirror| {
             let field = self.name(&self.model.variable(mirror.global).name);
             let part = self.mirrored_part(position, mirror);
@@ -24,8 +29,15 @@ impl Emitter<'_> {
             return quote!(rt::StatePart::Variable(#name));
         }
 
-        let renamed = self.model.observed.renamed_labels.get(position).into_iter().flatten();
-        let (labels, names): (Vec<&str>, Vec<&str>) = renamed.map(|(label, name)| (&**label, &**name)).unzip();
+        let renamed = self
+            .model
+            .observed
+            .renamed_labels
+            .get(position)
+            .into_iter()
+            .flatten();
+        let (labels, names): (Vec<&str>, Vec<&str>) =
+            renamed.map(|(label, name)| (&**label, &**name)).unzip();
         quote!(rt::StatePart::Label(&[#((#labels, #names)),*]))
     }
 }

@@ -108,8 +108,18 @@ const GENERATED_TYPES: &[&str] = &[
 /// The method names that a model's operator must not get in Rust. Generated code calls operators on an
 /// `Arc<Constants>`. The `Arc` has these methods through the prelude, and they would shadow an operator of the same
 /// name.
-const ARC_METHODS: &[&str] =
-    &["as_ref", "clone", "clone_from", "clone_into", "drop", "eq", "into", "ne", "to_owned", "try_into"];
+const ARC_METHODS: &[&str] = &[
+    "as_ref",
+    "clone",
+    "clone_from",
+    "clone_into",
+    "drop",
+    "eq",
+    "into",
+    "ne",
+    "to_owned",
+    "try_into",
+];
 
 /// The methods that generated types get from traits. A field getter must not use any of these names.
 const VALUE_METHODS: &[&str] = &[
@@ -130,8 +140,18 @@ const VALUE_METHODS: &[&str] = &[
 
 /// The method names that every generated archetype struct already has, either directly or from the `Archetype` trait.
 /// The method for a critical section must not use any of them.
-const ARCHETYPE_METHODS: &[&str] =
-    &["builder", "is_done", "is_local", "label", "name", "new", "process", "state", "state_mut", "step"];
+const ARCHETYPE_METHODS: &[&str] = &[
+    "builder",
+    "is_done",
+    "is_local",
+    "label",
+    "name",
+    "new",
+    "process",
+    "state",
+    "state_mut",
+    "step",
+];
 
 /// A set of identifiers that are in use in one namespace.
 #[derive(Clone, Debug, Default)]
@@ -140,7 +160,12 @@ pub(super) struct NameSet(HashSet<String>);
 impl NameSet {
     /// Creates a set that contains every name in `lists`.
     pub(super) fn of(lists: &[&[&str]]) -> Self {
-        Self(lists.iter().flat_map(|list| list.iter().map(|n| (*n).to_owned())).collect())
+        Self(
+            lists
+                .iter()
+                .flat_map(|list| list.iter().map(|n| (*n).to_owned()))
+                .collect(),
+        )
     }
 
     pub(super) fn contains(&self, name: &str) -> bool {
@@ -153,7 +178,9 @@ impl NameSet {
         if self.0.insert(name.to_owned()) {
             return name.to_owned();
         }
-        self.reserve(fresh_name(&format!("{name}{suffix}"), |n| !self.0.contains(n)))
+        self.reserve(fresh_name(&format!("{name}{suffix}"), |n| {
+            !self.0.contains(n)
+        }))
     }
 
     /// Reserves and returns the snake-case `name`, with a number appended if it is already in use.
@@ -234,26 +261,64 @@ impl RustNames {
     pub(super) fn new(model: &Model, types: &Types) -> Self {
         let mut taken = NameSet::of(&[PRELUDE, GENERATED_TYPES]);
         let values = values(model);
-        let archetypes: Vec<_> = model.archetypes.iter().map(|a| taken.take(&pascal(&a.name), "Archetype")).collect();
-        let modules: Vec<_> = archetypes.iter().map(|name| taken.take(&snake(name), "_archetype")).collect();
-        let parameters: Vec<_> = archetypes.iter().map(|name| taken.take(&format!("{name}Parameters"), "")).collect();
-        let declared = model.mapping_macros.iter().enumerate().filter(|(n, m)| m.declaration.index() == *n);
-        let markers = declared.map(|(_, m)| taken.take(&pascal(&m.name), "Mapping")).collect();
+        let archetypes: Vec<_> = model
+            .archetypes
+            .iter()
+            .map(|a| taken.take(&pascal(&a.name), "Archetype"))
+            .collect();
+        let modules: Vec<_> = archetypes
+            .iter()
+            .map(|name| taken.take(&snake(name), "_archetype"))
+            .collect();
+        let parameters: Vec<_> = archetypes
+            .iter()
+            .map(|name| taken.take(&format!("{name}Parameters"), ""))
+            .collect();
+        let declared = model
+            .mapping_macros
+            .iter()
+            .enumerate()
+            .filter(|(n, m)| m.declaration.index() == *n);
+        let markers = declared
+            .map(|(_, m)| taken.take(&pascal(&m.name), "Mapping"))
+            .collect();
         let opaque_module = types.opaque.first().map(|_| taken.take("opaque_types", ""));
         let opaque = types.opaque.iter().map(|opaque| {
             let alias = taken.take(&pascal(&opaque.name), "Element");
-            (opaque.name, OpaqueNames { marker: taken.take(&format!("{alias}Set"), ""), alias })
+            (
+                opaque.name,
+                OpaqueNames {
+                    marker: taken.take(&format!("{alias}Set"), ""),
+                    alias,
+                },
+            )
         });
         let opaque = opaque.collect();
-        let records: Vec<_> = types.records.iter().map(|r| taken.take(&pascal(&r.name), "Record")).collect();
-        let enums: Vec<_> = types.enums.iter().map(|e| taken.take(&pascal(&e.name), &suffix(e))).collect();
-        let kinds: Vec<_> = types.kinds.iter().map(|k| taken.take(&pascal(&k.name), "Value")).collect();
+        let records: Vec<_> = types
+            .records
+            .iter()
+            .map(|r| taken.take(&pascal(&r.name), "Record"))
+            .collect();
+        let enums: Vec<_> = types
+            .enums
+            .iter()
+            .map(|e| taken.take(&pascal(&e.name), &suffix(e)))
+            .collect();
+        let kinds: Vec<_> = types
+            .kinds
+            .iter()
+            .map(|k| taken.take(&pascal(&k.name), "Value"))
+            .collect();
         let mappings = mappings(model, types, &mut taken);
         let mut names = Self {
             fields: fields(types),
             getters: getters(types),
             operators: operators(model),
-            record_variants: types.records.iter().map(|r| variants(r.shapes.iter().map(|s| &*s.name), false)).collect(),
+            record_variants: types
+                .records
+                .iter()
+                .map(|r| variants(r.shapes.iter().map(|s| &*s.name), false))
+                .collect(),
             enum_variants: types
                 .enums
                 .iter()
@@ -278,9 +343,19 @@ impl RustNames {
             environment: taken.take("in_memory", "_environment"),
             renamed: Vec::new(),
         };
-        for (n, ((name, module), parameters)) in archetypes.into_iter().zip(modules).zip(parameters).enumerate() {
+        for (n, ((name, module), parameters)) in archetypes
+            .into_iter()
+            .zip(modules)
+            .zip(parameters)
+            .enumerate()
+        {
             let taken = names.parameters(model, n, taken.clone());
-            names.archetypes.push(ArchetypeNames { name, module, parameters, taken });
+            names.archetypes.push(ArchetypeNames {
+                name,
+                module,
+                parameters,
+                taken,
+            });
         }
         names.own_variables = own_variables(model, &names);
         names.rename_messages(model, types, taken);
@@ -295,14 +370,18 @@ impl RustNames {
             let text = &model.variable(*p).name;
             let field = fields.take(&self.value(text), "_resource");
             let generic = taken.take(&pascal(text), "Resource");
-            self.parameters.insert(*p, ParameterNames { field, generic });
+            self.parameters
+                .insert(*p, ParameterNames { field, generic });
         }
         taken
     }
 
     /// Returns the Rust name of a variable or bound name.
     pub(super) fn value(&self, text: &Symbol) -> String {
-        self.values.get(text).cloned().unwrap_or_else(|| snake(text))
+        self.values
+            .get(text)
+            .cloned()
+            .unwrap_or_else(|| snake(text))
     }
 
     /// Returns the Rust names of all variables and bound names.
@@ -313,20 +392,36 @@ impl RustNames {
     /// Returns `true` if the Rust identifier `name` is taken, so that a new local must not use it. It may be taken by a
     /// variable or bound name of the model, or by a local that the generator itself declares, such as `section`.
     pub(super) fn is_value(&self, name: &str) -> bool {
-        const RESERVED: &[&str] =
-            &["constants", "frame", "index", "label", "process", "result", "section", "value", "variable"];
+        const RESERVED: &[&str] = &[
+            "constants",
+            "frame",
+            "index",
+            "label",
+            "process",
+            "result",
+            "section",
+            "value",
+            "variable",
+        ];
         RESERVED.contains(&name) || self.values.values().any(|known| known == name)
     }
 
     /// Returns the Rust name of a record field.
     pub(super) fn field(&self, record: &Record, text: &Symbol) -> String {
-        let names = if record.shapes.len() == 1 { &self.fields } else { &self.getters };
+        let names = if record.shapes.len() == 1 {
+            &self.fields
+        } else {
+            &self.getters
+        };
         names.get(text).cloned().unwrap_or_else(|| snake(text))
     }
 
     /// Returns the Rust name of a constant or operator.
     pub(super) fn operator(&self, text: &Symbol) -> String {
-        self.operators.get(text).cloned().unwrap_or_else(|| snake(text))
+        self.operators
+            .get(text)
+            .cloned()
+            .unwrap_or_else(|| snake(text))
     }
 }
 
@@ -337,9 +432,14 @@ fn values(model: &Model) -> HashMap<Symbol, String> {
     let reserved = |kind: VariableKind| -> &[&str] {
         match kind {
             VariableKind::Global => &["constants"],
-            VariableKind::Local | VariableKind::Value => {
-                &["constants", "frame", "label", "return_to", "section", "stack"]
-            }
+            VariableKind::Local | VariableKind::Value => &[
+                "constants",
+                "frame",
+                "label",
+                "return_to",
+                "section",
+                "stack",
+            ],
             VariableKind::Ref(_) => &[],
         }
     };
@@ -348,11 +448,15 @@ fn values(model: &Model) -> HashMap<Symbol, String> {
         all.entry(v.name).or_default().extend(reserved(v.kind));
     }
     for b in &model.bounds {
-        all.entry(b.name).or_default().extend(["constants", "frame", "return_to", "section"]);
+        all.entry(b.name)
+            .or_default()
+            .extend(["constants", "frame", "return_to", "section"]);
     }
     let (mut taken, mut names) = (NameSet::default(), HashMap::new());
     for (text, reserved) in all {
-        let name = fresh_snake_name(&snake(&text), |n| !reserved.contains(n) && !taken.0.contains(n));
+        let name = fresh_snake_name(&snake(&text), |n| {
+            !reserved.contains(n) && !taken.0.contains(n)
+        });
         names.insert(text, taken.reserve(name));
     }
     names
@@ -362,15 +466,30 @@ fn values(model: &Model) -> HashMap<Symbol, String> {
 /// `ref` parameter. It gets the parameter's name, prefixed with the process name if the plain name is already in use.
 fn own_variables(model: &Model, names: &RustNames) -> HashMap<(usize, VariableId), String> {
     let mut taken = NameSet::of(&[&["constants"]]);
-    taken.0.extend(model.globals.iter().map(|g| names.value(&model.variable(*g).name)));
+    taken.0.extend(
+        model
+            .globals
+            .iter()
+            .map(|g| names.value(&model.variable(*g).name)),
+    );
     let mut allocated = HashMap::new();
     for (n, process) in model.processes.iter().enumerate() {
-        let arguments = model.archetypes[process.archetype.index()].parameters.iter().zip(&process.arguments);
+        let arguments = model.archetypes[process.archetype.index()]
+            .parameters
+            .iter()
+            .zip(&process.arguments);
         for (parameter, argument) in arguments {
             let variable = model.variable(*parameter);
-            if matches!((argument, variable.kind), (Argument::Value(_), VariableKind::Ref(_))) {
+            if matches!(
+                (argument, variable.kind),
+                (Argument::Value(_), VariableKind::Ref(_))
+            ) {
                 let name = names.value(&variable.name);
-                let own = if taken.0.contains(&name) { format!("{}_{name}", snake(&process.name)) } else { name };
+                let own = if taken.0.contains(&name) {
+                    format!("{}_{name}", snake(&process.name))
+                } else {
+                    name
+                };
                 allocated.insert((n, *parameter), taken.take_snake(&own));
             }
         }
@@ -381,7 +500,9 @@ fn own_variables(model: &Model, names: &RustNames) -> HashMap<(usize, VariableId
 /// Allocates the field names of records that are emitted as structs.
 fn fields(types: &Types) -> HashMap<Symbol, String> {
     let mut taken = NameSet::default();
-    fields_of(types, |record| record.shapes.len() == 1).map(|f| (f, taken.take_snake(&snake(&f)))).collect()
+    fields_of(types, |record| record.shapes.len() == 1)
+        .map(|f| (f, taken.take_snake(&snake(&f))))
+        .collect()
 }
 
 /// Chooses a Rust name for each field of the record types that are emitted as enums. Such a field is accessed through
@@ -389,11 +510,15 @@ fn fields(types: &Types) -> HashMap<Symbol, String> {
 fn getters(types: &Types) -> HashMap<Symbol, String> {
     let mut taken = NameSet::of(&[VALUE_METHODS]);
     let mut getter = |name: &str| {
-        let free = fresh_snake_name(name, |n| !taken.0.contains(n) && !taken.0.contains(&format!("{n}_mut")));
+        let free = fresh_snake_name(name, |n| {
+            !taken.0.contains(n) && !taken.0.contains(&format!("{n}_mut"))
+        });
         taken.0.extend([free.clone(), format!("{free}_mut")]);
         free
     };
-    fields_of(types, |record| record.shapes.len() != 1).map(|f| (f, getter(&snake(&f)))).collect()
+    fields_of(types, |record| record.shapes.len() != 1)
+        .map(|f| (f, getter(&snake(&f))))
+        .collect()
 }
 
 /// Returns the field names of the model's record types, sorted and without duplicates. Only record types for which
@@ -412,20 +537,32 @@ fn operators(model: &Model) -> HashMap<Symbol, String> {
     all.sort();
     all.dedup();
     let mut taken = NameSet::of(&[ARC_METHODS, &["check", "checked", "identity", "model_hash"]]);
-    all.into_iter().map(|text| (text, taken.take_snake(&snake(&text)))).collect()
+    all.into_iter()
+        .map(|text| (text, taken.take_snake(&snake(&text))))
+        .collect()
 }
 
 /// Names the generated structs through which processes access a variable. For example, `InboxOverNetwork` accesses
 /// `network` through the mapping macro `Inbox`, and `PlainOverTotal` accesses `total` without a macro.
 fn mappings(model: &Model, types: &Types, taken: &mut NameSet) -> Vec<String> {
     let is_plain = |m: &crate::ir::resolved::MappingMacro| pascal(&m.name) == "Plain";
-    let plain = if model.mapping_macros.iter().any(is_plain) { "Unmapped" } else { "Plain" };
+    let plain = if model.mapping_macros.iter().any(is_plain) {
+        "Unmapped"
+    } else {
+        "Plain"
+    };
     let name = |m: &crate::middle::infer::MappingUse| {
         let variable = pascal(&model.variable(m.variable).name);
-        let mapping = m.mapping.map_or(plain.to_owned(), |id| pascal(&model.mapping_macros[id.index()].name));
+        let mapping = m.mapping.map_or(plain.to_owned(), |id| {
+            pascal(&model.mapping_macros[id.index()].name)
+        });
         format!("{mapping}Over{variable}")
     };
-    types.mappings.iter().map(|m| taken.take(&name(m), "")).collect()
+    types
+        .mappings
+        .iter()
+        .map(|m| taken.take(&name(m), ""))
+        .collect()
 }
 
 /// Returns the suffix to append to the name of enum `e` if another type already has that name. An optional type with
@@ -441,7 +578,13 @@ fn suffix(e: &TagEnum) -> String {
 /// integer or `Nil`". Such an enum holds the integer in a variant `Some`, so that name is reserved.
 fn variants<'n>(names: impl Iterator<Item = &'n str>, payload: bool) -> Vec<String> {
     let mut taken = NameSet::of(&[if payload { &["Some"] } else { &[] }]);
-    let name = |n: &str| if pascal(n) == "x" { "Empty".to_owned() } else { pascal(n) };
+    let name = |n: &str| {
+        if pascal(n) == "x" {
+            "Empty".to_owned()
+        } else {
+            pascal(n)
+        }
+    };
     names.map(|n| taken.take(&name(n), "")).collect()
 }
 
@@ -453,12 +596,21 @@ pub(super) struct LabelNames {
 
 impl LabelNames {
     pub(super) fn new() -> Self {
-        Self { labels: NameSet::of(&[&["Done"]]), functions: NameSet::of(&[ARCHETYPE_METHODS]) }
+        Self {
+            labels: NameSet::of(&[&["Done"]]),
+            functions: NameSet::of(&[ARCHETYPE_METHODS]),
+        }
     }
 
     /// Allocates a distinct `Label` variant for each label in `texts`.
-    pub(super) fn take<'l>(&mut self, texts: impl IntoIterator<Item = &'l Symbol>) -> HashMap<Symbol, Ident> {
-        texts.into_iter().map(|text| (*text, ident(&self.labels.take(&pascal(text), "")))).collect()
+    pub(super) fn take<'l>(
+        &mut self,
+        texts: impl IntoIterator<Item = &'l Symbol>,
+    ) -> HashMap<Symbol, Ident> {
+        texts
+            .into_iter()
+            .map(|text| (*text, ident(&self.labels.take(&pascal(text), ""))))
+            .collect()
     }
 
     /// Allocates the name of the method that runs the critical section at `label`.
@@ -468,7 +620,9 @@ impl LabelNames {
 
     /// Returns the names that no further method may have.
     pub(super) fn into_reserved(mut self) -> NameSet {
-        self.functions.0.extend(NameSet::of(&[ARC_METHODS, &["parameters", "labels", "run"]]).0);
+        self.functions
+            .0
+            .extend(NameSet::of(&[ARC_METHODS, &["parameters", "labels", "run"]]).0);
         self.functions
     }
 }

@@ -47,20 +47,34 @@ impl<'m> Emitter<'m> {
     ///
     /// They are in a module of their own, so that no name from the model can capture a path in an annotation.
     pub(super) fn opaque_types(&self) -> TokenStream {
-        let Some(module) = self.names.opaque_module.as_deref().map(ident) else { return quote!() };
+        let Some(module) = self.names.opaque_module.as_deref().map(ident) else {
+            return quote!();
+        };
         let items = self.model.annotations.opaque.iter().map(|opaque| {
-            let (alias, marker) = (self.opaque_name(opaque.name), ident(&self.names.opaque[&opaque.name].marker));
+            let (alias, marker) = (
+                self.opaque_name(opaque.name),
+                ident(&self.names.opaque[&opaque.name].marker),
+            );
             // Closed code is built without the user's crate, and only handles samples.
             let (rust, codec) = match opaque.rust.filter(|_| !self.model.is_closed) {
                 Some(text) => {
-                    let rust: syn::Type = syn::parse_str(&text).expect("the annotation was checked");
+                    let rust: syn::Type =
+                        syn::parse_str(&text).expect("the annotation was checked");
                     (quote!(#rust), quote!(rt::MessagePack))
                 }
                 None => (quote!(rt::Bytes), quote!(rt::Raw)),
             };
-            let (name, span) = (&*opaque.name, self.model.constants[opaque.constant.index()].span);
-            let doc = self
-                .origin(&format!("An element of `{name}`, which holds {}", docs::code_span(opaque.rust_text())), span);
+            let (name, span) = (
+                &*opaque.name,
+                self.model.constants[opaque.constant.index()].span,
+            );
+            let doc = self.origin(
+                &format!(
+                    "An element of `{name}`, which holds {}",
+                    docs::code_span(opaque.rust_text())
+                ),
+                span,
+            );
             let marker_doc = format!(" The marker type of the set `{name}`.");
             quote! {
                 #[doc = #doc]
@@ -96,16 +110,26 @@ impl<'m> Emitter<'m> {
         if self.model.annotations.opaque.is_empty() {
             return;
         }
-        production::walk(self.model, production::roots(self.model, self.normal), &mut |e, pending| match &e.kind {
-            ExprKind::Builtin(op, args) if matches!(op.id, Op::In | Op::NotIn | Op::SubsetEq) => {
-                pending.push(&args[0]);
-                self.push_enumerated(&args[1], pending);
-            }
-            ExprKind::Constant(id) => {
-                self.problems.borrow_mut().extend(self.model.opaque_type(*id).map(|opaque| enumerated(e, opaque)));
-            }
-            _ => e.each_child(&mut |child| pending.push(child)),
-        });
+        production::walk(
+            self.model,
+            production::roots(self.model, self.normal),
+            &mut |e, pending| match &e.kind {
+                ExprKind::Builtin(op, args)
+                    if matches!(op.id, Op::In | Op::NotIn | Op::SubsetEq) =>
+                {
+                    pending.push(&args[0]);
+                    self.push_enumerated(&args[1], pending);
+                }
+                ExprKind::Constant(id) => {
+                    self.problems.borrow_mut().extend(
+                        self.model
+                            .opaque_type(*id)
+                            .map(|opaque| enumerated(e, opaque)),
+                    );
+                }
+                _ => e.each_child(&mut |child| pending.push(child)),
+            },
+        );
     }
 
     /// Adds the parts of `set` that a membership test evaluates to `pending`.
@@ -120,7 +144,9 @@ impl<'m> Emitter<'m> {
                 tested
             }
         };
-        tested.into_iter().for_each(|part| self.push_enumerated(part, pending));
+        tested
+            .into_iter()
+            .for_each(|part| self.push_enumerated(part, pending));
     }
 
     /// Returns the form of `set`, or `None` if it mentions no opaque set or must be enumerated.
@@ -130,17 +156,24 @@ impl<'m> Emitter<'m> {
     {
         let model = self.model;
         let is_opaque = |id| model.opaque_type(id).is_some();
-        if model.annotations.opaque.is_empty() || !production::constants_of(model, vec![set]).into_iter().any(is_opaque)
+        if model.annotations.opaque.is_empty()
+            || !production::constants_of(model, vec![set])
+                .into_iter()
+                .any(is_opaque)
         {
             return None;
         }
         let composite = |tested, enumerated| Some(TestableSet::Composite { tested, enumerated });
         match &set.kind {
             ExprKind::Constant(id) => model.opaque_type(*id).map(TestableSet::Opaque),
-            ExprKind::Call(id, args) if args.is_empty() && !model.operators[id.index()].recursive => {
+            ExprKind::Call(id, args)
+                if args.is_empty() && !model.operators[id.index()].recursive =>
+            {
                 Some(TestableSet::Defined(&model.operators[id.index()].body))
             }
-            ExprKind::RecordSet(fields) => composite(fields.iter().map(|(_, set)| set).collect(), None),
+            ExprKind::RecordSet(fields) => {
+                composite(fields.iter().map(|(_, set)| set).collect(), None)
+            }
             ExprKind::FunctionSet(domain, range) => composite(vec![&**range], Some(&**domain)),
             ExprKind::Builtin(op, args) => match op.id {
                 Op::Union => Some(TestableSet::Union(&args[0], &args[1])),
@@ -186,12 +219,18 @@ impl<'m> Emitter<'m> {
     pub(super) fn opaque_value_in(&self, x: &Rust, set: &Expr, s: &Scope) -> Option<Rust> {
         match self.testable(set)? {
             TestableSet::Opaque(opaque) => {
-                let (name, samples) = (&*opaque.name, self.by_ref(set, &Type::Set(Box::new(Type::Value)), s));
+                let (name, samples) = (
+                    &*opaque.name,
+                    self.by_ref(set, &Type::Set(Box::new(Type::Value)), s),
+                );
                 Some(rust!(rt::in_opaque_set(#x, #name, #samples)))
             }
             TestableSet::Defined(body) => Some(self.value_in(x.clone(), body, s)),
             TestableSet::Difference(a, b) => {
-                let tests = vec![self.value_in(x.clone(), a, s), self.value_in(x.clone(), b, s).negated()];
+                let tests = vec![
+                    self.value_in(x.clone(), a, s),
+                    self.value_in(x.clone(), b, s).negated(),
+                ];
                 Some(Rust::joined(tests, Precedence::And))
             }
             TestableSet::Union(..) | TestableSet::Composite { .. } => None,
@@ -200,15 +239,20 @@ impl<'m> Emitter<'m> {
 
     /// Generates `a \subseteq b` if `op` is that operator and `b` is built from an opaque set.
     pub(super) fn opaque_subset(&self, op: &Operator, args: &[Expr], s: &Scope) -> Option<Code> {
-        let ([a, b], Op::SubsetEq) = (args, op.id) else { return None };
+        let ([a, b], Op::SubsetEq) = (args, op.id) else {
+            return None;
+        };
         let test = match self.testable(b)? {
-            TestableSet::Opaque(opaque) if self.type_of(a) == Type::Set(Box::new(Type::Opaque(opaque.name))) => {
+            TestableSet::Opaque(opaque)
+                if self.type_of(a) == Type::Set(Box::new(Type::Opaque(opaque.name))) =>
+            {
                 rust!(true)
             }
             _ => {
                 let (a, tested) = (self.by_ref(a, &Type::Value, s), &self.temporaries.tested);
                 let test = self.value_in(rust!(#tested), b, s).into_result();
-                rust!(rt::in_power_set(#a, &|#tested: &rt::Value| -> rt::Eval<bool> { #test })).tried()
+                rust!(rt::in_power_set(#a, &|#tested: &rt::Value| -> rt::Eval<bool> { #test }))
+                    .tried()
             }
         };
         Some(Code::owned(test, Type::Bool))

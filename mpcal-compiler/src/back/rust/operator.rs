@@ -33,17 +33,32 @@ impl Emitter<'_> {
                 self.argument(a, t, s)
             }
         };
-        let args: Vec<_> = arguments.iter().zip(&definition.parameters).map(argument).collect();
-        if !definition.recursive && self.has_lazy_argument(&definition.parameters, &definition.body, &args) {
+        let args: Vec<_> = arguments
+            .iter()
+            .zip(&definition.parameters)
+            .map(argument)
+            .collect();
+        if !definition.recursive
+            && self.has_lazy_argument(&definition.parameters, &definition.body, &args)
+        {
             let inner = Scope::of_constants(s.constants.clone());
-            return self.inline_call(&definition.parameters, &definition.body, arguments, ty, inner, s);
+            return self.inline_call(
+                &definition.parameters,
+                &definition.body,
+                arguments,
+                ty,
+                inner,
+                s,
+            );
         }
         let emitted = self.operator(id);
         let name = self.operator_name(&definition.name);
         let call = rust!(#constants.#name(#(#args),*));
         match emitted {
             EmittedOperator::Const(name) => Code::new(rust!(#name), ValueCategory::Place, ty),
-            EmittedOperator::InProgress | EmittedOperator::Method(_, true) => Code::owned(call.tried(), ty),
+            EmittedOperator::InProgress | EmittedOperator::Method(_, true) => {
+                Code::owned(call.tried(), ty)
+            }
             EmittedOperator::Method(_, false) => Code::owned(call, ty),
         }
     }
@@ -51,7 +66,9 @@ impl Emitter<'_> {
     /// Returns `true` if a call must evaluate one of `args` lazily. That is necessary if the argument can fail and the
     /// operator's `body` may never use it. Evaluating it before the call could then fail where TLC does not.
     fn has_lazy_argument(&self, parameters: &[BoundId], body: &Expr, args: &[Rust]) -> bool {
-        args.iter().zip(parameters).any(|(a, p)| a.fails() && !self.is_strict_in(body, *p))
+        args.iter()
+            .zip(parameters)
+            .any(|(a, p)| a.fails() && !self.is_strict_in(body, *p))
     }
 
     /// Generates a call by inlining the operator's `body`, which lets the arguments be evaluated lazily. `s` is the
@@ -82,7 +99,9 @@ impl Emitter<'_> {
                     ValueCategory::Ref
                 }
             };
-            taken.bounds.insert(*p, Code::new(rust!(#name), form, t.clone()));
+            taken
+                .bounds
+                .insert(*p, Code::new(rust!(#name), form, t.clone()));
             inner.bounds.insert(*p, Code::new(rust!(#name), form, t));
         }
         let body = self.owned(body, &ty, &inner);
@@ -94,13 +113,20 @@ impl Emitter<'_> {
         if let Some(cached) = self.operators.borrow().get(&id) {
             return cached.clone();
         }
-        self.operators.borrow_mut().insert(id, EmittedOperator::InProgress);
+        self.operators
+            .borrow_mut()
+            .insert(id, EmittedOperator::InProgress);
         let definition = &self.model.operators[id.index()];
         let ty = self.type_of(&definition.body);
         let rust = self.rust_type(&ty);
         let doc = self.operator_doc(definition);
-        let literal = matches!(definition.body.kind, ExprKind::Bool(_) | ExprKind::Int(_) | ExprKind::Str(_));
-        let emitted = if literal && definition.parameters.is_empty() && matches!(ty, Type::Bool | Type::Int | Type::Str)
+        let literal = matches!(
+            definition.body.kind,
+            ExprKind::Bool(_) | ExprKind::Int(_) | ExprKind::Str(_)
+        );
+        let emitted = if literal
+            && definition.parameters.is_empty()
+            && matches!(ty, Type::Bool | Type::Int | Type::Str)
         {
             let name = self.const_name(&definition.name);
             EmittedOperator::Const(name)
@@ -119,12 +145,20 @@ impl Emitter<'_> {
                 let name = self.name(&bound.name);
                 let t = self.types.bounds[p.index()].clone();
                 let by_value = self.takes_by_value(*p, &definition.body);
-                let rust = if by_value { self.rust_type(&t) } else { self.parameter_type(&t) };
+                let rust = if by_value {
+                    self.rust_type(&t)
+                } else {
+                    self.parameter_type(&t)
+                };
                 parameters.push(quote!(#name: #rust));
                 if by_value {
                     scope.movable.insert(*p);
                 }
-                let form = if by_value || t.is_copy() { ValueCategory::Place } else { ValueCategory::Ref };
+                let form = if by_value || t.is_copy() {
+                    ValueCategory::Place
+                } else {
+                    ValueCategory::Ref
+                };
                 scope.bounds.insert(*p, Code::new(rust!(#name), form, t));
             }
             let body = self.owned(&definition.body, &ty, &scope);
@@ -132,8 +166,11 @@ impl Emitter<'_> {
             let name = self.operator_name(&definition.name);
             // Unbounded recursion must be an evaluation error, not a stack overflow that aborts the process.
             let text = &*definition.name;
-            let descend =
-                if definition.recursive { quote!(let _descent = rt::descend(#text)?;) } else { TokenStream::new() };
+            let descend = if definition.recursive {
+                quote!(let _descent = rt::descend(#text)?;)
+            } else {
+                TokenStream::new()
+            };
             let tokens = if fails {
                 let result = body.into_result().in_braces();
                 quote! {
@@ -165,11 +202,16 @@ impl Emitter<'_> {
             return Code::owned(rust!(rt::Value::DEFAULT_INIT), Type::Value);
         };
         let name = &code.rust;
-        let values: Vec<_> = args.iter().map(|a| self.by_ref(a, &self.type_of(a), s)).collect();
+        let values: Vec<_> = args
+            .iter()
+            .map(|a| self.by_ref(a, &self.type_of(a), s))
+            .collect();
         let definition = self.let_operators.borrow().get(&id).cloned();
         // Inline only one level deep, because operators that call each other would multiply the code size.
         let is_inside = self.is_in_let_operator.get();
-        match definition.filter(|d| !is_inside && self.has_lazy_argument(&d.parameters, &d.body, &values)) {
+        match definition
+            .filter(|d| !is_inside && self.has_lazy_argument(&d.parameters, &d.body, &values))
+        {
             Some(d) => {
                 self.is_in_let_operator.set(true);
                 let code = self.inline_call(&d.parameters, &d.body, args, ty, s.clone(), s);
@@ -200,15 +242,27 @@ impl Emitter<'_> {
                 if value.fails() && !*is_strict {
                     let value = value.closure(&rust!(), &rust);
                     lets.push(rust!(let #name = rt::lazy(#value);));
-                    inner.bounds.insert(d.bound, Code::new(rust!(#name), ValueCategory::Deferred, t));
+                    inner
+                        .bounds
+                        .insert(d.bound, Code::new(rust!(#name), ValueCategory::Deferred, t));
                 } else {
-                    self.find_last_uses_in_let(d.bound, &t, &definitions[n + 1..], &strict[n + 1..], body);
+                    self.find_last_uses_in_let(
+                        d.bound,
+                        &t,
+                        &definitions[n + 1..],
+                        &strict[n + 1..],
+                        body,
+                    );
                     lets.push(rust!(let #name = #value;));
-                    inner.bounds.insert(d.bound, Code::new(rust!(#name), ValueCategory::Place, t));
+                    inner
+                        .bounds
+                        .insert(d.bound, Code::new(rust!(#name), ValueCategory::Place, t));
                     inner.movable.insert(d.bound);
                 }
             } else {
-                self.let_operators.borrow_mut().insert(d.bound, Rc::new(d.clone()));
+                self.let_operators
+                    .borrow_mut()
+                    .insert(d.bound, Rc::new(d.clone()));
                 let mut scope = inner.clone();
                 let mut parameters = Vec::new();
                 for p in &d.parameters {
@@ -216,11 +270,15 @@ impl Emitter<'_> {
                     let t = self.types.bounds[p.index()].clone();
                     let rust = self.rust_type(&t);
                     parameters.push(rust!(#name: &#rust));
-                    scope.bounds.insert(*p, Code::new(rust!(#name), ValueCategory::Ref, t));
+                    scope
+                        .bounds
+                        .insert(*p, Code::new(rust!(#name), ValueCategory::Ref, t));
                 }
                 let value = self.owned(&d.body, &t, &scope).into_result().in_braces();
                 lets.push(rust!(let #name = |#(#parameters),*| -> rt::Eval<#rust> { #value };));
-                inner.bounds.insert(d.bound, Code::new(rust!(#name), ValueCategory::Owned, t));
+                inner
+                    .bounds
+                    .insert(d.bound, Code::new(rust!(#name), ValueCategory::Owned, t));
             }
         }
         let body = self.owned(body, &ty, &inner);
@@ -228,7 +286,13 @@ impl Emitter<'_> {
     }
 
     /// Generates an application of a built-in operator, as its entry in the operator table specifies.
-    pub(super) fn builtin(&self, op: &'static Operator, args: &[Expr], e: &Expr, s: &Scope) -> Code {
+    pub(super) fn builtin(
+        &self,
+        op: &'static Operator,
+        args: &[Expr],
+        e: &Expr,
+        s: &Scope,
+    ) -> Code {
         if let Some(code) = self.opaque_subset(op, args, s) {
             return code;
         }
@@ -240,22 +304,35 @@ impl Emitter<'_> {
                 if let Some(code) = self.on_strings(op, name, args, s) {
                     return code;
                 }
-                if let Some(f) = (op.id == Op::Cardinality).then(|| self.domain_function(&args[0], s)).flatten() {
+                if let Some(f) = (op.id == Op::Cardinality)
+                    .then(|| self.domain_function(&args[0], s))
+                    .flatten()
+                {
                     return Code::owned(rust!((#f.len() as i64)), Type::Int);
                 }
                 let f = ident(name);
-                let types = instantiate(op.signature, &args.iter().map(|a| self.type_of(a)).collect::<Vec<_>>());
-                if let Some(code) =
-                    (op.id == Op::Merge).then(|| self.with_entry(&args[0], &args[1], &types.1, s)).flatten()
+                let types = instantiate(
+                    op.signature,
+                    &args.iter().map(|a| self.type_of(a)).collect::<Vec<_>>(),
+                );
+                if let Some(code) = (op.id == Op::Merge)
+                    .then(|| self.with_entry(&args[0], &args[1], &types.1, s))
+                    .flatten()
                 {
                     return code;
                 }
-                let argument = |(at, (a, (t, by_value))): (usize, (&Expr, &(Type, bool)))| match by_value {
-                    true => self.owned(a, t, s),
-                    false if mutates_argument(op.id, at) => self.move_or_borrow(a, t, s),
-                    false => self.by_ref(a, t, s),
-                };
-                let args: Vec<_> = args.iter().zip(&types.0).enumerate().map(argument).collect();
+                let argument =
+                    |(at, (a, (t, by_value))): (usize, (&Expr, &(Type, bool)))| match by_value {
+                        true => self.owned(a, t, s),
+                        false if mutates_argument(op.id, at) => self.move_or_borrow(a, t, s),
+                        false => self.by_ref(a, t, s),
+                    };
+                let args: Vec<_> = args
+                    .iter()
+                    .zip(&types.0)
+                    .enumerate()
+                    .map(argument)
+                    .collect();
                 let call = rust!(rt::#f(#(#args),*));
                 Code::owned(if function.fails { call.tried() } else { call }, types.1)
             }
@@ -264,7 +341,13 @@ impl Emitter<'_> {
 
     /// Generates a sequence operator whose first argument is a string, or a dynamic `Value` that may be a string.
     /// Returns `None` in all other cases.
-    fn on_strings(&self, op: &'static Operator, name: &str, args: &[Expr], s: &Scope) -> Option<Code> {
+    fn on_strings(
+        &self,
+        op: &'static Operator,
+        name: &str,
+        args: &[Expr],
+        s: &Scope,
+    ) -> Option<Code> {
         let (prefix, t) = match self.type_of(args.first().filter(|_| op.strings)?) {
             Type::Str | Type::Enum(_) => ("string", Type::Str),
             Type::Value => ("value", Type::Value),
@@ -275,11 +358,20 @@ impl Emitter<'_> {
         let args: Vec<_> = args
             .iter()
             .zip(&parameters)
-            .map(|(a, (p, _))| if *p == Type::Int { self.owned(a, p, s) } else { self.by_ref(a, &t, s) })
+            .map(|(a, (p, _))| {
+                if *p == Type::Int {
+                    self.owned(a, p, s)
+                } else {
+                    self.by_ref(a, &t, s)
+                }
+            })
             .collect();
         let total = t == Type::Str && matches!(op.runtime, Runtime::Function(f) if !f.fails);
         let call = rust!(rt::#f(#(#args),*));
-        Some(Code::owned(if total { call } else { call.tried() }, if result == Type::Int { result } else { t }))
+        Some(Code::owned(
+            if total { call } else { call.tried() },
+            if result == Type::Int { result } else { t },
+        ))
     }
 
     /// Generates a built-in operator that needs custom code instead of a plain call of a runtime function.
@@ -287,11 +379,17 @@ impl Emitter<'_> {
         let bool_of = |rust| Code::owned(rust, Type::Bool);
         let test = |n: usize| self.condition(&args[n], s);
         let compared = |operator: &str| {
-            let (a, b) = (self.owned(&args[0], &Type::Int, s), self.owned(&args[1], &Type::Int, s));
+            let (a, b) = (
+                self.owned(&args[0], &Type::Int, s),
+                self.owned(&args[1], &Type::Int, s),
+            );
             bool_of(a.compared(operator, b))
         };
         match op.id {
-            Op::Implies => bool_of(Rust::joined(vec![test(0).negated(), test(1)], Precedence::Or)),
+            Op::Implies => bool_of(Rust::joined(
+                vec![test(0).negated(), test(1)],
+                Precedence::Or,
+            )),
             Op::Equivalent => bool_of(test(0).compared("==", test(1))),
             Op::Not => bool_of(test(0).negated()),
             Op::Less => compared("<"),
@@ -317,7 +415,10 @@ impl Emitter<'_> {
                     }
                     _ => {
                         let f = self.coerce(f, &Type::Value).into_ref();
-                        Code::owned(rust!(rt::value_domain(#f)).tried(), Type::Set(Box::new(Type::Value)))
+                        Code::owned(
+                            rust!(rt::value_domain(#f)).tried(),
+                            Type::Set(Box::new(Type::Value)),
+                        )
                     }
                 }
             }
@@ -332,7 +433,8 @@ impl Emitter<'_> {
                 if args.len() > MAX_TUPLE {
                     return self.unsupported_expr(e, "this product", "it has more than eight sets");
                 }
-                let set = |(arg, t): (&Expr, &Type)| self.by_ref(arg, &Type::Set(Box::new(t.clone())), s);
+                let set =
+                    |(arg, t): (&Expr, &Type)| self.by_ref(arg, &Type::Set(Box::new(t.clone())), s);
                 let sets: Vec<_> = args.iter().zip(&items).map(set).collect();
                 let product = rust!(rt::product((#(#sets),*)));
                 Code::owned(product, Type::Set(Box::new(Type::Tuple(items))))
@@ -361,13 +463,21 @@ impl Emitter<'_> {
     /// comparison of `SortSeq`.
     fn seq_with(&self, f: &Ident, arity: usize, args: &[Expr], s: &Scope) -> Code {
         let seq = self.code(&args[0], None, s);
-        let element = if let Type::Seq(t) = &seq.ty { t.clone() } else { Box::new(Type::Value) };
+        let element = if let Type::Seq(t) = &seq.ty {
+            t.clone()
+        } else {
+            Box::new(Type::Value)
+        };
         let ty = Type::Seq(element.clone());
         let seq = self.coerce(seq, &ty);
         let seq = seq.into_ref();
         match self.closure(&args[1], &vec![*element; arity], Some(&Type::Bool), s) {
             Some((test, _)) => Code::owned(rust!(rt::#f(#seq, #test)).tried(), ty),
-            None => self.unsupported_expr(&args[1], "this operator argument", "give a `LAMBDA` or a defined operator"),
+            None => self.unsupported_expr(
+                &args[1],
+                "this operator argument",
+                "give a `LAMBDA` or a defined operator",
+            ),
         }
     }
 
@@ -381,10 +491,15 @@ impl Emitter<'_> {
         let bag = self.coerce(bag, &Type::Function(element.clone(), count.clone()));
         let bag = bag.into_ref();
         match self.closure(&args[0], &[*element], None, s) {
-            Some((value, t)) => {
-                Code::owned(rust!(rt::bag_of_all(#bag, #value)).tried(), Type::Function(Box::new(t), count))
-            }
-            None => self.unsupported_expr(&args[0], "this operator argument", "give a `LAMBDA` or a defined operator"),
+            Some((value, t)) => Code::owned(
+                rust!(rt::bag_of_all(#bag, #value)).tried(),
+                Type::Function(Box::new(t), count),
+            ),
+            None => self.unsupported_expr(
+                &args[0],
+                "this operator argument",
+                "give a `LAMBDA` or a defined operator",
+            ),
         }
     }
 
@@ -393,14 +508,22 @@ impl Emitter<'_> {
     ///
     /// Returns the closure and its result type, which is `want` if given and otherwise the inferred type. Returns
     /// `None` unless `f` is a `LAMBDA` or a user-defined operator of matching arity.
-    fn closure(&self, f: &Expr, elements: &[Type], want: Option<&Type>, s: &Scope) -> Option<(Rust, Type)> {
+    fn closure(
+        &self,
+        f: &Expr,
+        elements: &[Type],
+        want: Option<&Type>,
+        s: &Scope,
+    ) -> Option<(Rust, Type)> {
         let mut inner = s.clone();
         match &f.kind {
             ExprKind::Lambda(names, body) if names.len() == elements.len() => {
                 let mut patterns = Vec::new();
                 for (n, t) in names.iter().zip(elements) {
                     let name = self.name(&self.model.bound(*n).name);
-                    inner.bounds.insert(*n, Code::new(rust!(#name), ValueCategory::Ref, t.clone()));
+                    inner
+                        .bounds
+                        .insert(*n, Code::new(rust!(#name), ValueCategory::Ref, t.clone()));
                     patterns.push(name);
                 }
                 let t = want.cloned().unwrap_or_else(|| self.type_of(body));
@@ -418,18 +541,34 @@ impl Emitter<'_> {
                 for (n, (p, t)) in definition.parameters.iter().zip(elements).enumerate() {
                     let pattern = self.temporaries.item(n + 1);
                     let parameter = self.types.bounds[p.index()].clone();
-                    let item = self.coerce(Code::new(rust!(#pattern), ValueCategory::Ref, t.clone()), &parameter);
+                    let item = self.coerce(
+                        Code::new(rust!(#pattern), ValueCategory::Ref, t.clone()),
+                        &parameter,
+                    );
                     let by_value = parameter.is_copy() || self.takes_by_value(*p, &definition.body);
-                    args.push(if by_value { item.into_owned() } else { item.into_ref() });
+                    args.push(if by_value {
+                        item.into_owned()
+                    } else {
+                        item.into_ref()
+                    });
                     patterns.push(pattern);
                 }
                 let t = self.type_of(&definition.body);
                 let constants = &s.constants;
                 let call = rust!(#constants.#name(#(#args),*));
-                let call = if matches!(emitted, EmittedOperator::Method(_, false)) { call } else { call.tried() };
-                let result = self.coerce(Code::owned(call, t.clone()), want.unwrap_or(&t)).into_owned();
+                let call = if matches!(emitted, EmittedOperator::Method(_, false)) {
+                    call
+                } else {
+                    call.tried()
+                };
+                let result = self
+                    .coerce(Code::owned(call, t.clone()), want.unwrap_or(&t))
+                    .into_owned();
                 let t = want.cloned().unwrap_or(t);
-                Some((result.closure(&rust!(#(#patterns),*), &self.rust_type(&t)), t))
+                Some((
+                    result.closure(&rust!(#(#patterns),*), &self.rust_type(&t)),
+                    t,
+                ))
             }
             _ => None,
         }

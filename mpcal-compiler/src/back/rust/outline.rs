@@ -48,8 +48,14 @@ pub(super) struct Fragment {
 
 impl Fragment {
     fn new(steps: &[Step], end: Option<&End>) -> Self {
-        let block = Block { steps: steps.to_vec(), end: end.cloned().unwrap_or(End::Goto(Jump::Done)) };
-        Self { block, has_end: end.is_some() }
+        let block = Block {
+            steps: steps.to_vec(),
+            end: end.cloned().unwrap_or(End::Goto(Jump::Done)),
+        };
+        Self {
+            block,
+            has_end: end.is_some(),
+        }
     }
 
     pub(super) fn end(&self) -> Option<&End> {
@@ -95,26 +101,58 @@ impl Emitter<'_> {
         let line_count = self.line_count(&block.steps, Some(&block.end), scope);
         let (regions, mut binders) = (&self.model.regions, HashSet::new());
         let mut may_call = line_count > LONG_FUNCTION;
-        block.each_step(&mut |step| may_call |= self.call_around(regions.of_step(step), scope).is_some());
-        block.each(&mut |block| may_call |= self.call_around(regions.of_end(&block.end), scope).is_some());
+        block.each_step(&mut |step| {
+            may_call |= self.call_around(regions.of_step(step), scope).is_some()
+        });
+        block.each(&mut |block| {
+            may_call |= self
+                .call_around(regions.of_end(&block.end), scope)
+                .is_some()
+        });
         block.each_expr(&mut |e| {
             e.any(&mut |e| {
-                binders.extend(bound_by(e).into_iter().map(|b| self.names.value(&self.model.bound(b).name)));
+                binders.extend(
+                    bound_by(e)
+                        .into_iter()
+                        .map(|b| self.names.value(&self.model.bound(b).name)),
+                );
                 false
             });
         });
-        Function { name: name.to_owned(), line_count, may_call, has_comments: false, binders }
+        Function {
+            name: name.to_owned(),
+            line_count,
+            may_call,
+            has_comments: false,
+            binders,
+        }
     }
 
     /// Returns the macro calls that contain the `while` loop of `section`, and so cannot become methods.
     pub(super) fn calls_around_loop(&self, section: &Section) -> Vec<RegionId> {
-        let region = self.model.regions.of_end(&section.block.end).filter(|_| section.is_loop);
-        region.into_iter().flat_map(|region| self.model.regions.calls(region)).map(|(id, _)| id).collect()
+        let region = self
+            .model
+            .regions
+            .of_end(&section.block.end)
+            .filter(|_| section.is_loop);
+        region
+            .into_iter()
+            .flat_map(|region| self.model.regions.calls(region))
+            .map(|(id, _)| id)
+            .collect()
     }
 
     /// Returns the outermost macro call around `region` that the code in `scope` is not already inside.
-    fn call_around(&self, region: Option<RegionId>, scope: &Scope) -> Option<(RegionId, &MacroUse)> {
-        self.model.regions.calls(region?).into_iter().find(|(id, _)| !scope.entered.contains(id))
+    fn call_around(
+        &self,
+        region: Option<RegionId>,
+        scope: &Scope,
+    ) -> Option<(RegionId, &MacroUse)> {
+        self.model
+            .regions
+            .calls(region?)
+            .into_iter()
+            .find(|(id, _)| !scope.entered.contains(id))
     }
 
     /// Estimates the number of lines that `steps` and `end` take, if each macro is a method.
@@ -124,14 +162,21 @@ impl Emitter<'_> {
             let (id, _) = self.call_around(region, scope)?;
             let span = regions.get(id).span;
             let is_new = last_call.replace(id) != Some(id);
-            Some(if is_new { 1 + self.source.slice(span).split_whitespace().count() / NODES_PER_LINE } else { 0 })
+            Some(if is_new {
+                1 + self.source.slice(span).split_whitespace().count() / NODES_PER_LINE
+            } else {
+                0
+            })
         };
         let mut count = 0;
         for step in steps {
             count += of_call(regions.of_step(step)).unwrap_or_else(|| {
                 let mut nodes = 0;
                 step.each_expr(&mut |e| nodes += node_count(e));
-                let inner = step.inner().into_iter().map(|inner| 1 + self.line_count(inner, None, scope));
+                let inner = step
+                    .inner()
+                    .into_iter()
+                    .map(|inner| 1 + self.line_count(inner, None, scope));
                 1 + nodes / NODES_PER_LINE + inner.sum::<usize>()
             });
         }
@@ -139,7 +184,10 @@ impl Emitter<'_> {
         let of_end = of_call(regions.of_end(end)).unwrap_or_else(|| {
             let mut nodes = 0;
             end.each_expr(&mut |e| nodes += node_count(e));
-            let inner = end.blocks().into_iter().map(|b| 1 + self.line_count(&b.steps, Some(&b.end), scope));
+            let inner = end
+                .blocks()
+                .into_iter()
+                .map(|b| 1 + self.line_count(&b.steps, Some(&b.end), scope));
             1 + nodes / NODES_PER_LINE + inner.sum::<usize>()
         });
         count + of_end
@@ -148,38 +196,87 @@ impl Emitter<'_> {
     /// Generates a call for the macro that starts at the first of `steps`, or at `end` if there are no steps.
     ///
     /// Returns `None` if no macro starts there, or if its code is to be generated in place.
-    pub(super) fn macro_call(&self, steps: &[Step], end: Option<&End>, scope: &mut Scope) -> Option<MacroCall> {
+    pub(super) fn macro_call(
+        &self,
+        steps: &[Step],
+        end: Option<&End>,
+        scope: &mut Scope,
+    ) -> Option<MacroCall> {
         let regions = &self.model.regions;
-        let first = steps.first().map_or_else(|| regions.of_end(end?), |step| regions.of_step(step));
-        while let Some((id, call)) = self.call_around(first, scope).filter(|_| scope.function.may_call) {
+        let first = steps
+            .first()
+            .map_or_else(|| regions.of_end(end?), |step| regions.of_step(step));
+        while let Some((id, call)) = self
+            .call_around(first, scope)
+            .filter(|_| scope.function.may_call)
+        {
             scope.entered.push(id);
             let is_inside = |region: RegionId| regions.ancestors(region).any(|around| around == id);
             // A step that the compiler has inserted has no region.
-            let known = steps.iter().enumerate().filter_map(|(n, step)| Some((n, regions.of_step(step)?)));
+            let known = steps
+                .iter()
+                .enumerate()
+                .filter_map(|(n, step)| Some((n, regions.of_step(step)?)));
             let last = known.take_while(|(_, region)| is_inside(*region)).last();
-            let has_end = end.and_then(|end| regions.of_end(end)).is_some_and(is_inside);
-            let step_count = if has_end { steps.len() } else { last.map_or(0, |(n, _)| n + 1) };
+            let has_end = end
+                .and_then(|end| regions.of_end(end))
+                .is_some_and(is_inside);
+            let step_count = if has_end {
+                steps.len()
+            } else {
+                last.map_or(0, |(n, _)| n + 1)
+            };
             let (own, rest) = steps.split_at(step_count);
-            if !has_end && own.iter().filter_map(bound_of).any(|bound| is_mentioned(bound, rest, end)) {
+            if !has_end
+                && own
+                    .iter()
+                    .filter_map(bound_of)
+                    .any(|bound| is_mentioned(bound, rest, end))
+            {
                 continue;
             }
-            if let Some(tokens) = self.call_of(id, call, &Fragment::new(own, end.filter(|_| has_end)), scope) {
-                return Some(MacroCall { tokens, step_count, has_end });
+            if let Some(tokens) = self.call_of(
+                id,
+                call,
+                &Fragment::new(own, end.filter(|_| has_end)),
+                scope,
+            ) {
+                return Some(MacroCall {
+                    tokens,
+                    step_count,
+                    has_end,
+                });
             }
         }
         None
     }
 
     /// Generates the method for the macro call `id`, whose expansion is `body`, and returns the call of that method.
-    fn call_of(&self, id: RegionId, call: &MacroUse, body: &Fragment, scope: &mut Scope) -> Option<TokenStream> {
+    fn call_of(
+        &self,
+        id: RegionId,
+        call: &MacroUse,
+        body: &Fragment,
+        scope: &mut Scope,
+    ) -> Option<TokenStream> {
         let members = scope.members.clone()?;
         let parameters: Vec<&str> = call.arguments.iter().map(|(name, _)| &**name).collect();
         let signature = format!("Macro `{}({})`", call.name, parameters.join(", "));
-        let (span, doc) =
-            (call.declaration, self.documented(self.origin(&signature, call.declaration), call.declaration));
-        let heading = Heading { name: snake(&call.name), doc, span, is_macro: true, region: Some(id) };
+        let (span, doc) = (
+            call.declaration,
+            self.documented(self.origin(&signature, call.declaration), call.declaration),
+        );
+        let heading = Heading {
+            name: snake(&call.name),
+            doc,
+            span,
+            is_macro: true,
+            region: Some(id),
+        };
         let mut statement_count = 0;
-        body.block.each_step(&mut |step| statement_count += usize::from(!matches!(step, Step::Read { .. })));
+        body.block.each_step(&mut |step| {
+            statement_count += usize::from(!matches!(step, Step::Read { .. }))
+        });
         // The second attempt passes only names, which cannot change how the body is generated.
         // A failure is remembered, because each enclosing macro would otherwise double the number of attempts.
         let failed_count = usize::from(members.names_only.borrow().contains(&id));
@@ -189,18 +286,31 @@ impl Emitter<'_> {
             if passed.keeps_expression && statement_count <= SHORT_MACRO {
                 return None;
             }
-            let before = (members.methods.borrow().len(), self.problems.borrow().len(), self.converts_argument.take());
+            let before = (
+                members.methods.borrow().len(),
+                self.problems.borrow().len(),
+                self.converts_argument.take(),
+            );
             let tokens = self.method_call(&heading, &body, &passed.arguments, &inner);
             let is_worse = self.converts_argument.get() || self.problems.borrow().len() > before.1;
-            if is_worse && passed.arguments.iter().any(|argument| argument.subject.is_none()) {
+            if is_worse
+                && passed
+                    .arguments
+                    .iter()
+                    .any(|argument| argument.subject.is_none())
+            {
                 members.names_only.borrow_mut().insert(id);
                 members.methods.borrow_mut().truncate(before.0);
                 self.problems.borrow_mut().truncate(before.1);
                 self.converts_argument.set(before.2);
                 continue;
             }
-            self.converts_argument.set(before.2 || self.converts_argument.get());
-            let (comments, reads) = (self.comments_up_to(Some(id), !passed.is_complete, scope), passed.reads);
+            self.converts_argument
+                .set(before.2 || self.converts_argument.get());
+            let (comments, reads) = (
+                self.comments_up_to(Some(id), !passed.is_complete, scope),
+                passed.reads,
+            );
             return Some(quote!(#comments #reads #tokens));
         }
         None
@@ -219,7 +329,10 @@ impl Emitter<'_> {
             return None;
         }
         let line_count = self.line_count(steps, end, scope);
-        let first = steps.iter().find_map(|step| regions.of_step(step)).or_else(|| regions.of_end(end?))?;
+        let first = steps
+            .iter()
+            .find_map(|step| regions.of_step(step))
+            .or_else(|| regions.of_end(end?))?;
         let (region, span, comment, name) = match branch {
             Branch::Either(n) => {
                 let region = regions.branch(steps, end)?;
@@ -228,33 +341,60 @@ impl Emitter<'_> {
                 if line_count < LONG_CHOICE && (comment.is_empty() || line_count < 2) {
                     return None;
                 }
-                let name = name_from(&comment).unwrap_or_else(|| format!("{}_branch_{}", function.name, n + 1));
+                let name = name_from(&comment)
+                    .unwrap_or_else(|| format!("{}_branch_{}", function.name, n + 1));
                 (Some(region), span, comment, name)
             }
             Branch::Then | Branch::Else => {
                 // A method for nearly the whole function, or for the rest of an `else if` chain, would be as long.
                 let is_most = line_count * 4 > function.line_count * 3;
-                if line_count < LONG_CONDITIONAL || is_most || matches!(branch, Branch::Else) && is_if(steps, end) {
+                if line_count < LONG_CONDITIONAL
+                    || is_most
+                    || matches!(branch, Branch::Else) && is_if(steps, end)
+                {
                     return None;
                 }
                 let outermost = self.regions_up_to(first, scope).first().copied();
                 let span = regions.get(outermost.unwrap_or(first)).span;
-                let word = if matches!(branch, Branch::Then) { "then" } else { "else" };
+                let word = if matches!(branch, Branch::Then) {
+                    "then"
+                } else {
+                    "else"
+                };
                 let name = variant.map(|variant| format!("{}_{}", function.name, snake(&variant)));
                 let name = name.or_else(|| name_from(&comments::above(self.source, span)));
-                (scope.region, span, Vec::new(), name.unwrap_or_else(|| format!("{}_{word}", function.name)))
+                (
+                    scope.region,
+                    span,
+                    Vec::new(),
+                    name.unwrap_or_else(|| format!("{}_{word}", function.name)),
+                )
             }
         };
-        let doc = super::docs::doc_comment(&comment, &self.origin(&format!("A branch of `{}`", function.name), span));
-        let heading = Heading { name, doc, span, is_macro: false, region };
+        let doc = super::docs::doc_comment(
+            &comment,
+            &self.origin(&format!("A branch of `{}`", function.name), span),
+        );
+        let heading = Heading {
+            name,
+            doc,
+            span,
+            is_macro: false,
+            region,
+        };
         Some(self.method_call(&heading, &Fragment::new(steps, end), &[], scope))
     }
 }
 
 /// Returns `true` if `steps` and `end` are a single `if` statement, with the reads that its condition needs.
 fn is_if(steps: &[Step], end: Option<&End>) -> bool {
-    let mut others = steps.iter().filter(|step| !matches!(step, Step::Read { .. }));
-    matches!((others.next(), others.next(), end), (Some(Step::If(..)), None, _) | (None, _, Some(End::If(..))))
+    let mut others = steps
+        .iter()
+        .filter(|step| !matches!(step, Step::Read { .. }));
+    matches!(
+        (others.next(), others.next(), end),
+        (Some(Step::If(..)), None, _) | (None, _, Some(End::If(..)))
+    )
 }
 
 pub(super) fn node_count(e: &Expr) -> usize {
@@ -265,38 +405,64 @@ pub(super) fn node_count(e: &Expr) -> usize {
 
 /// Returns the name that `step` binds for the steps after it.
 pub(super) fn bound_of(step: &Step) -> Option<BoundId> {
-    let (Step::Let { bound, .. } | Step::Pick { bound, .. } | Step::Read { bound, .. }) = step else { return None };
+    let (Step::Let { bound, .. } | Step::Pick { bound, .. } | Step::Read { bound, .. }) = step
+    else {
+        return None;
+    };
     Some(*bound)
 }
 
 /// Returns `true` if `steps` or `end` mention `bound`.
 pub(super) fn is_mentioned(bound: BoundId, steps: &[Step], end: Option<&End>) -> bool {
     let mut found = false;
-    let mut search = |e: &Expr| found = found || e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == bound));
-    steps.iter().for_each(|step| step.each(&mut |step| step.each_expr(&mut search)));
+    let mut search = |e: &Expr| {
+        found = found || e.any(&mut |e| matches!(e.kind, ExprKind::Bound(b) if b == bound))
+    };
+    steps
+        .iter()
+        .for_each(|step| step.each(&mut |step| step.each_expr(&mut search)));
     if let Some(end) = end {
         end.each_expr(&mut search);
-        end.blocks().into_iter().for_each(|block| block.each_expr(&mut search));
+        end.blocks()
+            .into_iter()
+            .for_each(|block| block.each_expr(&mut search));
     }
     found
 }
 
 /// Returns a method name made of the first clause of `comment`, or `None` if that clause is not made of plain words.
 fn name_from(comment: &[String]) -> Option<String> {
-    const LINKS: [&str; 16] =
-        ["and", "as", "at", "by", "for", "from", "if", "in", "is", "of", "on", "or", "that", "to", "when", "with"];
-    let text = comment.join(" ").replace("'s ", " ").replace(['`', '\''], "");
+    const LINKS: [&str; 16] = [
+        "and", "as", "at", "by", "for", "from", "if", "in", "is", "of", "on", "or", "that", "to",
+        "when", "with",
+    ];
+    let text = comment
+        .join(" ")
+        .replace("'s ", " ")
+        .replace(['`', '\''], "");
     let clause = text.split(['.', ',', ':', ';', '(']).next()?;
-    if !clause.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, ' ' | '-' | '_')) {
+    if !clause
+        .chars()
+        .all(|c| c.is_ascii_alphanumeric() || matches!(c, ' ' | '-' | '_'))
+    {
         return None;
     }
     let is_article = |word: &&str| matches!(&*word.to_lowercase(), "a" | "an" | "the");
-    let mut words: Vec<&str> = clause.split_whitespace().filter(|word| !is_article(word)).collect();
+    let mut words: Vec<&str> = clause
+        .split_whitespace()
+        .filter(|word| !is_article(word))
+        .collect();
     if words.len() >= MAX_WORDS {
-        let link = words.iter().take(MAX_WORDS + 1).rposition(|word| LINKS.contains(word));
+        let link = words
+            .iter()
+            .take(MAX_WORDS + 1)
+            .rposition(|word| LINKS.contains(word));
         words.truncate(link.filter(|at| *at > 1).unwrap_or(MAX_WORDS));
     }
-    words.first()?.starts_with(char::is_alphabetic).then(|| snake(&words.join(" ")))
+    words
+        .first()?
+        .starts_with(char::is_alphabetic)
+        .then(|| snake(&words.join(" ")))
 }
 
 #[cfg(test)]
@@ -306,9 +472,21 @@ mod tests {
     #[test]
     fn a_branch_is_named_after_the_first_clause_of_its_comment() {
         let name = |text: &str| name_from(&[text.to_owned()]);
-        assert_eq!(name("Send a heartbeat. It is empty.").unwrap(), "send_heartbeat");
-        assert_eq!(name("Handle one message from another server").unwrap(), "handle_one_message");
-        assert_eq!(name("Persist the leader's `fresh` entries, in order").unwrap(), "persist_leader_fresh_entries");
-        assert_eq!([name("x[1] := 2"), name("1."), name("")], [None, None, None]);
+        assert_eq!(
+            name("Send a heartbeat. It is empty.").unwrap(),
+            "send_heartbeat"
+        );
+        assert_eq!(
+            name("Handle one message from another server").unwrap(),
+            "handle_one_message"
+        );
+        assert_eq!(
+            name("Persist the leader's `fresh` entries, in order").unwrap(),
+            "persist_leader_fresh_entries"
+        );
+        assert_eq!(
+            [name("x[1] := 2"), name("1."), name("")],
+            [None, None, None]
+        );
     }
 }

@@ -36,8 +36,12 @@ impl Emitter<'_> {
     /// Returns the parameters of `archetype` for which code is generated. All value parameters are included. A `ref`
     /// parameter is included only if type inference found a type for it.
     pub(super) fn parameters_of(&self, archetype: ArchetypeId) -> Vec<VariableId> {
-        let all = self.model.archetypes[archetype.index()].parameters.iter().copied();
-        all.filter(|p| self.is_value(*p) || self.is_ref(*p)).collect()
+        let all = self.model.archetypes[archetype.index()]
+            .parameters
+            .iter()
+            .copied();
+        all.filter(|p| self.is_value(*p) || self.is_ref(*p))
+            .collect()
     }
 
     pub(super) fn is_value(&self, parameter: VariableId) -> bool {
@@ -54,18 +58,40 @@ impl Emitter<'_> {
         Parameters {
             definition: self.parameters_struct(archetype, &all),
             argument: self.parameters_argument(archetype, &all),
-            values: all.iter().filter(|p| !self.is_ref(**p)).map(|p| self.bind_value_parameter(*p)).collect(),
+            values: all
+                .iter()
+                .filter(|p| !self.is_ref(**p))
+                .map(|p| self.bind_value_parameter(*p))
+                .collect(),
             fields: refs().map(|p| self.resource_field(p)).collect(),
             bound: refs().map(|p| self.bind_resource(archetype, p)).collect(),
         }
     }
 
     fn bind_resource(&self, archetype: ArchetypeId, parameter: VariableId) -> TokenStream {
-        let (field, name) = (self.resource_name(parameter), &*self.model.variable(parameter).name);
-        let position = self.model.archetypes[archetype.index()].parameters.iter().position(|p| *p == parameter);
-        let mut instances = self.model.processes.iter().filter(|instance| instance.archetype == archetype);
-        let is_mapped = position.is_some_and(|at| instances.any(|instance| instance.mappings[at].is_some()));
-        let (wrap, argument_name) = (if is_mapped { quote!(mapped) } else { quote!(of) }, &self.temporaries.parameters);
+        let (field, name) = (
+            self.resource_name(parameter),
+            &*self.model.variable(parameter).name,
+        );
+        let position = self.model.archetypes[archetype.index()]
+            .parameters
+            .iter()
+            .position(|p| *p == parameter);
+        let mut instances = self
+            .model
+            .processes
+            .iter()
+            .filter(|instance| instance.archetype == archetype);
+        let is_mapped =
+            position.is_some_and(|at| instances.any(|instance| instance.mappings[at].is_some()));
+        let (wrap, argument_name) = (
+            if is_mapped {
+                quote!(mapped)
+            } else {
+                quote!(of)
+            },
+            &self.temporaries.parameters,
+        );
         quote!(#field: rt::Resource::#wrap(#name, #argument_name.#field))
     }
 
@@ -75,10 +101,16 @@ impl Emitter<'_> {
         }
         let names = &self.names.archetypes[archetype.index()];
         let name = ident(&names.parameters);
-        let generics = all.iter().filter(|p| self.bounds_of(archetype, **p).is_some()).map(|p| self.generic(*p));
+        let generics = all
+            .iter()
+            .filter(|p| self.bounds_of(archetype, **p).is_some())
+            .map(|p| self.generic(*p));
         let fields = all.iter().map(|p| self.resource_name(*p));
         let types = all.iter().map(|p| self.field_type_of(archetype, *p));
-        let doc = format!(" The resources and values that `{}::new` takes.", names.name);
+        let doc = format!(
+            " The resources and values that `{}::new` takes.",
+            names.name
+        );
         quote! {
             #[doc = #doc]
             pub struct #name<#(#generics),*> {
@@ -91,27 +123,46 @@ impl Emitter<'_> {
         if all.is_empty() {
             return quote!();
         }
-        let (name, argument_name) =
-            (ident(&self.names.archetypes[archetype.index()].parameters), &self.temporaries.parameters);
-        let bounds: Vec<_> = all.iter().filter_map(|p| self.bounds_of(archetype, *p)).collect();
-        let bounds = if bounds.is_empty() { quote!() } else { quote!(<#(impl #bounds),*>) };
+        let (name, argument_name) = (
+            ident(&self.names.archetypes[archetype.index()].parameters),
+            &self.temporaries.parameters,
+        );
+        let bounds: Vec<_> = all
+            .iter()
+            .filter_map(|p| self.bounds_of(archetype, *p))
+            .collect();
+        let bounds = if bounds.is_empty() {
+            quote!()
+        } else {
+            quote!(<#(impl #bounds),*>)
+        };
         quote!(, #argument_name: #name #bounds)
     }
 
     /// Returns the Rust type of the field for `parameter` in the generated struct of an archetype's parameters.
-    pub(super) fn field_type_of(&self, archetype: ArchetypeId, parameter: VariableId) -> TokenStream {
+    pub(super) fn field_type_of(
+        &self,
+        archetype: ArchetypeId,
+        parameter: VariableId,
+    ) -> TokenStream {
         let generic = self.generic(parameter);
-        self.bounds_of(archetype, parameter).map_or_else(|| self.stored_type(parameter), |_| quote!(#generic))
+        self.bounds_of(archetype, parameter)
+            .map_or_else(|| self.stored_type(parameter), |_| quote!(#generic))
     }
 
     /// Returns the trait bounds on the generic type of an archetype parameter, or `None` if the parameter has a
     /// concrete type.
-    pub(super) fn bounds_of(&self, archetype: ArchetypeId, parameter: VariableId) -> Option<TokenStream> {
+    pub(super) fn bounds_of(
+        &self,
+        archetype: ArchetypeId,
+        parameter: VariableId,
+    ) -> Option<TokenStream> {
         if self.is_ref(parameter) {
             return Some(self.bounds(archetype, parameter));
         }
         let t = self.stored_type(parameter);
-        self.parameter_accepts_into(parameter).then(|| quote!(Into<#t>))
+        self.parameter_accepts_into(parameter)
+            .then(|| quote!(Into<#t>))
     }
 
     /// Returns `true` if the generated API accepts any `impl Into<T>` for the archetype's value parameter `value`,
@@ -121,9 +172,16 @@ impl Emitter<'_> {
     }
 
     fn bind_value_parameter(&self, value: VariableId) -> TokenStream {
-        let (name, field) = (self.name(&self.model.variable(value).name), self.resource_name(value));
+        let (name, field) = (
+            self.name(&self.model.variable(value).name),
+            self.resource_name(value),
+        );
         let argument_name = &self.temporaries.parameters;
-        let into = if self.parameter_accepts_into(value) { quote!(.into()) } else { quote!() };
+        let into = if self.parameter_accepts_into(value) {
+            quote!(.into())
+        } else {
+            quote!()
+        };
         quote!(let #name = #argument_name.#field #into;)
     }
 
@@ -131,7 +189,9 @@ impl Emitter<'_> {
         let (field, types) = (self.resource_name(parameter), &self.types.refs[&parameter]);
         let index = self.index_type(&types.indices);
         let read = self.rust_type(&types.read);
-        let write = (types.write != types.read).then(|| self.rust_type(&types.write)).into_iter();
+        let write = (types.write != types.read)
+            .then(|| self.rust_type(&types.write))
+            .into_iter();
         quote!(#field: rt::Resource<#index, #read #(, #write)*>)
     }
 

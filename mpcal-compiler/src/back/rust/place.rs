@@ -16,37 +16,92 @@ impl Emitter<'_> {
         for step in path {
             if let Type::Optional(_, t) = target.ty.clone() {
                 let (read, mutable) = (&target.read, &target.mutable);
-                let (read, mutable) = (rust!(#read.get()).tried(), rust!(#mutable.get_mut()).tried());
-                target = Lvalue { read, mutable, ty: *t, write: rust!(), mutable_is_ref: true, read_is_ref: true };
+                let (read, mutable) = (
+                    rust!(#read.get()).tried(),
+                    rust!(#mutable.get_mut()).tried(),
+                );
+                target = Lvalue {
+                    read,
+                    mutable,
+                    ty: *t,
+                    write: rust!(),
+                    mutable_is_ref: true,
+                    read_is_ref: true,
+                };
             }
             if let Type::Kinds(id, kinds) = target.ty.clone() {
-                let is_field =
-                    matches!(step, PathStep::Field(_) | PathStep::Index(Expr { kind: ExprKind::Str(_), .. }));
+                let is_field = matches!(
+                    step,
+                    PathStep::Field(_)
+                        | PathStep::Index(Expr {
+                            kind: ExprKind::Str(_),
+                            ..
+                        })
+                );
                 if let Some(at) = Self::indexable_kind(&kinds, is_field) {
-                    let (read, mutable, getters) = (&target.read, &target.mutable, self.getters(id, at));
+                    let (read, mutable, getters) =
+                        (&target.read, &target.mutable, self.getters(id, at));
                     let (get, get_mut) = (getters.read, getters.change);
-                    let (read, mutable) = (rust!(#read.#get()).tried(), rust!(#mutable.#get_mut()).tried());
+                    let (read, mutable) = (
+                        rust!(#read.#get()).tried(),
+                        rust!(#mutable.#get_mut()).tried(),
+                    );
                     let ty = kinds[at].clone();
-                    target = Lvalue { read, mutable, ty, write: rust!(), mutable_is_ref: true, read_is_ref: true };
+                    target = Lvalue {
+                        read,
+                        mutable,
+                        ty,
+                        write: rust!(),
+                        mutable_is_ref: true,
+                        read_is_ref: true,
+                    };
                 }
             }
             let (read, mutable) = (target.read.clone(), target.mutable.clone());
             let (read, mutable, ty, mutable_is_ref, read_is_ref) = match (step, target.ty.clone()) {
                 (PathStep::Index(i), Type::Function(k, v)) => {
                     let i = self.by_ref(i, &k, s);
-                    (rust!(#read.at(#i)).tried(), rust!(#mutable.at_mut(#i)).tried(), *v, true, true)
+                    (
+                        rust!(#read.at(#i)).tried(),
+                        rust!(#mutable.at_mut(#i)).tried(),
+                        *v,
+                        true,
+                        true,
+                    )
                 }
                 (PathStep::Index(i), Type::Seq(v)) => {
                     let i = self.owned(i, &Type::Int, s);
-                    (rust!(#read.at(#i)).tried(), rust!(#mutable.at_mut(#i)).tried(), *v, true, true)
+                    (
+                        rust!(#read.at(#i)).tried(),
+                        rust!(#mutable.at_mut(#i)).tried(),
+                        *v,
+                        true,
+                        true,
+                    )
                 }
-                (PathStep::Index(Expr { kind: ExprKind::Int(n), .. }), Type::Tuple(items))
-                    if (1..=items.len() as i64).contains(n) =>
-                {
+                (
+                    PathStep::Index(Expr {
+                        kind: ExprKind::Int(n),
+                        ..
+                    }),
+                    Type::Tuple(items),
+                ) if (1..=items.len() as i64).contains(n) => {
                     let index = Literal::usize_unsuffixed(*n as usize - 1);
-                    (rust!(#read.#index), rust!(#mutable.#index), items[*n as usize - 1].clone(), false, false)
+                    (
+                        rust!(#read.#index),
+                        rust!(#mutable.#index),
+                        items[*n as usize - 1].clone(),
+                        false,
+                        false,
+                    )
                 }
-                (PathStep::Index(Expr { kind: ExprKind::Str(f), .. }), Type::Record(id))
+                (
+                    PathStep::Index(Expr {
+                        kind: ExprKind::Str(f),
+                        ..
+                    }),
+                    Type::Record(id),
+                )
                 | (PathStep::Field(f), Type::Record(id)) => {
                     let record = &self.types.records[id];
                     let name = self.field_name(record, f);
@@ -54,46 +109,114 @@ impl Emitter<'_> {
                     if !record.may_have_field(f) {
                         let (t, name) = (self.rust_type(&ty), &**f);
                         let read = rust!(rt::no_field::<#t>(#name)).tried();
-                        (read, rust!(rt::no_field::<&mut #t>(#name)).tried(), ty, true, false)
+                        (
+                            read,
+                            rust!(rt::no_field::<&mut #t>(#name)).tried(),
+                            ty,
+                            true,
+                            false,
+                        )
                     } else if record.shapes.len() == 1 {
                         (rust!(#read.#name), rust!(#mutable.#name), ty, false, false)
                     } else {
                         let name_mut = ident(&format!("{}_mut", self.names.field(record, f)));
                         let (read, mutable) = (rust!(#read.#name()), rust!(#mutable.#name_mut()));
-                        let checked = |rust: Rust| if record.always_has_field(f) { rust } else { rust.tried() };
+                        let checked = |rust: Rust| {
+                            if record.always_has_field(f) {
+                                rust
+                            } else {
+                                rust.tried()
+                            }
+                        };
                         (checked(read), checked(mutable), ty, true, true)
                     }
                 }
                 (PathStep::Index(i), other) => {
                     if other != Type::Value {
-                        self.unsupported(i.span, "this assignment", "the type of what it changes is not known");
+                        self.unsupported(
+                            i.span,
+                            "this assignment",
+                            "the type of what it changes is not known",
+                        );
                     }
                     let i = self.by_ref(i, &Type::Value, s);
-                    let start = if target.mutable_is_ref { mutable } else { rust!(&mut #mutable) };
-                    let from = if target.read_is_ref { read } else { rust!(&#read) };
+                    let start = if target.mutable_is_ref {
+                        mutable
+                    } else {
+                        rust!(&mut #mutable)
+                    };
+                    let from = if target.read_is_ref {
+                        read
+                    } else {
+                        rust!(&#read)
+                    };
                     let reached = rust!(rt::value_index_mut(#start, #i)).tried();
-                    (rust!(rt::value_at(#from, #i)).tried(), reached, Type::Value, true, true)
+                    (
+                        rust!(rt::value_at(#from, #i)).tried(),
+                        reached,
+                        Type::Value,
+                        true,
+                        true,
+                    )
                 }
                 (PathStep::Field(f), Type::Function(k, v)) => {
-                    let key = self.coerce(self.tag(&Tag::Str(*f), &k, None), &k).into_ref();
-                    (rust!(#read.at(#key)).tried(), rust!(#mutable.at_mut(#key)).tried(), *v, true, true)
+                    let key = self
+                        .coerce(self.tag(&Tag::Str(*f), &k, None), &k)
+                        .into_ref();
+                    (
+                        rust!(#read.at(#key)).tried(),
+                        rust!(#mutable.at_mut(#key)).tried(),
+                        *v,
+                        true,
+                        true,
+                    )
                 }
                 (PathStep::Field(f), Type::Value) => {
                     let name = &**f;
-                    let start = if target.mutable_is_ref { mutable } else { rust!(&mut #mutable) };
+                    let start = if target.mutable_is_ref {
+                        mutable
+                    } else {
+                        rust!(&mut #mutable)
+                    };
                     let reached = rust!(rt::value_field_mut(#start, #name)).tried();
-                    (rust!(#read.field(#name)).tried(), reached, Type::Value, true, true)
+                    (
+                        rust!(#read.field(#name)).tried(),
+                        reached,
+                        Type::Value,
+                        true,
+                        true,
+                    )
                 }
                 (PathStep::Field(f), _) => {
-                    let (name, read, mutable) =
-                        (&**f, rust!(rt::no_field::<rt::Value>), rust!(rt::no_field::<&mut rt::Value>));
-                    (rust!(#read(#name)).tried(), rust!(#mutable(#name)).tried(), Type::Value, true, false)
+                    let (name, read, mutable) = (
+                        &**f,
+                        rust!(rt::no_field::<rt::Value>),
+                        rust!(rt::no_field::<&mut rt::Value>),
+                    );
+                    (
+                        rust!(#read(#name)).tried(),
+                        rust!(#mutable(#name)).tried(),
+                        Type::Value,
+                        true,
+                        false,
+                    )
                 }
             };
-            target = Lvalue { read, mutable, ty, write: rust!(), mutable_is_ref, read_is_ref };
+            target = Lvalue {
+                read,
+                mutable,
+                ty,
+                write: rust!(),
+                mutable_is_ref,
+                read_is_ref,
+            };
         }
         let mutable = &target.mutable;
-        target.write = if target.mutable_is_ref { mutable.clone().dereferenced() } else { mutable.clone() };
+        target.write = if target.mutable_is_ref {
+            mutable.clone().dereferenced()
+        } else {
+            mutable.clone()
+        };
         target
     }
 
@@ -107,14 +230,20 @@ impl Emitter<'_> {
     ) -> (Rust, Vec<PathStep>) {
         let mut lets = rust!();
         let mut hoist = |step: &PathStep| match step {
-            PathStep::Index(e) if e.any(&mut |e| matches!(e.kind, ExprKind::Variable(v) if v == variable)) => {
+            PathStep::Index(e)
+                if e.any(&mut |e| matches!(e.kind, ExprKind::Variable(v) if v == variable)) =>
+            {
                 let (name, ty) = (self.fresh_name(&ident("at"), s), self.type_of(e));
                 let value = self.owned(e, &ty, s);
                 lets = rust!(#lets let #name = #value;);
                 // Synthetic ids count down from `u32::MAX`, so they cannot collide with the model's bound names.
                 let bound = BoundId(u32::MAX - s.bounds.len() as u32);
-                s.bounds.insert(bound, Code::new(rust!(#name), ValueCategory::Place, ty));
-                PathStep::Index(Expr { kind: ExprKind::Bound(bound), ..e.clone() })
+                s.bounds
+                    .insert(bound, Code::new(rust!(#name), ValueCategory::Place, ty));
+                PathStep::Index(Expr {
+                    kind: ExprKind::Bound(bound),
+                    ..e.clone()
+                })
             }
             other => other.clone(),
         };
@@ -125,7 +254,13 @@ impl Emitter<'_> {
     /// Generates the assignment for one `EXCEPT` clause, `![i] = e`, with `@` in `e` bound to the old value of `place`.
     pub(super) fn update(&self, update: &Update, place: Lvalue, s: &Scope) -> Rust {
         let mut inner = s.clone();
-        let Lvalue { read, write, ty, read_is_ref, .. } = place;
+        let Lvalue {
+            read,
+            write,
+            ty,
+            read_is_ref,
+            ..
+        } = place;
         let (mut uses, mut is_nested) = (0, false);
         update.value.any(&mut |e| {
             uses += usize::from(matches!(e.kind, ExprKind::Bound(b) if b == update.at));
@@ -137,9 +272,23 @@ impl Emitter<'_> {
         let (old, save_old) = if uses > 0 && is_nested || uses > 1 && read.fails() {
             // The name must be fresh, because the path may mention the `@` of an enclosing `EXCEPT`.
             let old = self.fresh_name(&self.temporaries.old, s);
-            (Code::new(rust!(#old), ValueCategory::Place, ty.clone()), Some(rust!(let #old = #read.clone();)))
+            (
+                Code::new(rust!(#old), ValueCategory::Place, ty.clone()),
+                Some(rust!(let #old = #read.clone();)),
+            )
         } else {
-            (Code::new(read, if read_is_ref { ValueCategory::Ref } else { ValueCategory::Place }, ty.clone()), None)
+            (
+                Code::new(
+                    read,
+                    if read_is_ref {
+                        ValueCategory::Ref
+                    } else {
+                        ValueCategory::Place
+                    },
+                    ty.clone(),
+                ),
+                None,
+            )
         };
         inner.bounds.insert(update.at, old);
         let value = self.owned(&update.value, &ty, &inner);
@@ -162,7 +311,11 @@ impl Lvalue {
 
     /// Creates an lvalue for the target of a mutable reference.
     pub(super) fn behind(reference: Rust, ty: &Type) -> Self {
-        Self { mutable_is_ref: true, read_is_ref: true, ..Self::named(reference, ty) }
+        Self {
+            mutable_is_ref: true,
+            read_is_ref: true,
+            ..Self::named(reference, ty)
+        }
     }
 }
 

@@ -73,7 +73,11 @@ impl ProcedureInstance {
 impl Emitter<'_> {
     /// Returns the specialized procedures that an archetype can call, directly or transitively. A procedure gets one
     /// specialized copy for each distinct binding of its `ref` parameters.
-    pub(super) fn instances(&self, archetype: usize, labels: &mut LabelNames) -> Vec<ProcedureInstance> {
+    pub(super) fn instances(
+        &self,
+        archetype: usize,
+        labels: &mut LabelNames,
+    ) -> Vec<ProcedureInstance> {
         let mut instances: Vec<ProcedureInstance> = Vec::new();
         let mut taken = InstanceNames {
             labels,
@@ -82,14 +86,18 @@ impl Emitter<'_> {
         };
         let taken = &mut taken;
         for section in &self.normal.archetypes[archetype].sections {
-            section.block.each(&mut |b| self.find_call(b, &HashMap::new(), &mut instances, taken));
+            section
+                .block
+                .each(&mut |b| self.find_call(b, &HashMap::new(), &mut instances, taken));
         }
         let mut done = 0;
         while done < instances.len() {
             let instance = instances[done].clone();
             let refs = instance.refs(self);
             for section in &self.normal.procedures[instance.procedure.index()].sections {
-                section.block.each(&mut |b| self.find_call(b, &refs, &mut instances, taken));
+                section
+                    .block
+                    .each(&mut |b| self.find_call(b, &refs, &mut instances, taken));
             }
             done += 1;
         }
@@ -107,12 +115,23 @@ impl Emitter<'_> {
     ) {
         if let End::Call(procedure, arguments, _) = &block.end {
             let targets = self.targets(*procedure, arguments, refs);
-            if !instances.iter().any(|c| c.procedure == *procedure && c.targets == targets) {
-                let name = taken.variants.take(&pascal(&self.model.procedures[procedure.index()].name), "");
+            if !instances
+                .iter()
+                .any(|c| c.procedure == *procedure && c.targets == targets)
+            {
+                let name = taken
+                    .variants
+                    .take(&pascal(&self.model.procedures[procedure.index()].name), "");
                 let frame = ident(&taken.structs.take(&format!("{name}Frame"), ""));
                 let sections = &self.normal.procedures[procedure.index()].sections;
                 let labels = taken.labels.take(sections.iter().map(|s| &s.label));
-                instances.push(ProcedureInstance { procedure: *procedure, targets, name: ident(&name), frame, labels });
+                instances.push(ProcedureInstance {
+                    procedure: *procedure,
+                    targets,
+                    name: ident(&name),
+                    frame,
+                    labels,
+                });
             }
         }
     }
@@ -131,29 +150,44 @@ impl Emitter<'_> {
             .zip(arguments)
             .map(|(parameter, argument)| match argument {
                 Argument::Value(_) => RefTarget::Own(*parameter),
-                Argument::Ref(passed, _, span) if refs.get(passed).is_none() && self.is_frame_variable(*passed) => {
+                Argument::Ref(passed, _, span)
+                    if refs.get(passed).is_none() && self.is_frame_variable(*passed) =>
+                {
                     self.unsupported_ref(*span);
                     RefTarget::Own(*parameter)
                 }
-                Argument::Ref(passed, _, span) => match (refs.get(passed), self.model.variable(*passed).kind) {
-                    (Some(target @ (RefTarget::Resource(_) | RefTarget::Local(_))), _) => *target,
-                    (None, VariableKind::Ref(_)) => RefTarget::Resource(*passed),
-                    (None, VariableKind::Local | VariableKind::Value) => RefTarget::Local(*passed),
-                    (Some(RefTarget::Own(_)), _) | (None, VariableKind::Global) => {
-                        self.unsupported_ref(*span);
-                        RefTarget::Own(*parameter)
+                Argument::Ref(passed, _, span) => {
+                    match (refs.get(passed), self.model.variable(*passed).kind) {
+                        (Some(target @ (RefTarget::Resource(_) | RefTarget::Local(_))), _) => {
+                            *target
+                        }
+                        (None, VariableKind::Ref(_)) => RefTarget::Resource(*passed),
+                        (None, VariableKind::Local | VariableKind::Value) => {
+                            RefTarget::Local(*passed)
+                        }
+                        (Some(RefTarget::Own(_)), _) | (None, VariableKind::Global) => {
+                            self.unsupported_ref(*span);
+                            RefTarget::Own(*parameter)
+                        }
                     }
-                },
+                }
             })
             .collect()
     }
 
     fn is_frame_variable(&self, variable: VariableId) -> bool {
-        self.model.procedures.iter().any(|p| p.parameters.contains(&variable) || p.locals.contains(&variable))
+        self.model
+            .procedures
+            .iter()
+            .any(|p| p.parameters.contains(&variable) || p.locals.contains(&variable))
     }
 
     fn unsupported_ref(&self, span: Span) {
-        self.unsupported(span, "this `ref`", "a procedure cannot pass one of its own variables as a `ref`");
+        self.unsupported(
+            span,
+            "this `ref`",
+            "a procedure cannot pass one of its own variables as a `ref`",
+        );
     }
 
     /// Returns the variables in the stack frame of a procedure instance. These are its value parameters, its local
@@ -174,8 +208,11 @@ impl Emitter<'_> {
     pub(super) fn stored_name(&self, instance: &ProcedureInstance) -> String {
         let procedure = &self.model.procedures[instance.procedure.index()];
         let name = |variable: &VariableId| self.model.variable(*variable).name;
-        let bindings =
-            procedure.parameters.iter().zip(&instance.targets).filter_map(|(parameter, target)| match target {
+        let bindings = procedure
+            .parameters
+            .iter()
+            .zip(&instance.targets)
+            .filter_map(|(parameter, target)| match target {
                 RefTarget::Resource(bound) | RefTarget::Local(bound) => {
                     Some(format!("{} = {}", name(parameter), name(bound)))
                 }
@@ -190,7 +227,10 @@ impl Emitter<'_> {
     }
 
     fn frame_type(&self, variable: VariableId) -> (Type, TokenStream) {
-        (self.types.variables[variable.index()].clone(), self.stored_type(variable))
+        (
+            self.types.variables[variable.index()].clone(),
+            self.stored_type(variable),
+        )
     }
 
     /// Returns the code that reads `variable` from the Rust local `name`. This is used during initialization, before
@@ -207,7 +247,10 @@ impl Emitter<'_> {
     pub(super) fn frame(&self, instance: &ProcedureInstance) -> TokenStream {
         let name = &instance.frame;
         let procedure = &self.model.procedures[instance.procedure.index()];
-        let doc = self.origin(&format!("The stack frame of procedure `{}`", procedure.name), procedure.span);
+        let doc = self.origin(
+            &format!("The stack frame of procedure `{}`", procedure.name),
+            procedure.span,
+        );
         let fields = self.frame_variables(instance).into_iter().map(|v| {
             let (name, (_, t)) = (self.name(&self.model.variable(v).name), self.frame_type(v));
             quote!(pub #name: #t)
@@ -235,7 +278,8 @@ impl Emitter<'_> {
         }
         scope.in_procedure = true;
         scope.open_frame = Self::open_frame(instance);
-        scope.assigned = Rc::new(self.definitely_assigned(&self.normal.procedures[instance.procedure.index()]));
+        scope.assigned =
+            Rc::new(self.definitely_assigned(&self.normal.procedures[instance.procedure.index()]));
         scope
     }
 
@@ -258,12 +302,19 @@ impl Emitter<'_> {
         scope: &Scope,
     ) -> TokenStream {
         let targets = self.targets(procedure, arguments, &scope.refs);
-        let Some(instance) = scope.instances.iter().find(|c| c.procedure == procedure && c.targets == targets) else {
+        let Some(instance) = scope
+            .instances
+            .iter()
+            .find(|c| c.procedure == procedure && c.targets == targets)
+        else {
             return quote!();
         };
         let definition = &self.model.procedures[procedure.index()];
         let mut lets = TokenStream::new();
-        let mut inner = Scope { frame: HashMap::new(), ..scope.clone() };
+        let mut inner = Scope {
+            frame: HashMap::new(),
+            ..scope.clone()
+        };
         let mut fields = Vec::new();
         let mut values = Vec::new();
         for (parameter, argument) in definition.parameters.iter().zip(arguments) {
@@ -277,7 +328,9 @@ impl Emitter<'_> {
                 lets.extend(quote!(let #temporary = #value;));
                 values.push(quote!(let #name = #temporary;));
                 fields.push(quote!(#name));
-                inner.names.insert(*parameter, self.local_binding(*parameter, &name, t));
+                inner
+                    .names
+                    .insert(*parameter, self.local_binding(*parameter, &name, t));
             }
         }
         for local in &definition.locals {
@@ -293,7 +346,9 @@ impl Emitter<'_> {
             };
             values.push(quote!(let #name = #value;));
             fields.push(quote!(#name));
-            inner.names.insert(*local, self.local_binding(*local, &name, t));
+            inner
+                .names
+                .insert(*local, self.local_binding(*local, &name, t));
         }
         let return_to = match to {
             Some(jump) => {
@@ -303,11 +358,16 @@ impl Emitter<'_> {
             // A tail call pops the caller's frame and inherits its return address.
             None => quote!(return_to),
         };
-        let tail =
-            if to.is_none() { quote!(let return_to = frame.return_to; self.state.stack.pop();) } else { quote!() };
+        let tail = if to.is_none() {
+            quote!(let return_to = frame.return_to; self.state.stack.pop();)
+        } else {
+            quote!()
+        };
         let (variant, frame) = (&instance.name, &instance.frame);
-        let first =
-            self.normal.procedures[procedure.index()].sections.first().and_then(|s| instance.labels.get(&s.label));
+        let first = self.normal.procedures[procedure.index()]
+            .sections
+            .first()
+            .and_then(|s| instance.labels.get(&s.label));
         quote! {
             #lets
             #(#values)*

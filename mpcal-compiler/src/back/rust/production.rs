@@ -10,12 +10,20 @@ use std::collections::{BTreeSet, HashSet};
 use crate::ir::normal::{Body, End, Normal};
 use crate::ir::requests::RequestSets;
 use crate::ir::resolved::{
-    ArchetypeId, Argument, ConstantId, Expr, ExprKind, Initial, Model, OperatorId, Process, VariableId, VariableKind,
+    ArchetypeId, Argument, ConstantId, Expr, ExprKind, Initial, Model, OperatorId, Process,
+    VariableId, VariableKind,
 };
 
 /// Returns the constants that a production node may evaluate. All other constants are *checker-only*.
 pub(crate) fn used_constants(model: &Model, normal: &Normal) -> BTreeSet<ConstantId> {
-    constants_of(model, [roots(model, normal), super::deployment::domains(model, normal)].concat())
+    constants_of(
+        model,
+        [
+            roots(model, normal),
+            super::deployment::domains(model, normal),
+        ]
+        .concat(),
+    )
 }
 
 /// Returns the constants that `exprs` mention, directly or through operators.
@@ -32,7 +40,11 @@ pub(super) fn constants_of<'m>(model: &'m Model, exprs: Vec<&'m Expr>) -> BTreeS
 
 /// Calls `visit` on each of `exprs`, on the expressions that `visit` pushes, and once on the definition of each operator
 /// and the initial value of each global variable that a visited expression names.
-pub(super) fn walk<'m>(model: &'m Model, exprs: Vec<&'m Expr>, visit: &mut dyn FnMut(&'m Expr, &mut Vec<&'m Expr>)) {
+pub(super) fn walk<'m>(
+    model: &'m Model,
+    exprs: Vec<&'m Expr>,
+    visit: &mut dyn FnMut(&'m Expr, &mut Vec<&'m Expr>),
+) {
     let (mut operators, mut globals) = (HashSet::<OperatorId>::new(), HashSet::<VariableId>::new());
     let mut pending = exprs;
     while let Some(e) = pending.pop() {
@@ -40,7 +52,9 @@ pub(super) fn walk<'m>(model: &'m Model, exprs: Vec<&'m Expr>, visit: &mut dyn F
             ExprKind::Call(id, _) | ExprKind::OperatorRef(id) if operators.insert(id) => {
                 pending.push(&model.operators[id.index()].body);
             }
-            ExprKind::Variable(id) if model.variable(id).kind == VariableKind::Global && globals.insert(id) => {
+            ExprKind::Variable(id)
+                if model.variable(id).kind == VariableKind::Global && globals.insert(id) =>
+            {
                 pending.extend(expression(&model.variable(id).initial));
             }
             _ => {}
@@ -51,21 +65,44 @@ pub(super) fn walk<'m>(model: &'m Model, exprs: Vec<&'m Expr>, visit: &mut dyn F
 
 /// Returns the outermost expressions that a production node evaluates, apart from the definitions of operators.
 pub(super) fn roots<'m>(model: &'m Model, normal: &'m Normal) -> Vec<&'m Expr> {
-    let plain: HashSet<ArchetypeId> =
-        model.processes.iter().filter(|process| is_plain(model, process)).map(|process| process.archetype).collect();
-    let is_deployed = |id: ArchetypeId| plain.len() == model.archetypes.len() || !plain.contains(&id);
-    let (mut exprs, mut variables, mut bodies) = (Vec::new(), Vec::<VariableId>::new(), Vec::<&Body>::new());
-    for (id, (archetype, body)) in (0..).map(ArchetypeId).zip(model.archetypes.iter().zip(&normal.archetypes)) {
+    let plain: HashSet<ArchetypeId> = model
+        .processes
+        .iter()
+        .filter(|process| is_plain(model, process))
+        .map(|process| process.archetype)
+        .collect();
+    let is_deployed =
+        |id: ArchetypeId| plain.len() == model.archetypes.len() || !plain.contains(&id);
+    let (mut exprs, mut variables, mut bodies) =
+        (Vec::new(), Vec::<VariableId>::new(), Vec::<&Body>::new());
+    for (id, (archetype, body)) in (0..)
+        .map(ArchetypeId)
+        .zip(model.archetypes.iter().zip(&normal.archetypes))
+    {
         if is_deployed(id) {
             variables.extend(&archetype.locals);
             bodies.push(body);
         }
     }
-    for process in model.processes.iter().filter(|process| is_deployed(process.archetype)) {
+    for process in model
+        .processes
+        .iter()
+        .filter(|process| is_deployed(process.archetype))
+    {
         exprs.extend(expression(&process.selves));
         // A node tests each request against the set that the model accepts.
-        exprs.extend(process.mappings.iter().filter_map(|id| RequestSets::of(model, normal, (*id)?)?.test));
-        for (argument, _) in process.arguments.iter().zip(&process.mappings).filter(|(_, via)| via.is_none()) {
+        exprs.extend(
+            process
+                .mappings
+                .iter()
+                .filter_map(|id| RequestSets::of(model, normal, (*id)?)?.test),
+        );
+        for (argument, _) in process
+            .arguments
+            .iter()
+            .zip(&process.mappings)
+            .filter(|(_, via)| via.is_none())
+        {
             match argument {
                 Argument::Ref(variable, ..) => variables.push(*variable),
                 Argument::Value(e) => exprs.push(e),
@@ -86,14 +123,19 @@ pub(super) fn roots<'m>(model: &'m Model, normal: &'m Normal) -> Vec<&'m Expr> {
             });
         }
     }
-    exprs.extend(variables.into_iter().filter_map(|id| expression(&model.variable(id).initial)));
+    exprs.extend(
+        variables
+            .into_iter()
+            .filter_map(|id| expression(&model.variable(id).initial)),
+    );
     exprs
 }
 
 /// Returns `true` if `process` is not an instance. Its implicit archetype is then declared by the process's own name.
 fn is_plain(model: &Model, process: &Process) -> bool {
     let archetype = &model.archetypes[process.archetype.index()];
-    archetype.name == process.name && (process.span.start..=process.span.end).contains(&archetype.span.start)
+    archetype.name == process.name
+        && (process.span.start..=process.span.end).contains(&archetype.span.start)
 }
 
 fn expression(initial: &Initial) -> Option<&Expr> {

@@ -20,8 +20,16 @@ pub(super) fn quotations(file: &Source, body: &[Stmt]) -> HashMap<Span, Vec<Stri
         let list = written(list, around);
         for section in list.chunk_by(|_, (label, _)| label.is_none()) {
             let statements: Vec<_> = section.iter().map(|(_, statement)| *statement).collect();
-            found.extend(section[0].0.and_then(|label| Some((label, quote(file, label, &statements)?))));
-            pending.extend(statements.iter().flat_map(|s| lists(s).into_iter().map(|list| (list, s.span))));
+            found.extend(
+                section[0]
+                    .0
+                    .and_then(|label| Some((label, quote(file, label, &statements)?))),
+            );
+            pending.extend(
+                statements
+                    .iter()
+                    .flat_map(|s| lists(s).into_iter().map(|list| (list, s.span))),
+            );
         }
     }
     found
@@ -30,8 +38,13 @@ pub(super) fn quotations(file: &Source, body: &[Stmt]) -> HashMap<Span, Vec<Stri
 /// Returns the lines from `label` to the end of `statements`, or `None` if they are too many.
 fn quote(file: &Source, label: Span, statements: &[&Stmt]) -> Option<Vec<String>> {
     let mut gaps = Vec::new();
-    statements.iter().for_each(|statement| find_gaps(statement, &mut gaps));
-    let range = file.range(Span { start: label.start, end: statements.last()?.span.end });
+    statements
+        .iter()
+        .for_each(|statement| find_gaps(statement, &mut gaps));
+    let range = file.range(Span {
+        start: label.start,
+        end: statements.last()?.span.end,
+    });
     let before = file.text.get(..range.start)?.rsplit('\n').next()?;
     let (mut text, mut at) = (" ".repeat(before.chars().count()), range.start);
     for Range { start, end } in gaps.into_iter().map(|gap| file.range(gap)) {
@@ -42,13 +55,24 @@ fn quote(file: &Source, label: Span, statements: &[&Stmt]) -> Option<Vec<String>
     // The rest of the line is quoted if it has no further code.
     let after = file.text[range.end..].lines().next().unwrap_or_default();
     let rest = after.trim_start_matches([';', ' ']);
-    text.push_str(if rest.is_empty() || rest.starts_with("\\*") { after } else { "" });
+    text.push_str(if rest.is_empty() || rest.starts_with("\\*") {
+        after
+    } else {
+        ""
+    });
     let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
     let margin = |line: &&str| line.len() - line.trim_start_matches([' ', '\t']).len();
-    let indent = lines.iter().filter(|line| !line.is_empty()).map(margin).min()?;
+    let indent = lines
+        .iter()
+        .filter(|line| !line.is_empty())
+        .map(margin)
+        .min()?;
     // The comment's heading already names the label.
     let is_label = lines[0].trim_start().strip_suffix(':') == Some(file.slice(label));
-    let quoted = lines.iter().skip(usize::from(is_label)).map(|line| line.get(indent..).unwrap_or("").to_owned());
+    let quoted = lines
+        .iter()
+        .skip(usize::from(is_label))
+        .map(|line| line.get(indent..).unwrap_or("").to_owned());
     (lines.len() <= MAX_LINES).then(|| quoted.collect())
 }
 
@@ -58,7 +82,10 @@ fn find_gaps(statement: &Stmt, gaps: &mut Vec<Span>) {
         let list = written(list, statement.span);
         for (label, inner) in &list {
             if let (Some(label), Some((_, last))) = (label, list.last()) {
-                gaps.push(Span { start: label.end, end: last.span.end });
+                gaps.push(Span {
+                    start: label.end,
+                    end: last.span.end,
+                });
                 break;
             }
             find_gaps(inner, gaps);
@@ -71,7 +98,10 @@ fn written(list: &[Stmt], around: Span) -> Vec<(Option<Span>, &Stmt)> {
     let (mut found, mut after) = (Vec::new(), around.start);
     for statement in list {
         if after <= statement.span.start && statement.span.end <= around.end {
-            found.push((label_of(statement).filter(|l| after <= l.start && l.end <= statement.span.start), statement));
+            found.push((
+                label_of(statement).filter(|l| after <= l.start && l.end <= statement.span.start),
+                statement,
+            ));
             after = statement.span.end;
         }
     }
@@ -90,9 +120,15 @@ fn label_of(statement: &Stmt) -> Option<Span> {
 fn lists(statement: &Stmt) -> Vec<&[Stmt]> {
     match &statement.kind {
         StmtKind::If(_, a, b) => vec![a, b],
-        StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => vec![body],
+        StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
+            vec![body]
+        }
         StmtKind::Either(arms) => arms.iter().map(Vec::as_slice).collect(),
-        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => vec![],
+        StmtKind::Assign(_)
+        | StmtKind::Await(_)
+        | StmtKind::Print(_)
+        | StmtKind::Assert(_)
+        | StmtKind::Skip => vec![],
         StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) | StmtKind::Yield(_) => vec![],
     }
 }

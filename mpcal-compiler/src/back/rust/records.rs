@@ -27,7 +27,12 @@ impl Emitter<'_> {
     /// Generates the Rust struct or enum for a record type, with the `rt::record!` or `rt::shapes!` call that
     /// implements its traits. `defaults` is the clause of that call that lists the default values of fields.
     pub(super) fn record(&self, record: &Record, defaults: &TokenStream) -> TokenStream {
-        let id = self.types.records.iter().position(|r| std::ptr::eq(r, record)).unwrap_or_default();
+        let id = self
+            .types
+            .records
+            .iter()
+            .position(|r| std::ptr::eq(r, record))
+            .unwrap_or_default();
         let name = self.record_name(id);
         match &record.shapes[..] {
             [only] => self.record_struct(&name, record, &only.fields, defaults),
@@ -39,12 +44,21 @@ impl Emitter<'_> {
         self.rust_type(record.fields.get(field).unwrap_or(&Type::Value))
     }
 
-    fn record_struct(&self, name: &Ident, record: &Record, fields: &[Symbol], defaults: &TokenStream) -> TokenStream {
+    fn record_struct(
+        &self,
+        name: &Ident,
+        record: &Record,
+        fields: &[Symbol],
+        defaults: &TokenStream,
+    ) -> TokenStream {
         let names: Vec<_> = fields.iter().map(|f| self.field_name(record, f)).collect();
         let keys: Vec<&str> = fields.iter().map(|f| &**f).collect();
         let types: Vec<_> = fields.iter().map(|f| self.field_type(record, f)).collect();
         let attribute = (!fields.is_empty()).then(|| probe_attribute(name));
-        let doc = format!(" A record {}.", code_span(&format!("[{}]", keys.join(", "))));
+        let doc = format!(
+            " A record {}.",
+            code_span(&format!("[{}]", keys.join(", ")))
+        );
         quote! {
             #[doc = #doc]
             #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -58,21 +72,40 @@ impl Emitter<'_> {
         }
     }
 
-    fn record_enum(&self, id: usize, name: &Ident, record: &Record, defaults: &TokenStream) -> TokenStream {
-        let variants: Vec<_> = self.names.record_variants[id].iter().map(|n| ident(n)).collect();
+    fn record_enum(
+        &self,
+        id: usize,
+        name: &Ident,
+        record: &Record,
+        defaults: &TokenStream,
+    ) -> TokenStream {
+        let variants: Vec<_> = self.names.record_variants[id]
+            .iter()
+            .map(|n| ident(n))
+            .collect();
         let shapes = || record.shapes.iter().zip(&variants);
-        let first_with_field = record.shapes.iter().position(|shape| record.stored_fields(shape).next().is_some());
+        let first_with_field = record
+            .shapes
+            .iter()
+            .position(|shape| record.stored_fields(shape).next().is_some());
         let declarations = shapes().enumerate().map(|(index, (shape, variant))| {
             let attribute = (Some(index) == first_with_field).then(|| probe_attribute(name));
             self.shape_variant(record, shape, variant, attribute)
         });
-        let macro_entries = shapes().map(|(shape, variant)| self.shape_macro_entry(record, shape, variant));
+        let macro_entries =
+            shapes().map(|(shape, variant)| self.shape_macro_entry(record, shape, variant));
         // A field that no shape has needs no accessor: only code that never runs can read it.
-        let existing = record.fields.iter().filter(|(field, _)| record.may_have_field(field));
+        let existing = record
+            .fields
+            .iter()
+            .filter(|(field, _)| record.may_have_field(field));
         let accessors = existing.map(|(field, t)| self.accessors(record, &variants, field, t));
         let doc = match &record.tag {
             Some(tag) => {
-                format!(" A record with several possible shapes, distinguished by the field {}.", code_span(tag))
+                format!(
+                    " A record with several possible shapes, distinguished by the field {}.",
+                    code_span(tag)
+                )
             }
             None => " A record with several possible sets of fields.".to_owned(),
         };
@@ -107,7 +140,11 @@ impl Emitter<'_> {
             quote!(#name: #t)
         });
         let fields: Vec<_> = fields.collect();
-        let fields = if fields.is_empty() { quote!() } else { quote!({ #attribute #(#fields),* }) };
+        let fields = if fields.is_empty() {
+            quote!()
+        } else {
+            quote!({ #attribute #(#fields),* })
+        };
         quote!(#[doc = #doc] #variant #fields)
     }
 
@@ -115,10 +152,14 @@ impl Emitter<'_> {
     /// field with its name in the model. If the variant fixes the value of the tag field, such as `kind = "vote"`, it
     /// gives that value too.
     fn shape_macro_entry(&self, record: &Record, shape: &Shape, variant: &Ident) -> TokenStream {
-        let names = record.stored_fields(shape).map(|f| self.field_name(record, f));
+        let names = record
+            .stored_fields(shape)
+            .map(|f| self.field_name(record, f));
         let keys = record.stored_fields(shape).map(|f| &**f);
         let tag = record.tag.as_ref().and_then(|field| {
-            let tag = self.tag(shape.tag.as_ref()?, record.fields.get(field)?, None).rust;
+            let tag = self
+                .tag(shape.tag.as_ref()?, record.fields.get(field)?, None)
+                .rust;
             let key = &**field;
             Some(quote!(with #key = #tag))
         });
@@ -127,9 +168,17 @@ impl Emitter<'_> {
 
     /// Generates the accessors for one field of a record enum. They fail at run time for a variant that lacks the
     /// field.
-    fn accessors(&self, record: &Record, variants: &[Ident], field: &Symbol, t: &Type) -> TokenStream {
-        let (getter, setter) =
-            (self.field_name(record, field), ident(&format!("{}_mut", self.names.field(record, field))));
+    fn accessors(
+        &self,
+        record: &Record,
+        variants: &[Ident],
+        field: &Symbol,
+        t: &Type,
+    ) -> TokenStream {
+        let (getter, setter) = (
+            self.field_name(record, field),
+            ident(&format!("{}_mut", self.names.field(record, field))),
+        );
         let t = self.rust_type(t);
         if record.tag.as_ref() == Some(field) {
             let arms = record.shapes.iter().zip(variants).map(|(s, variant)| {
@@ -142,7 +191,10 @@ impl Emitter<'_> {
                     None => quote!(Self::#variant { #getter, .. } => *#getter),
                 }
             });
-            let doc = format!(" Returns the tag field {}, which identifies the variant.", code_span(field));
+            let doc = format!(
+                " Returns the tag field {}, which identifies the variant.",
+                code_span(field)
+            );
             return quote! {
                 #[doc = #doc]
                 #[must_use]
@@ -151,8 +203,13 @@ impl Emitter<'_> {
                 }
             };
         }
-        let with: Vec<_> =
-            record.shapes.iter().zip(variants).filter(|(s, _)| s.fields.contains(field)).map(|(_, v)| v).collect();
+        let with: Vec<_> = record
+            .shapes
+            .iter()
+            .zip(variants)
+            .filter(|(s, _)| s.fields.contains(field))
+            .map(|(_, v)| v)
+            .collect();
         if record.always_has_field(field) {
             return quote!(rt::field!(#getter, #setter, #t, #(#with)|*););
         }
@@ -162,9 +219,20 @@ impl Emitter<'_> {
 }
 
 impl Emitter<'_> {
-    pub(super) fn record_literal(&self, fields: &[(Symbol, Expr)], ty: &Type, e: &Expr, s: &Scope) -> Code {
+    pub(super) fn record_literal(
+        &self,
+        fields: &[(Symbol, Expr)],
+        ty: &Type,
+        e: &Expr,
+        s: &Scope,
+    ) -> Code {
         let names: Vec<_> = fields.iter().map(|(n, _)| *n).collect();
-        let tag = |field: &Symbol| fields.iter().find(|(f, _)| f == field).and_then(|(_, e)| self.tag_of(e));
+        let tag = |field: &Symbol| {
+            fields
+                .iter()
+                .find(|(f, _)| f == field)
+                .and_then(|(_, e)| self.tag_of(e))
+        };
         self.record_of(&names, ty, e, &tag, |n, t| self.owned(&fields[n].1, t, s))
     }
 
@@ -194,9 +262,17 @@ impl Emitter<'_> {
         shape.sort();
         let tag = record.tag.as_ref().and_then(tag);
         let is = |x: &Shape, tag: &Option<Tag>| x.fields == shape && x.tag == *tag;
-        let at = record.shapes.iter().position(|x| is(x, &tag)).or(record.shapes.iter().position(|x| is(x, &None)));
+        let at = record
+            .shapes
+            .iter()
+            .position(|x| is(x, &tag))
+            .or(record.shapes.iter().position(|x| is(x, &None)));
         let Some(at) = at else {
-            return self.unsupported_expr(e, "this record", "its inferred type has no variant with these fields");
+            return self.unsupported_expr(
+                e,
+                "this record",
+                "its inferred type has no variant with these fields",
+            );
         };
         let stored: Vec<_> = record.stored_fields(&record.shapes[at]).collect();
         let values: Vec<_> = names
@@ -218,28 +294,48 @@ impl Emitter<'_> {
             return Code::owned(rust!(#name { #(#values),* }), ty.clone());
         }
         let variant = ident(&self.names.record_variants[*id][at]);
-        let fields = if values.is_empty() { rust!() } else { rust!({ #(#values),* }) };
+        let fields = if values.is_empty() {
+            rust!()
+        } else {
+            rust!({ #(#values),* })
+        };
         Code::owned(rust!(#name::#variant #fields), ty.clone())
     }
 
     /// Generates nested loops that enumerate the record set `[a : S, b : T]`.
-    pub(super) fn record_set(&self, fields: &[(Symbol, Expr)], ty: Type, e: &Expr, s: &Scope) -> Code {
+    pub(super) fn record_set(
+        &self,
+        fields: &[(Symbol, Expr)],
+        ty: Type,
+        e: &Expr,
+        s: &Scope,
+    ) -> Code {
         let element = element_of(&ty);
         let names: Vec<_> = fields.iter().map(|(n, _)| *n).collect();
-        let items: Vec<_> = (1..=fields.len()).map(|n| self.temporaries.item(n)).collect();
-        let sets: Vec<_> = (1..=fields.len()).map(|n| self.temporaries.set(n)).collect();
+        let items: Vec<_> = (1..=fields.len())
+            .map(|n| self.temporaries.item(n))
+            .collect();
+        let sets: Vec<_> = (1..=fields.len())
+            .map(|n| self.temporaries.set(n))
+            .collect();
         let mut types = Vec::new();
         let mut lets = Vec::new();
         for ((_, set), name) in fields.iter().zip(&sets) {
             let code = self.code(set, None, s);
             let t = element_of(&code.ty);
-            let set = self.coerce(code, &Type::Set(Box::new(t.clone()))).into_owned();
+            let set = self
+                .coerce(code, &Type::Set(Box::new(t.clone())))
+                .into_owned();
             lets.push(rust!(let #name = #set;));
             types.push(t);
         }
         let record = self.record_of(&names, &element, e, &|_| None, |n, want| {
             let item = &items[n];
-            self.coerce(Code::new(rust!(#item), ValueCategory::Ref, types[n].clone()), want).into_owned()
+            self.coerce(
+                Code::new(rust!(#item), ValueCategory::Ref, types[n].clone()),
+                want,
+            )
+            .into_owned()
         });
         let (record, collected) = (record.into_owned(), &self.temporaries.all);
         let mut body = rust!(#collected.push(#record););

@@ -36,7 +36,13 @@ pub(super) fn instantiate(signature: &str, arguments: &[Type]) -> (Vec<(Type, bo
         bind_variables(shape, t, &mut bindings);
     }
     let by_value = |s: &TypePattern<'_>| matches!(s, TypePattern::Type(Type::Bool | Type::Int));
-    (shapes.iter().map(|s| (apply(s, &bindings), by_value(s))).collect(), apply(&result, &bindings))
+    (
+        shapes
+            .iter()
+            .map(|s| (apply(s, &bindings), by_value(s)))
+            .collect(),
+        apply(&result, &bindings),
+    )
 }
 
 /// Infers the type variables of a signature from one argument. For example, matching the parameter type `Seq(a)`
@@ -54,7 +60,9 @@ fn bind_variables<'s>(shape: &TypePattern<'s>, t: &Type, bindings: &mut HashMap<
                 bindings.insert(name, t.clone());
             }
         },
-        (TypePattern::Set(s), Type::Set(t)) | (TypePattern::Seq(s), Type::Seq(t)) => bind_variables(s, t, bindings),
+        (TypePattern::Set(s), Type::Set(t)) | (TypePattern::Seq(s), Type::Seq(t)) => {
+            bind_variables(s, t, bindings)
+        }
         (TypePattern::Function(k, v), Type::Function(l, w)) => {
             bind_variables(k, l, bindings);
             bind_variables(v, w, bindings);
@@ -65,7 +73,9 @@ fn bind_variables<'s>(shape: &TypePattern<'s>, t: &Type, bindings: &mut HashMap<
                 bind_variables(shape, t, bindings);
             }
         }
-        (TypePattern::Seq(s), Type::Tuple(items)) => items.iter().for_each(|t| bind_variables(s, t, bindings)),
+        (TypePattern::Seq(s), Type::Tuple(items)) => {
+            items.iter().for_each(|t| bind_variables(s, t, bindings))
+        }
         (TypePattern::Seq(s), Type::Function(_, t)) => bind_variables(s, t, bindings),
         (TypePattern::Function(k, v), Type::Seq(t)) => {
             bind_variables(k, &Type::Int, bindings);
@@ -109,7 +119,9 @@ fn apply(shape: &TypePattern<'_>, bindings: &HashMap<&str, Type>) -> Type {
         TypePattern::Name(name) => bindings.get(name).cloned().unwrap_or(Type::Value),
         TypePattern::Set(s) => Type::Set(Box::new(apply(s, bindings))),
         TypePattern::Seq(s) => Type::Seq(Box::new(apply(s, bindings))),
-        TypePattern::Function(k, v) => Type::Function(Box::new(apply(k, bindings)), Box::new(apply(v, bindings))),
+        TypePattern::Function(k, v) => {
+            Type::Function(Box::new(apply(k, bindings)), Box::new(apply(v, bindings)))
+        }
     }
 }
 
@@ -144,7 +156,10 @@ impl<'s> SignatureParser<'s> {
 
     fn atom(&mut self) -> TypePattern<'s> {
         self.rest = self.rest.trim_start();
-        let end = self.rest.find(|c: char| !c.is_ascii_alphanumeric()).unwrap_or(self.rest.len());
+        let end = self
+            .rest
+            .find(|c: char| !c.is_ascii_alphanumeric())
+            .unwrap_or(self.rest.len());
         let (word, rest) = self.rest.split_at(end);
         self.rest = rest;
         match word {

@@ -16,7 +16,9 @@ use super::expression::{rust, Rust};
 use super::Emitter;
 use crate::base::operators::Op;
 use crate::ir::normal::{End, Normal, Step};
-use crate::ir::resolved::{Argument, BoundId, Expr, ExprKind, Initial, Model, VariableId, VariableKind};
+use crate::ir::resolved::{
+    Argument, BoundId, Expr, ExprKind, Initial, Model, VariableId, VariableKind,
+};
 use crate::ir::types::Type;
 use crate::middle::infer::Types;
 
@@ -65,13 +67,24 @@ impl Slots {
 pub(super) fn slots(model: &Model, normal: &Normal, types: &Types) -> Slots {
     let variables = (0..model.variables.len()).map(|n| VariableId(n as u32));
     let is_typed = |v: VariableId| types.variables[v.index()] != Type::Value;
-    let local = |v: VariableId| matches!(model.variable(v).kind, VariableKind::Local | VariableKind::Global);
+    let local = |v: VariableId| {
+        matches!(
+            model.variable(v).kind,
+            VariableKind::Local | VariableKind::Global
+        )
+    };
     let is_uninitialized = |v: VariableId| matches!(model.variable(v).initial, Initial::None);
     let mut found = Slots {
-        variables: variables.filter(|v| is_typed(*v) && local(*v) && is_uninitialized(*v)).collect(),
+        variables: variables
+            .filter(|v| is_typed(*v) && local(*v) && is_uninitialized(*v))
+            .collect(),
         ..Slots::default()
     };
-    let CopyEdges { copies, refs, reads } = copy_edges(model, normal);
+    let CopyEdges {
+        copies,
+        refs,
+        reads,
+    } = copy_edges(model, normal);
     found.reads = reads;
     // Iterate to a fixed point: every round but the last adds a variable.
     loop {
@@ -116,16 +129,30 @@ fn copy_edges<'m>(model: &'m Model, normal: &'m Normal) -> CopyEdges<'m> {
         }
     }
     for p in &model.processes {
-        arguments(&model.archetypes[p.archetype.index()].parameters, &p.arguments, &mut edges);
+        arguments(
+            &model.archetypes[p.archetype.index()].parameters,
+            &p.arguments,
+            &mut edges,
+        );
     }
     for body in normal.archetypes.iter().chain(&normal.procedures) {
         for section in &body.sections {
             section.block.each_step(&mut |s| {
                 s.each(&mut |s| match s {
-                    Step::Assign { variable, path, value, .. } if path.is_empty() => {
+                    Step::Assign {
+                        variable,
+                        path,
+                        value,
+                        ..
+                    } if path.is_empty() => {
                         edges.copies.push((*variable, value));
                     }
-                    Step::Read { bound, parameter, indices, .. } if indices.is_empty() => {
+                    Step::Read {
+                        bound,
+                        parameter,
+                        indices,
+                        ..
+                    } if indices.is_empty() => {
                         edges.reads.insert(*bound, *parameter);
                     }
                     _ => {}
@@ -133,7 +160,11 @@ fn copy_edges<'m>(model: &'m Model, normal: &'m Normal) -> CopyEdges<'m> {
             });
             section.block.each(&mut |b| {
                 if let End::Call(procedure, passed, _) = &b.end {
-                    arguments(&model.procedures[procedure.index()].parameters, passed, &mut edges);
+                    arguments(
+                        &model.procedures[procedure.index()].parameters,
+                        passed,
+                        &mut edges,
+                    );
                 }
             });
         }
@@ -164,7 +195,11 @@ impl Emitter<'_> {
     /// A slot is needed if the parameter may be unassigned, and the following code (`rest` and `end`) compares, prints
     /// or copies the result. These uses must succeed even for an unassigned value.
     pub(super) fn is_read_slot(&self, bound: BoundId, rest: &[Step], end: Option<&End>) -> bool {
-        let may_be_none = self.slots.reads.get(&bound).is_some_and(|p| self.slots.refs.contains(p));
+        let may_be_none = self
+            .slots
+            .reads
+            .get(&bound)
+            .is_some_and(|p| self.slots.refs.contains(p));
         may_be_none
             && (rest.iter().any(|s| {
                 let mut found = false;
@@ -179,9 +214,12 @@ impl Emitter<'_> {
     fn tolerates_unassigned(&self, step: &Step, bound: BoundId) -> bool {
         let is_bound = |e: &Expr| matches!(e.kind, ExprKind::Bound(b) if b == bound);
         let mut found = match step {
-            Step::Assign { variable, path, value, .. } => {
-                self.is_slot(*variable) && path.is_empty() && value.any(&mut |e| is_bound(e))
-            }
+            Step::Assign {
+                variable,
+                path,
+                value,
+                ..
+            } => self.is_slot(*variable) && path.is_empty() && value.any(&mut |e| is_bound(e)),
             Step::Print(e) => is_bound(e),
             _ => false,
         };
@@ -251,8 +289,11 @@ impl Emitter<'_> {
 /// operand. Such a comparison must work even for an unassigned value.
 fn compares(e: &Expr, bound: BoundId) -> bool {
     e.any(&mut |e| match &e.kind {
-        ExprKind::Builtin(op, args) if matches!(op.id, Op::Equal | Op::NotEqual | Op::In | Op::NotIn) => {
-            args.iter().any(|a| matches!(a.kind, ExprKind::Bound(b) if b == bound))
+        ExprKind::Builtin(op, args)
+            if matches!(op.id, Op::Equal | Op::NotEqual | Op::In | Op::NotIn) =>
+        {
+            args.iter()
+                .any(|a| matches!(a.kind, ExprKind::Bound(b) if b == bound))
         }
         _ => false,
     })

@@ -49,8 +49,14 @@ impl Emitter<'_> {
     /// Generates Rust for a block of a critical section: its statements, then an expression that gives the next label.
     pub(super) fn block(&self, block: &Block, scope: &Scope) -> TokenStream {
         let mut scope = scope.clone();
-        let context = StepContext { yields: YieldMode::Never, yielded: &Type::Value, end: Some(&block.end) };
-        self.statements(&block.steps, &context, &mut scope, &|scope| self.end(&block.end, scope))
+        let context = StepContext {
+            yields: YieldMode::Never,
+            yielded: &Type::Value,
+            end: Some(&block.end),
+        };
+        self.statements(&block.steps, &context, &mut scope, &|scope| {
+            self.end(&block.end, scope)
+        })
     }
 
     /// Generates the terminator of a block, as an expression that gives the next label.
@@ -65,7 +71,12 @@ impl Emitter<'_> {
                         let c = self.condition(c, scope);
                         let then = self.branch_block(a, Branch::Then, scope);
                         let is_branch = b.steps.is_empty() && matches!(b.end, End::If(..));
-                        if_else(c, &then, &self.branch_block(b, Branch::Else, scope), is_branch)
+                        if_else(
+                            c,
+                            &then,
+                            &self.branch_block(b, Branch::Else, scope),
+                            is_branch,
+                        )
                     },
                     Rust::into_token_stream,
                 ),
@@ -73,21 +84,32 @@ impl Emitter<'_> {
             End::Either(arms) => {
                 let first: Vec<_> = arms.iter().map(|a| a.steps.first()).collect();
                 let arm = |(n, arm)| self.branch_block(arm, Branch::Either(n), scope);
-                self.either(&first, &arms.iter().enumerate().map(arm).collect::<Vec<_>>(), scope)
+                self.either(
+                    &first,
+                    &arms.iter().enumerate().map(arm).collect::<Vec<_>>(),
+                    scope,
+                )
             }
             End::Return => quote! {
                 let return_to = frame.return_to;
                 self.state.stack.pop();
                 Ok(return_to)
             },
-            End::Call(procedure, arguments, to) => self.call_procedure(*procedure, arguments, to.as_ref(), scope),
+            End::Call(procedure, arguments, to) => {
+                self.call_procedure(*procedure, arguments, to.as_ref(), scope)
+            }
         }
     }
 
     /// Generates one branch of a terminator.
     pub(super) fn branch_block(&self, block: &Block, branch: Branch, scope: &Scope) -> TokenStream {
         let mut scope = scope.clone();
-        let call = self.branch_call(branch, (&block.steps, Some(&block.end)), scope.arm.take(), &scope);
+        let call = self.branch_call(
+            branch,
+            (&block.steps, Some(&block.end)),
+            scope.arm.take(),
+            &scope,
+        );
         call.unwrap_or_else(|| self.block(block, &scope))
     }
 
@@ -95,10 +117,17 @@ impl Emitter<'_> {
     /// first step of each branch. If that step is an `await` whose cheap pre-check (see `guard`) is false, the runtime
     /// skips the branch.
     fn either(&self, first: &[Option<&Step>], arms: &[TokenStream], scope: &Scope) -> TokenStream {
-        let Some((last, others)) = arms.split_last() else { return quote!() };
-        let guards: Vec<_> = first.iter().map(|step| self.guard((*step)?, scope)).collect();
+        let Some((last, others)) = arms.split_last() else {
+            return quote!();
+        };
+        let guards: Vec<_> = first
+            .iter()
+            .map(|step| self.guard((*step)?, scope))
+            .collect();
         let choice = if guards.iter().any(Option::is_some) {
-            let guards = guards.into_iter().map(|guard| guard.unwrap_or_else(|| rust!(true)));
+            let guards = guards
+                .into_iter()
+                .map(|guard| guard.unwrap_or_else(|| rust!(true)));
             quote!(section.either_enabled(&[#(#guards),*]))
         } else {
             let count = Literal::usize_unsuffixed(arms.len());
@@ -113,12 +142,16 @@ impl Emitter<'_> {
     ///
     /// Returns `None` if `step` is not an `await`, or if the conjunct is expensive, can fail or needs a resource.
     fn guard(&self, step: &Step, scope: &Scope) -> Option<Rust> {
-        let Step::Await(condition) = step else { return None };
+        let Step::Await(condition) = step else {
+            return None;
+        };
         let first = match &condition.kind {
             ExprKind::And(items) => items.first()?,
             _ => condition,
         };
-        let guard = self.is_cheap_guard(first).then(|| self.condition(first, scope))?;
+        let guard = self
+            .is_cheap_guard(first)
+            .then(|| self.condition(first, scope))?;
         (!guard.fails()).then_some(guard)
     }
 
@@ -127,9 +160,11 @@ impl Emitter<'_> {
     fn is_cheap_guard(&self, e: &Expr) -> bool {
         let all = |items: &[Expr]| items.iter().all(|e| self.is_cheap_guard(e));
         match &e.kind {
-            ExprKind::Bool(_) | ExprKind::Int(_) | ExprKind::Str(_) | ExprKind::ModelValue(_) | ExprKind::SelfId => {
-                true
-            }
+            ExprKind::Bool(_)
+            | ExprKind::Int(_)
+            | ExprKind::Str(_)
+            | ExprKind::ModelValue(_)
+            | ExprKind::SelfId => true,
             ExprKind::Variable(_) | ExprKind::Constant(_) => true,
             ExprKind::Call(id, _) => self.model.tag_of(*id).is_some(),
             ExprKind::Field(record, _) => self.is_cheap_guard(record),
@@ -138,7 +173,13 @@ impl Emitter<'_> {
             ExprKind::Builtin(op, arguments) => {
                 let is_comparison = matches!(
                     op.id,
-                    Op::Equal | Op::NotEqual | Op::Less | Op::LessEqual | Op::Greater | Op::GreaterEqual | Op::Not
+                    Op::Equal
+                        | Op::NotEqual
+                        | Op::Less
+                        | Op::LessEqual
+                        | Op::Greater
+                        | Op::GreaterEqual
+                        | Op::Not
                 );
                 is_comparison && all(arguments)
             }
@@ -148,20 +189,36 @@ impl Emitter<'_> {
 
     fn jump(&self, jump: &Jump, scope: &Scope) -> TokenStream {
         if *jump == Jump::Error {
-            return quote!(Err(rt::EvalError("control reached the label Error".to_owned()).into()));
+            return quote!(Err(rt::EvalError(
+                "control reached the label Error".to_owned()
+            )
+            .into()));
         }
         let label = jump_label(jump, scope);
         quote!(Ok(#label))
     }
 
     /// Generates Rust for the statements in `steps`, in order. Adds the names that these statements bind to `scope`.
-    pub(super) fn steps(&self, steps: &[Step], context: &StepContext<'_>, scope: &mut Scope) -> TokenStream {
+    pub(super) fn steps(
+        &self,
+        steps: &[Step],
+        context: &StepContext<'_>,
+        scope: &mut Scope,
+    ) -> TokenStream {
         self.statements(steps, context, scope, &|_| TokenStream::new())
     }
 
     /// Generates steps of a critical section that no terminator follows.
     pub(super) fn plain_steps(&self, steps: &[Step], scope: &mut Scope) -> TokenStream {
-        self.steps(steps, &StepContext { yields: YieldMode::Never, yielded: &Type::Value, end: None }, scope)
+        self.steps(
+            steps,
+            &StepContext {
+                yields: YieldMode::Never,
+                yielded: &Type::Value,
+                end: None,
+            },
+            scope,
+        )
     }
 
     /// Generates `steps`, followed by the terminator in `context`, which `end` generates. The steps of a macro become a
@@ -173,25 +230,38 @@ impl Emitter<'_> {
         scope: &mut Scope,
         end: &dyn Fn(&Scope) -> TokenStream,
     ) -> TokenStream {
-        let call_count = |scope: &Scope| scope.members.as_ref().map(|members| members.call_count.get());
+        let call_count = |scope: &Scope| {
+            scope
+                .members
+                .as_ref()
+                .map(|members| members.call_count.get())
+        };
         let (regions, mut out) = (&self.model.regions, TokenStream::new());
         let mut count_at_frame = call_count(scope);
         loop {
             let count = call_count(scope);
-            let (tokens, step_count, is_last) = match (self.macro_call(steps, context.end, scope), steps.first()) {
-                (Some(call), _) => (call.tokens, call.step_count, call.has_end),
-                (None, Some(step)) => {
-                    let comments = self.comments_up_to(regions.of_step(step), true, scope);
-                    let named = self.named_read(steps, context.end, scope).map(|tokens| (tokens, 2));
-                    let (tokens, count) = named.unwrap_or_else(|| (self.step(step, &steps[1..], context, scope), 1));
-                    (quote!(#comments #tokens), count, false)
-                }
-                (None, None) => {
-                    let comments = self.comments_up_to(context.end.and_then(|end| regions.of_end(end)), true, scope);
-                    let tokens = end(scope);
-                    (quote!(#comments #tokens), 0, true)
-                }
-            };
+            let (tokens, step_count, is_last) =
+                match (self.macro_call(steps, context.end, scope), steps.first()) {
+                    (Some(call), _) => (call.tokens, call.step_count, call.has_end),
+                    (None, Some(step)) => {
+                        let comments = self.comments_up_to(regions.of_step(step), true, scope);
+                        let named = self
+                            .named_read(steps, context.end, scope)
+                            .map(|tokens| (tokens, 2));
+                        let (tokens, count) = named
+                            .unwrap_or_else(|| (self.step(step, &steps[1..], context, scope), 1));
+                        (quote!(#comments #tokens), count, false)
+                    }
+                    (None, None) => {
+                        let comments = self.comments_up_to(
+                            context.end.and_then(|end| regions.of_end(end)),
+                            true,
+                            scope,
+                        );
+                        let tokens = end(scope);
+                        (quote!(#comments #tokens), 0, true)
+                    }
+                };
             // The call of a method has ended the borrow of the stack frame.
             if scope.in_procedure && count != count_at_frame && mentions(&tokens, "frame") {
                 out.extend(scope.open_frame.clone());
@@ -201,13 +271,21 @@ impl Emitter<'_> {
             if is_last {
                 return out;
             }
-            steps[..step_count].iter().for_each(|step| Self::forget_variants(step, scope));
+            steps[..step_count]
+                .iter()
+                .for_each(|step| Self::forget_variants(step, scope));
             steps = &steps[step_count..];
         }
     }
 
     /// Generates an assignment to a variable of the archetype or procedure, or to the part of it at `path`.
-    pub(super) fn assign(&self, variable: VariableId, path: &[PathStep], value: &Expr, scope: &Scope) -> TokenStream {
+    pub(super) fn assign(
+        &self,
+        variable: VariableId,
+        path: &[PathStep],
+        value: &Expr,
+        scope: &Scope,
+    ) -> TokenStream {
         let ty = self.types.variables[variable.index()].clone();
         if path.is_empty() {
             if let Some(change) = self.in_place(variable, value, scope) {
@@ -236,7 +314,13 @@ impl Emitter<'_> {
 
     /// Generates the Rust statements for `step`. `rest` holds the steps that follow it. The way in which they use a
     /// value decides how `step` stores that value.
-    fn step(&self, step: &Step, rest: &[Step], context: &StepContext<'_>, scope: &mut Scope) -> TokenStream {
+    fn step(
+        &self,
+        step: &Step,
+        rest: &[Step],
+        context: &StepContext<'_>,
+        scope: &mut Scope,
+    ) -> TokenStream {
         match step {
             Step::Let { bound, value, .. } => self.let_step(*bound, value, rest, context, scope),
             Step::Pick { bound, set } => {
@@ -245,20 +329,38 @@ impl Emitter<'_> {
                 let name = self.bind(*bound, t, scope);
                 quote!(let #name = section.pick(#set)?;)
             }
-            Step::Read { bound, parameter, .. } if scope.mapped.is_some() => {
-                self.read_global(*bound, *parameter, scope)
-            }
-            Step::Assign { variable, path, value, .. } if scope.mapped.is_some() => {
-                self.assign_global(*variable, path, value, scope)
-            }
-            Step::Read { bound, parameter, .. } if self.is_read_slot(*bound, rest, context.end) => {
+            Step::Read {
+                bound, parameter, ..
+            } if scope.mapped.is_some() => self.read_global(*bound, *parameter, scope),
+            Step::Assign {
+                variable,
+                path,
+                value,
+                ..
+            } if scope.mapped.is_some() => self.assign_global(*variable, path, value, scope),
+            Step::Read {
+                bound, parameter, ..
+            } if self.is_read_slot(*bound, rest, context.end) => {
                 self.read_slot(*bound, *parameter, (rest, context.end), scope)
             }
-            Step::Read { bound, parameter, indices, .. } => {
-                self.read(*bound, *parameter, indices, (rest, context.end), scope)
-            }
-            Step::Write { parameter, indices, value, .. } => self.write(*parameter, indices, value, scope),
-            Step::Assign { variable, path, value, .. } => {
+            Step::Read {
+                bound,
+                parameter,
+                indices,
+                ..
+            } => self.read(*bound, *parameter, indices, (rest, context.end), scope),
+            Step::Write {
+                parameter,
+                indices,
+                value,
+                ..
+            } => self.write(*parameter, indices, value, scope),
+            Step::Assign {
+                variable,
+                path,
+                value,
+                ..
+            } => {
                 let binding = if path.is_empty() {
                     self.assign_and_bind(*variable, value, (rest, context.end), scope)
                 } else {
@@ -281,7 +383,12 @@ impl Emitter<'_> {
             }
             Step::Await(e) => {
                 let condition = self.condition(e, scope);
-                let text = self.source.slice(e.span).split_whitespace().collect::<Vec<_>>().join(" ");
+                let text = self
+                    .source
+                    .slice(e.span)
+                    .split_whitespace()
+                    .collect::<Vec<_>>()
+                    .join(" ");
                 let location = self.location(e.span);
 
                 // A status report names the parameter whose mapping macro blocks, and not the macro's guard.
@@ -299,7 +406,12 @@ impl Emitter<'_> {
             }
             Step::Assert(e) => {
                 let condition = self.condition(e, scope);
-                let text = self.source.slice(e.span).split_whitespace().collect::<Vec<_>>().join(" ");
+                let text = self
+                    .source
+                    .slice(e.span)
+                    .split_whitespace()
+                    .collect::<Vec<_>>()
+                    .join(" ");
                 let location = self.location(e.span);
                 quote!(section.assert(#condition, #text, #location)?;)
             }
@@ -310,13 +422,26 @@ impl Emitter<'_> {
             Step::If(c, a, b) => self.branch(c, a, b, context, scope),
             Step::Either(arms) => {
                 let first: Vec<_> = arms.iter().map(|a| a.first()).collect();
-                let arm = |(n, arm): (usize, &Vec<Step>)| self.branch_steps(arm, Branch::Either(n), context, scope);
-                self.either(&first, &arms.iter().enumerate().map(arm).collect::<Vec<_>>(), scope)
+                let arm = |(n, arm): (usize, &Vec<Step>)| {
+                    self.branch_steps(arm, Branch::Either(n), context, scope)
+                };
+                self.either(
+                    &first,
+                    &arms.iter().enumerate().map(arm).collect::<Vec<_>>(),
+                    scope,
+                )
             }
         }
     }
 
-    fn branch(&self, c: &Expr, a: &[Step], b: &[Step], context: &StepContext<'_>, scope: &Scope) -> TokenStream {
+    fn branch(
+        &self,
+        c: &Expr,
+        a: &[Step],
+        b: &[Step],
+        context: &StepContext<'_>,
+        scope: &Scope,
+    ) -> TokenStream {
         let emit = |steps: &[Step], branch, s: &Scope| self.branch_steps(steps, branch, context, s);
         if let Some(branches) = self.variant_steps(c, (a, b), &emit, scope) {
             return branches.into_token_stream();
@@ -338,7 +463,10 @@ impl Emitter<'_> {
     /// Returns `None` for any other assignment.
     fn in_place(&self, variable: VariableId, value: &Expr, scope: &Scope) -> Option<TokenStream> {
         let ty = &self.types.variables[variable.index()];
-        if self.is_slot(variable) || scope.names.contains_key(&variable) || *ty != self.type_of(value) {
+        if self.is_slot(variable)
+            || scope.names.contains_key(&variable)
+            || *ty != self.type_of(value)
+        {
             return None;
         }
         let is_target = |e: &Expr| matches!(e.kind, ExprKind::Variable(v) if v == variable);
@@ -346,11 +474,15 @@ impl Emitter<'_> {
         let name = self.name(&self.model.variable(variable).name);
         let place = rust!(#state.#name);
         match (&value.kind, ty) {
-            (ExprKind::Builtin(op, args), Type::Seq(t)) if op.id == Op::Append && is_target(&args[0]) => {
+            (ExprKind::Builtin(op, args), Type::Seq(t))
+                if op.id == Op::Append && is_target(&args[0]) =>
+            {
                 let item = self.owned(&args[1], t, scope);
                 Some(quote!(#place.push(#item);))
             }
-            (ExprKind::Builtin(op, args), Type::Set(t)) if op.id == Op::Union && is_target(&args[0]) => {
+            (ExprKind::Builtin(op, args), Type::Set(t))
+                if op.id == Op::Union && is_target(&args[0]) =>
+            {
                 match &args[1].kind {
                     ExprKind::Set(items) if items.len() == 1 => {
                         let item = self.owned(&items[0], t, scope);
@@ -372,8 +504,18 @@ impl Emitter<'_> {
     }
 
     /// Generates Rust for the statements of one branch of a conditional. Names that they bind stay local to the branch.
-    fn branch_steps(&self, steps: &[Step], branch: Branch, context: &StepContext<'_>, scope: &Scope) -> TokenStream {
-        let inside = StepContext { yields: context.yields, yielded: context.yielded, end: None };
+    fn branch_steps(
+        &self,
+        steps: &[Step],
+        branch: Branch,
+        context: &StepContext<'_>,
+        scope: &Scope,
+    ) -> TokenStream {
+        let inside = StepContext {
+            yields: context.yields,
+            yielded: context.yielded,
+            end: None,
+        };
         let mut scope = scope.clone();
         let call = self.branch_call(branch, (steps, None), scope.arm.take(), &scope);
         call.unwrap_or_else(|| self.steps(steps, &inside, &mut scope))
@@ -381,7 +523,9 @@ impl Emitter<'_> {
 
     pub(super) fn bind(&self, bound: BoundId, ty: Type, scope: &mut Scope) -> proc_macro2::Ident {
         let name = self.fresh_name(&self.name(&self.model.bound(bound).name), scope);
-        scope.bounds.insert(bound, Code::new(rust!(#name), ValueCategory::Place, ty));
+        scope
+            .bounds
+            .insert(bound, Code::new(rust!(#name), ValueCategory::Place, ty));
         name
     }
 
@@ -405,7 +549,10 @@ impl Emitter<'_> {
             move_if_used_once(bound, rest, context.end, scope);
             return quote!(let #name = #value;);
         }
-        scope.bounds.insert(bound, Code::new(rust!(#name), ValueCategory::Deferred, t.clone()));
+        scope.bounds.insert(
+            bound,
+            Code::new(rust!(#name), ValueCategory::Deferred, t.clone()),
+        );
         let rust = self.rust_type(&t);
         let value = value.into_result();
         quote!(let #name: rt::Eval<#rust> = rt::deferred(|| #value);)
@@ -423,10 +570,21 @@ pub(super) fn yielded_name(step: &Step) -> Option<&Expr> {
 
 /// Generates `if condition { then } else { other }`. `is_branch` is `true` if `other` was generated from a single `if`
 /// statement, in which case `else if` is used where possible.
-fn if_else(condition: Rust, then: &TokenStream, other: &TokenStream, is_branch: bool) -> TokenStream {
+fn if_else(
+    condition: Rust,
+    then: &TokenStream,
+    other: &TokenStream,
+    is_branch: bool,
+) -> TokenStream {
     let condition = condition.before_block();
     // An `if` in the model may have been generated as a `match`, or folded away if its condition is constant.
-    let is_if = || other.clone().into_iter().next().is_some_and(|t| t.to_string() == "if");
+    let is_if = || {
+        other
+            .clone()
+            .into_iter()
+            .next()
+            .is_some_and(|t| t.to_string() == "if")
+    };
     if is_branch && is_if() {
         quote!(if #condition { #then } else #other)
     } else {
@@ -436,12 +594,22 @@ fn if_else(condition: Rust, then: &TokenStream, other: &TokenStream, is_branch: 
 
 /// Lets generated code move the value of `bound` instead of cloning it, if the following code (`rest` and `end`) uses
 /// it exactly once. That use must be outside any expression that may repeat or borrow it.
-pub(super) fn move_if_used_once(bound: BoundId, rest: &[Step], end: Option<&End>, scope: &mut Scope) {
+pub(super) fn move_if_used_once(
+    bound: BoundId,
+    rest: &[Step],
+    end: Option<&End>,
+    scope: &mut Scope,
+) {
     let mut uses = 0;
     let mut count = |e: &Expr| uses += weighted_use_count(e, bound);
-    rest.iter().for_each(|s| s.each(&mut |s| s.each_expr(&mut count)));
+    rest.iter()
+        .for_each(|s| s.each(&mut |s| s.each_expr(&mut count)));
     if let Some(end) = end {
-        Block { steps: Vec::new(), end: end.clone() }.each_expr(&mut count);
+        Block {
+            steps: Vec::new(),
+            end: end.clone(),
+        }
+        .each_expr(&mut count);
     }
     if let (1, Some(code)) = (uses, scope.bounds.get_mut(&bound)) {
         code.form = ValueCategory::Owned;
@@ -480,10 +648,16 @@ pub(super) fn weighted_use_count(e: &Expr, bound: BoundId) -> usize {
 pub(super) fn jump_label(jump: &Jump, scope: &Scope) -> TokenStream {
     match jump {
         Jump::Label(l) => {
-            let label = scope.labels.get(l).cloned().unwrap_or_else(|| ident(&names::pascal(l)));
+            let label = scope
+                .labels
+                .get(l)
+                .cloned()
+                .unwrap_or_else(|| ident(&names::pascal(l)));
             quote!(Label::#label)
         }
         Jump::Done => quote!(Label::Done),
-        Jump::Error => unreachable!("specialization gives a section to every `Error` that a call returns to"),
+        Jump::Error => {
+            unreachable!("specialization gives a section to every `Error` that a call returns to")
+        }
     }
 }

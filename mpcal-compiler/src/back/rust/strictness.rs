@@ -16,8 +16,11 @@ impl Emitter<'_> {
             let mut found = false;
             match step {
                 Step::If(c, ..) => found = self.always_uses(c, bound),
-                Step::Let { bound: name, value, .. } => {
-                    found = self.always_uses(value, bound) && self.is_always_used(*name, &rest[n + 1..], end);
+                Step::Let {
+                    bound: name, value, ..
+                } => {
+                    found = self.always_uses(value, bound)
+                        && self.is_always_used(*name, &rest[n + 1..], end);
                 }
                 other => other.each_expr(&mut |e| found |= self.always_uses(e, bound)),
             }
@@ -27,16 +30,21 @@ impl Emitter<'_> {
         }
         match end {
             Some(End::If(c, ..)) => self.always_uses(c, bound),
-            Some(End::Call(_, arguments, _)) => {
-                arguments.iter().any(|a| matches!(a, Argument::Value(e) if self.always_uses(e, bound)))
-            }
+            Some(End::Call(_, arguments, _)) => arguments
+                .iter()
+                .any(|a| matches!(a, Argument::Value(e) if self.always_uses(e, bound))),
             Some(End::Goto(_) | End::Return | End::Either(_)) | None => false,
         }
     }
 
     /// Returns `true` if the rest of a block is certain to evaluate the name `bound` before any step can block. The
     /// rest of the block consists of the steps `rest` and the final jump, call or branch `end`.
-    pub(super) fn is_used_before_blocking(&self, bound: BoundId, rest: &[Step], end: Option<&End>) -> bool {
+    pub(super) fn is_used_before_blocking(
+        &self,
+        bound: BoundId,
+        rest: &[Step],
+        end: Option<&End>,
+    ) -> bool {
         for step in rest {
             let mut found = false;
             match step {
@@ -58,27 +66,42 @@ impl Emitter<'_> {
     /// covers blocking, a nondeterministic choice, and any failure other than an evaluation error.
     pub(super) fn may_stop(&self, step: &Step) -> bool {
         match step {
-            Step::Let { .. } | Step::Assign { .. } | Step::AssignMapped { .. } | Step::Print(_) | Step::Yield(_) => {
-                false
+            Step::Let { .. }
+            | Step::Assign { .. }
+            | Step::AssignMapped { .. }
+            | Step::Print(_)
+            | Step::Yield(_) => false,
+            Step::Read { parameter, .. } | Step::Write { parameter, .. } => {
+                !self.unmapped_refs.contains(parameter)
             }
-            Step::Read { parameter, .. } | Step::Write { parameter, .. } => !self.unmapped_refs.contains(parameter),
             Step::Pick { .. } | Step::Await(_) | Step::Assert(_) | Step::Either(_) => true,
             Step::If(_, a, b) => a.iter().chain(b).any(|s| self.may_stop(s)),
         }
     }
 
     /// Returns, for each definition of a `LET`, `true` if evaluating the `LET` always evaluates that definition.
-    pub(super) fn strict_definitions(&self, definitions: &[LetDefinition], body: &Expr) -> Vec<bool> {
+    pub(super) fn strict_definitions(
+        &self,
+        definitions: &[LetDefinition],
+        body: &Expr,
+    ) -> Vec<bool> {
         if let Some(cached) = self.let_strictness.borrow().get(&body.id) {
             return cached.clone();
         }
         let mut strict = vec![false; definitions.len()];
         for (n, definition) in definitions.iter().enumerate().rev() {
-            let later = definitions.iter().zip(&strict).skip(n + 1).filter(|(_, strict)| **strict);
+            let later = definitions
+                .iter()
+                .zip(&strict)
+                .skip(n + 1)
+                .filter(|(_, strict)| **strict);
             let mut evaluated = later.map(|(later, _)| &later.body).chain([body]);
-            strict[n] = definition.parameters.is_empty() && evaluated.any(|e| self.always_uses(e, definition.bound));
+            strict[n] = definition.parameters.is_empty()
+                && evaluated.any(|e| self.always_uses(e, definition.bound));
         }
-        self.let_strictness.borrow_mut().insert(body.id, strict.clone());
+        self.let_strictness
+            .borrow_mut()
+            .insert(body.id, strict.clone());
         strict
     }
 
@@ -92,7 +115,9 @@ impl Emitter<'_> {
             return *cached;
         }
         let is_strict = self.uses(body, parameter, true);
-        self.strict_parameters.borrow_mut().insert(parameter, is_strict);
+        self.strict_parameters
+            .borrow_mut()
+            .insert(parameter, is_strict);
         is_strict
     }
 
@@ -110,14 +135,22 @@ impl Emitter<'_> {
         match &e.kind {
             ExprKind::Call(id, args) => {
                 let definition = &self.model.operators[id.index()];
-                let is_needed = |p: &BoundId| definition.recursive || self.is_strict_in(&definition.body, *p);
-                args.iter().zip(&definition.parameters).any(|(a, p)| uses(a) && is_needed(p))
+                let is_needed =
+                    |p: &BoundId| definition.recursive || self.is_strict_in(&definition.body, *p);
+                args.iter()
+                    .zip(&definition.parameters)
+                    .any(|(a, p)| uses(a) && is_needed(p))
             }
             ExprKind::Bound(b) => *b == bound,
             ExprKind::If(c, a, b) => uses(c) || uses(a) && uses(b),
             ExprKind::And(items) | ExprKind::Or(items) => items.first().is_some_and(uses),
             ExprKind::Case(arms, other) => {
-                let in_all = || arms.iter().map(|(_, value)| value).chain(other.as_deref()).all(uses);
+                let in_all = || {
+                    arms.iter()
+                        .map(|(_, value)| value)
+                        .chain(other.as_deref())
+                        .all(uses)
+                };
                 arms.first().is_some_and(|(guard, _)| uses(guard)) || in_all()
             }
             ExprKind::Builtin(op, args) if op.id == Op::Implies => args.first().is_some_and(uses),
@@ -126,11 +159,18 @@ impl Emitter<'_> {
             | ExprKind::Map(body, bindings) => {
                 bindings.first().is_some_and(|b| uses(&b.set)) || assume_nonempty && uses(body)
             }
-            ExprKind::Filter(b, body) | ExprKind::Choose(b, body) => uses(&b.set) || assume_nonempty && uses(body),
+            ExprKind::Filter(b, body) | ExprKind::Choose(b, body) => {
+                uses(&b.set) || assume_nonempty && uses(body)
+            }
             ExprKind::Let(definitions, body) => {
-                let strict =
-                    definitions.iter().zip(self.strict_definitions(definitions, body)).filter(|(_, strict)| *strict);
-                uses(body) || strict.into_iter().any(|(definition, _)| uses(&definition.body))
+                let strict = definitions
+                    .iter()
+                    .zip(self.strict_definitions(definitions, body))
+                    .filter(|(_, strict)| *strict);
+                uses(body)
+                    || strict
+                        .into_iter()
+                        .any(|(definition, _)| uses(&definition.body))
             }
             ExprKind::Lambda(..) | ExprKind::CallBound(..) => false,
             _ => {

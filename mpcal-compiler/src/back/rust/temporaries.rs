@@ -13,8 +13,12 @@ use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, VariableKind
 ///
 /// The name is `id`, unless that would collide with a local variable, a parameter or a name bound in those expressions.
 fn process_id_name(model: &Model, names: &RustNames) -> String {
-    let mut used: HashSet<String> =
-        model.variables.iter().filter(|v| v.kind != VariableKind::Global).map(|v| names.value(&v.name)).collect();
+    let mut used: HashSet<String> = model
+        .variables
+        .iter()
+        .filter(|v| v.kind != VariableKind::Global)
+        .map(|v| names.value(&v.name))
+        .collect();
     used.extend(names.parameters.values().map(|p| p.field.clone()));
     let mut collect = |e: &Expr| {
         e.any(&mut |e| {
@@ -24,8 +28,14 @@ fn process_id_name(model: &Model, names: &RustNames) -> String {
             false
         });
     };
-    let local = model.variables.iter().filter(|v| v.kind != VariableKind::Global);
-    for initial in local.map(|v| &v.initial).chain(model.processes.iter().map(|p| &p.selves)) {
+    let local = model
+        .variables
+        .iter()
+        .filter(|v| v.kind != VariableKind::Global);
+    for initial in local
+        .map(|v| &v.initial)
+        .chain(model.processes.iter().map(|p| &p.selves))
+    {
         match initial {
             Initial::Value(e) | Initial::Element(e) => collect(e),
             Initial::None => {}
@@ -84,7 +94,8 @@ impl TemporaryNames {
     /// Chooses names for the temporaries that differ from all of the model's names.
     pub(super) fn avoiding(model: &Model, names: &RustNames) -> Self {
         let numbered = |name: &str| {
-            let has_prefix = |used: &String| used.strip_prefix(name).is_some_and(|rest| !rest.is_empty());
+            let has_prefix =
+                |used: &String| used.strip_prefix(name).is_some_and(|rest| !rest.is_empty());
             let clashes = names.all_values().any(has_prefix);
             if clashes {
                 format!("{name}_of_ours")
@@ -94,7 +105,9 @@ impl TemporaryNames {
         };
         let parameters: HashSet<_> = names.parameters.values().map(|p| &p.field).collect();
         let free = |name: &str| {
-            let is_free = |n: &str| parameters.iter().all(|p| *p != n) && names.all_values().all(|used| used != n);
+            let is_free = |n: &str| {
+                parameters.iter().all(|p| *p != n) && names.all_values().all(|used| used != n)
+            };
             ident(&fresh_snake_name(name, is_free))
         };
         Self {
@@ -118,8 +131,18 @@ impl TemporaryNames {
     /// Returns `true` if an expression may bind a temporary called `name`.
     pub(super) fn contains(&self, name: &str) -> bool {
         let stem = name.trim_end_matches(|c: char| c.is_ascii_digit());
-        let is_numbered = [&self.argument, &self.item, &self.set].iter().any(|own| *own == stem.trim_end_matches('_'));
-        [&self.changed, &self.old, &self.tested, &self.present, &self.all].iter().any(|own| *own == name)
+        let is_numbered = [&self.argument, &self.item, &self.set]
+            .iter()
+            .any(|own| *own == stem.trim_end_matches('_'));
+        [
+            &self.changed,
+            &self.old,
+            &self.tested,
+            &self.present,
+            &self.all,
+        ]
+        .iter()
+        .any(|own| *own == name)
             || is_numbered && stem != name
     }
 

@@ -13,45 +13,71 @@ use crate::syntax::ast::Fairness;
 /// Warns of each plain process that the generated nodes would miss.
 pub(super) fn warn(model: &Model, normal: &Normal, out: &mut Diagnostics) {
     let instances = ProcessStorage::of_instances(model, normal);
-    let sections = |storage: &ProcessStorage<'_>| &normal.archetypes[storage.process.archetype.index()].sections;
+    let sections = |storage: &ProcessStorage<'_>| {
+        &normal.archetypes[storage.process.archetype.index()].sections
+    };
 
-    for process in model.processes.iter().filter(|process| !model.is_instance(process)) {
+    for process in model
+        .processes
+        .iter()
+        .filter(|process| !model.is_instance(process))
+    {
         let plain = ProcessStorage::new(model, normal, process);
-        let is_fair = model.is_fair || matches!(process.fairness, Fairness::Weak | Fairness::Strong);
+        let is_fair =
+            model.is_fair || matches!(process.fairness, Fairness::Weak | Fairness::Strong);
 
-        let dependency = plain.parameters.iter().filter(|own| is_written(own)).find_map(|own| {
-            let global = own.global?;
-            let users = users_of(&instances, global);
-            let is_only_writer = !users.iter().any(|(_, parameter)| is_written(parameter));
+        let dependency = plain
+            .parameters
+            .iter()
+            .filter(|own| is_written(own))
+            .find_map(|own| {
+                let global = own.global?;
+                let users = users_of(&instances, global);
+                let is_only_writer = !users.iter().any(|(_, parameter)| is_written(parameter));
 
-            // A process without fairness may never take a step, so it is missed only if nothing else can end a wait.
-            let (_, parameter) = users.into_iter().find(|(instance, parameter)| {
-                if parameter.delivery().is_some() {
-                    return is_fair || is_only_writer || reads_own_entry(sections(&plain), own.parameter);
-                }
+                // A process without fairness may never take a step, so it is missed only if nothing else can end a wait.
+                let (_, parameter) = users.into_iter().find(|(instance, parameter)| {
+                    if parameter.delivery().is_some() {
+                        return is_fair
+                            || is_only_writer
+                            || reads_own_entry(sections(&plain), own.parameter);
+                    }
 
-                let name = model.variable(parameter.parameter).name;
-                let depends = |section: &Section| {
-                    let accesses = section.read_write_set(model);
-                    let is_awaited = has_guard(section) && (is_fair || is_only_writer);
-                    accesses.reads.contains(&name) && (is_awaited || (is_fair && !accesses.writes.contains(&name)))
-                };
-                matches!(parameter.backing, Backing::Memory | Backing::Log) && sections(instance).iter().any(depends)
-            })?;
-            Some((model.variable(global).name, model.variable(parameter.parameter).span))
-        });
+                    let name = model.variable(parameter.parameter).name;
+                    let depends = |section: &Section| {
+                        let accesses = section.read_write_set(model);
+                        let is_awaited = has_guard(section) && (is_fair || is_only_writer);
+                        accesses.reads.contains(&name)
+                            && (is_awaited || (is_fair && !accesses.writes.contains(&name)))
+                    };
+                    matches!(parameter.backing, Backing::Memory | Backing::Log)
+                        && sections(instance).iter().any(depends)
+                })?;
+                Some((
+                    model.variable(global).name,
+                    model.variable(parameter.parameter).span,
+                ))
+            });
 
-        let Some((variable, parameter)) = dependency else { continue };
+        let Some((variable, parameter)) = dependency else {
+            continue;
+        };
         let name = process.name;
         let span = model.archetypes[process.archetype.index()].span;
         out.push(
-            Diagnostic::warning("undeployed-process", span, format!("the process `{name}` does not run on any node"))
-                .because(format!("it changes `{variable}`, but only instances of archetypes are deployed"))
-                .and(parameter, "a deployed process depends on that change")
-                .help(format!(
-                    "make `{name}` an instance of an archetype; if it models the environment,\n\
+            Diagnostic::warning(
+                "undeployed-process",
+                span,
+                format!("the process `{name}` does not run on any node"),
+            )
+            .because(format!(
+                "it changes `{variable}`, but only instances of archetypes are deployed"
+            ))
+            .and(parameter, "a deployed process depends on that change")
+            .help(format!(
+                "make `{name}` an instance of an archetype; if it models the environment,\n\
                      map `{variable}` via a macro of your own, and bind a resource to it"
-                )),
+            )),
         );
     }
 }
@@ -61,8 +87,11 @@ fn users_of<'s, 'm>(
     instances: &'s [ProcessStorage<'m>],
     global: VariableId,
 ) -> Vec<(&'s ProcessStorage<'m>, &'s ParameterStorage<'m>)> {
-    let all = instances.iter().flat_map(|instance| instance.parameters.iter().map(move |own| (instance, own)));
-    all.filter(|(_, parameter)| parameter.global == Some(global) && !parameter.accesses.is_empty()).collect()
+    let all = instances
+        .iter()
+        .flat_map(|instance| instance.parameters.iter().map(move |own| (instance, own)));
+    all.filter(|(_, parameter)| parameter.global == Some(global) && !parameter.accesses.is_empty())
+        .collect()
 }
 
 fn is_written(parameter: &ParameterStorage<'_>) -> bool {
@@ -71,7 +100,9 @@ fn is_written(parameter: &ParameterStorage<'_>) -> bool {
 
 fn has_guard(section: &Section) -> bool {
     let mut found = false;
-    section.block.each_step(&mut |step| found |= matches!(step, Step::Await(_)));
+    section
+        .block
+        .each_step(&mut |step| found |= matches!(step, Step::Await(_)));
     found
 }
 
@@ -82,7 +113,10 @@ fn reads_own_entry(sections: &[Section], link: VariableId) -> bool {
 
     for section in sections {
         section.block.each_step(&mut |step| {
-            if let Step::Read { bound, parameter, .. } = step {
+            if let Step::Read {
+                bound, parameter, ..
+            } = step
+            {
                 values.extend((*parameter == link).then_some(*bound));
             }
         });

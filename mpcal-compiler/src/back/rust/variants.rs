@@ -94,14 +94,23 @@ impl Emitter<'_> {
     /// Generates a `match` on a record's enum for a block that ends in `if (c) a else b`. Returns `None` unless `c`
     /// tests the record's tag field, as `m.kind = "vote"` does, in a way that a `match` can express.
     pub(super) fn variant_blocks(&self, c: &Expr, a: &Block, b: &Block, s: &Scope) -> Option<Rust> {
-        let mut arms = vec![TagBranch { test: self.variant_test(c, s)?, body: a }];
+        let mut arms = vec![TagBranch {
+            test: self.variant_test(c, s)?,
+            body: a,
+        }];
         let mut other = b;
         while let (true, End::If(c, a, b)) = (other.steps.is_empty(), &other.end) {
-            let Some(test) = self.variant_test(c, s).filter(|t| same_scrutinee(t, &arms[0].test)) else { break };
+            let Some(test) = self
+                .variant_test(c, s)
+                .filter(|t| same_scrutinee(t, &arms[0].test))
+            else {
+                break;
+            };
             arms.push(TagBranch { test, body: &**a });
             other = b;
         }
-        let emit = |block: &Block, branch, s: &Scope| Rust::body(self.branch_block(block, branch, s));
+        let emit =
+            |block: &Block, branch, s: &Scope| Rust::body(self.branch_block(block, branch, s));
         self.variant_match(&arms, other, &emit, s)
     }
 
@@ -118,10 +127,18 @@ impl Emitter<'_> {
         s: &Scope,
     ) -> Option<Rust> {
         let emit = |steps: &[Step], branch, s: &Scope| Rust::body(emit(steps, branch, s));
-        let mut arms = vec![TagBranch { test: self.variant_test(c, s)?, body: a }];
+        let mut arms = vec![TagBranch {
+            test: self.variant_test(c, s)?,
+            body: a,
+        }];
         let mut other = b;
         while let [Step::If(c, a, b)] = other {
-            let Some(test) = self.variant_test(c, s).filter(|t| same_scrutinee(t, &arms[0].test)) else { break };
+            let Some(test) = self
+                .variant_test(c, s)
+                .filter(|t| same_scrutinee(t, &arms[0].test))
+            else {
+                break;
+            };
             arms.push(TagBranch { test, body: &a[..] });
             other = b;
         }
@@ -134,8 +151,13 @@ impl Emitter<'_> {
         let mut arms = Vec::new();
         let mut other = e;
         while let ExprKind::If(c, a, b) = &other.kind {
-            let Some(test) = self.variant_test(c, s) else { break };
-            if arms.first().is_some_and(|first: &TagBranch<'_, Expr>| !same_scrutinee(&test, &first.test)) {
+            let Some(test) = self.variant_test(c, s) else {
+                break;
+            };
+            if arms
+                .first()
+                .is_some_and(|first: &TagBranch<'_, Expr>| !same_scrutinee(&test, &first.test))
+            {
                 break;
             }
             arms.push(TagBranch { test, body: &**a });
@@ -155,7 +177,10 @@ impl Emitter<'_> {
     /// `step` may assign to that record, those locals are removed from the scope `s`.
     pub(super) fn forget_variants(step: &Step, s: &mut Scope) {
         let known = std::mem::take(&mut s.variants);
-        s.variants = known.into_iter().filter(|(subject, _)| !subject.is_changed_by(step, s)).collect();
+        s.variants = known
+            .into_iter()
+            .filter(|(subject, _)| !subject.is_changed_by(step, s))
+            .collect();
     }
 
     /// Recognizes a condition that starts with a test of a record's tag field, such as `m.kind = "vote" /\ …`. Returns
@@ -172,20 +197,42 @@ impl Emitter<'_> {
             ExprKind::Or(list) => &list[..],
             _ => std::slice::from_ref(first),
         };
-        let tests: Vec<_> = alternatives.iter().map(|e| self.tag_comparison(e)).collect::<Option<_>>()?;
+        let tests: Vec<_> = alternatives
+            .iter()
+            .map(|e| self.tag_comparison(e))
+            .collect::<Option<_>>()?;
         let record = tests.first()?.0;
-        let is_one_record = tests.iter().all(|(other, _)| Scrutinee::of(other) == Scrutinee::of(record));
-        let tags = tests.into_iter().map(|(_, tag)| tag).collect::<BTreeSet<_>>().into_iter().collect();
-        (is_one_record && self.is_borrowable(record, s)).then_some(TagTest { record, tags, guard })
+        let is_one_record = tests
+            .iter()
+            .all(|(other, _)| Scrutinee::of(other) == Scrutinee::of(record));
+        let tags = tests
+            .into_iter()
+            .map(|(_, tag)| tag)
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect();
+        (is_one_record && self.is_borrowable(record, s)).then_some(TagTest {
+            record,
+            tags,
+            guard,
+        })
     }
 
     /// Returns the record and the tag in a comparison such as `m.kind = "vote"`.
     fn tag_comparison<'e>(&self, e: &'e Expr) -> Option<(&'e Expr, Tag)> {
-        let ExprKind::Builtin(op, sides) = &e.kind else { return None };
-        let ([a, b], Op::Equal) = (&sides[..], op.id) else { return None };
+        let ExprKind::Builtin(op, sides) = &e.kind else {
+            return None;
+        };
+        let ([a, b], Op::Equal) = (&sides[..], op.id) else {
+            return None;
+        };
         [(a, b), (b, a)].into_iter().find_map(|(field, tag)| {
-            let ExprKind::Field(record, name) = &field.kind else { return None };
-            let Type::Record(id) = self.type_of(record) else { return None };
+            let ExprKind::Field(record, name) = &field.kind else {
+                return None;
+            };
+            let Type::Record(id) = self.type_of(record) else {
+                return None;
+            };
             (self.types.records[id].tag == Some(*name)).then_some((&**record, self.tag_of(tag)?))
         })
     }
@@ -201,7 +248,9 @@ impl Emitter<'_> {
                 None => code,
             };
         }
-        (code.ty == Type::Record(id) && matches!(code.form, ValueCategory::Place | ValueCategory::Ref)).then_some(code)
+        (code.ty == Type::Record(id)
+            && matches!(code.form, ValueCategory::Place | ValueCategory::Ref))
+        .then_some(code)
     }
 
     /// Returns `true` if the borrow checker will accept a `match` on a reference to `record`. The reference stays alive
@@ -209,12 +258,20 @@ impl Emitter<'_> {
     fn is_borrowable(&self, record: &Expr, s: &Scope) -> bool {
         match Scrutinee::of(record) {
             Some(Scrutinee::Variable(id)) => match s.names.get(&id) {
-                Some(code) => code.form == ValueCategory::Ref || s.members.is_some() && code.slot.is_none(),
+                Some(code) => {
+                    code.form == ValueCategory::Ref || s.members.is_some() && code.slot.is_none()
+                }
                 None => !s.frame.contains_key(&id) && !s.in_procedure,
             },
             Some(Scrutinee::Bound(id)) => {
-                let form = s.bounds.get(&id).map(|code| (code.form, code.slot.is_none()));
-                matches!(form, Some((ValueCategory::Place | ValueCategory::Ref, true)))
+                let form = s
+                    .bounds
+                    .get(&id)
+                    .map(|code| (code.form, code.slot.is_none()));
+                matches!(
+                    form,
+                    Some((ValueCategory::Place | ValueCategory::Ref, true))
+                )
             }
             None => false,
         }
@@ -233,27 +290,64 @@ impl Emitter<'_> {
         s: &Scope,
     ) -> Option<Rust> {
         let record = arms.first()?.test.record;
-        let Type::Record(id) = self.type_of(record) else { return None };
+        let Type::Record(id) = self.type_of(record) else {
+            return None;
+        };
         let (scrutinee, subject) = (self.scrutinee(record, id, s)?, Scrutinee::of(record)?);
-        let selected: Vec<_> = arms.iter().map(|arm| self.variants_with(&arm.test.tags, id)).collect::<Option<_>>()?;
+        let selected: Vec<_> = arms
+            .iter()
+            .map(|arm| self.variants_with(&arm.test.tags, id))
+            .collect::<Option<_>>()?;
         let call_count = || s.members.as_ref().map(|members| members.call_count.get());
         let calls_before = call_count();
-        let mut remaining: Vec<_> = (0..self.types.records[id].shapes.len()).map(|at| (at, None)).collect();
+        let mut remaining: Vec<_> = (0..self.types.records[id].shapes.len())
+            .map(|at| (at, None))
+            .collect();
         let mut emitted = Vec::new();
         for (TagBranch { test, body }, variants) in arms.iter().zip(&selected) {
             remaining.retain(|variant| !(test.guard.is_empty() && variants.contains(variant)));
-            emitted.push(self.variant_arm((subject, id), variants, &test.guard, &|s| emit(body, Branch::Then, s), s));
+            emitted.push(self.variant_arm(
+                (subject, id),
+                variants,
+                &test.guard,
+                &|s| emit(body, Branch::Then, s),
+                s,
+            ));
         }
         let other = (!remaining.is_empty()).then(|| {
-            let listed = if remaining.len() <= MAX_LISTED { &remaining[..] } else { &[] };
-            self.variant_arm((subject, id), listed, &[], &|s| emit(other, Branch::Else, s), s)
+            let listed = if remaining.len() <= MAX_LISTED {
+                &remaining[..]
+            } else {
+                &[]
+            };
+            self.variant_arm(
+                (subject, id),
+                listed,
+                &[],
+                &|s| emit(other, Branch::Else, s),
+                s,
+            )
         });
         // A method borrows the whole process, so the arms that call one need a copy of a variable.
-        let is_copied = call_count() != calls_before && mentions(&scrutinee.rust.to_token_stream(), "self");
-        let scrutinee = if is_copied { scrutinee.into_owned().borrowed() } else { scrutinee.into_ref() };
+        let is_copied =
+            call_count() != calls_before && mentions(&scrutinee.rust.to_token_stream(), "self");
+        let scrutinee = if is_copied {
+            scrutinee.into_owned().borrowed()
+        } else {
+            scrutinee.into_ref()
+        };
         if let (
-            [EmittedArm { pattern, guard: None, body, .. }],
-            Some(EmittedArm { body: other, has_bindings: false, .. }),
+            [EmittedArm {
+                pattern,
+                guard: None,
+                body,
+                ..
+            }],
+            Some(EmittedArm {
+                body: other,
+                has_bindings: false,
+                ..
+            }),
         ) = (&emitted[..], &other)
         {
             return Some(match other.is_empty() {
@@ -261,7 +355,12 @@ impl Emitter<'_> {
                 false => Rust::branch(&rust!(let #pattern = #scrutinee), body, other),
             });
         }
-        let arm = |EmittedArm { pattern, guard, body, .. }: &EmittedArm| {
+        let arm = |EmittedArm {
+                       pattern,
+                       guard,
+                       body,
+                       ..
+                   }: &EmittedArm| {
             let body = body.in_braces();
             rust!(#pattern #guard => { #body })
         };
@@ -271,10 +370,15 @@ impl Emitter<'_> {
 
     /// Returns the index of each variant of the record type `id` that can have one of `tags`, or `None` if there is no
     /// such variant. A variant that stores its tag is listed with each tag that it must have.
-    fn variants_with<'t>(&self, tags: &'t [Tag], id: usize) -> Option<Vec<(usize, Option<&'t Tag>)>> {
+    fn variants_with<'t>(
+        &self,
+        tags: &'t [Tag],
+        id: usize,
+    ) -> Option<Vec<(usize, Option<&'t Tag>)>> {
         let mut found = Vec::new();
         for (at, shape) in self.types.records[id].shapes.iter().enumerate() {
-            let is_possible = |tag: &&Tag| shape.possible.is_empty() || shape.possible.contains(tag);
+            let is_possible =
+                |tag: &&Tag| shape.possible.is_empty() || shape.possible.contains(tag);
             match &shape.tag {
                 Some(tag) => found.extend(tags.contains(tag).then_some((at, None))),
                 None => found.extend(tags.iter().filter(is_possible).map(|tag| (at, Some(tag)))),
@@ -294,30 +398,67 @@ impl Emitter<'_> {
         s: &Scope,
     ) -> EmittedArm {
         let (record, variant_names) = (&self.types.records[id], &self.names.record_variants[id]);
-        let mut inner = Scope { arm: variants.first().map(|(at, _)| variant_names[*at].clone()), ..s.clone() };
-        let is_common = |field: &&Symbol| variants.iter().all(|(at, _)| record.shapes[*at].fields.contains(field));
+        let mut inner = Scope {
+            arm: variants.first().map(|(at, _)| variant_names[*at].clone()),
+            ..s.clone()
+        };
+        let is_common = |field: &&Symbol| {
+            variants
+                .iter()
+                .all(|(at, _)| record.shapes[*at].fields.contains(field))
+        };
         let mut locals = Vec::new();
-        for field in record.fields.keys().filter(|f| !variants.is_empty() && record.tag != Some(**f)).filter(is_common)
+        for field in record
+            .fields
+            .keys()
+            .filter(|f| !variants.is_empty() && record.tag != Some(**f))
+            .filter(is_common)
         {
             // An enclosing arm may have bound the field already.
-            let is_bound = inner.variants.get(&subject).is_some_and(|fields| fields.contains_key(field));
-            if let Some(local) = self.field_binding(record, field, subject, &inner).filter(|_| !is_bound) {
-                let code = Code::new(rust!(#local), ValueCategory::Ref, record.fields[field].clone());
-                inner.variants.entry(subject).or_default().insert(*field, code);
+            let is_bound = inner
+                .variants
+                .get(&subject)
+                .is_some_and(|fields| fields.contains_key(field));
+            if let Some(local) = self
+                .field_binding(record, field, subject, &inner)
+                .filter(|_| !is_bound)
+            {
+                let code = Code::new(
+                    rust!(#local),
+                    ValueCategory::Ref,
+                    record.fields[field].clone(),
+                );
+                inner
+                    .variants
+                    .entry(subject)
+                    .or_default()
+                    .insert(*field, code);
                 locals.push((self.field_name(record, field), local));
             }
         }
         let guard: Vec<_> = guard.iter().map(|e| self.condition(e, &inner)).collect();
         let body = emit(&inner);
         let code = quote!(#(#guard;)* #body);
-        let used = locals.iter().filter(|(_, local)| mentions_local(&code, local));
-        let bindings: Vec<_> =
-            used.map(|(field, local)| if field == local { quote!(#local) } else { quote!(#field: #local) }).collect();
+        let used = locals
+            .iter()
+            .filter(|(_, local)| mentions_local(&code, local));
+        let bindings: Vec<_> = used
+            .map(|(field, local)| {
+                if field == local {
+                    quote!(#local)
+                } else {
+                    quote!(#field: #local)
+                }
+            })
+            .collect();
         let name = self.record_name(id);
         let patterns = variants.iter().map(|(at, tag)| {
             let variant = ident(&variant_names[*at]);
             let tag = tag.zip(record.tag).map(|(tag, field)| {
-                let (name, tag) = (self.field_name(record, &field), self.tag(tag, &record.fields[&field], None).rust);
+                let (name, tag) = (
+                    self.field_name(record, &field),
+                    self.tag(tag, &record.fields[&field], None).rust,
+                );
                 quote!(#name: #tag,)
             });
             match record.stored_fields(&record.shapes[*at]).next() {
@@ -326,7 +467,11 @@ impl Emitter<'_> {
             }
         });
         EmittedArm {
-            pattern: if variants.is_empty() { quote!(_) } else { quote!(#(#patterns)|*) },
+            pattern: if variants.is_empty() {
+                quote!(_)
+            } else {
+                quote!(#(#patterns)|*)
+            },
             has_bindings: !bindings.is_empty(),
             guard: (!guard.is_empty()).then(|| {
                 let guard = Rust::joined(guard, Precedence::And);
@@ -351,9 +496,13 @@ impl Emitter<'_> {
         };
         let short = self.names.field(record, field);
         let long = format!("{holder}_{short}");
-        let is_usable =
-            |name: &String| !self.names.is_value(name) && !self.temporaries.contains(name) && is_free(name, s);
-        [short, long].into_iter().find(is_usable).map(|name| ident(&name))
+        let is_usable = |name: &String| {
+            !self.names.is_value(name) && !self.temporaries.contains(name) && is_free(name, s)
+        };
+        [short, long]
+            .into_iter()
+            .find(is_usable)
+            .map(|name| ident(&name))
     }
 }
 

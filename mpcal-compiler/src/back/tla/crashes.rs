@@ -84,7 +84,11 @@ pub(super) fn actions(
     crashes: &Crashes<'_>,
     out: &mut Diagnostics,
 ) -> CrashActions {
-    let instances: Vec<_> = crashes.storage.iter().map(|storage| Instance::new(translator.lowered, storage)).collect();
+    let instances: Vec<_> = crashes
+        .storage
+        .iter()
+        .map(|storage| Instance::new(translator.lowered, storage))
+        .collect();
     let mut printer = CrashPrinter {
         translator,
         scope,
@@ -102,23 +106,37 @@ pub(super) fn actions(
     printer.restart_processes();
     printer.restart_resources();
     let comment = "A node crashes, and restarts with only its durable state.";
-    let mut steps = vec![TlaFormula::plain(printer.finish_action(comment, CRASH_ACTION, guard))];
+    let mut steps = vec![TlaFormula::plain(printer.finish_action(
+        comment,
+        CRASH_ACTION,
+        guard,
+    ))];
 
     let mut fairness = Vec::new();
     if let Some(rejoin) = printer.define_rejoin() {
         fairness.push(TlaFormula::plain(format!("WF_vars({rejoin})")));
         steps.push(TlaFormula::plain(rejoin));
     }
-    CrashActions { definitions: printer.definitions, steps, fairness }
+    CrashActions {
+        definitions: printer.definitions,
+        steps,
+        fairness,
+    }
 }
 
 impl<'a> Instance<'a> {
     fn new(algorithm: &'a LoweredAlgorithm, storage: &'a ProcessStorage<'a>) -> Self {
         let process = storage.process;
-        let lowered = algorithm.processes.iter().find(|lowered| lowered.span == process.span);
+        let lowered = algorithm
+            .processes
+            .iter()
+            .find(|lowered| lowered.span == process.span);
         let lowered = lowered.expect("every process is lowered");
 
-        let printer = ExprPrinter { model: &algorithm.model, names: &algorithm.names };
+        let printer = ExprPrinter {
+            model: &algorithm.model,
+            names: &algorithm.names,
+        };
         let ids = match &lowered.selves {
             Initial::Element(set) => printer.text(set).as_operand(ATOM),
             Initial::Value(id) => format!("{{{}}}", printer.print(id)),
@@ -127,14 +145,28 @@ impl<'a> Instance<'a> {
 
         let archetype = &algorithm.model.archetypes[process.archetype.index()];
         let arguments = archetype.parameters.iter().zip(&process.arguments);
-        let values = arguments.filter(|(_, argument)| matches!(argument, Argument::Value(_))).map(|(id, _)| id);
-        let copies = values.chain(&archetype.locals).copied().zip(lowered.variables.iter().copied()).collect();
-        Self { storage, lowered, ids, copies }
+        let values = arguments
+            .filter(|(_, argument)| matches!(argument, Argument::Value(_)))
+            .map(|(id, _)| id);
+        let copies = values
+            .chain(&archetype.locals)
+            .copied()
+            .zip(lowered.variables.iter().copied())
+            .collect();
+        Self {
+            storage,
+            lowered,
+            ids,
+            copies,
+        }
     }
 
     /// Returns the lowered form of `variable`.
     fn copy_of(&self, variable: VariableId) -> VariableId {
-        self.copies.iter().find(|(original, _)| *original == variable).map_or(variable, |(_, copy)| *copy)
+        self.copies
+            .iter()
+            .find(|(original, _)| *original == variable)
+            .map_or(variable, |(_, copy)| *copy)
     }
 }
 
@@ -148,11 +180,17 @@ impl CrashPrinter<'_> {
     }
 
     fn define(&mut self, comment: &str, head: &str, body: String) {
-        self.definitions.append(definition(&format!("\\* {comment}\n{head}"), &TlaFormula::plain(body)));
+        self.definitions.append(definition(
+            &format!("\\* {comment}\n{head}"),
+            &TlaFormula::plain(body),
+        ));
     }
 
     fn assign(&mut self, variable: Symbol, value: &str) {
-        self.updates.push((variable, TlaFormula::plain(hang(&format!("{variable}' ="), value))));
+        self.updates.push((
+            variable,
+            TlaFormula::plain(hang(&format!("{variable}' ="), value)),
+        ));
     }
 
     /// Returns the set of the processes of `instances` that are on the node.
@@ -168,7 +206,9 @@ impl CrashPrinter<'_> {
             self.assign(left, &format!("{left} - 1"));
         } else {
             // The module has no subtraction.
-            let smaller: Vec<_> = (0..self.crashes.count).map(|count| count.to_string().into()).collect();
+            let smaller: Vec<_> = (0..self.crashes.count)
+                .map(|count| count.to_string().into())
+                .collect();
             self.assign(left, &format!("{}[{left}]", tuple(&smaller)));
         }
         format!("{left} # 0")
@@ -183,20 +223,32 @@ impl CrashPrinter<'_> {
             conjuncts.push(update);
         }
         if !unchanged.is_empty() {
-            conjuncts.push(TlaFormula::plain(format!("UNCHANGED {}", tuple(&unchanged))));
+            conjuncts.push(TlaFormula::plain(format!(
+                "UNCHANGED {}",
+                tuple(&unchanged)
+            )));
         }
 
         let [name, node, layout] = [name, "node", "NodeLayout"].map(|wanted| self.name(wanted));
-        self.definitions.append(definition(&format!("\\* {comment}\n{name}({node})"), &TlaFormula::And(conjuncts)));
+        self.definitions.append(definition(
+            &format!("\\* {comment}\n{name}({node})"),
+            &TlaFormula::And(conjuncts),
+        ));
         format!("\\E {node} \\in {layout} : {name}({node})")
     }
 
     /// Returns the entries of the nested function `whole` at `depth` indices.
     fn entries(&self, whole: &str, depth: usize) -> Entries {
-        let mut entries = Entries { indices: Vec::new(), bindings: Vec::new(), entry: whole.to_owned() };
+        let mut entries = Entries {
+            indices: Vec::new(),
+            bindings: Vec::new(),
+            entry: whole.to_owned(),
+        };
         for level in 0..depth {
             let index = self.name(&format!("{}key", "sub".repeat(level)));
-            entries.bindings.push(format!("{index} \\in DOMAIN {}", entries.entry));
+            entries
+                .bindings
+                .push(format!("{index} \\in DOMAIN {}", entries.entry));
             entries.entry = format!("{}[{index}]", entries.entry);
             entries.indices.push(index);
         }
@@ -216,17 +268,23 @@ struct Entries {
 impl Entries {
     /// Returns the function that has `value` in place of each entry.
     fn map(&self, value: String) -> String {
-        self.bindings.iter().rfold(value, |inner, binding| function(binding, &inner))
+        self.bindings
+            .iter()
+            .rfold(value, |inner, binding| function(binding, &inner))
     }
 
     /// Returns the union of `set` over all entries.
     fn union(&self, set: String) -> String {
-        self.bindings.iter().rfold(set, |inner, binding| union_over(&inner, binding))
+        self.bindings
+            .iter()
+            .rfold(set, |inner, binding| union_over(&inner, binding))
     }
 
     /// Returns the tuple of `prefix` and the indices.
     fn key(&self, prefix: &str) -> String {
-        let parts: Vec<_> = std::iter::once(prefix).chain(self.indices.iter().map(String::as_str)).collect();
+        let parts: Vec<_> = std::iter::once(prefix)
+            .chain(self.indices.iter().map(String::as_str))
+            .collect();
         format!("<<{}>>", parts.join(", "))
     }
 }
@@ -235,7 +293,11 @@ impl Entries {
 fn free_name(lowered: &LoweredAlgorithm, scope: &FileScope, wanted: &str) -> String {
     fresh_name(wanted, |name| {
         let is_bound = lowered.model.bounds.iter().any(|bound| bound.name == name)
-            || lowered.names.bounds.values().any(|bound| *bound.text == *name);
+            || lowered
+                .names
+                .bounds
+                .values()
+                .any(|bound| *bound.text == *name);
         !is_bound && !lowered.is_taken(name, usize::MAX) && scope.clash(name).is_none()
     })
 }

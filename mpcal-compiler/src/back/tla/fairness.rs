@@ -15,10 +15,22 @@ impl Translator<'_> {
     /// Returns the definition of `Spec`, followed by that of `Termination` if the algorithm may terminate.
     ///
     /// `is_fair` adds weak fairness of `Next` as a whole.
-    pub(super) fn specification(&self, is_fair: bool, node_fairness: Vec<TlaFormula>) -> MappedText {
-        let mut all = vec![TlaFormula::plain("Init".to_owned()), TlaFormula::plain("[][Next]_vars".to_owned())];
+    pub(super) fn specification(
+        &self,
+        is_fair: bool,
+        node_fairness: Vec<TlaFormula>,
+    ) -> MappedText {
+        let mut all = vec![
+            TlaFormula::plain("Init".to_owned()),
+            TlaFormula::plain("[][Next]_vars".to_owned()),
+        ];
         all.extend(is_fair.then(|| TlaFormula::plain("WF_vars(Next)".to_owned())));
-        for process in self.lowered.processes.iter().filter(|_| !self.is_uniprocess) {
+        for process in self
+            .lowered
+            .processes
+            .iter()
+            .filter(|_| !self.is_uniprocess)
+        {
             let actor = self.context(Some(process), None);
             let id = match &actor.names.self_id {
                 Some(id) => format!("({})", id.text),
@@ -30,18 +42,30 @@ impl Translator<'_> {
                 &process.sections,
                 &actor,
             );
-            let called =
-                reachable_procedures(self.lowered, &process.sections).into_iter().map(|n| &self.lowered.procedures[n]);
+            let called = reachable_procedures(self.lowered, &process.sections)
+                .into_iter()
+                .map(|n| &self.lowered.procedures[n]);
             let called = called.flat_map(|p| {
-                self.fairness_conditions(process.fairness, &format!("{}{id}", p.name), &p.sections, &actor)
+                self.fairness_conditions(
+                    process.fairness,
+                    &format!("{}{id}", p.name),
+                    &p.sections,
+                    &actor,
+                )
             });
             let fair: Vec<_> = own.into_iter().chain(called).collect();
             match &process.selves {
                 _ if fair.is_empty() => {}
                 Initial::Element(set) => {
-                    let cx = ExprPrinter { model: &self.lowered.model, names: &self.lowered.names };
+                    let cx = ExprPrinter {
+                        model: &self.lowered.model,
+                        names: &self.lowered.names,
+                    };
                     let head = format!("\\A self \\in {} :", cx.print(set));
-                    all.push(TlaFormula::Scoped(MappedText::new(head, set.span), Box::new(TlaFormula::And(fair))));
+                    all.push(TlaFormula::Scoped(
+                        MappedText::new(head, set.span),
+                        Box::new(TlaFormula::And(fair)),
+                    ));
                 }
                 Initial::Value(_) | Initial::None => all.extend(fair),
             }
@@ -49,7 +73,10 @@ impl Translator<'_> {
         all.extend(node_fairness);
         let mut text = definition("Spec", &TlaFormula::And(all));
         if self.may_terminate() {
-            text.append(definition("Termination", &TlaFormula::plain(format!("<>({})", self.all_done()))));
+            text.append(definition(
+                "Termination",
+                &TlaFormula::plain(format!("<>({})", self.all_done())),
+            ));
         }
         text
     }
@@ -65,7 +92,12 @@ impl Translator<'_> {
         sections: &[Section],
         actor: &ActionContext,
     ) -> Vec<TlaFormula> {
-        let with = |modifier| sections.iter().filter(move |s| s.modifier == Some(modifier)).map(|s| s.label);
+        let with = |modifier| {
+            sections
+                .iter()
+                .filter(move |s| s.modifier == Some(modifier))
+                .map(|s| s.label)
+        };
         let exempt: Vec<_> = with('-').map(|label| format!("\"{label}\"")).collect();
         let pc = format!("pc{}", actor.index);
         let fair_action = match &exempt[..] {
@@ -79,7 +111,10 @@ impl Translator<'_> {
             Fairness::Strong => vec![TlaFormula::plain(format!("SF_vars({fair_action})"))],
             Fairness::Weak => {
                 let strong = with('+').map(|label| format!("SF_vars({label}{parameter})"));
-                std::iter::once(format!("WF_vars({fair_action})")).chain(strong).map(TlaFormula::plain).collect()
+                std::iter::once(format!("WF_vars({fair_action})"))
+                    .chain(strong)
+                    .map(TlaFormula::plain)
+                    .collect()
             }
         }
     }

@@ -63,7 +63,9 @@ impl TlaFormula {
     /// If `yes` is a single expression and `no` is empty, the result is simplified to an implication or a negation.
     pub(super) fn branch(condition: &str, origin: Span, yes: TlaFormula, no: TlaFormula) -> Self {
         match (yes, no) {
-            (TlaFormula::Plain(guard), TlaFormula::And(rest)) if rest.is_empty() && guard.text == "FALSE" => {
+            (TlaFormula::Plain(guard), TlaFormula::And(rest))
+                if rest.is_empty() && guard.text == "FALSE" =>
+            {
                 let negation = match condition.strip_prefix('~') {
                     Some(inside) if is_name(inside) => inside.to_owned(),
                     _ => format!("~{}", parenthesize(condition)),
@@ -74,18 +76,30 @@ impl TlaFormula {
                 if rest.is_empty() && !guard.text.starts_with("UNCHANGED") =>
             {
                 let mut implication = MappedText::from(format!("{} => ", parenthesize(condition)));
-                implication.append(if is_name(&guard.text) { guard } else { guard.parenthesized() });
+                implication.append(if is_name(&guard.text) {
+                    guard
+                } else {
+                    guard.parenthesized()
+                });
                 TlaFormula::Plain(implication.within(origin))
             }
-            (yes, no) => TlaFormula::If(MappedText::new(condition.to_owned(), origin), Box::new(yes), Box::new(no)),
+            (yes, no) => TlaFormula::If(
+                MappedText::new(condition.to_owned(), origin),
+                Box::new(yes),
+                Box::new(no),
+            ),
         }
     }
 
     /// Returns `true` if the formula is short enough to be printed on the same line as the `Name ==` that defines it.
     pub(super) fn is_short(&self) -> bool {
         match self {
-            TlaFormula::Plain(MappedText { text, .. }) => flat(text).len() <= SHORT_LENGTH && !text.contains('\n'),
-            TlaFormula::And(items) | TlaFormula::Or(items) => items.len() < 2 && items.iter().all(TlaFormula::is_short),
+            TlaFormula::Plain(MappedText { text, .. }) => {
+                flat(text).len() <= SHORT_LENGTH && !text.contains('\n')
+            }
+            TlaFormula::And(items) | TlaFormula::Or(items) => {
+                items.len() < 2 && items.iter().all(TlaFormula::is_short)
+            }
             TlaFormula::Scoped(..) | TlaFormula::Let(..) | TlaFormula::If(..) => false,
             TlaFormula::Definitions(..) | TlaFormula::Commented(..) => false,
         }
@@ -119,15 +133,33 @@ impl TlaFormula {
                 inside.write(out);
             }
             TlaFormula::Definitions(actions, conjuncts) => {
-                for (n, LocalAction { comment, head, body }) in actions.iter().enumerate() {
-                    let _ = if n == 0 { write!(out.text, "LET ") } else { write!(out.text, "\n{pad}    ") };
-                    comment_lines(comment, column + 4).iter().for_each(|line| out.text.extend([line, &pad, "    "]));
+                for (
+                    n,
+                    LocalAction {
+                        comment,
+                        head,
+                        body,
+                    },
+                ) in actions.iter().enumerate()
+                {
+                    let _ = if n == 0 {
+                        write!(out.text, "LET ")
+                    } else {
+                        write!(out.text, "\n{pad}    ")
+                    };
+                    comment_lines(comment, column + 4)
+                        .iter()
+                        .for_each(|line| out.text.extend([line, &pad, "    "]));
                     pretty::write(&format!("{head} =="), &mut out.text);
                     let _ = write!(out.text, "{pad}      ");
                     body.write(out);
                 }
                 // A single conjunct gets a bullet too. Otherwise TLC would name a step after a local action.
-                let _ = write!(out.text, "\n{pad}IN {}", if conjuncts.len() == 1 { "/\\ " } else { "" });
+                let _ = write!(
+                    out.text,
+                    "\n{pad}IN {}",
+                    if conjuncts.len() == 1 { "/\\ " } else { "" }
+                );
                 list("/\\ ", conjuncts, &format!("{pad}   "), out);
             }
             TlaFormula::Commented(..) => self.write_comments(&pad, out).write(out),
@@ -152,8 +184,12 @@ impl TlaFormula {
 
     /// Appends the comments above the formula to `out`, and returns the formula itself. `pad` ends each line.
     fn write_comments(&self, pad: &str, out: &mut MappedText) -> &Self {
-        let TlaFormula::Commented(lines, formula) = self else { return self };
-        comment_lines(lines, pad.len() - 1).iter().for_each(|line| out.text.extend([line, pad]));
+        let TlaFormula::Commented(lines, formula) = self else {
+            return self;
+        };
+        comment_lines(lines, pad.len() - 1)
+            .iter()
+            .for_each(|line| out.text.extend([line, pad]));
         formula.write_comments(pad, out)
     }
 }
@@ -161,14 +197,21 @@ impl TlaFormula {
 /// Appends `text` to `out` like [`pretty::write`], and keeps its source map.
 fn wrap(text: &MappedText, out: &mut MappedText) {
     let (offsets, end) = (pretty::write(&text.text, &mut out.text), out.text.len());
-    let moved = |at: usize| offsets.get(offsets.partition_point(|(old, _)| *old < at)).map_or(end, |(_, new)| *new);
-    out.mappings
-        .extend(text.mappings.iter().map(|m| Mapping { bytes: moved(m.bytes.start)..moved(m.bytes.end), ..*m }));
+    let moved = |at: usize| {
+        offsets
+            .get(offsets.partition_point(|(old, _)| *old < at))
+            .map_or(end, |(_, new)| *new)
+    };
+    out.mappings.extend(text.mappings.iter().map(|m| Mapping {
+        bytes: moved(m.bytes.start)..moved(m.bytes.end),
+        ..*m
+    }));
 }
 
 /// Returns `true` if `text` is only a name, optionally with primes, indices and fields.
 fn is_name(text: &str) -> bool {
-    text.chars().all(|c| c.is_alphanumeric() || "_'.[]".contains(c))
+    text.chars()
+        .all(|c| c.is_alphanumeric() || "_'.[]".contains(c))
 }
 
 /// Returns `text` in a form that is safe as an operand of any operator, adding parentheses unless it is a name.

@@ -6,7 +6,9 @@
 use std::collections::HashSet;
 
 use super::super::pluscal::expr::{update, ExprText};
-use super::super::pluscal::layout::{Assignment, BindingKind, Call, PlusCalStatement, PrintedBinding, SectionExit};
+use super::super::pluscal::layout::{
+    Assignment, BindingKind, Call, PlusCalStatement, PrintedBinding, SectionExit,
+};
 use super::super::pluscal::pretty::{group, hang, FILL, HANG, INDENT};
 use super::super::tla::formula::{LocalAction, TlaFormula};
 use super::{tuple, ActionContext, Translator};
@@ -32,27 +34,57 @@ impl Translator<'_> {
     /// A final `goto` is moved up to just after the leading guards, which speeds up fairness checking. To check
     /// fairness, TLC tests every step against the actions of every process. An early `pc'` conjunct rules out most of
     /// those actions before anything else is computed.
-    pub(super) fn action(&self, actor: &ActionContext, at: &Symbol, list: &[PlusCalStatement]) -> Conjunction {
-        let is_guard = |s: &PlusCalStatement| matches!(s, PlusCalStatement::Await(..) | PlusCalStatement::Assert(..));
-        let leading = list.iter().take_while(|s| is_guard(s) || matches!(s, PlusCalStatement::Comment(_))).count();
-        let guard_count = list[..leading].iter().rposition(is_guard).map_or(0, |last| last + 1);
-        let (guards, [body @ .., jump @ PlusCalStatement::Exit(SectionExit::Goto(_))]) = list.split_at(guard_count)
+    pub(super) fn action(
+        &self,
+        actor: &ActionContext,
+        at: &Symbol,
+        list: &[PlusCalStatement],
+    ) -> Conjunction {
+        let is_guard = |s: &PlusCalStatement| {
+            matches!(
+                s,
+                PlusCalStatement::Await(..) | PlusCalStatement::Assert(..)
+            )
+        };
+        let leading = list
+            .iter()
+            .take_while(|s| is_guard(s) || matches!(s, PlusCalStatement::Comment(_)))
+            .count();
+        let guard_count = list[..leading]
+            .iter()
+            .rposition(is_guard)
+            .map_or(0, |last| last + 1);
+        let (guards, [body @ .., jump @ PlusCalStatement::Exit(SectionExit::Goto(_))]) =
+            list.split_at(guard_count)
         else {
             return self.conjunction(actor, at, list);
         };
-        let mut parts = [guards, body, std::slice::from_ref(jump)].map(|list| self.conjunction(actor, at, list));
+        let mut parts = [guards, body, std::slice::from_ref(jump)]
+            .map(|list| self.conjunction(actor, at, list));
         // The jump stays last if the body assigns all other variables. Once every variable has a value, TLC stops
         // enumerating choices, and would report fewer generated states.
         if parts[1].changed.len() + 1 < self.variable_names.len() {
             parts.swap(1, 2);
         }
-        let changed = parts.iter().flat_map(|part| &part.changed).copied().collect();
-        Conjunction { formulas: parts.into_iter().flat_map(|part| part.formulas).collect(), changed }
+        let changed = parts
+            .iter()
+            .flat_map(|part| &part.changed)
+            .copied()
+            .collect();
+        Conjunction {
+            formulas: parts.into_iter().flat_map(|part| part.formulas).collect(),
+            changed,
+        }
     }
 
     /// Translates the PlusCal statements in `list` to the conjuncts of a TLA+ action. The parameter `at` is the label
     /// of the critical section that contains the statements.
-    fn conjunction(&self, actor: &ActionContext, at: &Symbol, list: &[PlusCalStatement]) -> Conjunction {
+    fn conjunction(
+        &self,
+        actor: &ActionContext,
+        at: &Symbol,
+        list: &[PlusCalStatement],
+    ) -> Conjunction {
         let mut part = Conjunction::default();
         let mut comments: Vec<&Vec<String>> = Vec::new();
         for statement in list {
@@ -60,57 +92,96 @@ impl Translator<'_> {
             match statement {
                 PlusCalStatement::Comment(lines) => comments.push(lines),
                 PlusCalStatement::Await(e, _) if e == "TRUE" && comments.is_empty() => {}
-                PlusCalStatement::Await(e, span) => part.formulas.push(TlaFormula::at(e.clone(), *span)),
+                PlusCalStatement::Await(e, span) => {
+                    part.formulas.push(TlaFormula::at(e.clone(), *span))
+                }
                 PlusCalStatement::Assert(e, span) => {
                     let file = self.sources.file(*span);
                     let (line, column) = file.line_column(span.start);
                     // An assertion in the model's own file gets the same message as from `pcal.trans`.
                     let message = match file.path == self.sources.model().path {
                         true => format!("Failure of assertion at line {line}, column {column}."),
-                        false => format!("Failure of assertion in {}, line {line}.", file.file_name()),
+                        false => {
+                            format!("Failure of assertion in {}, line {line}.", file.file_name())
+                        }
                     };
-                    part.formulas
-                        .push(TlaFormula::at(format!("Assert({})", group(format!("{e},{FILL}\"{message}\""))), *span));
+                    part.formulas.push(TlaFormula::at(
+                        format!("Assert({})", group(format!("{e},{FILL}\"{message}\""))),
+                        *span,
+                    ));
                 }
-                PlusCalStatement::Print(e, span) => part.formulas.push(TlaFormula::at(format!("PrintT({e})"), *span)),
+                PlusCalStatement::Print(e, span) => part
+                    .formulas
+                    .push(TlaFormula::at(format!("PrintT({e})"), *span)),
                 PlusCalStatement::Assign(all) => self.assign(actor, all, &mut part),
-                PlusCalStatement::Exit(SectionExit::Goto(label)) if !self.has_pc || label == at => {}
+                PlusCalStatement::Exit(SectionExit::Goto(label)) if !self.has_pc || label == at => {
+                }
                 PlusCalStatement::Exit(SectionExit::Goto(label)) => {
                     part.set_for_process("pc", actor, &format!("\"{label}\""))
                 }
-                PlusCalStatement::Exit(SectionExit::Return) => self.return_to_caller(actor, &mut part),
-                PlusCalStatement::Call(call, exit) => self.call(actor, call, exit.as_ref(), &mut part),
-                PlusCalStatement::With(PrintedBinding { name, kind, value, origin }, list) => {
+                PlusCalStatement::Exit(SectionExit::Return) => {
+                    self.return_to_caller(actor, &mut part)
+                }
+                PlusCalStatement::Call(call, exit) => {
+                    self.call(actor, call, exit.as_ref(), &mut part)
+                }
+                PlusCalStatement::With(
+                    PrintedBinding {
+                        name,
+                        kind,
+                        value,
+                        origin,
+                    },
+                    list,
+                ) => {
                     let Conjunction { formulas, changed } = self.conjunction(actor, at, list);
                     let head = match kind {
-                        BindingKind::Lazy => format!("LET {} IN", hang(&format!("{name} =="), value)),
+                        BindingKind::Lazy => {
+                            format!("LET {} IN", hang(&format!("{name} =="), value))
+                        }
                         BindingKind::Strict | BindingKind::Choice => {
                             format!("\\E {} :", hang(&format!("{name} \\in"), value))
                         }
                     };
                     let head = MappedText::new(head, *origin);
-                    part.formulas.push(TlaFormula::Scoped(head, Box::new(TlaFormula::And(formulas))));
+                    part.formulas.push(TlaFormula::Scoped(
+                        head,
+                        Box::new(TlaFormula::And(formulas)),
+                    ));
                     part.changed.extend(changed);
                 }
                 PlusCalStatement::If(condition, yes, no, span) => {
                     let mut arm_parts = [yes, no].map(|list| self.conjunction(actor, at, list));
                     self.balance_arms(&mut arm_parts, &mut part);
                     let [yes, no] = arm_parts.map(|arm| TlaFormula::all(arm.formulas));
-                    part.formulas.push(TlaFormula::branch(condition, *span, yes, no));
+                    part.formulas
+                        .push(TlaFormula::branch(condition, *span, yes, no));
                 }
                 PlusCalStatement::Either(arms) => {
-                    let mut arm_parts: Vec<_> = arms.iter().map(|list| self.conjunction(actor, at, list)).collect();
+                    let mut arm_parts: Vec<_> = arms
+                        .iter()
+                        .map(|list| self.conjunction(actor, at, list))
+                        .collect();
                     self.balance_arms(&mut arm_parts, &mut part);
-                    part.formulas
-                        .push(TlaFormula::Or(arm_parts.into_iter().map(|arm| TlaFormula::all(arm.formulas)).collect()));
+                    part.formulas.push(TlaFormula::Or(
+                        arm_parts
+                            .into_iter()
+                            .map(|arm| TlaFormula::all(arm.formulas))
+                            .collect(),
+                    ));
                 }
-                PlusCalStatement::Join { head, rest, branches } => {
+                PlusCalStatement::Join {
+                    head,
+                    rest,
+                    branches,
+                } => {
                     let [rest, branches] = [rest, branches].map(|list| {
                         let Conjunction { formulas, changed } = self.conjunction(actor, at, list);
                         part.changed.extend(changed);
                         Box::new(TlaFormula::all(formulas))
                     });
-                    part.formulas.push(TlaFormula::Let(head.clone(), rest, branches));
+                    part.formulas
+                        .push(TlaFormula::Let(head.clone(), rest, branches));
                 }
                 PlusCalStatement::Continue { unchanged, call } => {
                     let names = unchanged.iter().map(|v| &self.variables[v].0);
@@ -118,16 +189,25 @@ impl Translator<'_> {
                     part.changed.extend(names);
                     part.formulas.push(TlaFormula::plain(call.clone()));
                 }
-                PlusCalStatement::Action { comment, head, body } => {
+                PlusCalStatement::Action {
+                    comment,
+                    head,
+                    body,
+                } => {
                     let Conjunction { formulas, changed } = self.conjunction(actor, at, body);
-                    let action =
-                        LocalAction { comment: comment.clone(), head: head.clone(), body: TlaFormula::all(formulas) };
+                    let action = LocalAction {
+                        comment: comment.clone(),
+                        head: head.clone(),
+                        body: TlaFormula::all(formulas),
+                    };
                     self.local_actions.borrow_mut().push(action);
                     part.changed.extend(changed);
                     part.formulas.push(TlaFormula::plain(head.clone()));
                 }
                 // TLA+ output has no nested loops or labels, because each critical section is a separate action.
-                PlusCalStatement::Skip | PlusCalStatement::While(..) | PlusCalStatement::Labelled(..) => {}
+                PlusCalStatement::Skip
+                | PlusCalStatement::While(..)
+                | PlusCalStatement::Labelled(..) => {}
             }
             if let Some(first) = part.formulas.get_mut(count) {
                 while let Some(lines) = comments.pop() {
@@ -144,10 +224,17 @@ impl Translator<'_> {
     ///
     /// Every variable that a branch assigns is also marked as changed in `part`, the enclosing conjunction.
     fn balance_arms(&self, arms: &mut [Conjunction], part: &mut Conjunction) {
-        let all: HashSet<Symbol> = arms.iter().flat_map(|arm| arm.changed.iter().copied()).collect();
+        let all: HashSet<Symbol> = arms
+            .iter()
+            .flat_map(|arm| arm.changed.iter().copied())
+            .collect();
         for arm in arms {
             let changed = std::mem::take(&mut arm.changed);
-            arm.add_unchanged(self.variable_names.iter().filter(|v| all.contains(*v) && !changed.contains(*v)));
+            arm.add_unchanged(
+                self.variable_names
+                    .iter()
+                    .filter(|v| all.contains(*v) && !changed.contains(*v)),
+            );
         }
         part.changed.extend(all);
     }
@@ -162,41 +249,69 @@ impl Translator<'_> {
     /// `EXCEPT`.
     fn assign(&self, actor: &ActionContext, all: &[Assignment], part: &mut Conjunction) {
         let mut by_name: Vec<(Symbol, Vec<Update>)> = Vec::new();
-        for Assignment { variable, path, value, origin, .. } in all {
+        for Assignment {
+            variable,
+            path,
+            value,
+            origin,
+            ..
+        } in all
+        {
             let name = self.variables[variable].0;
-            let update = (format!("{}{path}", self.index(actor, *variable)), value.clone(), *origin);
+            let update = (
+                format!("{}{path}", self.index(actor, *variable)),
+                value.clone(),
+                *origin,
+            );
             match by_name.iter_mut().find(|(other, _)| *other == name) {
                 Some((_, updates)) => updates.push(update),
                 None => by_name.push((name, vec![update])),
             }
         }
-        by_name.into_iter().for_each(|(name, updates)| part.set(name, &updates));
+        by_name
+            .into_iter()
+            .for_each(|(name, updates)| part.set(name, &updates));
     }
 
     /// Adds the conjuncts for a procedure call, which pushes the callee's old variable values onto `stack` and jumps to
     /// its first label.
-    fn call(&self, actor: &ActionContext, call: &Call, exit: Option<&SectionExit>, part: &mut Conjunction) {
+    fn call(
+        &self,
+        actor: &ActionContext,
+        call: &Call,
+        exit: Option<&SectionExit>,
+        part: &mut Conjunction,
+    ) {
         let callee = &self.lowered.procedures[call.procedure];
         let stack = format!("stack{}", actor.index);
         let (return_label, below) = match exit {
             Some(SectionExit::Goto(label)) => (format!("\"{label}\""), stack),
             // As in `pcal.trans`, a tail call does not restore the caller's parameters. The pass `tail_calls` ensures
             // that they are never read afterwards.
-            Some(SectionExit::Return) | None => (format!("Head({stack}).pc"), format!("Tail({stack})")),
+            Some(SectionExit::Return) | None => {
+                (format!("Head({stack}).pc"), format!("Tail({stack})"))
+            }
         };
         let is_tail = !matches!(exit, Some(SectionExit::Goto(_)));
         if !(is_tail && actor.procedure == Some(call.procedure)) {
             let own = callee.parameters.iter().chain(&callee.variables);
-            let saved = own.map(|v| format!(", {} |-> {}", self.variables[v].0, actor.names.variables[v]));
-            let frame =
-                format!("[procedure |-> \"{}\", pc |-> {return_label}{}]", callee.name, saved.collect::<String>());
+            let saved =
+                own.map(|v| format!(", {} |-> {}", self.variables[v].0, actor.names.variables[v]));
+            let frame = format!(
+                "[procedure |-> \"{}\", pc |-> {return_label}{}]",
+                callee.name,
+                saved.collect::<String>()
+            );
             part.set_for_process("stack", actor, &format!("<<{frame}>> \\o {below}"));
             if let (true, Some(caller)) = (is_tail, actor.procedure) {
                 self.restore(actor, &self.lowered.procedures[caller].variables, part);
             }
         }
         for (v, (value, span)) in callee.parameters.iter().zip(&call.arguments) {
-            part.set(self.variables[v].0, &[(self.index(actor, *v).to_owned(), value.clone(), Some(*span))]);
+            part.set(
+                self.variables[v].0,
+                &[(self.index(actor, *v).to_owned(), value.clone(), Some(*span))],
+            );
         }
         self.assign(actor, &call.initials, part);
         let first = callee.sections.first().map(|s| s.label).unwrap_or_default();
@@ -206,7 +321,9 @@ impl Translator<'_> {
     /// Adds the conjuncts for `return`, which restores `pc` and the procedure's variables from `stack` and pops the
     /// frame.
     fn return_to_caller(&self, actor: &ActionContext, part: &mut Conjunction) {
-        let Some(procedure) = actor.procedure.map(|n| &self.lowered.procedures[n]) else { return };
+        let Some(procedure) = actor.procedure.map(|n| &self.lowered.procedures[n]) else {
+            return;
+        };
         part.set_for_process("pc", actor, &format!("Head(stack{}).pc", actor.index));
         self.restore(actor, &procedure.parameters, part);
         self.restore(actor, &procedure.variables, part);
@@ -233,27 +350,40 @@ impl Conjunction {
             _ => {
                 text.push_str(&format!("[{name} EXCEPT "));
                 for (n, (path, value, origin)) in updates.iter().enumerate() {
-                    text.push_str(&if n == 0 { String::new() } else { format!(",{}", INDENT) });
+                    text.push_str(&if n == 0 {
+                        String::new()
+                    } else {
+                        format!(",{}", INDENT)
+                    });
                     text.append(MappedText::new(update(path, &value.text), *origin));
                 }
                 text.push_str("]");
             }
         }
-        self.formulas.push(TlaFormula::Plain(text.within(updates.first().and_then(|(.., origin)| *origin))));
+        self.formulas.push(TlaFormula::Plain(
+            text.within(updates.first().and_then(|(.., origin)| *origin)),
+        ));
         self.changed.insert(name);
     }
 
     /// Adds the conjunct that sets the current process's entry of `pc` or `stack`.
     fn set_for_process(&mut self, name: &str, actor: &ActionContext, value: &str) {
-        self.set(name.into(), &[(actor.index.clone(), ExprText::atom(value), None)]);
+        self.set(
+            name.into(),
+            &[(actor.index.clone(), ExprText::atom(value), None)],
+        );
     }
 
     /// Adds an `UNCHANGED` conjunct for `variables`, unless there are none.
     pub(super) fn add_unchanged<'v>(&mut self, variables: impl Iterator<Item = &'v Symbol>) {
         match &variables.copied().collect::<Vec<_>>()[..] {
             [] => {}
-            [one] => self.formulas.push(TlaFormula::plain(format!("UNCHANGED {one}"))),
-            several => self.formulas.push(TlaFormula::plain(format!("UNCHANGED {}", tuple(several)))),
+            [one] => self
+                .formulas
+                .push(TlaFormula::plain(format!("UNCHANGED {one}"))),
+            several => self
+                .formulas
+                .push(TlaFormula::plain(format!("UNCHANGED {}", tuple(several)))),
         }
     }
 }

@@ -2,7 +2,10 @@
 
 /// The identifier of a built-in operator, for passes that treat particular operators specially.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[allow(missing_docs, reason = "the operator table gives the spelling of each variant")]
+#[allow(
+    missing_docs,
+    reason = "the operator table gives the spelling of each variant"
+)]
 #[non_exhaustive]
 pub enum Op {
     Implies,

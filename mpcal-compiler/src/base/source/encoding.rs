@@ -13,8 +13,8 @@ const BYTE_ORDER_MARK: &[u8] = b"\xEF\xBB\xBF";
 /// The characters for the Windows-1252 bytes 0x80 to 0x9F. An undefined byte maps to the code point with the same
 /// number.
 const WINDOWS_1252: [char; 32] = [
-    '€', '\u{81}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{8d}', 'Ž', '\u{8f}', '\u{90}', '‘', '’',
-    '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9d}', 'ž', 'Ÿ',
+    '€', '\u{81}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{8d}', 'Ž', '\u{8f}',
+    '\u{90}', '‘', '’', '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9d}', 'ž', 'Ÿ',
 ];
 
 /// The reason why a file cannot be used as source text.
@@ -30,8 +30,14 @@ pub enum DecodeError {
 impl fmt::Display for DecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::WideEncoding => f.write_str("the file is encoded in UTF-16 or UTF-32; save it as UTF-8"),
-            Self::TooLarge => write!(f, "the file is too large; the limit is {} MiB", MAX_BYTES >> 20),
+            Self::WideEncoding => {
+                f.write_str("the file is encoded in UTF-16 or UTF-32; save it as UTF-8")
+            }
+            Self::TooLarge => write!(
+                f,
+                "the file is too large; the limit is {} MiB",
+                MAX_BYTES >> 20
+            ),
         }
     }
 }
@@ -46,9 +52,13 @@ fn characters(bytes: &[u8]) -> impl Iterator<Item = Character> + '_ {
         0x80..=0x9F => (WINDOWS_1252[usize::from(byte - 0x80)], Some(*byte)),
         _ => (char::from(*byte), Some(*byte)),
     };
-    bytes
-        .utf8_chunks()
-        .flat_map(move |chunk| chunk.valid().chars().map(|c| (c, None)).chain(chunk.invalid().iter().map(legacy)))
+    bytes.utf8_chunks().flat_map(move |chunk| {
+        chunk
+            .valid()
+            .chars()
+            .map(|c| (c, None))
+            .chain(chunk.invalid().iter().map(legacy))
+    })
 }
 
 /// Returns the text of a file without its byte order mark, and the offsets of the characters that were not UTF-8.
@@ -82,7 +92,12 @@ pub(super) fn decode(bytes: &[u8]) -> Result<(String, Vec<usize>), DecodeError> 
 /// no such CR.
 pub(super) fn replace_lone_returns(text: &str) -> Option<String> {
     let is_lone = |(at, _): (usize, &str)| !text[at..].starts_with("\r\n");
-    let replaced = || text.split("\r\n").map(|part| part.replace('\r', "\n")).collect::<Vec<_>>().join("\r\n");
+    let replaced = || {
+        text.split("\r\n")
+            .map(|part| part.replace('\r', "\n"))
+            .collect::<Vec<_>>()
+            .join("\r\n")
+    };
     text.match_indices('\r').any(is_lone).then(replaced)
 }
 
@@ -105,10 +120,21 @@ impl Line<'_> {
 fn lines(mut bytes: &[u8]) -> Vec<Line<'_>> {
     let mut lines = Vec::new();
     while !bytes.is_empty() {
-        let length = bytes.iter().position(|byte| matches!(byte, b'\r' | b'\n')).unwrap_or(bytes.len());
+        let length = bytes
+            .iter()
+            .position(|byte| matches!(byte, b'\r' | b'\n'))
+            .unwrap_or(bytes.len());
         let (content, rest) = bytes.split_at(length);
-        let (ending, rest) = rest.split_at(if rest.starts_with(b"\r\n") { 2 } else { rest.len().min(1) });
-        lines.push(Line { content, ending, text: characters(content).map(|(c, _)| c).collect() });
+        let (ending, rest) = rest.split_at(if rest.starts_with(b"\r\n") {
+            2
+        } else {
+            rest.len().min(1)
+        });
+        lines.push(Line {
+            content,
+            ending,
+            text: characters(content).map(|(c, _)| c).collect(),
+        });
         bytes = rest;
     }
     lines
@@ -121,19 +147,31 @@ pub(super) fn encode(original: &[u8], edited: &str) -> Vec<u8> {
     let body = original.strip_prefix(BYTE_ORDER_MARK).unwrap_or(original);
     let old = lines(body);
     let new = lines(edited.strip_prefix('\u{feff}').unwrap_or(edited).as_bytes());
-    let front = old.iter().zip(&new).take_while(|(a, b)| a.reads_like(b)).count();
+    let front = old
+        .iter()
+        .zip(&new)
+        .take_while(|(a, b)| a.reads_like(b))
+        .count();
     let from_the_end = old[front..].iter().rev().zip(new[front..].iter().rev());
     let back = from_the_end.take_while(|(a, b)| a.reads_like(b)).count();
 
     let mut out = original[..original.len() - body.len()].to_vec();
-    old[..front].iter().for_each(|line| push_line(&mut out, line.content, line.ending));
+    old[..front]
+        .iter()
+        .for_each(|line| push_line(&mut out, line.content, line.ending));
     let mut conventions = Conventions::new(&old, &old[front..old.len() - back]);
     for line in &new[front..new.len() - back] {
         // A lone CR that is left in a decoded text is part of a comment.
-        let ending = if line.ending.ends_with(b"\n") { conventions.ending(&line.text) } else { line.ending };
+        let ending = if line.ending.ends_with(b"\n") {
+            conventions.ending(&line.text)
+        } else {
+            line.ending
+        };
         push_line(&mut out, &conventions.content(&line.text), ending);
     }
-    old[old.len() - back..].iter().for_each(|line| push_line(&mut out, line.content, line.ending));
+    old[old.len() - back..]
+        .iter()
+        .for_each(|line| push_line(&mut out, line.content, line.ending));
     out
 }
 
@@ -162,8 +200,13 @@ impl<'l> Conventions<'l> {
     fn new(all: &'l [Line<'l>], replaced: &'l [Line<'l>]) -> Self {
         // `max_by_key` returns the last maximum, so a tie prefers LF, then CRLF.
         let endings: [&[u8]; 3] = [b"\r", b"\r\n", b"\n"];
-        let usual = endings.into_iter().max_by_key(|ending| all.iter().filter(|line| line.ending == *ending).count());
-        let legacy = all.iter().flat_map(|line| characters(line.content)).filter_map(|(c, byte)| Some((c, byte?)));
+        let usual = endings
+            .into_iter()
+            .max_by_key(|ending| all.iter().filter(|line| line.ending == *ending).count());
+        let legacy = all
+            .iter()
+            .flat_map(|line| characters(line.content))
+            .filter_map(|(c, byte)| Some((c, byte?)));
         let mut conventions = Self {
             usual_ending: usual.unwrap_or(b"\n"),
             legacy_bytes: legacy.collect(),
@@ -172,23 +215,37 @@ impl<'l> Conventions<'l> {
         };
         for line in replaced {
             if !line.ending.is_empty() {
-                conventions.replaced_endings.entry(line.text.trim()).or_default().push_back(line.ending);
+                conventions
+                    .replaced_endings
+                    .entry(line.text.trim())
+                    .or_default()
+                    .push_back(line.ending);
             }
             for (c, byte) in characters(line.content).filter(|(c, _)| !c.is_ascii()) {
-                conventions.replaced_characters.entry(c).or_default().push_back(byte);
+                conventions
+                    .replaced_characters
+                    .entry(c)
+                    .or_default()
+                    .push_back(byte);
             }
         }
         conventions
     }
 
     fn ending(&mut self, line: &'l str) -> &'l [u8] {
-        self.replaced_endings.get_mut(line.trim()).and_then(VecDeque::pop_front).unwrap_or(self.usual_ending)
+        self.replaced_endings
+            .get_mut(line.trim())
+            .and_then(VecDeque::pop_front)
+            .unwrap_or(self.usual_ending)
     }
 
     fn content(&mut self, line: &str) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(line.len());
         for c in line.chars() {
-            let before = self.replaced_characters.get_mut(&c).and_then(VecDeque::pop_front);
+            let before = self
+                .replaced_characters
+                .get_mut(&c)
+                .and_then(VecDeque::pop_front);
             match before.unwrap_or_else(|| self.legacy_bytes.get(&c).copied()) {
                 Some(byte) => bytes.push(byte),
                 None => bytes.extend(c.encode_utf8(&mut [0; 4]).as_bytes()),
@@ -209,21 +266,37 @@ mod tests {
 
     #[track_caller]
     fn check_edit(original: &[u8], edited: &str, expected: &[u8]) {
-        assert_eq!(decode(original).encode(edited).escape_ascii().to_string(), expected.escape_ascii().to_string());
+        assert_eq!(
+            decode(original).encode(edited).escape_ascii().to_string(),
+            expected.escape_ascii().to_string()
+        );
     }
 
     #[test]
     fn ordinary_files_decode_to_clean_text() {
-        assert_eq!(decode(b"\xEF\xBB\xBFa\rb\r\nc\r\r\n").text, "a\nb\r\nc\n\r\n");
+        assert_eq!(
+            decode(b"\xEF\xBB\xBFa\rb\r\nc\r\r\n").text,
+            "a\nb\r\nc\n\r\n"
+        );
         assert_eq!(decode(b"Pr\xFCfung \xC3\xBC \x80\x85").text, "Prüfung ü €…");
     }
 
     #[test]
     fn wide_encodings_are_refused() {
-        let files: [&[u8]; 6] =
-            [b"\xFF\xFE-\0", b"\xFE\xFF\0-", b"-\0-\0", b"\0-\0-", b"-\0\0\0", b"\0\0\xFE\xFF\0\0\0-"];
+        let files: [&[u8]; 6] = [
+            b"\xFF\xFE-\0",
+            b"\xFE\xFF\0-",
+            b"-\0-\0",
+            b"\0-\0-",
+            b"-\0\0\0",
+            b"\0\0\xFE\xFF\0\0\0-",
+        ];
         for bytes in files {
-            assert_eq!(Source::decode("m.tla", bytes).err(), Some(DecodeError::WideEncoding), "{bytes:?}");
+            assert_eq!(
+                Source::decode("m.tla", bytes).err(),
+                Some(DecodeError::WideEncoding),
+                "{bytes:?}"
+            );
         }
     }
 
@@ -237,7 +310,11 @@ mod tests {
 
     #[test]
     fn reindented_lines_keep_their_bytes() {
-        check_edit(b"a\xFC\rb\xC3\xBC\r\nc\xFC\n", " aü\n bü\n cü\n", b" a\xFC\r b\xC3\xBC\r\n c\xFC\n");
+        check_edit(
+            b"a\xFC\rb\xC3\xBC\r\nc\xFC\n",
+            " aü\n bü\n cü\n",
+            b" a\xFC\r b\xC3\xBC\r\n c\xFC\n",
+        );
     }
 
     /// Checks that decoding a file and encoding it again gives the original bytes. The test covers every file of up to
@@ -248,13 +325,22 @@ mod tests {
         let pieces: [&[u8]; 6] = [b"a", b"\r", b"\n", b"\xFC", b"\xC3", b"\xBC"];
         let mut files = vec![Vec::new()];
         for _ in 0..5 {
-            files = files.iter().flat_map(|file| pieces.map(|piece| [file, piece].concat())).collect();
+            files = files
+                .iter()
+                .flat_map(|file| pieces.map(|piece| [file, piece].concat()))
+                .collect();
             for file in &files {
                 let source = decode(file);
                 assert_eq!(&source.encode(&source.text), file);
                 for (at, _) in source.text.match_indices('\n') {
                     let edited = format!("{}\n{}", &source.text[..=at], &source.text[at + 1..]);
-                    assert!(decode(&source.encode(&edited)).text.lines().eq(edited.lines()), "{file:?} at {at}");
+                    assert!(
+                        decode(&source.encode(&edited))
+                            .text
+                            .lines()
+                            .eq(edited.lines()),
+                        "{file:?} at {at}"
+                    );
                 }
             }
         }

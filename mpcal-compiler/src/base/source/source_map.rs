@@ -23,7 +23,10 @@ pub(crate) struct MappedText {
 
 impl From<String> for MappedText {
     fn from(text: String) -> Self {
-        Self { text, mappings: Vec::new() }
+        Self {
+            text,
+            mappings: Vec::new(),
+        }
     }
 }
 
@@ -36,7 +39,11 @@ impl MappedText {
     /// Maps all parts of the text that have no origin yet to `origin`.
     pub(crate) fn within(mut self, origin: impl Into<Option<Span>>) -> Self {
         let bytes = 0..self.text.len();
-        self.mappings.extend(origin.into().map(|origin| Mapping { bytes, origin, is_copy: false }));
+        self.mappings.extend(origin.into().map(|origin| Mapping {
+            bytes,
+            origin,
+            is_copy: false,
+        }));
         self
     }
 
@@ -47,14 +54,21 @@ impl MappedText {
 
     pub(crate) fn append(&mut self, other: Self) {
         let start = self.text.len();
-        let moved = |m: Mapping| Mapping { bytes: m.bytes.start + start..m.bytes.end + start, ..m };
+        let moved = |m: Mapping| Mapping {
+            bytes: m.bytes.start + start..m.bytes.end + start,
+            ..m
+        };
         self.mappings.extend(other.mappings.into_iter().map(moved));
         self.text.push_str(&other.text);
     }
 
     /// Puts the text in parentheses, which get the origin of the whole text.
     pub(crate) fn parenthesized(self) -> Self {
-        let origin = self.mappings.iter().find(|m| m.bytes.len() == self.text.len()).map(|m| m.origin);
+        let origin = self
+            .mappings
+            .iter()
+            .find(|m| m.bytes.len() == self.text.len())
+            .map(|m| m.origin);
         let mut result = Self::from("(".to_owned());
         result.append(self);
         result.push_str(")");
@@ -80,13 +94,25 @@ impl Source {
         if self.mappings.is_empty() {
             return span;
         }
-        let innermost = |at| self.mappings.iter().filter(|m| m.bytes.contains(&at)).min_by_key(|m| m.bytes.len());
-        let counterpart = |m: &Mapping, at: usize| (m.origin.start + (at - m.bytes.start) as u32).min(m.origin.end);
+        let innermost = |at| {
+            self.mappings
+                .iter()
+                .filter(|m| m.bytes.contains(&at))
+                .min_by_key(|m| m.bytes.len())
+        };
+        let counterpart = |m: &Mapping, at: usize| {
+            (m.origin.start + (at - m.bytes.start) as u32).min(m.origin.end)
+        };
         let Range { start, end } = self.range(span);
-        let Some(first) = innermost(start) else { return span };
+        let Some(first) = innermost(start) else {
+            return span;
+        };
         let origin = if first.is_copy {
             let last = innermost(end.saturating_sub(1).max(start)).filter(|last| last.is_copy);
-            Span { start: counterpart(first, start), end: last.map_or(first.origin.end, |last| counterpart(last, end)) }
+            Span {
+                start: counterpart(first, start),
+                end: last.map_or(first.origin.end, |last| counterpart(last, end)),
+            }
         } else {
             first.origin
         };
@@ -108,24 +134,41 @@ impl Source {
         let ends = translation.text.match_indices('\n').map(|(at, _)| at + 1);
         let old_starts: Vec<_> = std::iter::once(0).chain(ends).collect();
         let new_ends = self.text[..end].rmatch_indices('\n').map(|(at, _)| at + 1);
-        let mut new_starts: Vec<_> = new_ends.take(translation.text.lines().count() + 1).collect();
+        let mut new_starts: Vec<_> = new_ends
+            .take(translation.text.lines().count() + 1)
+            .collect();
         new_starts.reverse();
         let generated = |at: usize| {
             let line = old_starts.partition_point(|start| *start <= at) - 1;
-            new_starts.get(line).map_or(end, |start| start + at - old_starts[line])
+            new_starts
+                .get(line)
+                .map_or(end, |start| start + at - old_starts[line])
         };
         let own = |at: u32| {
             let at = (at - original.base) as usize;
-            (if at > start { (at + self.text.len()).saturating_sub(original.text.len()) } else { at }) as u32
+            (if at > start {
+                (at + self.text.len()).saturating_sub(original.text.len())
+            } else {
+                at
+            }) as u32
         };
         let is_own = |origin: Span| {
-            original.base <= origin.start && origin.start < origin.end && origin.end <= original.end().end
+            original.base <= origin.start
+                && origin.start < origin.end
+                && origin.end <= original.end().end
         };
-        let adopted = translation.mappings.iter().filter(|m| is_own(m.origin)).map(|m| Mapping {
-            bytes: generated(m.bytes.start)..generated(m.bytes.end),
-            origin: Span { start: own(m.origin.start), end: own(m.origin.end) },
-            is_copy: m.is_copy,
-        });
+        let adopted = translation
+            .mappings
+            .iter()
+            .filter(|m| is_own(m.origin))
+            .map(|m| Mapping {
+                bytes: generated(m.bytes.start)..generated(m.bytes.end),
+                origin: Span {
+                    start: own(m.origin.start),
+                    end: own(m.origin.end),
+                },
+                is_copy: m.is_copy,
+            });
         self.mappings = adopted.collect();
         self
     }

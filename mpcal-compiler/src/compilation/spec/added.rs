@@ -5,7 +5,9 @@
 
 use std::collections::HashSet;
 
-use mpcal_eval::spec::{Behaviour, Builtin, Definition, DefinitionId, Location, Spec, Term, TermKind};
+use mpcal_eval::spec::{
+    Behaviour, Builtin, Definition, DefinitionId, Location, Spec, Term, TermKind,
+};
 use mpcal_values::Value;
 
 use crate::base::symbol::Symbol;
@@ -17,7 +19,11 @@ pub(super) fn position(spec: &Spec, name: Symbol) -> Option<usize> {
 }
 
 /// Returns `true` if `is_wanted` accepts a part of `term` or of a definition that it uses, outside any `ENABLED`.
-pub(super) fn reaches(definitions: &[Definition], term: &Term, is_wanted: impl Fn(&TermKind) -> bool) -> bool {
+pub(super) fn reaches(
+    definitions: &[Definition],
+    term: &Term,
+    is_wanted: impl Fn(&TermKind) -> bool,
+) -> bool {
     let mut visited = HashSet::new();
     let mut pending = vec![term];
 
@@ -37,9 +43,15 @@ pub(super) fn reaches(definitions: &[Definition], term: &Term, is_wanted: impl F
 
 /// Makes the behaviour of `spec` determine the variable `added`.
 pub(super) fn complete_behaviour(spec: &mut Spec, added: &Variable) {
-    let Some(variable) = position(spec, added.name) else { return };
-    let mut completer =
-        Completer { definitions: &mut spec.definitions, variable, open: Vec::new(), is_initialized: false };
+    let Some(variable) = position(spec, added.name) else {
+        return;
+    };
+    let mut completer = Completer {
+        definitions: &mut spec.definitions,
+        variable,
+        open: Vec::new(),
+        is_initialized: false,
+    };
 
     let start = match &mut spec.behaviour {
         None => return,
@@ -66,7 +78,12 @@ pub(super) fn complete_behaviour(spec: &mut Spec, added: &Variable) {
 
 /// Converts `e` to a term, or returns `None` if it is not a literal.
 fn literal(e: &Expr, location: Location) -> Option<Term> {
-    let all = |items: &[Expr]| items.iter().map(|item| literal(item, location)).collect::<Option<Vec<_>>>();
+    let all = |items: &[Expr]| {
+        items
+            .iter()
+            .map(|item| literal(item, location))
+            .collect::<Option<Vec<_>>>()
+    };
     let kind = match &e.kind {
         ExprKind::Bool(value) => TermKind::Literal(Value::Bool(*value)),
         ExprKind::Int(value) => TermKind::Literal(Value::Int(*value)),
@@ -95,13 +112,17 @@ impl<'s> Completer<'s> {
     fn formula(&mut self, term: &mut Term) -> bool {
         let is_mentioned = self.is_mentioned(term);
         match &mut term.kind {
-            TermKind::Builtin(Builtin::And | Builtin::Always, parts) => self.each(parts, Self::formula),
+            TermKind::Builtin(Builtin::And | Builtin::Always, parts) => {
+                self.each(parts, Self::formula)
+            }
             TermKind::Builtin(Builtin::ActionOrStutter, operands) => self.action(&mut operands[0]),
             TermKind::Builtin(Builtin::WeakFairness | Builtin::StrongFairness, operands) => {
                 self.is_mentioned(&operands[1]) && self.action(&mut operands[0])
             }
             TermKind::ForAll(_, body) => self.formula(body),
-            TermKind::Call(id, arguments) if self.can_enter(*id, arguments) => self.call(id, Self::formula),
+            TermKind::Call(id, arguments) if self.can_enter(*id, arguments) => {
+                self.call(id, Self::formula)
+            }
             _ => {
                 self.is_initialized |= is_mentioned;
                 false
@@ -115,12 +136,17 @@ impl<'s> Completer<'s> {
         match &mut term.kind {
             TermKind::Builtin(Builtin::Or, alternatives) => self.each(alternatives, Self::action),
             TermKind::Exists(_, body) => self.action(body),
-            TermKind::Call(id, arguments) if self.can_enter(*id, arguments) => self.call(id, Self::action),
+            TermKind::Call(id, arguments) if self.can_enter(*id, arguments) => {
+                self.call(id, Self::action)
+            }
             TermKind::Builtin(Builtin::If, operands) if is_mentioned => {
                 !self.is_mentioned(&operands[0]) && self.each(&mut operands[1..], Self::action)
             }
             TermKind::Builtin(Builtin::And, parts) if is_mentioned => {
-                let mut mentioning: Vec<_> = parts.iter_mut().filter(|part| self.is_mentioned(part)).collect();
+                let mut mentioning: Vec<_> = parts
+                    .iter_mut()
+                    .filter(|part| self.is_mentioned(part))
+                    .collect();
                 mentioning.len() == 1 && self.action(mentioning.remove(0))
             }
             _ if is_mentioned => false,
@@ -159,16 +185,26 @@ impl<'s> Completer<'s> {
     }
 
     fn is_mentioned(&self, term: &Term) -> bool {
-        reaches(self.definitions, term, |kind| matches!(kind, TermKind::Variable(own) if *own == self.variable))
+        reaches(
+            self.definitions,
+            term,
+            |kind| matches!(kind, TermKind::Variable(own) if *own == self.variable),
+        )
     }
 
     /// Adds a conjunct to `term` that applies `operator` to the variable and `operand`.
     fn conjoin(&self, term: &mut Term, operator: Builtin, operand: Option<Term>) {
         let location = term.location;
-        let mut operands = vec![Term { kind: TermKind::Variable(self.variable), location }];
+        let mut operands = vec![Term {
+            kind: TermKind::Variable(self.variable),
+            location,
+        }];
         operands.extend(operand);
 
-        let conjunct = Term { kind: TermKind::Builtin(operator, operands), location };
+        let conjunct = Term {
+            kind: TermKind::Builtin(operator, operands),
+            location,
+        };
         term.kind = TermKind::Builtin(Builtin::And, vec![term.clone(), conjunct]);
     }
 }

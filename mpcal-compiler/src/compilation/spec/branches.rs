@@ -10,13 +10,23 @@ use crate::base::source::{Sources, Span};
 
 /// Returns the spans of the generated branches of `spec`. `added` has the indices of the added variables.
 pub(super) fn generated(spec: &Spec, sources: &Sources, added: &[usize]) -> Vec<Span> {
-    let mut finder = Finder { spec, sources, added, found: Vec::new() };
-    spec.definitions.iter().for_each(|definition| finder.visit(&definition.body));
+    let mut finder = Finder {
+        spec,
+        sources,
+        added,
+        found: Vec::new(),
+    };
+    spec.definitions
+        .iter()
+        .for_each(|definition| finder.visit(&definition.body));
     finder.found
 }
 
 fn span(term: &Term) -> Span {
-    Span { start: term.location.start, end: term.location.end }
+    Span {
+        start: term.location.start,
+        end: term.location.end,
+    }
 }
 
 struct Finder<'s> {
@@ -52,23 +62,34 @@ impl Finder<'_> {
 
     /// Returns `true` if `arm`, which follows the arm `previous`, holds an answer or ends the faults.
     fn is_environment_step(&self, previous: &Term, arm: &Term) -> bool {
-        let start = self.text_before(span(previous)).len() + self.sources.slice(span(previous)).len();
+        let start =
+            self.text_before(span(previous)).len() + self.sources.slice(span(previous)).len();
         let comments = self.text_before(span(arm)).get(start..).unwrap_or_default();
         let text = self.sources.slice(span(arm));
 
         let holds = |line: &str| line.contains("\\* Hold ") && line.contains(" via ");
-        let is_set = |variable: &usize| text.contains(&format!("{}' = TRUE", self.spec.variables[*variable]));
+        let is_set = |variable: &usize| {
+            text.contains(&format!("{}' = TRUE", self.spec.variables[*variable]))
+        };
         comments.lines().chain(text.lines()).any(holds) || self.added.iter().any(is_set)
     }
 
     fn starts_inside_macro(&self, arm: &Term) -> bool {
         if let TermKind::Builtin(Builtin::And, parts) = &arm.kind {
-            return parts.first().is_some_and(|first| self.starts_inside_macro(first));
+            return parts
+                .first()
+                .is_some_and(|first| self.starts_inside_macro(first));
         }
 
         // The author's own arm can start with an expansion, but that has a comment above it.
-        let before = self.text_before(span(arm)).trim_end_matches(|c: char| c.is_whitespace() || "/\\".contains(c));
-        self.is_standard(arm) && !before.lines().next_back().is_some_and(|line| line.contains("\\*"))
+        let before = self
+            .text_before(span(arm))
+            .trim_end_matches(|c: char| c.is_whitespace() || "/\\".contains(c));
+        self.is_standard(arm)
+            && !before
+                .lines()
+                .next_back()
+                .is_some_and(|line| line.contains("\\*"))
     }
 
     fn is_standard(&self, term: &Term) -> bool {
@@ -78,12 +99,16 @@ impl Finder<'_> {
     }
 
     fn uses_added(&self, term: &Term) -> bool {
-        let is_added = |kind: &TermKind| matches!(kind, TermKind::Variable(own) if self.added.contains(own));
+        let is_added =
+            |kind: &TermKind| matches!(kind, TermKind::Variable(own) if self.added.contains(own));
         reaches(&self.spec.definitions, term, is_added)
     }
 
     fn text_before(&self, span: Span) -> &str {
         let file = self.sources.file(span);
-        file.slice(Span { start: file.span(0..0).start, end: span.start })
+        file.slice(Span {
+            start: file.span(0..0).start,
+            end: span.start,
+        })
     }
 }

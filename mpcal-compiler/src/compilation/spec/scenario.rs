@@ -9,10 +9,20 @@ use crate::base::source::Span;
 use crate::ir::resolved::Variable;
 
 /// Keeps the configuration at `configuration` from hiding crashes.
-pub(super) fn expose_crashes(spec: &mut Spec, has_layout: bool, configuration: Span, out: &mut Diagnostics) {
-    let Some(Behaviour::Specification(steps) | Behaviour::InitAndNext(_, steps)) = &spec.behaviour else { return };
+pub(super) fn expose_crashes(
+    spec: &mut Spec,
+    has_layout: bool,
+    configuration: Span,
+    out: &mut Diagnostics,
+) {
+    let Some(Behaviour::Specification(steps) | Behaviour::InitAndNext(_, steps)) = &spec.behaviour
+    else {
+        return;
+    };
     let is_crash = |kind: &TermKind| {
-        let TermKind::Call(id, _) = kind else { return false };
+        let TermKind::Call(id, _) = kind else {
+            return false;
+        };
         spec.definitions[id.0 as usize].name.contains(CRASH_ACTION)
     };
     if !reaches(&spec.definitions, &steps.term, is_crash) {
@@ -37,10 +47,19 @@ pub(super) fn reduced_instance(instance: Span, name: &str) -> Diagnostic {
 
 /// Extends the `VIEW` by the variables that the translation has `added`, whose steps the view would otherwise hide.
 pub(super) fn extend_view(spec: &mut Spec, added: &[Variable]) {
-    let positions: Vec<_> = added.iter().filter_map(|variable| position(spec, variable.name)).collect();
+    let positions: Vec<_> = added
+        .iter()
+        .filter_map(|variable| position(spec, variable.name))
+        .collect();
     if let Some(view) = spec.view.as_mut().filter(|_| !added.is_empty()) {
         let location = view.term.location;
-        let variables = positions.into_iter().map(|position| Term { kind: TermKind::Variable(position), location });
-        view.term.kind = TermKind::Builtin(Builtin::Tuple, variables.chain([view.term.clone()]).collect());
+        let variables = positions.into_iter().map(|position| Term {
+            kind: TermKind::Variable(position),
+            location,
+        });
+        view.term.kind = TermKind::Builtin(
+            Builtin::Tuple,
+            variables.chain([view.term.clone()]).collect(),
+        );
     }
 }

@@ -10,10 +10,20 @@ use crate::base::source::Source;
 fn compile(modules: &[(&str, &str)], configuration: &str) -> SpecCompilation {
     let read = |name: &str| {
         let (_, text) = modules.iter().find(|(known, _)| *known == name)?;
-        Some(Source::new(format!("{name}.tla"), format!("---- MODULE {name} ----\n{text}\n====\n")))
+        Some(Source::new(
+            format!("{name}.tla"),
+            format!("---- MODULE {name} ----\n{text}\n====\n"),
+        ))
     };
-    let options = SpecOptions { configuration: Some(Source::new("M.cfg", configuration)), ..SpecOptions::default() };
-    SpecCompilation::new(read("M").expect("there is a root module"), &|name| Ok(read(name)), options)
+    let options = SpecOptions {
+        configuration: Some(Source::new("M.cfg", configuration)),
+        ..SpecOptions::default()
+    };
+    SpecCompilation::new(
+        read("M").expect("there is a root module"),
+        &|name| Ok(read(name)),
+        options,
+    )
 }
 
 /// A printer of terms in prefix form. It names the locals of a definition `a`, `b`, … in order of appearance.
@@ -27,7 +37,11 @@ impl Printer<'_> {
         if !self.locals.contains(&id) {
             self.locals.push(id);
         }
-        let at = self.locals.iter().position(|known| *known == id).expect("the local was added");
+        let at = self
+            .locals
+            .iter()
+            .position(|known| *known == id)
+            .expect("the local was added");
         char::from(b'a' + at as u8).to_string()
     }
 
@@ -37,7 +51,11 @@ impl Printer<'_> {
 
     fn definition(&mut self, name: &str, definition: &Definition) -> String {
         let parameters = self.locals(definition.parameters.iter().map(|parameter| parameter.id));
-        format!("{} == {}", applied(name, &parameters), self.term(&definition.body))
+        format!(
+            "{} == {}",
+            applied(name, &parameters),
+            self.term(&definition.body)
+        )
     }
 
     fn term(&mut self, term: &Term) -> String {
@@ -48,8 +66,13 @@ impl Printer<'_> {
             TermKind::Call(id, _) => self.spec.definitions[id.0 as usize].name.to_string(),
             TermKind::Builtin(builtin, _) => format!("{builtin:?}"),
             TermKind::Unsupported(message) => format!("<{message}>"),
-            TermKind::Lambda(names, _) => format!("LAMBDA {} : ", self.locals(names.iter().copied()).join(", ")),
-            TermKind::Exists(binders, _) => format!("Exists {} : ", self.local(binders[0].names[0])),
+            TermKind::Lambda(names, _) => format!(
+                "LAMBDA {} : ",
+                self.locals(names.iter().copied()).join(", ")
+            ),
+            TermKind::Exists(binders, _) => {
+                format!("Exists {} : ", self.local(binders[0].names[0]))
+            }
             TermKind::Let(definitions, _) => format!("LET {} : ", self.local(definitions[0].0)),
             TermKind::Case(..) => "CASE".to_owned(),
             _ => "…".to_owned(),
@@ -71,12 +94,25 @@ fn applied(head: &str, operands: &[String]) -> String {
 fn check(modules: &[(&str, &str)], configuration: &str, expected: &Expect) {
     let compilation = compile(modules, configuration);
     let diagnostics = compilation.diagnostics();
-    let mut lines: Vec<_> =
-        diagnostics.iter().map(|d| format!("{:?}[{}]: {}\n", d.severity, d.code, d.message)).collect();
+    let mut lines: Vec<_> = diagnostics
+        .iter()
+        .map(|d| format!("{:?}[{}]: {}\n", d.severity, d.code, d.message))
+        .collect();
     if let Some(spec) = compilation.spec() {
-        let printer = || Printer { spec, locals: Vec::new() };
-        lines.extend(spec.assumptions.iter().map(|one| format!("ASSUME {}\n", printer().term(&one.term))));
-        lines.extend(spec.definitions.iter().map(|one| printer().definition(&one.name, one) + "\n"));
+        let printer = || Printer {
+            spec,
+            locals: Vec::new(),
+        };
+        lines.extend(
+            spec.assumptions
+                .iter()
+                .map(|one| format!("ASSUME {}\n", printer().term(&one.term))),
+        );
+        lines.extend(
+            spec.definitions
+                .iter()
+                .map(|one| printer().definition(&one.name, one) + "\n"),
+        );
     }
     expected.assert_eq(&lines.concat());
 }
@@ -84,7 +120,10 @@ fn check(modules: &[(&str, &str)], configuration: &str, expected: &Expect) {
 #[test]
 fn a_diamond_shares_its_definitions_and_assumptions() {
     let modules = [
-        ("M", "EXTENDS A, B\nUnused == 1\nAXIOM FALSE\nASSUME InA = InB"),
+        (
+            "M",
+            "EXTENDS A, B\nUnused == 1\nAXIOM FALSE\nASSUME InA = InB",
+        ),
         ("A", "EXTENDS Base\nLOCAL Own == 1\nInA == <<Own, Shared>>"),
         ("B", "EXTENDS Base\nLOCAL Own == 2\nInB == <<Own, Shared>>"),
         ("Base", "CONSTANT N\nASSUME N\nShared == N"),
@@ -129,7 +168,10 @@ fn instance_parameters_come_first() {
 #[test]
 fn an_instance_in_a_let_captures_locals() {
     let modules = [
-        ("M", "ASSUME \\E n \\in {1} : LET G(x) == <<x>>\n I == INSTANCE A WITH N <- G(n) IN I!Get"),
+        (
+            "M",
+            "ASSUME \\E n \\in {1} : LET G(x) == <<x>>\n I == INSTANCE A WITH N <- G(n) IN I!Get",
+        ),
         ("A", "CONSTANT N\nGet == N"),
     ];
     check(
@@ -146,7 +188,10 @@ fn an_instance_in_a_let_captures_locals() {
 #[test]
 fn definitions_that_an_instance_leaves_alone_are_not_copied() {
     let modules = [
-        ("M", "EXTENDS Base\nI == INSTANCE A WITH K <- 1\nASSUME I!Get = Shared"),
+        (
+            "M",
+            "EXTENDS Base\nI == INSTANCE A WITH K <- 1\nASSUME I!Get = Shared",
+        ),
         ("A", "EXTENDS Base\nCONSTANT K\nGet == <<K, Shared>>"),
         ("Base", "CONSTANT N\nShared == N"),
     ];
@@ -179,8 +224,13 @@ fn a_nested_module_sees_the_enclosing_one() {
 
 #[test]
 fn only_a_module_override_reaches_into_an_instance() {
-    let modules =
-        [("M", "INSTANCE A WITH N <- 1\nOther == 2\nASSUME Op = Inside"), ("A", "CONSTANT N\nOp == N\nInside == Op")];
+    let modules = [
+        (
+            "M",
+            "INSTANCE A WITH N <- 1\nOther == 2\nASSUME Op = Inside",
+        ),
+        ("A", "CONSTANT N\nOp == N\nInside == Op"),
+    ];
     check(
         &modules,
         "CONSTANT Op <- Other",
@@ -287,7 +337,10 @@ fn level_errors_are_reported() {
 
 #[test]
 fn configuration_errors_are_reported() {
-    let modules = [("M", "CONSTANT N\nVARIABLE x\nInit == x = N\nNext == x' = x\nOp(a) == a")];
+    let modules = [(
+        "M",
+        "CONSTANT N\nVARIABLE x\nInit == x = N\nNext == x' = x\nOp(a) == a",
+    )];
     check(
         &modules,
         "CONSTANT Op <- Init Absent <- Init Init <- [Nowhere]Init",
@@ -321,32 +374,57 @@ fn identifiers_are_ordered_before_string_literals() {
     let names = &compilation.spec().expect("the modules are valid").names;
     let positions = ["model", "text", "y", "field", "inA", "inB", "set", "body"]
         .map(|name| names.iter().position(|known| **known == *name));
-    assert!(positions[0].is_some() && positions.is_sorted(), "{positions:?}");
+    assert!(
+        positions[0].is_some() && positions.is_sorted(),
+        "{positions:?}"
+    );
 }
 
 #[test]
 fn an_algorithm_without_a_translation_is_translated() {
-    let modules =
-        [("M", "EXTENDS A"), ("A", "(* --algorithm A { variables on = FALSE, unset; { flip: on := ~on; } } *)")];
+    let modules = [
+        ("M", "EXTENDS A"),
+        (
+            "A",
+            "(* --algorithm A { variables on = FALSE, unset; { flip: on := ~on; } } *)",
+        ),
+    ];
     let compilation = compile(&modules, "");
-    let spec = compilation.spec().unwrap_or_else(|| panic!("{}", compilation.report(false)));
+    let spec = compilation
+        .spec()
+        .unwrap_or_else(|| panic!("{}", compilation.report(false)));
     assert!(spec.variables.iter().any(|name| &**name == "on") && spec.behaviour.is_some());
-    assert_eq!((spec.dialect, compilation.has_mpcal_block()), (Dialect::Rust, false));
+    assert_eq!(
+        (spec.dialect, compilation.has_mpcal_block()),
+        (Dialect::Rust, false)
+    );
 }
 
 #[test]
 fn a_bundle_has_its_modules_and_its_configuration() {
     let text = "---- MODULE M ----\nEXTENDS A\n====\n---- MODULE A ----\nCONSTANT N\nASSUME N\n====\n---- CONFIG M ----\nCONSTANT N = TRUE\n====";
-    let options = SpecOptions { configuration: Some(Source::new("M.tla", text)), ..SpecOptions::default() };
+    let options = SpecOptions {
+        configuration: Some(Source::new("M.tla", text)),
+        ..SpecOptions::default()
+    };
     let compilation = SpecCompilation::new(Source::new("M.tla", text), &|_| Ok(None), options);
-    assert_eq!(compilation.spec().map(|spec| spec.assumptions.len()), Some(1), "{}", compilation.report(false));
+    assert_eq!(
+        compilation.spec().map(|spec| spec.assumptions.len()),
+        Some(1),
+        "{}",
+        compilation.report(false)
+    );
 }
 
 #[test]
 fn deep_nesting_is_accepted_up_to_a_limit() {
     let codes = |body: String| {
         let compilation = compile(&[("M", &format!("ASSUME {body}"))], "");
-        compilation.diagnostics().iter().map(|d| d.code).collect::<Vec<_>>()
+        compilation
+            .diagnostics()
+            .iter()
+            .map(|d| d.code)
+            .collect::<Vec<_>>()
     };
     let nested = |depth| format!("{}TRUE{}", "{".repeat(depth), "}".repeat(depth));
     assert!(codes(nested(990)).is_empty());
@@ -358,7 +436,10 @@ fn deep_nesting_is_accepted_up_to_a_limit() {
 #[test]
 fn an_endless_chain_of_instances_is_an_error() {
     let modules = [
-        ("M", "EXTENDS A\nI == INSTANCE A WITH N <- {N}\nOther == I!Get\nASSUME Get"),
+        (
+            "M",
+            "EXTENDS A\nI == INSTANCE A WITH N <- {N}\nOther == I!Get\nASSUME Get",
+        ),
         ("A", "CONSTANT N\nOp == N\nGet == Op"),
     ];
     check(

@@ -15,7 +15,11 @@ impl<'e> Direct<'e> {
             (Op::Union, [a, b]) => Value::Set(sets::union(self.set(a)?, self.set(b)?)),
             (Op::Intersection, [a, b]) => {
                 let (a, b) = (self.set(a)?, self.set(b)?);
-                Value::Set(if a.len() <= b.len() { a.intersection(&b) } else { b.intersection(&a) })
+                Value::Set(if a.len() <= b.len() {
+                    a.intersection(&b)
+                } else {
+                    b.intersection(&a)
+                })
             }
             (Op::Difference, [a, b]) => Value::Set(self.set(a)?.difference(&self.set(b)?)),
             (Op::PowerSet, [a]) => sets::power_set(&self.set(a)?)?,
@@ -32,13 +36,17 @@ impl<'e> Direct<'e> {
             (Op::Tail, [a]) => Value::Seq(rt::tail::<Value>(self.sequence(a)?)?),
             (Op::Append, [a, b]) => Value::Seq(rt::append(self.sequence(a)?, &self.value(b)?)),
             (Op::Concat, [a, b]) => Value::Seq(rt::concat(self.sequence(a)?, &self.sequence(b)?)),
-            (Op::SubSeq, [a, from, to]) => {
-                Value::Seq(rt::sub_seq(&self.sequence(a)?, self.integer(from)?, self.integer(to)?)?)
-            }
+            (Op::SubSeq, [a, from, to]) => Value::Seq(rt::sub_seq(
+                &self.sequence(a)?,
+                self.integer(from)?,
+                self.integer(to)?,
+            )?),
             (Op::SelectSeq, [a, test]) => self.select(a, test)?,
             (Op::Single, [a, b]) => Value::function(rt::single(&self.value(a)?, &self.value(b)?)),
             (Op::Merge, [a, b]) => merge(self.value(a)?, self.value(b)?)?,
-            (Op::Assert, [a, message]) if self.truth(a)? => self.inspect(message, |_| Ok(Value::Bool(true)))?,
+            (Op::Assert, [a, message]) if self.truth(a)? => {
+                self.inspect(message, |_| Ok(Value::Bool(true)))?
+            }
             (Op::TLCEval, [a]) => self.value(a)?,
             (Op::Range, [a, b]) => sets::range(self.integer(a)?, self.integer(b)?)?,
             _ => match self.arithmetic(op, operands)? {
@@ -83,9 +91,13 @@ impl<'e> Direct<'e> {
     pub(super) fn arithmetic(&mut self, op: Op, operands: &'e [Expr]) -> Outcome<Option<i64>> {
         Ok(Some(match (op, operands) {
             (Op::Cardinality, [a]) => i64::try_from(self.cardinality(a)?).map_err(|_| Declined)?,
-            (Op::Len, [a]) => {
-                self.inspect(a, |a| if let Value::Seq(a) = a { Ok(rt::len(a)) } else { Err(Declined) })?
-            }
+            (Op::Len, [a]) => self.inspect(a, |a| {
+                if let Value::Seq(a) = a {
+                    Ok(rt::len(a))
+                } else {
+                    Err(Declined)
+                }
+            })?,
             (Op::Negate, [a]) => rt::negate(self.integer(a)?)?,
             (Op::Plus, [a, b]) => rt::add(self.integer(a)?, self.integer(b)?)?,
             (Op::Minus, [a, b]) => rt::subtract(self.integer(a)?, self.integer(b)?)?,
@@ -107,7 +119,9 @@ impl<'e> Direct<'e> {
             }
             _ => return Err(Declined),
         };
-        let [parameter] = parameters[..] else { return Err(Declined) };
+        let [parameter] = parameters[..] else {
+            return Err(Declined);
+        };
         let mut kept = Seq::new();
         for item in self.sequence(sequence)?.iter() {
             let is_kept = self.with_arguments(&[], &[], |this| {
@@ -128,11 +142,16 @@ fn merge(first: Value, second: Value) -> Outcome<Value> {
         (first, Value::Seq(mut items)) if length(&first) <= items.len() => {
             let first = function(first)?;
             let fits = first.keys().all(|key| matches!(key, Value::Int(1..)))
-                && first.keys().last().is_none_or(|last| last <= Value::Int(items.len() as i64 + 1));
+                && first
+                    .keys()
+                    .last()
+                    .is_none_or(|last| last <= Value::Int(items.len() as i64 + 1));
             if fits {
                 for (key, value) in first.iter() {
                     match key {
-                        Value::Int(at) if at as usize <= items.len() => *items.at_mut(at)? = value.clone(),
+                        Value::Int(at) if at as usize <= items.len() => {
+                            *items.at_mut(at)? = value.clone()
+                        }
                         _ => items.push(value.clone()),
                     }
                 }

@@ -32,9 +32,12 @@ impl Elements {
 
     /// Calls `visit` for each element, until it returns `true`.
     pub(super) fn any(&self, mut visit: impl FnMut(Value) -> Outcome<bool>) -> Outcome<bool> {
-        let mut decide = |element| Some(visit(element)).filter(|outcome| !matches!(outcome, Ok(false)));
+        let mut decide =
+            |element| Some(visit(element)).filter(|outcome| !matches!(outcome, Ok(false)));
         let decision = match self {
-            Self::Range(first, len) => (0..*len).find_map(|at| decide(Value::Int(first + at as i64))),
+            Self::Range(first, len) => {
+                (0..*len).find_map(|at| decide(Value::Int(first + at as i64)))
+            }
             Self::Set(set) => set.iter().cloned().find_map(decide),
         };
         decision.unwrap_or(Ok(false))
@@ -43,7 +46,10 @@ impl Elements {
 
 /// Returns `true` for an operator on sets whose membership test consults its operands one by one.
 fn is_composite(op: Op) -> bool {
-    matches!(op, Op::Union | Op::Intersection | Op::Difference | Op::PowerSet | Op::Seq)
+    matches!(
+        op,
+        Op::Union | Op::Intersection | Op::Difference | Op::PowerSet | Op::Seq
+    )
 }
 
 /// Returns the number of integers in `first..last`, provided that generated code could enumerate them.
@@ -53,14 +59,22 @@ fn range_len(first: i64, last: i64) -> Outcome<usize> {
 }
 
 pub(super) fn range(first: i64, last: i64) -> Outcome<Value> {
-    (range_len(first, last)? <= MAX_BUILT).then(|| Value::Set((first..=last).map(Value::Int).collect())).ok_or(Declined)
+    (range_len(first, last)? <= MAX_BUILT)
+        .then(|| Value::Set((first..=last).map(Value::Int).collect()))
+        .ok_or(Declined)
 }
 
 pub(super) fn power_set(set: &Set<Value>) -> Outcome<Value> {
     if set.len() > MAX_BUILT.ilog2() as usize {
         return Err(Declined);
     }
-    Ok(Value::Set(rt::power_set(set)?.iter().cloned().map(Value::Set).collect()))
+    Ok(Value::Set(
+        rt::power_set(set)?
+            .iter()
+            .cloned()
+            .map(Value::Set)
+            .collect(),
+    ))
 }
 
 /// Returns the union of two sets. It shares the storage of the larger one, and copies only the chunks that change.
@@ -81,7 +95,9 @@ pub(super) fn union(a: Set<Value>, b: Set<Value>) -> Set<Value> {
     let (mut both, mut others) = (large.clone(), large.iter().peekable());
     for element in small.iter() {
         loop {
-            let found = others.peek().map_or(Ordering::Greater, |other| order(other, element));
+            let found = others
+                .peek()
+                .map_or(Ordering::Greater, |other| order(other, element));
             if found == Ordering::Greater {
                 both.insert(element.clone());
             } else {
@@ -102,9 +118,13 @@ fn combinations(factors: &[Set<Value>], build: &dyn Fn(Vec<Value>) -> Value) -> 
         if choices.len().saturating_mul(factor.len()) > MAX_BUILT {
             return Err(Declined);
         }
-        let extended = |choice: &Vec<Value>, element: &Value| [&choice[..], std::slice::from_ref(element)].concat();
-        choices =
-            choices.iter().flat_map(|choice| factor.iter().map(move |element| extended(choice, element))).collect();
+        let extended = |choice: &Vec<Value>, element: &Value| {
+            [&choice[..], std::slice::from_ref(element)].concat()
+        };
+        choices = choices
+            .iter()
+            .flat_map(|choice| factor.iter().map(move |element| extended(choice, element)))
+            .collect();
     }
     Ok(Value::Set(choices.into_iter().map(build).collect()))
 }
@@ -124,15 +144,21 @@ impl<'e> Direct<'e> {
     fn some_element(&mut self, set: &'e Expr) -> Outcome<Value> {
         match &set.kind {
             ExprKind::RecordSet(fields) => {
-                let fields = fields.iter().map(|(name, factor)| Ok((name.value(), self.some_element(factor)?)));
+                let fields = fields
+                    .iter()
+                    .map(|(name, factor)| Ok((name.value(), self.some_element(factor)?)));
                 Ok(Value::function(fields.collect::<Outcome<_>>()?))
             }
             ExprKind::Call(id, arguments) if self.constant_set(set).is_none() => {
                 let operator = &self.model().operators[id.index()];
-                self.with_arguments(&operator.parameters, arguments, |this| this.some_element(&operator.body))
+                self.with_arguments(&operator.parameters, arguments, |this| {
+                    this.some_element(&operator.body)
+                })
             }
             _ => match self.elements(set)? {
-                Elements::Range(first, len) => (len > 0).then_some(Value::Int(first)).ok_or(Declined),
+                Elements::Range(first, len) => {
+                    (len > 0).then_some(Value::Int(first)).ok_or(Declined)
+                }
                 Elements::Set(set) => set.iter().next().cloned().ok_or(Declined),
             },
         }
@@ -140,13 +166,20 @@ impl<'e> Direct<'e> {
 
     /// Returns the elements of `set` if it names an operator whose value is cached.
     fn constant_set(&mut self, set: &'e Expr) -> Option<Set<Value>> {
-        let ExprKind::Call(id, _) = &set.kind else { return None };
+        let ExprKind::Call(id, _) = &set.kind else {
+            return None;
+        };
         self.program.code().constant_operators.0[id.index()].as_ref()?;
         self.set(set).ok()
     }
 
     /// Returns an element of `[from -> to]` that agrees with the function `wanted` wherever that is possible.
-    pub(in crate::eval) fn closest_function(&mut self, from: &'e Expr, to: &'e Expr, wanted: &Value) -> Outcome<Value> {
+    pub(in crate::eval) fn closest_function(
+        &mut self,
+        from: &'e Expr,
+        to: &'e Expr,
+        wanted: &Value,
+    ) -> Outcome<Value> {
         let mut function = Function::new();
         for key in self.set(from)?.iter() {
             let value = match rt::value_at(wanted, key) {
@@ -179,18 +212,28 @@ impl<'e> Direct<'e> {
     }
 
     pub(super) fn product(&mut self, factors: &'e [Expr]) -> Outcome<Value> {
-        let factors = factors.iter().map(|factor| self.set(factor)).collect::<Outcome<Vec<_>>>()?;
+        let factors = factors
+            .iter()
+            .map(|factor| self.set(factor))
+            .collect::<Outcome<Vec<_>>>()?;
         combinations(&factors, &|items| Value::Seq(items.into_iter().collect()))
     }
 
     pub(super) fn record_set(&mut self, fields: &'e [(Symbol, Expr)]) -> Outcome<Value> {
-        let factors = fields.iter().map(|(_, factor)| self.set(factor)).collect::<Outcome<Vec<_>>>()?;
-        combinations(&factors, &|items| Value::function(fields.iter().map(|own| own.0.value()).zip(items).collect()))
+        let factors = fields
+            .iter()
+            .map(|(_, factor)| self.set(factor))
+            .collect::<Outcome<Vec<_>>>()?;
+        combinations(&factors, &|items| {
+            Value::function(fields.iter().map(|own| own.0.value()).zip(items).collect())
+        })
     }
 
     pub(super) fn function_set(&mut self, from: &'e Expr, to: &'e Expr) -> Outcome<Value> {
         let (keys, values) = (self.set(from)?, self.set(to)?);
-        combinations(&vec![values; keys.len()], &|items| Value::function(keys.iter().cloned().zip(items).collect()))
+        combinations(&vec![values; keys.len()], &|items| {
+            Value::function(keys.iter().cloned().zip(items).collect())
+        })
     }
 
     /// Evaluates `element \in set`.
@@ -209,15 +252,21 @@ impl<'e> Direct<'e> {
                     _ => self.check_set(operand),
                 })
             }
-            ExprKind::Builtin(op, bounds) if op.id == Op::Range => {
-                bounds.iter().try_for_each(|bound| self.integer(bound).map(drop))
+            ExprKind::Builtin(op, bounds) if op.id == Op::Range => bounds
+                .iter()
+                .try_for_each(|bound| self.integer(bound).map(drop)),
+            ExprKind::RecordSet(fields) => fields
+                .iter()
+                .try_for_each(|(_, factor)| self.check_set(factor)),
+            ExprKind::FunctionSet(from, to) => {
+                self.check_set(from).and_then(|()| self.check_set(to))
             }
-            ExprKind::RecordSet(fields) => fields.iter().try_for_each(|(_, factor)| self.check_set(factor)),
-            ExprKind::FunctionSet(from, to) => self.check_set(from).and_then(|()| self.check_set(to)),
             ExprKind::Filter(binding, _) => self.check_set(&binding.set),
             ExprKind::Call(id, arguments) if self.constant_set(set).is_none() => {
                 let operator = &self.model().operators[id.index()];
-                self.with_arguments(&operator.parameters, arguments, |this| this.check_operands(&operator.body))
+                self.with_arguments(&operator.parameters, arguments, |this| {
+                    this.check_operands(&operator.body)
+                })
             }
             _ => Ok(()),
         }
@@ -227,14 +276,24 @@ impl<'e> Direct<'e> {
     fn check_set(&mut self, set: &'e Expr) -> Outcome<()> {
         match &set.kind {
             ExprKind::Builtin(op, _) if matches!(op.id, Op::Nat | Op::Int | Op::String) => Ok(()),
-            ExprKind::Builtin(op, _) if is_composite(op.id) || op.id == Op::Range => self.check_operands(set),
-            ExprKind::Builtin(op, operands) if op.id == Op::Domain => self.inspect(&operands[0], |function| {
-                matches!(function, Value::Seq(_) | Value::Function(_)).then_some(()).ok_or(Declined)
-            }),
-            ExprKind::RecordSet(_) | ExprKind::FunctionSet(..) | ExprKind::Filter(..) => self.check_operands(set),
+            ExprKind::Builtin(op, _) if is_composite(op.id) || op.id == Op::Range => {
+                self.check_operands(set)
+            }
+            ExprKind::Builtin(op, operands) if op.id == Op::Domain => {
+                self.inspect(&operands[0], |function| {
+                    matches!(function, Value::Seq(_) | Value::Function(_))
+                        .then_some(())
+                        .ok_or(Declined)
+                })
+            }
+            ExprKind::RecordSet(_) | ExprKind::FunctionSet(..) | ExprKind::Filter(..) => {
+                self.check_operands(set)
+            }
             ExprKind::Call(id, arguments) if self.constant_set(set).is_none() => {
                 let operator = &self.model().operators[id.index()];
-                self.with_arguments(&operator.parameters, arguments, |this| this.check_set(&operator.body))
+                self.with_arguments(&operator.parameters, arguments, |this| {
+                    this.check_set(&operator.body)
+                })
             }
             _ => self.set(set).map(drop),
         }
@@ -249,15 +308,27 @@ impl<'e> Direct<'e> {
                 (Op::Range, [first, last], Value::Int(number)) => {
                     Ok((self.integer(first)?..=self.integer(last)?).contains(number))
                 }
-                (Op::Domain, [function], _) => self.inspect(function, |own| Ok(rt::in_domain(element, own)?)),
-                (Op::Union, [a, b], _) => Ok(self.has_element(a, element)? || self.has_element(b, element)?),
-                (Op::Intersection, [a, b], _) => Ok(self.has_element(a, element)? && self.has_element(b, element)?),
-                (Op::Difference, [a, b], _) => Ok(self.has_element(a, element)? && !self.has_element(b, element)?),
-                (Op::PowerSet, [base], Value::Set(subset)) => self.contains_all(base, &mut subset.iter()),
+                (Op::Domain, [function], _) => {
+                    self.inspect(function, |own| Ok(rt::in_domain(element, own)?))
+                }
+                (Op::Union, [a, b], _) => {
+                    Ok(self.has_element(a, element)? || self.has_element(b, element)?)
+                }
+                (Op::Intersection, [a, b], _) => {
+                    Ok(self.has_element(a, element)? && self.has_element(b, element)?)
+                }
+                (Op::Difference, [a, b], _) => {
+                    Ok(self.has_element(a, element)? && !self.has_element(b, element)?)
+                }
+                (Op::PowerSet, [base], Value::Set(subset)) => {
+                    self.contains_all(base, &mut subset.iter())
+                }
                 (Op::Seq, [base], Value::Seq(items)) => self.contains_all(base, &mut items.iter()),
                 _ => Ok(rt::member(element, &self.set(set)?)?),
             },
-            (ExprKind::RecordSet(fields), Value::Function(record)) if record.len() == fields.len() => {
+            (ExprKind::RecordSet(fields), Value::Function(record))
+                if record.len() == fields.len() =>
+            {
                 for (name, factor) in fields {
                     if !self.has_element(factor, record.get(&name.value()).ok_or(Declined)?)? {
                         return Ok(false);
@@ -266,15 +337,26 @@ impl<'e> Direct<'e> {
                 Ok(true)
             }
             (ExprKind::FunctionSet(from, to), Value::Seq(items)) => match self.elements(from)? {
-                Elements::Range(1, len) => Ok(len == items.len() && self.contains_all(to, &mut items.iter())?),
-                _ => Ok(self.set(from)? == rt::value_domain(element)? && self.contains_all(to, &mut items.iter())?),
+                Elements::Range(1, len) => {
+                    Ok(len == items.len() && self.contains_all(to, &mut items.iter())?)
+                }
+                _ => Ok(self.set(from)? == rt::value_domain(element)?
+                    && self.contains_all(to, &mut items.iter())?),
             },
-            (ExprKind::FunctionSet(from, to), Value::Function(function)) => {
-                Ok(self.set(from)? == rt::domain(function) && self.contains_all(to, &mut function.values())?)
-            }
-            (ExprKind::Filter(Binding { names, tuple: false, .. }, _), _) if names.len() == 1 => {
-                self.contains_all(set, &mut std::iter::once(element))
-            }
+            (ExprKind::FunctionSet(from, to), Value::Function(function)) => Ok(self.set(from)?
+                == rt::domain(function)
+                && self.contains_all(to, &mut function.values())?),
+            (
+                ExprKind::Filter(
+                    Binding {
+                        names,
+                        tuple: false,
+                        ..
+                    },
+                    _,
+                ),
+                _,
+            ) if names.len() == 1 => self.contains_all(set, &mut std::iter::once(element)),
             (ExprKind::Call(id, arguments), _) => {
                 let operator = &self.model().operators[id.index()];
                 match self.constant_set(set) {
@@ -289,8 +371,20 @@ impl<'e> Direct<'e> {
     }
 
     /// Returns `true` if `set` contains each of the `elements`.
-    pub(super) fn contains_all(&mut self, set: &'e Expr, elements: &mut dyn Iterator<Item = &Value>) -> Outcome<bool> {
-        if let ExprKind::Filter(Binding { names, tuple: false, set: base }, test) = &set.kind {
+    pub(super) fn contains_all(
+        &mut self,
+        set: &'e Expr,
+        elements: &mut dyn Iterator<Item = &Value>,
+    ) -> Outcome<bool> {
+        if let ExprKind::Filter(
+            Binding {
+                names,
+                tuple: false,
+                set: base,
+            },
+            test,
+        ) = &set.kind
+        {
             if let [name] = names[..] {
                 let elements: Vec<_> = elements.collect();
                 let mut has_all = self.contains_all(base, &mut elements.iter().copied())?;
@@ -305,10 +399,16 @@ impl<'e> Direct<'e> {
             kind => matches!(kind, ExprKind::RecordSet(_) | ExprKind::FunctionSet(..)),
         };
         let function = match &set.kind {
-            ExprKind::Builtin(op, operands) if op.id == Op::Domain => Some(self.value(&operands[0])?),
+            ExprKind::Builtin(op, operands) if op.id == Op::Domain => {
+                Some(self.value(&operands[0])?)
+            }
             _ => None,
         };
-        let built = if is_symbolic || function.is_some() { None } else { self.set(set).ok() };
+        let built = if is_symbolic || function.is_some() {
+            None
+        } else {
+            self.set(set).ok()
+        };
         if built.is_none() && !is_symbolic {
             // There may be no element whose test would notice that the set has no value.
             self.check_set(set)?;

@@ -24,8 +24,12 @@ pub(in crate::eval) fn mentions(e: &Expr, name: BoundId) -> bool {
 
 /// Returns `key` if `test` is `name = key` or `name # key`, and `true` in the first case.
 fn comparison(test: &Expr, name: BoundId) -> Option<(&Expr, bool)> {
-    let ExprKind::Builtin(op, operands) = &test.kind else { return None };
-    let ([left, key], Op::Equal | Op::NotEqual) = (&operands[..], op.id) else { return None };
+    let ExprKind::Builtin(op, operands) = &test.kind else {
+        return None;
+    };
+    let ([left, key], Op::Equal | Op::NotEqual) = (&operands[..], op.id) else {
+        return None;
+    };
     (is_name(left, name) && !mentions(key, name)).then_some((key, op.id == Op::Equal))
 }
 
@@ -40,16 +44,37 @@ fn disjuncts(e: &Expr) -> Option<&[Expr]> {
 
 impl<'e> Direct<'e> {
     /// Evaluates a function constructor that copies all entries of a large function but one. Declines any other.
-    pub(super) fn single_update(&mut self, bindings: &'e [Binding], body: &'e Expr) -> Outcome<Value> {
-        let ([Binding { names, tuple: false, set }], ExprKind::If(test, yes, no)) = (bindings, &body.kind) else {
+    pub(super) fn single_update(
+        &mut self,
+        bindings: &'e [Binding],
+        body: &'e Expr,
+    ) -> Outcome<Value> {
+        let (
+            [Binding {
+                names,
+                tuple: false,
+                set,
+            }],
+            ExprKind::If(test, yes, no),
+        ) = (bindings, &body.kind)
+        else {
             return Err(Declined);
         };
-        let [name] = names[..] else { return Err(Declined) };
+        let [name] = names[..] else {
+            return Err(Declined);
+        };
         let (key, is_equal) = comparison(test, name).ok_or(Declined)?;
         let (changed, copied) = if is_equal { (yes, no) } else { (no, yes) };
-        let ExprKind::Index(original, index) = &copied.kind else { return Err(Declined) };
-        let original = self.stored(original).filter(|_| is_name(index, name) && !mentions(original, name));
-        let original = original.filter(|original| length(original) >= MIN_LEN).ok_or(Declined)?.clone();
+        let ExprKind::Index(original, index) = &copied.kind else {
+            return Err(Declined);
+        };
+        let original = self
+            .stored(original)
+            .filter(|_| is_name(index, name) && !mentions(original, name));
+        let original = original
+            .filter(|original| length(original) >= MIN_LEN)
+            .ok_or(Declined)?
+            .clone();
         let key = self.value(key)?;
         let has_key = self.domain_with(set, &original, &key)?;
         let mut result = function(original)?;
@@ -65,19 +90,32 @@ impl<'e> Direct<'e> {
     fn domain_with(&mut self, set: &'e Expr, original: &Value, key: &Value) -> Outcome<bool> {
         match &set.kind {
             ExprKind::Builtin(op, operands) => match (op.id, &operands[..]) {
-                (Op::Domain, [own]) if self.stored(own).is_some_and(|own| own.address() == original.address()) => {
+                (Op::Domain, [own])
+                    if self
+                        .stored(own)
+                        .is_some_and(|own| own.address() == original.address()) =>
+                {
                     Ok(rt::in_domain(key, original)?)
                 }
                 (Op::Union | Op::Difference, [base, one]) if self.set(one)?.iter().eq([key]) => {
-                    self.domain_with(base, original, key).map(|_| op.id == Op::Union)
+                    self.domain_with(base, original, key)
+                        .map(|_| op.id == Op::Union)
                 }
                 _ => Err(Declined),
             },
             // The filter `{x \in S : x # key \/ p}` keeps all other elements.
-            ExprKind::Filter(Binding { names, tuple: false, set }, test) if names.len() == 1 => {
+            ExprKind::Filter(
+                Binding {
+                    names,
+                    tuple: false,
+                    set,
+                },
+                test,
+            ) if names.len() == 1 => {
                 let first = disjuncts(test).and_then(<[Expr]>::first).unwrap_or(test);
                 match comparison(first, names[0]) {
-                    Some((other, false)) if self.value(other)? == *key => Ok(self.domain_with(set, original, key)?
+                    Some((other, false)) if self.value(other)? == *key => Ok(self
+                        .domain_with(set, original, key)?
                         && self.with_name(names[0], key, |this| this.truth(test))?),
                     _ => Err(Declined),
                 }

@@ -21,22 +21,37 @@ impl Scope for GuardScope<'_, '_> {
     }
 
     fn name_value(&self, id: BoundId) -> Option<&Value> {
-        self.context.name_value(id).or_else(|| self.names.iter().find(|(own, _)| *own == id).map(|(_, value)| value))
+        self.context.name_value(id).or_else(|| {
+            self.names
+                .iter()
+                .find(|(own, _)| *own == id)
+                .map(|(_, value)| value)
+        })
     }
 }
 
 /// Returns the elements that satisfy each `\E` and `\in` on which the true `guard` rests. `names` has the values of
 /// its free names. A part that the shortcut declines has none.
-pub(in crate::eval) fn witnesses(context: &EvalContext<'_>, guard: &Expr, names: &[(BoundId, Value)]) -> Vec<Value> {
+pub(in crate::eval) fn witnesses(
+    context: &EvalContext<'_>,
+    guard: &Expr,
+    names: &[(BoundId, Value)],
+) -> Vec<Value> {
     let (scope, mut found) = (GuardScope { context, names }, Vec::new());
-    let _ = Direct { scope: &scope, ..Direct::new(context) }.add_witnesses(guard, &mut found);
+    let _ = Direct {
+        scope: &scope,
+        ..Direct::new(context)
+    }
+    .add_witnesses(guard, &mut found);
     found
 }
 
 impl<'e> Direct<'e> {
     fn add_witnesses(&mut self, e: &'e Expr, found: &mut Vec<Value>) -> Outcome<()> {
         match &e.kind {
-            ExprKind::And(parts) => parts.iter().for_each(|part| _ = self.add_witnesses(part, found)),
+            ExprKind::And(parts) => parts
+                .iter()
+                .for_each(|part| _ = self.add_witnesses(part, found)),
             ExprKind::Or(parts) => {
                 for part in parts {
                     if self.truth(part)? {
@@ -46,7 +61,9 @@ impl<'e> Direct<'e> {
             }
             ExprKind::Call(id, arguments) => {
                 let operator = &self.model().operators[id.index()];
-                self.with_arguments(&operator.parameters, arguments, |this| this.add_witnesses(&operator.body, found))?;
+                self.with_arguments(&operator.parameters, arguments, |this| {
+                    this.add_witnesses(&operator.body, found)
+                })?;
             }
             ExprKind::Quantified(quantifier, bindings, body) => {
                 let is_existential = *quantifier == Quantifier::Exists;
@@ -60,7 +77,9 @@ impl<'e> Direct<'e> {
                     this.add_witnesses(body, found).map(|()| is_existential)
                 })?;
             }
-            ExprKind::Builtin(op, operands) if op.id == Op::In => found.push(self.value(&operands[0])?),
+            ExprKind::Builtin(op, operands) if op.id == Op::In => {
+                found.push(self.value(&operands[0])?)
+            }
             _ => {}
         }
         Ok(())

@@ -15,7 +15,11 @@ type Written = HashSet<VariableId>;
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     for n in 0..model.procedures.len() {
-        let mut cx = ProcedureChecker { model, own: ProcedureId(n as u32), out };
+        let mut cx = ProcedureChecker {
+            model,
+            own: ProcedureId(n as u32),
+            out,
+        };
         cx.list(&model.procedures[n].body, &mut Written::new());
     }
 }
@@ -34,12 +38,21 @@ impl ProcedureChecker<'_, '_> {
             if s.label.is_some() {
                 written.clear();
             }
-            let returns = matches!(stmts.get(n + 1), Some(Stmt { label: None, kind: StmtKind::Return, .. }));
+            let returns = matches!(
+                stmts.get(n + 1),
+                Some(Stmt {
+                    label: None,
+                    kind: StmtKind::Return,
+                    ..
+                })
+            );
             match &s.kind {
-                StmtKind::Assign(targets) => written.extend(targets.iter().filter_map(|(target, _)| match target {
-                    Target::Variable(id, _) => Some(*id),
-                    Target::Write(..) | Target::Part(..) | Target::Mapped(_) => None,
-                })),
+                StmtKind::Assign(targets) => {
+                    written.extend(targets.iter().filter_map(|(target, _)| match target {
+                        Target::Variable(id, _) => Some(*id),
+                        Target::Write(..) | Target::Part(..) | Target::Mapped(_) => None,
+                    }))
+                }
                 StmtKind::Return => self.check_overwrite(self.own, s, written),
                 StmtKind::Call(callee, _) => {
                     self.check_overwrite(*callee, s, written);
@@ -77,7 +90,8 @@ impl ProcedureChecker<'_, '_> {
         if let Some(first) = all.find(|v| written.contains(v)) {
             let name = &self.model.variable(*first).name;
             let message = format!("`{name}` is assigned, and gets another value in the same step");
-            self.out.push(Diagnostic::error("assigned-before-call", s.span, message));
+            self.out
+                .push(Diagnostic::error("assigned-before-call", s.span, message));
         }
     }
 
@@ -85,10 +99,18 @@ impl ProcedureChecker<'_, '_> {
     /// assign, so `pcal.trans` would write an empty conjunct for it.
     fn check_tail_call(&mut self, callee: ProcedureId, s: &Stmt) {
         // Global variables are passed as hidden `ref` parameters, which do not count.
-        let is_value = |v: &&VariableId| !matches!(self.model.variable(**v).kind, VariableKind::Ref(_));
-        if callee == self.own && self.model.procedures[callee.index()].parameters.iter().find(is_value).is_none() {
+        let is_value =
+            |v: &&VariableId| !matches!(self.model.variable(**v).kind, VariableKind::Ref(_));
+        if callee == self.own
+            && self.model.procedures[callee.index()]
+                .parameters
+                .iter()
+                .find(is_value)
+                .is_none()
+        {
             let message = "a self-recursive tail call of a procedure without parameters";
-            self.out.push(Diagnostic::error("assigned-before-call", s.span, message));
+            self.out
+                .push(Diagnostic::error("assigned-before-call", s.span, message));
         }
     }
 }

@@ -16,8 +16,16 @@ type Started<'m> = Vec<(VariableId, &'m [Expr], Span)>;
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     let mut calls = mapped(model);
-    calls.retain(|_, macros| macros.iter().any(|m| model.mapping_macros[m.index()].standard == Some(Standard::Call)));
-    let mut lint = Lint { model, calls: calls.into_keys().collect(), out };
+    calls.retain(|_, macros| {
+        macros
+            .iter()
+            .any(|m| model.mapping_macros[m.index()].standard == Some(Standard::Call))
+    });
+    let mut lint = Lint {
+        model,
+        calls: calls.into_keys().collect(),
+        out,
+    };
     for (body, ..) in bodies(model) {
         lint.list(body, Started::new());
     }
@@ -37,17 +45,29 @@ impl<'m> Lint<'m> {
             if s.label.is_some() {
                 started.clear();
             }
-            expressions(s).into_iter().for_each(|e| self.reads(e, &started));
+            expressions(s)
+                .into_iter()
+                .for_each(|e| self.reads(e, &started));
             let nested = inner(s);
             if let StmtKind::Assign(targets) = &s.kind {
                 started.extend(targets.iter().filter_map(|(target, _)| match target {
-                    Target::Write(id, indices) => self.calls.contains(id).then_some((*id, &indices[..], s.span)),
+                    Target::Write(id, indices) => self.calls.contains(id).then_some((
+                        *id,
+                        &indices[..],
+                        s.span,
+                    )),
                     Target::Variable(..) | Target::Part(..) | Target::Mapped(_) => None,
                 }));
             } else if !nested.is_empty() {
                 let mut after = Started::new();
-                for call in nested.into_iter().flat_map(|list| self.list(list, started.clone())) {
-                    if !after.iter().any(|known| known.0 == call.0 && std::ptr::eq(known.1, call.1)) {
+                for call in nested
+                    .into_iter()
+                    .flat_map(|list| self.list(list, started.clone()))
+                {
+                    if !after
+                        .iter()
+                        .any(|known| known.0 == call.0 && std::ptr::eq(known.1, call.1))
+                    {
                         after.push(call);
                     }
                 }
@@ -62,15 +82,26 @@ impl<'m> Lint<'m> {
 
     fn reads(&mut self, e: &Expr, started: &Started<'_>) {
         e.each_child(&mut |child| self.reads(child, started));
-        let ExprKind::Read(id, indices) = &e.kind else { return };
+        let ExprKind::Read(id, indices) = &e.kind else {
+            return;
+        };
         let is_same_call = |at: &[Expr]| at.iter().zip(indices).all(|(a, b)| is_same_index(a, b));
-        let Some((.., write)) = started.iter().find(|(call, at, _)| call == id && is_same_call(at)) else { return };
+        let Some((.., write)) = started
+            .iter()
+            .find(|(call, at, _)| call == id && is_same_call(at))
+        else {
+            return;
+        };
         let name = &self.model.variable(*id).name;
         self.out.push(
-            Diagnostic::warning("call-in-one-step", e.span, format!("`{name}` is read in the step that calls it"))
-                .because("a real call has no result yet, because it starts after the step")
-                .and(*write, "the call is written here")
-                .help("put a label between the write and the read"),
+            Diagnostic::warning(
+                "call-in-one-step",
+                e.span,
+                format!("`{name}` is read in the step that calls it"),
+            )
+            .because("a real call has no result yet, because it starts after the step")
+            .and(*write, "the call is written here")
+            .help("put a label between the write and the read"),
         );
     }
 }

@@ -10,7 +10,11 @@ use crate::ir::resolved::Model;
 use crate::ir::storage::{Delivery, ProcessStorage};
 
 pub(crate) fn warn_computed_inboxes(model: &Model, normal: &Normal, out: &mut Diagnostics) {
-    if model.mapping_macros.iter().all(|mapping| mapping.standard.and_then(Delivery::of).is_none()) {
+    if model
+        .mapping_macros
+        .iter()
+        .all(|mapping| mapping.standard.and_then(Delivery::of).is_none())
+    {
         return;
     }
 
@@ -18,13 +22,20 @@ pub(crate) fn warn_computed_inboxes(model: &Model, normal: &Normal, out: &mut Di
     let mut reported = HashSet::new();
     for reader in &all {
         for link in &reader.parameters {
-            let Some((index, global)) = link.computed_inbox(&reader.fixed).zip(link.global) else { continue };
-            let Some(rival) = reader.other_reader(&all, global) else { continue };
+            let Some((index, global)) = link.computed_inbox(&reader.fixed).zip(link.global) else {
+                continue;
+            };
+            let Some(rival) = reader.other_reader(&all, global) else {
+                continue;
+            };
             if !reported.insert(index.span) {
                 continue;
             }
 
-            let message = format!("this inbox of `{}` may be on another node", model.variable(global).name);
+            let message = format!(
+                "this inbox of `{}` may be on another node",
+                model.variable(global).name
+            );
             out.push(
                 Diagnostic::warning("computed-inbox", index.span, message)
                     .because("a node must know its inboxes when it starts, but the process computes an index later")

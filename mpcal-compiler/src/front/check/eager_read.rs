@@ -10,7 +10,8 @@ use super::{bodies, each_stmt};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::ir::resolved::{
-    Argument, Expr, ExprKind, MappingMacroId, Model, PathStep, Stmt, StmtKind, Target, VariableId, VariableKind,
+    Argument, Expr, ExprKind, MappingMacroId, Model, PathStep, Stmt, StmtKind, Target, VariableId,
+    VariableKind,
 };
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
@@ -57,7 +58,10 @@ pub(super) fn mapped(model: &Model) -> BTreeMap<VariableId, BTreeSet<MappingMacr
     for (body, ..) in bodies(model) {
         each_stmt(body, &mut |s| {
             if let StmtKind::Call(id, arguments) = &s.kind {
-                for (argument, parameter) in arguments.iter().zip(&model.procedures[id.index()].parameters) {
+                for (argument, parameter) in arguments
+                    .iter()
+                    .zip(&model.procedures[id.index()].parameters)
+                {
                     if let Argument::Ref(from, ..) = argument {
                         passed.push((*from, *parameter));
                     }
@@ -83,12 +87,22 @@ fn side_effect(read: &[Stmt]) -> Option<&'static str> {
     let mut found = None;
     each_stmt(read, &mut |s| {
         let effect = match &s.kind {
-            StmtKind::Await(e) if !matches!(e.kind, ExprKind::Bool(true)) => Some("may have to wait"),
-            StmtKind::With(_, true, set, _) if !has_elements(set) => Some("waits while a set is empty"),
+            StmtKind::Await(e) if !matches!(e.kind, ExprKind::Bool(true)) => {
+                Some("may have to wait")
+            }
+            StmtKind::With(_, true, set, _) if !has_elements(set) => {
+                Some("waits while a set is empty")
+            }
             StmtKind::Assign(_) => Some("changes the variable"),
             StmtKind::Print(_) => Some("prints"),
-            StmtKind::Await(_) | StmtKind::With(..) | StmtKind::Assert(_) | StmtKind::Skip | StmtKind::If(..) => None,
-            StmtKind::While(..) | StmtKind::Block(_) | StmtKind::Yield(_) | StmtKind::Either(_) => None,
+            StmtKind::Await(_)
+            | StmtKind::With(..)
+            | StmtKind::Assert(_)
+            | StmtKind::Skip
+            | StmtKind::If(..) => None,
+            StmtKind::While(..) | StmtKind::Block(_) | StmtKind::Yield(_) | StmtKind::Either(_) => {
+                None
+            }
             StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) => None,
         };
         found = found.or(effect);
@@ -109,7 +123,9 @@ fn has_elements(set: &Expr) -> bool {
         ExprKind::Builtin(op, list) => match &list[..] {
             [] => op.id == Op::Boolean,
             [_] => op.id == Op::PowerSet,
-            [from, to] => op.id == Op::Range && matches!(from.kind, ExprKind::Int(0)) && natural(to),
+            [from, to] => {
+                op.id == Op::Range && matches!(from.kind, ExprKind::Int(0)) && natural(to)
+            }
             _ => false,
         },
         _ => false,
@@ -119,21 +135,45 @@ fn has_elements(set: &Expr) -> bool {
 /// Returns the expressions of a statement, excluding those of nested statements.
 pub(super) fn expressions(s: &Stmt) -> Vec<&Expr> {
     match &s.kind {
-        StmtKind::If(e, ..) | StmtKind::While(e, _) | StmtKind::With(_, _, e, _) | StmtKind::Await(e) => vec![e],
+        StmtKind::If(e, ..)
+        | StmtKind::While(e, _)
+        | StmtKind::With(_, _, e, _)
+        | StmtKind::Await(e) => vec![e],
         StmtKind::Print(e) | StmtKind::Assert(e) | StmtKind::Yield(e) => vec![e],
-        StmtKind::Assign(list) => list.iter().flat_map(|(t, e)| indices(t).into_iter().chain([e])).collect(),
-        StmtKind::Call(_, arguments) => {
-            arguments.iter().filter_map(|a| if let Argument::Value(e) = a { Some(e) } else { None }).collect()
-        }
-        StmtKind::Either(_) | StmtKind::Block(_) | StmtKind::Skip | StmtKind::Return | StmtKind::Goto(..) => vec![],
+        StmtKind::Assign(list) => list
+            .iter()
+            .flat_map(|(t, e)| indices(t).into_iter().chain([e]))
+            .collect(),
+        StmtKind::Call(_, arguments) => arguments
+            .iter()
+            .filter_map(|a| {
+                if let Argument::Value(e) = a {
+                    Some(e)
+                } else {
+                    None
+                }
+            })
+            .collect(),
+        StmtKind::Either(_)
+        | StmtKind::Block(_)
+        | StmtKind::Skip
+        | StmtKind::Return
+        | StmtKind::Goto(..) => vec![],
     }
 }
 
 fn indices(target: &Target) -> Vec<&Expr> {
     match target {
-        Target::Variable(_, path) | Target::Part(_, path) | Target::Mapped(path) => {
-            path.iter().filter_map(|s| if let PathStep::Index(e) = s { Some(e) } else { None }).collect()
-        }
+        Target::Variable(_, path) | Target::Part(_, path) | Target::Mapped(path) => path
+            .iter()
+            .filter_map(|s| {
+                if let PathStep::Index(e) = s {
+                    Some(e)
+                } else {
+                    None
+                }
+            })
+            .collect(),
         Target::Write(_, indices) => indices.iter().collect(),
     }
 }
@@ -150,15 +190,33 @@ fn walk(e: &Expr, condition: Option<&'static str>, report: ReadCallback<'_>) {
     let conditional = |reason: &'static str| condition.or(Some(reason));
     match &e.kind {
         ExprKind::And(list) | ExprKind::Or(list) => {
-            let reason = if matches!(e.kind, ExprKind::And(_)) { "after `/\\`" } else { "after `\\/`" };
-            parts.extend(
-                list.iter().enumerate().map(|(n, e)| (e, if n == 0 { condition } else { conditional(reason) })),
-            );
+            let reason = if matches!(e.kind, ExprKind::And(_)) {
+                "after `/\\`"
+            } else {
+                "after `\\/`"
+            };
+            parts.extend(list.iter().enumerate().map(|(n, e)| {
+                (
+                    e,
+                    if n == 0 {
+                        condition
+                    } else {
+                        conditional(reason)
+                    },
+                )
+            }));
         }
         ExprKind::Builtin(op, list) if op.id == Op::Implies => {
-            parts.extend(
-                list.iter().enumerate().map(|(n, e)| (e, if n == 0 { condition } else { conditional("after `=>`") })),
-            );
+            parts.extend(list.iter().enumerate().map(|(n, e)| {
+                (
+                    e,
+                    if n == 0 {
+                        condition
+                    } else {
+                        conditional("after `=>`")
+                    },
+                )
+            }));
         }
         ExprKind::If(c, a, b) => {
             let reason = conditional("in a branch of `IF`");
@@ -167,7 +225,10 @@ fn walk(e: &Expr, condition: Option<&'static str>, report: ReadCallback<'_>) {
         ExprKind::Case(arms, other) => {
             let reason = conditional("in an arm of `CASE`");
             for (n, (guard, value)) in arms.iter().enumerate() {
-                parts.extend([(guard, if n == 0 { condition } else { reason }), (value, reason)]);
+                parts.extend([
+                    (guard, if n == 0 { condition } else { reason }),
+                    (value, reason),
+                ]);
             }
             parts.extend(other.iter().map(|e| (&**e, reason)));
         }

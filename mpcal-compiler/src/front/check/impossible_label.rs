@@ -12,39 +12,74 @@ use crate::syntax::tokens_of;
 /// Warns about each string that is compared with `pc` but is not a label of the translation.
 ///
 /// Properties use the names of the translation, so this lint must run after the properties are resolved.
-pub(crate) fn warn_impossible_labels(model: &Model, names: &TranslatedNames, out: &mut Diagnostics) {
-    let Some(mut questions) = model.questions.clone() else { return };
-    let Some((pc, _)) = questions.observed.iter().copied().find(|(_, is)| matches!(is, Observation::ProgramCounter))
+pub(crate) fn warn_impossible_labels(
+    model: &Model,
+    names: &TranslatedNames,
+    out: &mut Diagnostics,
+) {
+    let Some(mut questions) = model.questions.clone() else {
+        return;
+    };
+    let Some((pc, _)) = questions
+        .observed
+        .iter()
+        .copied()
+        .find(|(_, is)| matches!(is, Observation::ProgramCounter))
     else {
         return;
     };
-    let possible: BTreeSet<&str> =
-        names.all_labels().map(|(_, translated)| &**translated).chain(["Done", "Error"]).collect();
+    let possible: BTreeSet<&str> = names
+        .all_labels()
+        .map(|(_, translated)| &**translated)
+        .chain(["Done", "Error"])
+        .collect();
     let mut check = |e: &Expr| {
-        for string in compared_with(pc, e).into_iter().flat_map(|other| strings(model, other)) {
-            let ExprKind::Str(text) = &string.kind else { continue };
+        for string in compared_with(pc, e)
+            .into_iter()
+            .flat_map(|other| strings(model, other))
+        {
+            let ExprKind::Str(text) = &string.kind else {
+                continue;
+            };
             if possible.contains(&**text) {
                 continue;
             }
-            let warning = Diagnostic::warning("impossible-label", string.span, format!("`pc` is never \"{text}\""));
-            let renamed =
-                names.all_labels().filter(|(label, _)| *label == text).map(|(_, translated)| &**translated).min();
+            let warning = Diagnostic::warning(
+                "impossible-label",
+                string.span,
+                format!("`pc` is never \"{text}\""),
+            );
+            let renamed = names
+                .all_labels()
+                .filter(|(label, _)| *label == text)
+                .map(|(_, translated)| &**translated)
+                .min();
             out.push(match renamed {
                 Some(name) => warning
-                    .because(format!("the translation calls this label `{name}`, because its own name is taken"))
+                    .because(format!(
+                        "the translation calls this label `{name}`, because its own name is taken"
+                    ))
                     .help("give the label another name"),
-                None => warning.because("there is no such label").suggest(text, possible.iter().copied()),
+                None => warning
+                    .because("there is no such label")
+                    .suggest(text, possible.iter().copied()),
             });
         }
         false
     };
     let own = model.operators.iter().map(|operator| &operator.body);
-    own.chain(questions.exprs_mut().into_iter().map(|e| &*e)).for_each(|e| _ = e.any(&mut check));
+    own.chain(questions.exprs_mut().into_iter().map(|e| &*e))
+        .for_each(|e| _ = e.any(&mut check));
 }
 
 /// Warns of each mapping clause that mentions `pc` and a label that the translations rename. `labels` has the
 /// translated labels of each process declaration.
-pub(crate) fn warn_renamed_labels(sources: &Sources, model: &Model, labels: &[Labels], out: &mut Diagnostics) {
+pub(crate) fn warn_renamed_labels(
+    sources: &Sources,
+    model: &Model,
+    labels: &[Labels],
+    out: &mut Diagnostics,
+) {
     let mut renamed = Vec::new();
     for (process, own) in model.processes.iter().zip(labels) {
         let changed = own.iter().filter(|(label, name)| label != name);
@@ -56,9 +91,18 @@ pub(crate) fn warn_renamed_labels(sources: &Sources, model: &Model, labels: &[La
 
     let file = sources.model();
     let tokens = tokens_of(file);
-    let clauses: BTreeSet<_> = model.processes.iter().flat_map(|process| process.mappings.iter().flatten()).collect();
-    for clause in clauses.into_iter().map(|id| model.mapping_macros[id.index()].span) {
-        let own = tokens.iter().filter(|token| (clause.start..clause.end).contains(&token.span.start));
+    let clauses: BTreeSet<_> = model
+        .processes
+        .iter()
+        .flat_map(|process| process.mappings.iter().flatten())
+        .collect();
+    for clause in clauses
+        .into_iter()
+        .map(|id| model.mapping_macros[id.index()].span)
+    {
+        let own = tokens
+            .iter()
+            .filter(|token| (clause.start..clause.end).contains(&token.span.start));
         let find = |text: &str| own.clone().find(|token| file.slice(token.span) == text);
         if find("pc").is_none() {
             continue;
@@ -67,9 +111,15 @@ pub(crate) fn warn_renamed_labels(sources: &Sources, model: &Model, labels: &[La
         for (literal, process, name) in &renamed {
             let Some(token) = find(literal) else { continue };
             out.push(
-                Diagnostic::warning("impossible-label", token.span, format!("`pc` of `{process}` is never {literal}"))
-                    .because(format!("the name is taken, so the label of `{process}` becomes \"{name}\""))
-                    .help("give the label a name that nothing else has"),
+                Diagnostic::warning(
+                    "impossible-label",
+                    token.span,
+                    format!("`pc` of `{process}` is never {literal}"),
+                )
+                .because(format!(
+                    "the name is taken, so the label of `{process}` becomes \"{name}\""
+                ))
+                .help("give the label a name that nothing else has"),
             );
         }
     }
@@ -78,9 +128,13 @@ pub(crate) fn warn_renamed_labels(sources: &Sources, model: &Model, labels: &[La
 /// Returns the expression that `e` compares `pc` with, such as `"a"` in `pc[p] = "a"` or `S` in `pc[p] \in S`. Negated
 /// comparisons count too. Returns `None` if `e` is not such a comparison.
 fn compared_with(pc: VariableId, e: &Expr) -> Option<&Expr> {
-    let ExprKind::Builtin(operator, operands) = &e.kind else { return None };
+    let ExprKind::Builtin(operator, operands) = &e.kind else {
+        return None;
+    };
     match (operator.id, &operands[..]) {
-        (Op::Equal | Op::NotEqual | Op::In | Op::NotIn, [left, right]) if is_label(pc, left) => Some(right),
+        (Op::Equal | Op::NotEqual | Op::In | Op::NotIn, [left, right]) if is_label(pc, left) => {
+            Some(right)
+        }
         (Op::Equal | Op::NotEqual, [left, right]) if is_label(pc, right) => Some(left),
         _ => None,
     }
@@ -91,7 +145,9 @@ fn is_label(pc: VariableId, e: &Expr) -> bool {
     match &e.kind {
         ExprKind::Variable(variable) => *variable == pc,
         ExprKind::Index(function, _) => is_label(pc, function),
-        ExprKind::Builtin(operator, operands) if operator.id == Op::Prime => operands.iter().all(|e| is_label(pc, e)),
+        ExprKind::Builtin(operator, operands) if operator.id == Op::Prime => {
+            operands.iter().all(|e| is_label(pc, e))
+        }
         _ => false,
     }
 }
@@ -102,7 +158,9 @@ fn is_label(pc: VariableId, e: &Expr) -> bool {
 /// operator without parameters, the operator's body is examined instead.
 fn strings<'m>(model: &'m Model, e: &'m Expr) -> &'m [Expr] {
     let e = match &e.kind {
-        ExprKind::Call(operator, arguments) if arguments.is_empty() => &model.operators[operator.index()].body,
+        ExprKind::Call(operator, arguments) if arguments.is_empty() => {
+            &model.operators[operator.index()].body
+        }
         _ => e,
     };
     match &e.kind {

@@ -22,8 +22,10 @@ struct RemedyContext {
 }
 
 pub(super) fn check(block: &Block, model: &Model, out: &mut Diagnostics) {
-    let mut context =
-        RemedyContext { macros: block.macros.iter().map(|m| m.whole).collect(), ..RemedyContext::default() };
+    let mut context = RemedyContext {
+        macros: block.macros.iter().map(|m| m.whole).collect(),
+        ..RemedyContext::default()
+    };
     for (body, ..) in bodies(model) {
         each_stmt(body, &mut |s| {
             context.labels.extend(s.label.as_ref().map(|l| l.name));
@@ -34,19 +36,33 @@ pub(super) fn check(block: &Block, model: &Model, out: &mut Diagnostics) {
     }
     for (body, span, procedure) in bodies(model) {
         match body.first() {
-            Some(s) if first(s).label.is_none() => {
-                required(s, "this is the first statement of the body", "start", &context, out)
-            }
+            Some(s) if first(s).label.is_none() => required(
+                s,
+                "this is the first statement of the body",
+                "start",
+                &context,
+                out,
+            ),
             Some(_) => {}
             None => {
                 let what = if procedure { "procedure" } else { "archetype" };
-                out.push(Diagnostic::error("label-required", span, format!("the {what} has no labelled statement")));
+                out.push(Diagnostic::error(
+                    "label-required",
+                    span,
+                    format!("the {what} has no labelled statement"),
+                ));
             }
         }
         list(body, &context, out);
         each_stmt(body, &mut |s| {
             if matches!(s.kind, StmtKind::While(..)) && s.label.is_none() {
-                required(s, "`while` starts a critical section", "loop", &context, out);
+                required(
+                    s,
+                    "`while` starts a critical section",
+                    "loop",
+                    &context,
+                    out,
+                );
             }
         });
     }
@@ -54,12 +70,18 @@ pub(super) fn check(block: &Block, model: &Model, out: &mut Diagnostics) {
 
 /// Reports that `s` needs a label, unless another rule has reported the same statement already.
 fn required(s: &Stmt, why: &str, example: &str, context: &RemedyContext, out: &mut Diagnostics) {
-    if out.errors().iter().any(|d| d.code == "label-required" && d.primary.span == s.span) {
+    if out
+        .errors()
+        .iter()
+        .any(|d| d.code == "label-required" && d.primary.span == s.span)
+    {
         return;
     }
     let numbered = (2..).map(|n| format!("{example}{n}"));
     let mut names = std::iter::once(example.to_owned()).chain(numbered);
-    let new = names.find(|name| !context.labels.contains(name.as_str())).unwrap_or_default();
+    let new = names
+        .find(|name| !context.labels.contains(name.as_str()))
+        .unwrap_or_default();
     let error = Diagnostic::error("label-required", s.span, "statement needs a label").because(why);
     out.push(if context.in_with.contains(&s.span) {
         error.help("a `with` cannot contain labels: store the bound value in a variable, and continue after the `with`")
@@ -75,8 +97,8 @@ fn required(s: &Stmt, why: &str, example: &str, context: &RemedyContext, out: &m
 fn list(stmts: &[Stmt], context: &RemedyContext, out: &mut Diagnostics) {
     for pair in stmts.windows(2) {
         let [before, s] = pair else { continue };
-        let call_then_jump =
-            matches!(last(before).kind, StmtKind::Call(..)) && matches!(s.kind, StmtKind::Return | StmtKind::Goto(..));
+        let call_then_jump = matches!(last(before).kind, StmtKind::Call(..))
+            && matches!(s.kind, StmtKind::Return | StmtKind::Goto(..));
         if s.label.is_none() && !call_then_jump && ends_step(before) && first(s).label.is_none() {
             let why = match last(before).kind {
                 StmtKind::Call(..) => "it follows a `call`",
@@ -113,7 +135,11 @@ fn ends_step(s: &Stmt) -> bool {
     let jumps = |list: &[Stmt]| {
         let mut found = false;
         each_stmt(list, &mut |s| {
-            found |= s.label.is_some() || matches!(s.kind, StmtKind::Call(..) | StmtKind::Goto(..) | StmtKind::Return);
+            found |= s.label.is_some()
+                || matches!(
+                    s.kind,
+                    StmtKind::Call(..) | StmtKind::Goto(..) | StmtKind::Return
+                );
         });
         found
     };
@@ -123,7 +149,9 @@ fn ends_step(s: &Stmt) -> bool {
         StmtKind::Either(arms) => arms.iter().any(|a| jumps(a)),
         StmtKind::With(_, _, _, body) => jumps(body),
         StmtKind::Block(list) => list.last().is_some_and(ends_step),
-        StmtKind::While(..) | StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) => false,
+        StmtKind::While(..) | StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) => {
+            false
+        }
         StmtKind::Assert(_) | StmtKind::Skip | StmtKind::Yield(_) => false,
     }
 }

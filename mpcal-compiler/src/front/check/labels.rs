@@ -19,7 +19,13 @@ pub(super) fn check(block: &Block, model: &Model, out: &mut Diagnostics) {
         for body in [&m.read, &m.write] {
             no_labels(body, "a mapping macro is expanded inside one step", out);
             each_stmt(body, &mut |s| {
-                if matches!(s.kind, StmtKind::Goto(..) | StmtKind::Return | StmtKind::Call(..) | StmtKind::While(..)) {
+                if matches!(
+                    s.kind,
+                    StmtKind::Goto(..)
+                        | StmtKind::Return
+                        | StmtKind::Call(..)
+                        | StmtKind::While(..)
+                ) {
                     let message = "a mapping macro cannot jump, loop, call or return";
                     out.push(Diagnostic::error("goto-in-mapping", s.span, message));
                 }
@@ -59,16 +65,26 @@ fn one_body(body: &[Stmt], procedure: bool, out: &mut Diagnostics) {
         }
     });
     each_stmt(body, &mut |s| match &s.kind {
-        StmtKind::Goto(label, span) if !labels.contains_key(&**label) && !matches!(&**label, "Done" | "Error") => {
+        StmtKind::Goto(label, span)
+            if !labels.contains_key(&**label) && !matches!(&**label, "Done" | "Error") =>
+        {
             out.push(
-                Diagnostic::error("unknown-label", *span, format!("there is no label `{label}` in this body"))
-                    .suggest(label, labels.keys().copied()),
+                Diagnostic::error(
+                    "unknown-label",
+                    *span,
+                    format!("there is no label `{label}` in this body"),
+                )
+                .suggest(label, labels.keys().copied()),
             );
         }
         StmtKind::Return if !procedure => {
             out.push(
-                Diagnostic::error("return-outside-procedure", s.span, "`return` outside a procedure")
-                    .help("write `goto Done`"),
+                Diagnostic::error(
+                    "return-outside-procedure",
+                    s.span,
+                    "`return` outside a procedure",
+                )
+                .help("write `goto Done`"),
             );
         }
         _ => {}
@@ -79,8 +95,12 @@ fn no_labels(list: &[Stmt], why: &str, out: &mut Diagnostics) {
     each_stmt(list, &mut |s| {
         if let Some(label) = &s.label {
             out.push(
-                Diagnostic::error("label-forbidden", label.span, format!("label `{}` is not allowed here", label.name))
-                    .because(why),
+                Diagnostic::error(
+                    "label-forbidden",
+                    label.span,
+                    format!("label `{}` is not allowed here", label.name),
+                )
+                .because(why),
             );
         }
     });
@@ -91,8 +111,12 @@ fn macro_labels(list: &[ast::Stmt], out: &mut Diagnostics) {
         if let Some(label) = &s.label {
             let name = &label.name;
             out.push(
-                Diagnostic::error("label-forbidden", name.span, format!("label `{}` is not allowed here", name.text))
-                    .because("a macro is expanded inside one step"),
+                Diagnostic::error(
+                    "label-forbidden",
+                    name.span,
+                    format!("label `{}` is not allowed here", name.text),
+                )
+                .because("a macro is expanded inside one step"),
             );
         }
         match &s.kind {
@@ -102,7 +126,9 @@ fn macro_labels(list: &[ast::Stmt], out: &mut Diagnostics) {
                     macro_labels(std::slice::from_ref(b), out);
                 }
             }
-            ast::StmtKind::While(_, b) | ast::StmtKind::With(_, b) => macro_labels(std::slice::from_ref(b), out),
+            ast::StmtKind::While(_, b) | ast::StmtKind::With(_, b) => {
+                macro_labels(std::slice::from_ref(b), out)
+            }
             ast::StmtKind::Either(list) | ast::StmtKind::Block(list) => macro_labels(list, out),
             _ => {}
         }

@@ -26,7 +26,9 @@ fn list(model: &Model, stmts: &[Stmt], written: &mut Written, out: &mut Diagnost
             StmtKind::Assign(targets) => {
                 let before = written.clone();
                 for (target, _) in targets {
-                    let (Target::Variable(id, _) | Target::Write(id, _) | Target::Part(id, _)) = target else {
+                    let (Target::Variable(id, _) | Target::Write(id, _) | Target::Part(id, _)) =
+                        target
+                    else {
                         continue;
                     };
                     if let Some(first) = before.get(id) {
@@ -47,7 +49,9 @@ fn list(model: &Model, stmts: &[Stmt], written: &mut Written, out: &mut Diagnost
             StmtKind::Either(arms) => branches(model, arms.iter().map(|a| &a[..]), written, out),
             // The statements after a loop never run in the same step as the loop's body.
             StmtKind::While(_, body) => list(model, body, &mut written.clone(), out),
-            StmtKind::With(_, _, _, body) | StmtKind::Block(body) => list(model, body, written, out),
+            StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
+                list(model, body, written, out)
+            }
             _ => {}
         }
     }

@@ -6,7 +6,9 @@ use crate::front::resolve::each_expr;
 use crate::ir::resolved::{Expr, ExprKind, Initial, Model};
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
-    let [alone] = &model.processes[..] else { return };
+    let [alone] = &model.processes[..] else {
+        return;
+    };
     if !matches!(alone.selves, Initial::None) {
         return;
     }

@@ -23,8 +23,19 @@ pub(crate) fn warn_old_values(model: &Model, normal: &Normal, out: &mut Diagnost
             }
         }
     }
-    let mut cx = OldValueFinder { model, needs, passed, seen: HashSet::new(), out };
-    for section in normal.archetypes.iter().chain(&normal.procedures).flat_map(|b| &b.sections) {
+    let mut cx = OldValueFinder {
+        model,
+        needs,
+        passed,
+        seen: HashSet::new(),
+        out,
+    };
+    for section in normal
+        .archetypes
+        .iter()
+        .chain(&normal.procedures)
+        .flat_map(|b| &b.sections)
+    {
         cx.block(&section.block, &mut AssignedGlobals::default());
     }
 }
@@ -58,8 +69,13 @@ impl AssignedGlobals {
     /// `group` identifies the simultaneous assignment that the next step belongs to, if any. Nothing happens while that
     /// step still belongs to the same statement.
     fn leave(&mut self, group: Option<u32>) {
-        if self.group.as_ref().is_some_and(|(now, _)| Some(*now) != group) {
-            self.before.extend(self.group.take().into_iter().flat_map(|(_, list)| list));
+        if self
+            .group
+            .as_ref()
+            .is_some_and(|(now, _)| Some(*now) != group)
+        {
+            self.before
+                .extend(self.group.take().into_iter().flat_map(|(_, list)| list));
         }
     }
 }
@@ -80,7 +96,11 @@ impl OldValueFinder<'_> {
         self.steps(&block.steps, written);
         written.leave(None);
         block.end.each_expr(&mut |e| self.check_expr(e, written));
-        block.end.blocks().into_iter().for_each(|b| self.block(b, &mut written.clone()));
+        block
+            .end
+            .blocks()
+            .into_iter()
+            .for_each(|b| self.block(b, &mut written.clone()));
     }
 
     fn steps(&mut self, list: &[Step], written: &mut AssignedGlobals) {
@@ -93,9 +113,18 @@ impl OldValueFinder<'_> {
             };
             written.leave(group);
             step.each_expr(&mut |e| self.check_expr(e, written));
-            if let Step::Write { parameter, group, span, .. } = step {
+            if let Step::Write {
+                parameter,
+                group,
+                span,
+                ..
+            } = step
+            {
                 let hidden = self.model.hidden.get(parameter).copied().flatten();
-                for global in hidden.iter().chain(self.passed.get(parameter).into_iter().flatten()) {
+                for global in hidden
+                    .iter()
+                    .chain(self.passed.get(parameter).into_iter().flatten())
+                {
                     written.add(*global, *group, *span);
                 }
             }
@@ -114,8 +143,14 @@ impl OldValueFinder<'_> {
         e.any(&mut |e| {
             if let ExprKind::Call(id, _) | ExprKind::OperatorRef(id) = e.kind {
                 let mut needs = self.needs[id.index()].iter();
-                if let Some((global, at)) = needs.find_map(|g| Some((*g, *written.before.get(g)?))) {
-                    self.report(&self.model.operators[id.index()].name.clone(), e.span, global, at);
+                if let Some((global, at)) = needs.find_map(|g| Some((*g, *written.before.get(g)?)))
+                {
+                    self.report(
+                        &self.model.operators[id.index()].name.clone(),
+                        e.span,
+                        global,
+                        at,
+                    );
                 }
             }
             false
@@ -128,10 +163,16 @@ impl OldValueFinder<'_> {
         }
         let name = &self.model.variable(global).name;
         self.out.push(
-            Diagnostic::warning("old-value", at, format!("`{operator}` sees the value that `{name}` had before"))
-                .because("an operator sees variables as they were when the step began")
-                .and(assigned, "this step has assigned it")
-                .help(format!("write a label in between, or pass `{name}` to the operator as an argument")),
+            Diagnostic::warning(
+                "old-value",
+                at,
+                format!("`{operator}` sees the value that `{name}` had before"),
+            )
+            .because("an operator sees variables as they were when the step began")
+            .and(assigned, "this step has assigned it")
+            .help(format!(
+                "write a label in between, or pass `{name}` to the operator as an argument"
+            )),
         );
     }
 }

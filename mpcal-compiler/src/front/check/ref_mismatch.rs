@@ -3,7 +3,9 @@
 use super::{bodies, each_stmt};
 use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::source::Span;
-use crate::ir::resolved::{Argument, Expr, ExprKind, Model, StmtKind, Variable, VariableId, VariableKind};
+use crate::ir::resolved::{
+    Argument, Expr, ExprKind, Model, StmtKind, Variable, VariableId, VariableKind,
+};
 
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     for process in &model.processes {
@@ -15,7 +17,10 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     for (body, ..) in bodies(model) {
         each_stmt(body, &mut |s| {
             if let StmtKind::Call(id, arguments) = &s.kind {
-                for (argument, parameter) in arguments.iter().zip(&model.procedures[id.index()].parameters) {
+                for (argument, parameter) in arguments
+                    .iter()
+                    .zip(&model.procedures[id.index()].parameters)
+                {
                     check_argument(model, argument, *parameter, s.span, out);
                 }
             }
@@ -23,7 +28,13 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     }
 }
 
-fn check_argument(model: &Model, argument: &Argument, parameter: VariableId, _at: Span, out: &mut Diagnostics) {
+fn check_argument(
+    model: &Model,
+    argument: &Argument,
+    parameter: VariableId,
+    _at: Span,
+    out: &mut Diagnostics,
+) {
     let parameter = model.variable(parameter);
     let (passed, indices, span) = match argument {
         Argument::Ref(passed, indices, span) => (passed, indices, span),
@@ -35,23 +46,33 @@ fn check_argument(model: &Model, argument: &Argument, parameter: VariableId, _at
     match parameter.kind {
         VariableKind::Ref(count) if count == *indices => {}
         VariableKind::Ref(count) => {
-            let message = format!("`{}` has {count} `[_]`, the argument has {indices}", parameter.name);
+            let message = format!(
+                "`{}` has {count} `[_]`, the argument has {indices}",
+                parameter.name
+            );
             out.push(
-                Diagnostic::error("ref-mismatch", *span, message).and(parameter.span, "the parameter is declared here"),
+                Diagnostic::error("ref-mismatch", *span, message)
+                    .and(parameter.span, "the parameter is declared here"),
             );
         }
         _ => out.push(
-            Diagnostic::error("ref-mismatch", *span, format!("`{}` is a value parameter", parameter.name))
-                .because("a `ref` cannot be passed to it")
-                .and(parameter.span, "the parameter is declared here")
-                .help("leave out `ref`, or declare the parameter as `ref`"),
+            Diagnostic::error(
+                "ref-mismatch",
+                *span,
+                format!("`{}` is a value parameter", parameter.name),
+            )
+            .because("a `ref` cannot be passed to it")
+            .and(parameter.span, "the parameter is declared here")
+            .help("leave out `ref`, or declare the parameter as `ref`"),
         ),
     }
     let passed = model.variable(*passed);
     match passed.kind {
         VariableKind::Ref(count) if count != *indices => {
             let message = format!("`{}` has {count} `[_]`, here it has {indices}", passed.name);
-            out.push(Diagnostic::error("ref-mismatch", *span, message).and(passed.span, "declared here"));
+            out.push(
+                Diagnostic::error("ref-mismatch", *span, message).and(passed.span, "declared here"),
+            );
         }
         _ => {}
     }
@@ -60,7 +81,9 @@ fn check_argument(model: &Model, argument: &Argument, parameter: VariableId, _at
 /// Warns if a process passes a global variable as `x` instead of `ref x`, although the archetype declares a `ref`
 /// parameter. The process then gets a private copy instead of sharing the variable.
 fn copied(model: &Model, value: &Expr, parameter: &Variable, out: &mut Diagnostics) {
-    let ExprKind::Variable(passed) = value.kind else { return };
+    let ExprKind::Variable(passed) = value.kind else {
+        return;
+    };
     if !model.globals.contains(&passed) || !matches!(parameter.kind, VariableKind::Ref(_)) {
         return;
     }

@@ -9,12 +9,26 @@ use crate::ir::requests::{indices, overlap, RequestSets};
 use crate::ir::resolved::{ExprKind, MappingMacroId, Model, Standard};
 use crate::ir::storage::{uses, ParameterStorage, ProcessStorage};
 
-pub(crate) fn check_requests(sources: &Sources, model: &Model, normal: &Normal, out: &mut Diagnostics) {
-    if model.mapping_macros.iter().all(|mapping| mapping.standard != Some(Standard::Requests)) {
+pub(crate) fn check_requests(
+    sources: &Sources,
+    model: &Model,
+    normal: &Normal,
+    out: &mut Diagnostics,
+) {
+    if model
+        .mapping_macros
+        .iter()
+        .all(|mapping| mapping.standard != Some(Standard::Requests))
+    {
         return;
     }
 
-    let mut lint = Lint { sources, model, normal, out };
+    let mut lint = Lint {
+        sources,
+        model,
+        normal,
+        out,
+    };
     let mut mappings = BTreeSet::new();
     for storage in ProcessStorage::of_instances(model, normal) {
         lint.ambiguous_reply(&storage);
@@ -39,7 +53,9 @@ struct Lint<'m> {
 impl Lint<'_> {
     fn ambiguous_reply(&mut self, storage: &ProcessStorage<'_>) {
         let late = overlap::find(self.model, self.normal, storage);
-        let Some(reply) = late.filter(|reply| reply.is_certain) else { return };
+        let Some(reply) = late.filter(|reply| reply.is_certain) else {
+            return;
+        };
 
         self.out.push(
             Diagnostic::warning("ambiguous-reply", reply.span, "this reply does not say which request it answers")
@@ -51,14 +67,21 @@ impl Lint<'_> {
     }
 
     fn request_index(&mut self, storage: &ProcessStorage<'_>, requests: &ParameterStorage<'_>) {
-        let indices: Vec<_> = requests.accesses.iter().flat_map(|access| &access.indices).collect();
+        let indices: Vec<_> = requests
+            .accesses
+            .iter()
+            .flat_map(|access| &access.indices)
+            .collect();
         let further = indices.iter().find(|index| {
             let is_first = self.sources.slice(index.span) == self.sources.slice(indices[0].span);
             !is_first || !uses::is_fixed(index, &storage.fixed)
         });
         let Some(index) = further else { return };
 
-        let message = format!("`{}` may be read at several indices", self.model.variable(requests.parameter).name);
+        let message = format!(
+            "`{}` may be read at several indices",
+            self.model.variable(requests.parameter).name
+        );
         self.out.push(
             Diagnostic::warning("request-index", index.span, message)
                 .because("the model has a queue for each index, but a node has one for the parameter")
@@ -67,7 +90,9 @@ impl Lint<'_> {
     }
 
     fn unchecked_request(&mut self, mapping: MappingMacroId) {
-        let Some(index) = indices::find(self.sources, self.model, self.normal, mapping) else { return };
+        let Some(index) = indices::find(self.sources, self.model, self.normal, mapping) else {
+            return;
+        };
 
         self.out.push(
             Diagnostic::warning("unchecked-request", index.span, "a client's request can make this step fail")
@@ -78,15 +103,21 @@ impl Lint<'_> {
     }
 
     fn accepted_set(&mut self, storage: &ProcessStorage<'_>, requests: &ParameterStorage<'_>) {
-        let declared =
-            |stored: &ParameterStorage<'_>| RequestSets::of(self.model, self.normal, stored.mapping?)?.accepted();
-        let Some(accepted) = declared(requests) else { return };
+        let declared = |stored: &ParameterStorage<'_>| {
+            RequestSets::of(self.model, self.normal, stored.mapping?)?.accepted()
+        };
+        let Some(accepted) = declared(requests) else {
+            return;
+        };
         let error = |message: &str| Diagnostic::error("standard-mapping", accepted.span, message);
 
         let globals = self.model.globals_of_operators();
         let reads_state = accepted.any(&mut |e| match e.kind {
             ExprKind::Call(id, _) | ExprKind::OperatorRef(id) => !globals[id.index()].is_empty(),
-            ref kind => matches!(kind, ExprKind::Variable(_) | ExprKind::Read(..) | ExprKind::Opaque(..)),
+            ref kind => matches!(
+                kind,
+                ExprKind::Variable(_) | ExprKind::Read(..) | ExprKind::Opaque(..)
+            ),
         });
         if reads_state {
             self.out.push(
@@ -99,7 +130,9 @@ impl Lint<'_> {
         let text = |stored| declared(stored).map(|set| self.sources.slice(set.span));
         let is_shared = requests.global.is_some() && requests.index_count == 0;
         let mut others = storage.mapped_via(Standard::Requests).into_iter();
-        if is_shared && others.any(|other| other.global == requests.global && text(other) != text(requests)) {
+        if is_shared
+            && others.any(|other| other.global == requests.global && text(other) != text(requests))
+        {
             self.out.push(
                 error("two parameters accept different requests from one queue")
                     .help("declare the same set for both, or give each a variable of its own"),

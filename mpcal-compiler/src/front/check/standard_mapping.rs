@@ -9,7 +9,9 @@ use crate::base::diagnostic::{Diagnostic, Diagnostics};
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::front::standard::{requirements, Contents, Requirements};
-use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, MappingMacro, Model, Standard, VariableId, VariableKind};
+use crate::ir::resolved::{
+    Argument, Expr, ExprKind, Initial, MappingMacro, Model, Standard, VariableId, VariableKind,
+};
 
 /// The maximum number of operator definitions that the check follows from an initial value.
 const MAX_DEFINITIONS: usize = 16;
@@ -17,9 +19,19 @@ const MAX_DEFINITIONS: usize = 16;
 pub(super) fn check(model: &Model, out: &mut Diagnostics) {
     for process in &model.processes {
         let parameters = &model.archetypes[process.archetype.index()].parameters;
-        for ((parameter, argument), mapping) in parameters.iter().zip(&process.arguments).zip(&process.mappings) {
+        for ((parameter, argument), mapping) in parameters
+            .iter()
+            .zip(&process.arguments)
+            .zip(&process.mappings)
+        {
             if let Some(mapping) = mapping {
-                check_use(model, &model.mapping_macros[mapping.index()], *parameter, argument, out);
+                check_use(
+                    model,
+                    &model.mapping_macros[mapping.index()],
+                    *parameter,
+                    argument,
+                    out,
+                );
             }
         }
     }
@@ -29,15 +41,35 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
 /// Reports each link whose mailboxes would guarantee less than the model says.
 fn check_links(model: &Model, out: &mut Diagnostics) {
     let mut links: Vec<(VariableId, &MappingMacro, bool)> = Vec::new();
-    for (argument, mapping) in model.processes.iter().flat_map(|p| p.arguments.iter().zip(&p.mappings)) {
-        let (Argument::Ref(global, ..), Some(mapping)) = (argument, mapping) else { continue };
-        let (m, variable) = (&model.mapping_macros[mapping.index()], model.variable(*global));
-        let Some(is_lossy) = m.standard.and_then(loses_messages) else { continue };
-        if links.iter().any(|(known, other, _)| known == global && other.standard == m.standard) {
+    for (argument, mapping) in model
+        .processes
+        .iter()
+        .flat_map(|p| p.arguments.iter().zip(&p.mappings))
+    {
+        let (Argument::Ref(global, ..), Some(mapping)) = (argument, mapping) else {
+            continue;
+        };
+        let (m, variable) = (
+            &model.mapping_macros[mapping.index()],
+            model.variable(*global),
+        );
+        let Some(is_lossy) = m.standard.and_then(loses_messages) else {
+            continue;
+        };
+        if links
+            .iter()
+            .any(|(known, other, _)| known == global && other.standard == m.standard)
+        {
             continue;
         }
-        if let Some((_, other, _)) = links.iter().find(|(known, _, loses)| known == global && *loses != is_lossy) {
-            let message = format!("`{}` is mapped via both `{}` and `{}`", variable.name, other.name, m.name);
+        if let Some((_, other, _)) = links
+            .iter()
+            .find(|(known, _, loses)| known == global && *loses != is_lossy)
+        {
+            let message = format!(
+                "`{}` is mapped via both `{}` and `{}`",
+                variable.name, other.name, m.name
+            );
             out.push(
                 Diagnostic::error("standard-mapping", m.span, message)
                     .because("only one of these macros loses messages, but they share their mailboxes in production")
@@ -48,12 +80,23 @@ fn check_links(model: &Model, out: &mut Diagnostics) {
         let differs = |other: &MappingMacro| {
             matches!(
                 (m.standard, other.standard),
-                (Some(Standard::DurableLink), Some(Standard::ReliableLink | Standard::BoundedLink))
-                    | (Some(Standard::ReliableLink | Standard::BoundedLink), Some(Standard::DurableLink))
+                (
+                    Some(Standard::DurableLink),
+                    Some(Standard::ReliableLink | Standard::BoundedLink)
+                ) | (
+                    Some(Standard::ReliableLink | Standard::BoundedLink),
+                    Some(Standard::DurableLink)
+                )
             )
         };
-        if let Some((_, other, _)) = links.iter().find(|(known, other, _)| known == global && differs(other)) {
-            let message = format!("`{}` is mapped via both `{}` and `{}`", variable.name, other.name, m.name);
+        if let Some((_, other, _)) = links
+            .iter()
+            .find(|(known, other, _)| known == global && differs(other))
+        {
+            let message = format!(
+                "`{}` is mapped via both `{}` and `{}`",
+                variable.name, other.name, m.name
+            );
             out.push(
                 Diagnostic::error("standard-mapping", m.span, message)
                     .because("only one of these macros is durable, but they share their mailboxes in production")
@@ -61,8 +104,16 @@ fn check_links(model: &Model, out: &mut Diagnostics) {
                     .help("use `DurableLink` in every instance, or give each link its own variable"),
             );
         }
-        if variable.is_durable && !matches!(m.standard, Some(Standard::DurableLink | Standard::Broadcast)) {
-            let message = format!("`{}` is `@durable`, but a crash loses the messages of `{}`", variable.name, m.name);
+        if variable.is_durable
+            && !matches!(
+                m.standard,
+                Some(Standard::DurableLink | Standard::Broadcast)
+            )
+        {
+            let message = format!(
+                "`{}` is `@durable`, but a crash loses the messages of `{}`",
+                variable.name, m.name
+            );
             out.push(
                 Diagnostic::error("standard-mapping", m.span, message)
                     .and(variable.span, "the variable is declared here")
@@ -76,16 +127,31 @@ fn check_links(model: &Model, out: &mut Diagnostics) {
 /// Returns whether a link or a broadcast may lose messages, or `None` for any other macro.
 fn loses_messages(standard: Standard) -> Option<bool> {
     match standard {
-        Standard::ReliableLink | Standard::BoundedLink | Standard::DurableLink | Standard::Broadcast => Some(false),
+        Standard::ReliableLink
+        | Standard::BoundedLink
+        | Standard::DurableLink
+        | Standard::Broadcast => Some(false),
         Standard::LossyLink | Standard::ReorderingLink | Standard::LossyBroadcast => Some(true),
         Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => None,
-        Standard::FailureDetector | Standard::Crash | Standard::Requests | Standard::Replies | Standard::Call => None,
+        Standard::FailureDetector
+        | Standard::Crash
+        | Standard::Requests
+        | Standard::Replies
+        | Standard::Call => None,
     }
 }
 
-fn check_use(model: &Model, m: &MappingMacro, parameter: VariableId, argument: &Argument, out: &mut Diagnostics) {
+fn check_use(
+    model: &Model,
+    m: &MappingMacro,
+    parameter: VariableId,
+    argument: &Argument,
+    out: &mut Diagnostics,
+) {
     let parameter = model.variable(parameter);
-    let (Some(standard), VariableKind::Ref(count)) = (m.standard, parameter.kind) else { return };
+    let (Some(standard), VariableKind::Ref(count)) = (m.standard, parameter.kind) else {
+        return;
+    };
     let Requirements { indices, contents } = requirements(standard);
     let error = |message: String| Diagnostic::error("standard-mapping", m.span, message);
     if !indices.contains(&count) {
@@ -94,7 +160,9 @@ fn check_use(model: &Model, m: &MappingMacro, parameter: VariableId, argument: &
         out.push(
             error(format!("`{}` cannot map {}", m.name, form(count)))
                 .and(parameter.span, "the parameter is declared here")
-                .help(format!("write {allowed} in the parameter, in the argument and in the `mapping` clause")),
+                .help(format!(
+                    "write {allowed} in the parameter, in the argument and in the `mapping` clause"
+                )),
         );
         return;
     }
@@ -114,14 +182,26 @@ fn check_use(model: &Model, m: &MappingMacro, parameter: VariableId, argument: &
             Contents::Set => "{}",
             Contents::Empty | Contents::Mailbox | Contents::Mailboxes => "<<>>",
         };
-        let example = if depth == 0 { value.to_owned() } else { format!("[n \\in Nodes |-> {value}]") };
+        let example = if depth == 0 {
+            value.to_owned()
+        } else {
+            format!("[n \\in Nodes |-> {value}]")
+        };
         out.push(
-            error(format!("`{}{}` has the wrong initial value for `{}`", parameter.name, "[_]".repeat(count), m.name))
-                .and(span, "the variable is initialized here")
-                .help(format!("write a value such as `{example}`")),
+            error(format!(
+                "`{}{}` has the wrong initial value for `{}`",
+                parameter.name,
+                "[_]".repeat(count),
+                m.name
+            ))
+            .and(span, "the variable is initialized here")
+            .help(format!("write a value such as `{example}`")),
         );
     }
-    if let Some(span) = m.budget.and_then(|budget| wrong_initial(model, budget, 0, Contents::Int)) {
+    if let Some(span) = m
+        .budget
+        .and_then(|budget| wrong_initial(model, budget, 0, Contents::Int))
+    {
         out.push(
             error(format!("the budget of `{}` is not a number", m.name))
                 .and(span, "the variable is initialized here")
@@ -153,17 +233,33 @@ fn may_fit(model: &Model, e: &Expr, depth: usize, leaf: Contents) -> bool {
         ExprKind::Set(_) => is_leaf(Contents::Set),
         ExprKind::Str(_) => false,
         ExprKind::Tuple(items) if items.is_empty() => is_leaf(Contents::Empty),
-        ExprKind::Tuple(items) => depth > 0 && items.iter().all(|item| may_fit(model, item, depth - 1, leaf)),
-        ExprKind::Record(fields) => depth > 0 && fields.iter().all(|(_, item)| may_fit(model, item, depth - 1, leaf)),
-        ExprKind::Function(bindings, _) if bindings.iter().any(|b| is_empty_set(&b.set)) => is_leaf(Contents::Empty),
+        ExprKind::Tuple(items) => {
+            depth > 0
+                && items
+                    .iter()
+                    .all(|item| may_fit(model, item, depth - 1, leaf))
+        }
+        ExprKind::Record(fields) => {
+            depth > 0
+                && fields
+                    .iter()
+                    .all(|(_, item)| may_fit(model, item, depth - 1, leaf))
+        }
+        ExprKind::Function(bindings, _) if bindings.iter().any(|b| is_empty_set(&b.set)) => {
+            is_leaf(Contents::Empty)
+        }
         ExprKind::Function(_, body) => depth > 0 && may_fit(model, body, depth - 1, leaf),
-        ExprKind::If(_, then, otherwise) => [then, otherwise].iter().all(|arm| may_fit(model, arm, depth, leaf)),
-        ExprKind::Case(arms, other) => {
-            arms.iter().map(|(_, arm)| arm).chain(other.as_deref()).all(|arm| may_fit(model, arm, depth, leaf))
-        }
-        ExprKind::Builtin(operator, operands) if operator.id == Op::Merge => {
-            operands.iter().all(|operand| may_fit(model, operand, depth, leaf) || is_empty_tuple(operand))
-        }
+        ExprKind::If(_, then, otherwise) => [then, otherwise]
+            .iter()
+            .all(|arm| may_fit(model, arm, depth, leaf)),
+        ExprKind::Case(arms, other) => arms
+            .iter()
+            .map(|(_, arm)| arm)
+            .chain(other.as_deref())
+            .all(|arm| may_fit(model, arm, depth, leaf)),
+        ExprKind::Builtin(operator, operands) if operator.id == Op::Merge => operands
+            .iter()
+            .all(|operand| may_fit(model, operand, depth, leaf) || is_empty_tuple(operand)),
         ExprKind::Builtin(operator, operands) if operator.id == Op::Single => {
             depth > 0 && may_fit(model, &operands[1], depth - 1, leaf)
         }

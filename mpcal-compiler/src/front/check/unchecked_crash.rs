@@ -21,7 +21,12 @@ pub(crate) fn warn_unchecked_crashes(model: &Model, normal: &Normal, out: &mut D
 
     for storage in &all {
         let sections = &normal.archetypes[storage.process.archetype.index()].sections;
-        let lint = Lint { model, normal, storage, sections };
+        let lint = Lint {
+            model,
+            normal,
+            storage,
+            sections,
+        };
         if !storage.is_durable {
             lint.check_labels(out);
             lint.check_termination(out);
@@ -52,36 +57,67 @@ impl Lint<'_> {
     fn check_labels(&self, out: &mut Diagnostics) {
         let archetype = self.storage.process.archetype.index();
         let mut lost = uses::changed_variables(self.model, &self.normal.archetypes[archetype]);
-        lost.retain(|variable| self.storage.parameter(*variable).is_none() && self.storage.loses(*variable));
+        lost.retain(|variable| {
+            self.storage.parameter(*variable).is_none() && self.storage.loses(*variable)
+        });
 
-        let Some(first) = self.sections.first() else { return };
-        let mut missing = self.without_branch(&lost, !lost.is_empty()).chain(self.called_sections());
+        let Some(first) = self.sections.first() else {
+            return;
+        };
+        let mut missing = self
+            .without_branch(&lost, !lost.is_empty())
+            .chain(self.called_sections());
 
-        let Some(section) = missing.next() else { return };
+        let Some(section) = missing.next() else {
+            return;
+        };
         let name = self.model.archetypes[archetype].name;
-        let message = format!("a restart of `{name}` at `{}` is not checked", section.label);
-        let diagnostic =
-            warning(section.span, message, "give each label the branch `or { await crash; restart(); }`").because(
-                format!("a node that crashes here starts again at `{}`, with only its durable state", first.label),
-            );
-        out.push(missing.fold(diagnostic, |diagnostic, other| diagnostic.and(other.span, "also here")));
+        let message = format!(
+            "a restart of `{name}` at `{}` is not checked",
+            section.label
+        );
+        let diagnostic = warning(
+            section.span,
+            message,
+            "give each label the branch `or { await crash; restart(); }`",
+        )
+        .because(format!(
+            "a node that crashes here starts again at `{}`, with only its durable state",
+            first.label
+        ));
+        out.push(missing.fold(diagnostic, |diagnostic, other| {
+            diagnostic.and(other.span, "also here")
+        }));
     }
 
     fn check_termination(&self, out: &mut Diagnostics) {
-        let Some(last) = self.final_section() else { return };
+        let Some(last) = self.final_section() else {
+            return;
+        };
         let archetype = &self.model.archetypes[self.storage.process.archetype.index()];
 
-        let message = format!("a restart of `{}` after `Done` is not checked", archetype.name);
+        let message = format!(
+            "a restart of `{}` after `Done` is not checked",
+            archetype.name
+        );
         out.push(
-            warning(last.span, message, "mark the archetype `@durable`")
-                .because("the process can terminate in this step, and runs again if its node restarts"),
+            warning(last.span, message, "mark the archetype `@durable`").because(
+                "the process can terminate in this step, and runs again if its node restarts",
+            ),
         );
     }
 
     /// Reports a volatile plain variable that a crash resets and a crash branch does not.
-    fn check_variable(&self, parameter: &ParameterStorage<'_>, all: &[ProcessStorage<'_>], out: &mut Diagnostics) {
+    fn check_variable(
+        &self,
+        parameter: &ParameterStorage<'_>,
+        all: &[ProcessStorage<'_>],
+        out: &mut Diagnostics,
+    ) {
         let is_read = match parameter.global {
-            Some(global) => ProcessStorage::parameters_over(all, global).any(ParameterStorage::is_read),
+            Some(global) => {
+                ProcessStorage::parameters_over(all, global).any(ParameterStorage::is_read)
+            }
             None => parameter.is_read(),
         };
         if parameter.backing != Backing::Memory || !parameter.is_written() || !is_read {
@@ -90,28 +126,59 @@ impl Lint<'_> {
 
         // `restart()` resets the entry at `self`, and has a warning of its own for a variable without an index.
         let mut writes = parameter.accesses.iter().filter(|access| access.is_write);
-        let is_own = writes.all(|access| access.indices.iter().all(|index| matches!(index.kind, ExprKind::SelfId)));
+        let is_own = writes.all(|access| {
+            access
+                .indices
+                .iter()
+                .all(|index| matches!(index.kind, ExprKind::SelfId))
+        });
         let is_reported = parameter.index_count == 0 && self.calls_restart();
         let lost = HashSet::from_iter((!is_reported).then_some(parameter.parameter));
-        let has_no_branch =
-            self.storage.is_durable && (self.final_section().is_some() || self.called_sections().next().is_some());
+        let has_no_branch = self.storage.is_durable
+            && (self.final_section().is_some() || self.called_sections().next().is_some());
         if is_own && !has_no_branch && self.without_branch(&lost, true).next().is_none() {
             return;
         }
 
-        let variable = self.model.variable(parameter.global.unwrap_or(parameter.parameter));
+        let variable = self
+            .model
+            .variable(parameter.global.unwrap_or(parameter.parameter));
         let message = format!("the loss of `{}` in a crash is not checked", variable.name);
-        let reason =
-            if is_own { "a crash resets this variable" } else { "a crash resets more than the entry at `self`" };
-        out.push(warning(variable.span, message, "store the value in a `@durable` variable").because(reason));
+        let reason = if is_own {
+            "a crash resets this variable"
+        } else {
+            "a crash resets more than the entry at `self`"
+        };
+        out.push(
+            warning(
+                variable.span,
+                message,
+                "store the value in a `@durable` variable",
+            )
+            .because(reason),
+        );
     }
 
     /// Reports a reliable link of a process that recovers, unless `link-across-crash` does.
     fn check_link(&self, parameter: &ParameterStorage<'_>, out: &mut Diagnostics) {
-        let Some(mapping) = parameter.mapping.map(|id| &self.model.mapping_macros[id.index()]) else { return };
-        if parameter.delivery() == Some(Delivery::Reliable) && self.storage.recovers() && !self.calls_restart() {
-            let message = format!("the messages that `{}` loses in a crash are not checked", mapping.name);
-            out.push(warning(mapping.span, message, "use `DurableLink`").because("this link is not durable"));
+        let Some(mapping) = parameter
+            .mapping
+            .map(|id| &self.model.mapping_macros[id.index()])
+        else {
+            return;
+        };
+        if parameter.delivery() == Some(Delivery::Reliable)
+            && self.storage.recovers()
+            && !self.calls_restart()
+        {
+            let message = format!(
+                "the messages that `{}` loses in a crash are not checked",
+                mapping.name
+            );
+            out.push(
+                warning(mapping.span, message, "use `DurableLink`")
+                    .because("this link is not durable"),
+            );
         }
     }
 
@@ -127,24 +194,41 @@ impl Lint<'_> {
         has_state: bool,
     ) -> impl Iterator<Item = &'s Section> {
         // At the first label, a process has nothing to lose unless it comes back with changed variables.
-        let is_start_affected = has_state && self.sections.iter().any(|section| self.loops_back(&section.block, lost));
+        let is_start_affected = has_state
+            && self
+                .sections
+                .iter()
+                .any(|section| self.loops_back(&section.block, lost));
 
-        self.sections.iter().skip(usize::from(!is_start_affected)).filter(move |section| {
-            let target = if self.storage.is_durable { section.label } else { self.sections[0].label };
-            !self.offers_crash(&section.block, target, lost)
-        })
+        self.sections
+            .iter()
+            .skip(usize::from(!is_start_affected))
+            .filter(move |section| {
+                let target = if self.storage.is_durable {
+                    section.label
+                } else {
+                    self.sections[0].label
+                };
+                !self.offers_crash(&section.block, target, lost)
+            })
     }
 
     /// Returns `true` if `block` can jump to the first label other than in a crash branch.
     fn loops_back(&self, block: &Block, lost: &HashSet<VariableId>) -> bool {
         let first = self.sections[0].label;
         (ends_at(block, &Jump::Label(first)) && !self.offers_crash(block, first, lost))
-            || live_blocks(&block.end).into_iter().any(|inner| self.loops_back(inner, lost))
+            || live_blocks(&block.end)
+                .into_iter()
+                .any(|inner| self.loops_back(inner, lost))
     }
 
     /// Returns `true` if `block` has, in every state, a crash branch that resets `lost` and jumps to `target`.
     fn offers_crash(&self, block: &Block, target: Symbol, lost: &HashSet<VariableId>) -> bool {
-        let backing = |id| self.storage.parameter(id).map(|parameter| parameter.backing);
+        let backing = |id| {
+            self.storage
+                .parameter(id)
+                .map(|parameter| parameter.backing)
+        };
         let is_pure = |step: &Step| {
             matches!(step, Step::Let { .. })
                 || matches!(step, Step::Read { parameter, .. } if matches!(backing(*parameter), Some(Backing::Memory | Backing::Log)))
@@ -155,13 +239,21 @@ impl Lint<'_> {
         match (steps, &block.end) {
             ([], End::Either(arms)) => arms.iter().any(offers),
             ([], End::If(..)) => live_blocks(&block.end).into_iter().all(offers),
-            ([Step::Read { bound, parameter, .. }, rest @ ..], end)
-                if backing(*parameter) == Some(Backing::Standard(Standard::Crash)) =>
-            {
-                let is_answer = |e: &Expr| matches!(e.kind, ExprKind::Bound(read) if read == *bound);
+            (
+                [Step::Read {
+                    bound, parameter, ..
+                }, rest @ ..],
+                end,
+            ) if backing(*parameter) == Some(Backing::Standard(Standard::Crash)) => {
+                let is_answer =
+                    |e: &Expr| matches!(e.kind, ExprKind::Bound(read) if read == *bound);
                 match (rest, end) {
-                    ([Step::Await(guard), rest @ ..], end) => is_answer(guard) && restarts(rest, end, target, lost),
-                    ([], End::If(guard, then, _)) => is_answer(guard) && restarts(&then.steps, &then.end, target, lost),
+                    ([Step::Await(guard), rest @ ..], end) => {
+                        is_answer(guard) && restarts(rest, end, target, lost)
+                    }
+                    ([], End::If(guard, then, _)) => {
+                        is_answer(guard) && restarts(&then.steps, &then.end, target, lost)
+                    }
                     _ => false,
                 }
             }
@@ -174,7 +266,9 @@ impl Lint<'_> {
         fn terminates(block: &Block) -> bool {
             ends_at(block, &Jump::Done) || live_blocks(&block.end).into_iter().any(terminates)
         }
-        self.sections.iter().rfind(|section| terminates(&section.block))
+        self.sections
+            .iter()
+            .rfind(|section| terminates(&section.block))
     }
 
     /// Returns the first section of each procedure that the archetype calls. A procedure cannot restart its process.
@@ -187,7 +281,9 @@ impl Lint<'_> {
                 }
             });
         }
-        called.into_iter().filter_map(|procedure| self.normal.procedures[procedure].sections.first())
+        called
+            .into_iter()
+            .filter_map(|procedure| self.normal.procedures[procedure].sections.first())
     }
 }
 
@@ -197,7 +293,15 @@ fn ends_at(block: &Block, target: &Jump) -> bool {
 
 /// Returns the branches of `end`, without the exit of a `while (TRUE)`.
 fn live_blocks(end: &End) -> Vec<&Block> {
-    if let End::If(Expr { kind: ExprKind::Bool(true), .. }, body, _) = end {
+    if let End::If(
+        Expr {
+            kind: ExprKind::Bool(true),
+            ..
+        },
+        body,
+        _,
+    ) = end
+    {
         return vec![body];
     }
     end.blocks()

@@ -25,8 +25,12 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
         let read = paths(&m.read);
         let report = |message: &str, out: &mut Diagnostics| {
             out.push(
-                Diagnostic::error("yield-paths", m.span, format!("mapping macro `{}`: {message}", m.name))
-                    .help("`mpcal-build explain yield-paths` explains the rule"),
+                Diagnostic::error(
+                    "yield-paths",
+                    m.span,
+                    format!("mapping macro `{}`: {message}", m.name),
+                )
+                .help("`mpcal-build explain yield-paths` explains the rule"),
             );
         };
         match read.least {
@@ -36,8 +40,12 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
         }
         if let Some(at) = read.after.filter(|_| read.most == 1) {
             out.push(
-                Diagnostic::error("yield-paths", at, "a statement after the `yield` of a `read`")
-                    .help("make the `yield` the last statement"),
+                Diagnostic::error(
+                    "yield-paths",
+                    at,
+                    "a statement after the `yield` of a `read`",
+                )
+                .help("make the `yield` the last statement"),
             );
         }
         if paths(&m.write).most > 1 {
@@ -47,7 +55,11 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
 }
 
 fn paths(list: &[Stmt]) -> Paths {
-    let mut total = Paths { least: Some(0), most: 0, after: None };
+    let mut total = Paths {
+        least: Some(0),
+        most: 0,
+        after: None,
+    };
     for s in list {
         if total.most > 0 && total.after.is_none() && !matches!(s.kind, StmtKind::Skip) {
             total.after = Some(s.span);
@@ -69,16 +81,33 @@ fn stmt(s: &Stmt) -> Paths {
         most: a.most.max(b.most),
         after: a.after.or(b.after),
     };
-    let none = Paths { least: Some(0), most: 0, after: None };
+    let none = Paths {
+        least: Some(0),
+        most: 0,
+        after: None,
+    };
     match &s.kind {
-        StmtKind::Yield(_) => Paths { least: Some(1), most: 1, after: None },
+        StmtKind::Yield(_) => Paths {
+            least: Some(1),
+            most: 1,
+            after: None,
+        },
         StmtKind::Await(e) | StmtKind::Assert(e) if matches!(e.kind, ExprKind::Bool(false)) => {
-            Paths { least: None, ..none }
+            Paths {
+                least: None,
+                ..none
+            }
         }
         StmtKind::If(_, a, b) => join(paths(a), paths(b)),
         StmtKind::Either(arms) => arms.iter().map(|a| paths(a)).reduce(join).unwrap_or(none),
-        StmtKind::With(_, _, _, body) | StmtKind::While(_, body) | StmtKind::Block(body) => paths(body),
-        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => none,
+        StmtKind::With(_, _, _, body) | StmtKind::While(_, body) | StmtKind::Block(body) => {
+            paths(body)
+        }
+        StmtKind::Assign(_)
+        | StmtKind::Await(_)
+        | StmtKind::Print(_)
+        | StmtKind::Assert(_)
+        | StmtKind::Skip => none,
         StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) => none,
     }
 }

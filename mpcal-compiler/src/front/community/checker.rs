@@ -8,18 +8,33 @@ const TEXTS: &[(&str, &str)] = &[
     ("Apalache", include_str!("checker/Apalache.tla")),
     ("BagsTheorems", include_str!("checker/BagsTheorems.tla")),
     ("Combinatorics", include_str!("checker/Combinatorics.tla")),
-    ("DyadicRationals", include_str!("checker/DyadicRationals.tla")),
-    ("FiniteSetTheorems", include_str!("checker/FiniteSetTheorems.tla")),
+    (
+        "DyadicRationals",
+        include_str!("checker/DyadicRationals.tla"),
+    ),
+    (
+        "FiniteSetTheorems",
+        include_str!("checker/FiniteSetTheorems.tla"),
+    ),
     ("Graphs", include_str!("checker/Graphs.tla")),
-    ("NaturalsInduction", include_str!("checker/NaturalsInduction.tla")),
+    (
+        "NaturalsInduction",
+        include_str!("checker/NaturalsInduction.tla"),
+    ),
     ("Quorum", include_str!("checker/Quorum.tla")),
     ("Randomization", include_str!("checker/Randomization.tla")),
     ("RealTime", include_str!("checker/RealTime.tla")),
     ("Relation", include_str!("checker/Relation.tla")),
     ("SVG", include_str!("checker/SVG.tla")),
-    ("UndirectedGraphs", include_str!("checker/UndirectedGraphs.tla")),
+    (
+        "UndirectedGraphs",
+        include_str!("checker/UndirectedGraphs.tla"),
+    ),
     ("VectorClocks", include_str!("checker/VectorClocks.tla")),
-    ("WellFoundedInduction", include_str!("checker/WellFoundedInduction.tla")),
+    (
+        "WellFoundedInduction",
+        include_str!("checker/WellFoundedInduction.tla"),
+    ),
     ("_Possible", include_str!("checker/_Possible.tla")),
 ];
 
@@ -44,7 +59,10 @@ const EXTENDS: &[(&str, &str)] = &[
     ("Functions", "Integers, Folds"),
     ("GraphViz", ""),
     ("IOUtils", ""),
-    ("SequencesExt", "Sequences, Naturals, FiniteSets, FiniteSetsExt, Folds, Functions, Bags, TLC"),
+    (
+        "SequencesExt",
+        "Sequences, Naturals, FiniteSets, FiniteSetsExt, Folds, Functions, Bags, TLC",
+    ),
     ("Statistics", "Naturals"),
     ("TLAPS", ""),
     ("FiniteSetsExtTheorems", "FiniteSetsExt"),
@@ -59,14 +77,27 @@ const EXTENDS: &[(&str, &str)] = &[
 
 /// Returns the path and source text of the built-in module `name`, or `None` if there is no such module.
 pub(crate) fn library_module(name: &str) -> Option<(String, String)> {
-    let find = |table: &[(&str, &'static str)]| table.iter().find(|(known, _)| *known == name).map(|(_, text)| *text);
+    let find = |table: &[(&str, &'static str)]| {
+        table
+            .iter()
+            .find(|(known, _)| *known == name)
+            .map(|(_, text)| *text)
+    };
     let path = format!("StandardModules/{name}.tla");
     if let Some(text) = find(TEXTS) {
         return Some((path, text.to_owned()));
     }
     let extended = find(EXTENDS)?;
-    let (path, text) = super::module(name).unwrap_or_else(|| (path, format!("---- MODULE {name} ----\n====\n")));
-    Some((path, if extended.is_empty() { text } else { text.replacen('\n', &format!("\nEXTENDS {extended}\n"), 1) }))
+    let (path, text) =
+        super::module(name).unwrap_or_else(|| (path, format!("---- MODULE {name} ----\n====\n")));
+    Some((
+        path,
+        if extended.is_empty() {
+            text
+        } else {
+            text.replacen('\n', &format!("\nEXTENDS {extended}\n"), 1)
+        },
+    ))
 }
 
 /// Returns the names of all built-in modules.
@@ -79,5 +110,8 @@ pub(crate) fn library_names() -> impl Iterator<Item = &'static str> {
 /// Each release of the CommunityModules exports more names, among them those of `Bags`. A specification that was
 /// written for an earlier release may have its own definitions of them.
 pub(crate) fn is_replaceable(name: &str) -> bool {
-    !matches!(name, "Naturals" | "Integers" | "Reals" | "Sequences" | "FiniteSets" | "TLC")
+    !matches!(
+        name,
+        "Naturals" | "Integers" | "Reals" | "Sequences" | "FiniteSets" | "TLC"
+    )
 }

@@ -40,29 +40,85 @@ const KEYWORDS: &[(&str, KeywordSyntax)] = &[
     ("CONSTANT", KeywordSyntax::Constants),
     ("CONSTANTS", KeywordSyntax::Constants),
     ("CHECK_DEADLOCK", KeywordSyntax::Deadlock),
-    ("SPECIFICATION", KeywordSyntax::Single(SectionSupport::Checked(Role::Specification))),
-    ("INIT", KeywordSyntax::Single(SectionSupport::Checked(Role::Init))),
-    ("NEXT", KeywordSyntax::Single(SectionSupport::Checked(Role::Next))),
-    ("SYMMETRY", KeywordSyntax::Single(SectionSupport::Checked(Role::Symmetry))),
-    ("VIEW", KeywordSyntax::Single(SectionSupport::Checked(Role::View))),
-    ("ALIAS", KeywordSyntax::Single(SectionSupport::Checked(Role::Alias))),
-    ("INVARIANT", KeywordSyntax::List(SectionSupport::Checked(Role::Invariant))),
-    ("INVARIANTS", KeywordSyntax::List(SectionSupport::Checked(Role::Invariant))),
-    ("PROPERTY", KeywordSyntax::List(SectionSupport::Checked(Role::Property))),
-    ("PROPERTIES", KeywordSyntax::List(SectionSupport::Checked(Role::Property))),
-    ("CONSTRAINT", KeywordSyntax::List(SectionSupport::Checked(Role::Constraint))),
-    ("CONSTRAINTS", KeywordSyntax::List(SectionSupport::Checked(Role::Constraint))),
-    ("ACTION_CONSTRAINT", KeywordSyntax::List(SectionSupport::Checked(Role::ActionConstraint))),
-    ("ACTION_CONSTRAINTS", KeywordSyntax::List(SectionSupport::Checked(Role::ActionConstraint))),
-    ("POSTCONDITION", KeywordSyntax::List(SectionSupport::Unsupported)),
-    ("POSTCONDITIONS", KeywordSyntax::List(SectionSupport::Unsupported)),
-    ("_POSSIBLE", KeywordSyntax::List(SectionSupport::Unsupported)),
-    ("_PERIODIC", KeywordSyntax::Single(SectionSupport::Unsupported)),
+    (
+        "SPECIFICATION",
+        KeywordSyntax::Single(SectionSupport::Checked(Role::Specification)),
+    ),
+    (
+        "INIT",
+        KeywordSyntax::Single(SectionSupport::Checked(Role::Init)),
+    ),
+    (
+        "NEXT",
+        KeywordSyntax::Single(SectionSupport::Checked(Role::Next)),
+    ),
+    (
+        "SYMMETRY",
+        KeywordSyntax::Single(SectionSupport::Checked(Role::Symmetry)),
+    ),
+    (
+        "VIEW",
+        KeywordSyntax::Single(SectionSupport::Checked(Role::View)),
+    ),
+    (
+        "ALIAS",
+        KeywordSyntax::Single(SectionSupport::Checked(Role::Alias)),
+    ),
+    (
+        "INVARIANT",
+        KeywordSyntax::List(SectionSupport::Checked(Role::Invariant)),
+    ),
+    (
+        "INVARIANTS",
+        KeywordSyntax::List(SectionSupport::Checked(Role::Invariant)),
+    ),
+    (
+        "PROPERTY",
+        KeywordSyntax::List(SectionSupport::Checked(Role::Property)),
+    ),
+    (
+        "PROPERTIES",
+        KeywordSyntax::List(SectionSupport::Checked(Role::Property)),
+    ),
+    (
+        "CONSTRAINT",
+        KeywordSyntax::List(SectionSupport::Checked(Role::Constraint)),
+    ),
+    (
+        "CONSTRAINTS",
+        KeywordSyntax::List(SectionSupport::Checked(Role::Constraint)),
+    ),
+    (
+        "ACTION_CONSTRAINT",
+        KeywordSyntax::List(SectionSupport::Checked(Role::ActionConstraint)),
+    ),
+    (
+        "ACTION_CONSTRAINTS",
+        KeywordSyntax::List(SectionSupport::Checked(Role::ActionConstraint)),
+    ),
+    (
+        "POSTCONDITION",
+        KeywordSyntax::List(SectionSupport::Unsupported),
+    ),
+    (
+        "POSTCONDITIONS",
+        KeywordSyntax::List(SectionSupport::Unsupported),
+    ),
+    (
+        "_POSSIBLE",
+        KeywordSyntax::List(SectionSupport::Unsupported),
+    ),
+    (
+        "_PERIODIC",
+        KeywordSyntax::Single(SectionSupport::Unsupported),
+    ),
     ("_RL_REWARD", KeywordSyntax::Single(SectionSupport::Ignored)),
 ];
 
-const VALUE: &str = "a value: a number, a string, `TRUE`, `FALSE`, a model value, or a set of these";
-const EXPRESSION_HELP: &str = "for an expression, write `Def == …` in the module and `Name <- Def` here";
+const VALUE: &str =
+    "a value: a number, a string, `TRUE`, `FALSE`, a model value, or a set of these";
+const EXPRESSION_HELP: &str =
+    "for an expression, write `Def == …` in the module and `Name <- Def` here";
 
 type ConfigResult<T> = Result<T, Box<Diagnostic>>;
 
@@ -80,19 +136,30 @@ pub fn without_deadlock(text: &str) -> Option<(String, bool)> {
     let (configuration, span) = read(&source, &mut problems);
     let range = source.range(span.filter(|_| !problems.has_errors())?);
     let text = &source.text;
-    Some((format!("{}{}", &text[..range.start], &text[range.end..]), configuration.check_deadlock?))
+    Some((
+        format!("{}{}", &text[..range.start], &text[range.end..]),
+        configuration.check_deadlock?,
+    ))
 }
 
 /// Returns the configuration and the span of its `CHECK_DEADLOCK` setting.
 fn read(source: &Source, out: &mut Diagnostics) -> (Configuration, Option<Span>) {
     let mut lexical = Diagnostics::default();
     let tokens = lex(source, 0, LexerStop::TextEnd, &mut lexical).tokens;
-    lexical.iter().cloned().for_each(|problem| out.push(problem));
+    lexical
+        .iter()
+        .cloned()
+        .for_each(|problem| out.push(problem));
     if lexical.has_errors() {
         return Default::default();
     }
-    let mut parser =
-        ConfigurationParser { source, rest: &tokens, found: Configuration::default(), deadlock: None, out };
+    let mut parser = ConfigurationParser {
+        source,
+        rest: &tokens,
+        found: Configuration::default(),
+        deadlock: None,
+        out,
+    };
     if let Err(error) = parser.file() {
         parser.out.push(*error);
     }
@@ -111,7 +178,10 @@ impl<'s> ConfigurationParser<'s> {
     fn file(&mut self) -> ConfigResult<()> {
         while !self.rest.is_empty() {
             if self.is_at_end_marker() {
-                self.tolerate(self.span().to(self.rest[self.rest.len() - 1].span), "this `====`");
+                self.tolerate(
+                    self.span().to(self.rest[self.rest.len() - 1].span),
+                    "this `====`",
+                );
                 break;
             }
             let Some((keyword, body)) = self.keyword() else {
@@ -138,10 +208,14 @@ impl<'s> ConfigurationParser<'s> {
                     self.found.check_deadlock = checks;
                     self.deadlock = Some(span.to(self.advance()));
                 }
-                KeywordSyntax::Single(section) => match self.found.named.iter().find(|one| one.keyword == keyword) {
-                    Some(first) => self.repeated(keyword, span, first.span, *first.name == *self.text())?,
-                    None => self.named(keyword, section)?,
-                },
+                KeywordSyntax::Single(section) => {
+                    match self.found.named.iter().find(|one| one.keyword == keyword) {
+                        Some(first) => {
+                            self.repeated(keyword, span, first.span, *first.name == *self.text())?
+                        }
+                        None => self.named(keyword, section)?,
+                    }
+                }
                 KeywordSyntax::List(section) => {
                     while self.is_in_section() {
                         self.named(keyword, section)?;
@@ -155,10 +229,20 @@ impl<'s> ConfigurationParser<'s> {
 
     /// Handles a setting whose keyword occurs a second time. If the two values are equal (`is_equal`), consumes the
     /// second value and warns. Otherwise returns an error.
-    fn repeated(&mut self, keyword: &str, span: Span, first: Span, is_equal: bool) -> ConfigResult<()> {
+    fn repeated(
+        &mut self,
+        keyword: &str,
+        span: Span,
+        first: Span,
+        is_equal: bool,
+    ) -> ConfigResult<()> {
         if !is_equal {
-            let error = Diagnostic::error("configuration", span, format!("`{keyword}` is given twice"));
-            return Err(error.and(first, "first given here").help("remove one of the two").into());
+            let error =
+                Diagnostic::error("configuration", span, format!("`{keyword}` is given twice"));
+            return Err(error
+                .and(first, "first given here")
+                .help("remove one of the two")
+                .into());
         }
         let setting = span.to(self.advance());
         self.tolerate(setting, &format!("a second `{keyword}`"));
@@ -187,7 +271,12 @@ impl<'s> ConfigurationParser<'s> {
     fn named(&mut self, keyword: &'static str, section: SectionSupport) -> ConfigResult<()> {
         let span = self.span();
         let name = self.word("the name of an operator")?;
-        self.found.named.push(SectionEntry { keyword, section, name, span });
+        self.found.named.push(SectionEntry {
+            keyword,
+            section,
+            name,
+            span,
+        });
         Ok(())
     }
 
@@ -195,9 +284,14 @@ impl<'s> ConfigurationParser<'s> {
         let span = self.span();
         // An operator symbol starts an entry only if `<-`, `=` or `(` follows. Otherwise the previous value was written
         // as an expression.
-        let is_assigned = self.rest.get(1).is_some_and(|next| matches!(next.kind, TokenKind::Symbol("<-" | "=" | "(")));
+        let is_assigned = self
+            .rest
+            .get(1)
+            .is_some_and(|next| matches!(next.kind, TokenKind::Symbol("<-" | "=" | "(")));
         let mut name = match self.operator_symbol() {
-            Some(_) if !is_assigned => return Err(suggest_definition(self.expected("a name or a keyword"))),
+            Some(_) if !is_assigned => {
+                return Err(suggest_definition(self.expected("a name or a keyword")))
+            }
             Some(_) | None => self.operator("a name or a keyword")?,
         };
         while self.eat("!") {
@@ -206,13 +300,26 @@ impl<'s> ConfigurationParser<'s> {
         if self.eat("<-") {
             let module = self.module()?;
             let by = ConfiguredValue::Operator(self.operator("the name of an operator")?);
-            return self.add(Override { name, module, by, span });
+            return self.add(Override {
+                name,
+                module,
+                by,
+                span,
+            });
         }
-        let arguments = if self.eat("(") { Some(self.values(")", 0)?) } else { None };
+        let arguments = if self.eat("(") {
+            Some(self.values(")", 0)?)
+        } else {
+            None
+        };
         if !self.eat("=") {
             return Err(match arguments {
                 Some(_) => self.expected("`=`"),
-                None => suggest_keyword(self.expected(&format!("`=` or `<-` after `{name}`")), &name, span),
+                None => suggest_keyword(
+                    self.expected(&format!("`=` or `<-` after `{name}`")),
+                    &name,
+                    span,
+                ),
             });
         }
         let (module, value) = (self.module()?, self.value(0)?);
@@ -220,7 +327,12 @@ impl<'s> ConfigurationParser<'s> {
             Some(arguments) => ConfiguredValue::Table(vec![(arguments, value)]),
             None => ConfiguredValue::Value(value),
         };
-        self.add(Override { name, module, by, span })
+        self.add(Override {
+            name,
+            module,
+            by,
+            span,
+        })
     }
 
     /// Adds an entry `name = value` or `name <- Op` to the configuration. Conflicts between two entries for one name
@@ -232,24 +344,48 @@ impl<'s> ConfigurationParser<'s> {
             return Ok(());
         };
         match (&mut old.by, &mut new.by) {
-            (ConfiguredValue::Table(rows), ConfiguredValue::Table(more)) if arity(rows) == arity(more) => {
+            (ConfiguredValue::Table(rows), ConfiguredValue::Table(more))
+                if arity(rows) == arity(more) =>
+            {
                 rows.append(more);
                 return Ok(());
             }
-            (first @ (ConfiguredValue::Table(_) | ConfiguredValue::Value(_)), ConfiguredValue::Table(more)) => {
-                let before = if let ConfiguredValue::Table(rows) = first { arity(rows) } else { 0 };
-                let message = format!("`{}` is given {}", new.name, count_of(arity(more), "argument"));
+            (
+                first @ (ConfiguredValue::Table(_) | ConfiguredValue::Value(_)),
+                ConfiguredValue::Table(more),
+            ) => {
+                let before = if let ConfiguredValue::Table(rows) = first {
+                    arity(rows)
+                } else {
+                    0
+                };
+                let message = format!(
+                    "`{}` is given {}",
+                    new.name,
+                    count_of(arity(more), "argument")
+                );
                 let error = Diagnostic::error("configuration", new.span, message);
-                return Err(error.and(old.span, format!("here it is given {before}")).into());
+                return Err(error
+                    .and(old.span, format!("here it is given {before}"))
+                    .into());
             }
             (first, second) if first == second => return Ok(()),
-            (ConfiguredValue::Operator(_), ConfiguredValue::Value(_) | ConfiguredValue::Table(_)) => {}
-            (_, ConfiguredValue::Operator(_) | ConfiguredValue::Value(_)) => std::mem::swap(old, &mut new),
+            (
+                ConfiguredValue::Operator(_),
+                ConfiguredValue::Value(_) | ConfiguredValue::Table(_),
+            ) => {}
+            (_, ConfiguredValue::Operator(_) | ConfiguredValue::Value(_)) => {
+                std::mem::swap(old, &mut new)
+            }
         }
         self.out.push(
-            Diagnostic::warning("configuration", new.span, format!("this entry for `{}` has no effect", new.name))
-                .and(old.span, "this entry takes precedence")
-                .help("remove one of the two"),
+            Diagnostic::warning(
+                "configuration",
+                new.span,
+                format!("this entry for `{}` has no effect", new.name),
+            )
+            .and(old.span, "this entry takes precedence")
+            .help("remove one of the two"),
         );
         Ok(())
     }
@@ -260,9 +396,13 @@ impl<'s> ConfigurationParser<'s> {
         if !self.eat("[") {
             return Ok(None);
         }
-        let name = self.word("the name of a module").map_err(suggest_definition)?;
+        let name = self
+            .word("the name of a module")
+            .map_err(suggest_definition)?;
         if !self.eat("]") {
-            return Err(suggest_definition(self.expected("`]` after the name of a module")));
+            return Err(suggest_definition(
+                self.expected("`]` after the name of a module"),
+            ));
         }
         Ok(Some(name))
     }
@@ -282,21 +422,43 @@ impl<'s> ConfigurationParser<'s> {
     fn value(&mut self, depth: u16) -> ConfigResult<Literal> {
         let text = self.text();
         let value = match self.rest {
-            [Token { kind: TokenKind::Number, .. }, ..] => return self.number(None),
-            [Token { kind: TokenKind::Symbol("-"), .. }, Token { kind: TokenKind::Number, .. }, ..] => {
+            [Token {
+                kind: TokenKind::Number,
+                ..
+            }, ..] => return self.number(None),
+            [Token {
+                kind: TokenKind::Symbol("-"),
+                ..
+            }, Token {
+                kind: TokenKind::Number,
+                ..
+            }, ..] => {
                 let minus = self.advance();
                 return self.number(Some(minus));
             }
-            [Token { kind: TokenKind::Symbol("{"), span, .. }, ..] => {
+            [Token {
+                kind: TokenKind::Symbol("{"),
+                span,
+                ..
+            }, ..] => {
                 if depth >= MAX_DEPTH {
                     let message = format!("sets are nested more than {MAX_DEPTH} deep");
                     return Err(Diagnostic::error("nesting-too-deep", *span, message).into());
                 }
                 self.advance();
-                return Ok(Literal::Set(if self.eat("}") { Vec::new() } else { self.values("}", depth + 1)? }));
+                return Ok(Literal::Set(if self.eat("}") {
+                    Vec::new()
+                } else {
+                    self.values("}", depth + 1)?
+                }));
             }
             // TLC removes the quotes and leaves escapes as they are written.
-            [Token { kind: TokenKind::String, .. }, ..] if !has_escaped_star(text) => {
+            [Token {
+                kind: TokenKind::String,
+                ..
+            }, ..]
+                if !has_escaped_star(text) =>
+            {
                 let string = text[1..text.len() - 1].into();
                 self.found.words.push(string);
                 Literal::Str(string)
@@ -314,33 +476,58 @@ impl<'s> ConfigurationParser<'s> {
 
     fn number(&mut self, minus: Option<Span>) -> ConfigResult<Literal> {
         let text = format!("{}{}", if minus.is_some() { "-" } else { "" }, self.text());
-        let number: i64 = text.parse().map_err(|_| self.expected("a decimal integer of at most 64 bits"))?;
+        let number: i64 = text
+            .parse()
+            .map_err(|_| self.expected("a decimal integer of at most 64 bits"))?;
         let digits = self.advance();
         if minus.is_some() || i32::try_from(number).is_err() {
             let span = minus.map_or(digits, |minus| minus.to(digits));
-            let warning = Diagnostic::warning("configuration", span, format!("TLC cannot read the number {text}"))
-                .because(format!("it reads only numbers from 0 to {} in a configuration", i32::MAX));
-            self.out.push(if minus.is_some() { warning.help(EXPRESSION_HELP) } else { warning });
+            let warning = Diagnostic::warning(
+                "configuration",
+                span,
+                format!("TLC cannot read the number {text}"),
+            )
+            .because(format!(
+                "it reads only numbers from 0 to {} in a configuration",
+                i32::MAX
+            ));
+            self.out.push(if minus.is_some() {
+                warning.help(EXPRESSION_HELP)
+            } else {
+                warning
+            });
         }
         Ok(Literal::Int(number))
     }
 
     /// Parses an identifier or an operator symbol, such as `++`.
     fn operator(&mut self, what: &str) -> ConfigResult<Symbol> {
-        let Some(symbol) = self.operator_symbol() else { return self.word(what) };
+        let Some(symbol) = self.operator_symbol() else {
+            return self.word(what);
+        };
         self.advance();
         Ok(symbol.into())
     }
 
     fn operator_symbol(&self) -> Option<&'static str> {
-        let TokenKind::Symbol(symbol) = self.rest.first()?.kind else { return None };
+        let TokenKind::Symbol(symbol) = self.rest.first()?.kind else {
+            return None;
+        };
         // `=` cannot be defined, and would hide a missing name.
-        operators::infix(symbol).or(operators::postfix(symbol)).filter(|_| symbol != "=").map(|_| symbol)
+        operators::infix(symbol)
+            .or(operators::postfix(symbol))
+            .filter(|_| symbol != "=")
+            .map(|_| symbol)
     }
 
     fn word(&mut self, what: &str) -> ConfigResult<Symbol> {
         let text = self.text();
-        if self.rest.first().is_none_or(|token| token.kind != TokenKind::Word) || text.starts_with('$') {
+        if self
+            .rest
+            .first()
+            .is_none_or(|token| token.kind != TokenKind::Word)
+            || text.starts_with('$')
+        {
             return Err(self.expected(what));
         }
         self.advance();
@@ -348,7 +535,10 @@ impl<'s> ConfigurationParser<'s> {
     }
 
     fn keyword(&self) -> Option<(&'static str, KeywordSyntax)> {
-        KEYWORDS.iter().copied().find(|(keyword, _)| *keyword == self.text())
+        KEYWORDS
+            .iter()
+            .copied()
+            .find(|(keyword, _)| *keyword == self.text())
     }
 
     fn is_in_section(&self) -> bool {
@@ -372,12 +562,16 @@ impl<'s> ConfigurationParser<'s> {
     }
 
     fn span(&self) -> Span {
-        self.rest.first().map_or(self.source.end(), |token| token.span)
+        self.rest
+            .first()
+            .map_or(self.source.end(), |token| token.span)
     }
 
     /// Returns the text of the next token, which is empty at the end of the file.
     fn text(&self) -> &'s str {
-        self.rest.first().map_or("", |token| self.source.slice(token.span))
+        self.rest
+            .first()
+            .map_or("", |token| self.source.slice(token.span))
     }
 
     fn expected(&self, what: &str) -> Box<Diagnostic> {
@@ -385,9 +579,12 @@ impl<'s> ConfigurationParser<'s> {
             "" => "the configuration cannot be read: it ends too early".to_owned(),
             found => format!("the configuration cannot be read: unexpected `{found}`"),
         };
-        let error = Diagnostic::error("configuration", self.span(), message).because(format!("expected {what}"));
+        let error = Diagnostic::error("configuration", self.span(), message)
+            .because(format!("expected {what}"));
         Box::new(match self.text() {
-            "," => error.help("remove the comma: only white space separates entries").fix(self.span(), " "),
+            "," => error
+                .help("remove the comma: only white space separates entries")
+                .fix(self.span(), " "),
             _ => error,
         })
     }
@@ -402,8 +599,15 @@ fn suggest_definition(mut error: Box<Diagnostic>) -> Box<Diagnostic> {
 
 /// Adds a "did you mean" suggestion and a fix to `error` if `word` looks like a misspelled configuration keyword.
 fn suggest_keyword(error: Box<Diagnostic>, word: &str, span: Span) -> Box<Diagnostic> {
-    match nearest(&word.to_uppercase(), KEYWORDS.iter().map(|(keyword, _)| *keyword)) {
-        Some(keyword) => Box::new(error.help(format!("did you mean `{keyword}` for `{word}`?")).fix(span, keyword)),
+    match nearest(
+        &word.to_uppercase(),
+        KEYWORDS.iter().map(|(keyword, _)| *keyword),
+    ) {
+        Some(keyword) => Box::new(
+            error
+                .help(format!("did you mean `{keyword}` for `{word}`?"))
+                .fix(span, keyword),
+        ),
         None => error,
     }
 }
@@ -423,14 +627,24 @@ mod tests {
 
     #[test]
     fn the_deadlock_setting_is_removed() {
-        let (rest, checks) = without_deadlock("INIT I\nCHECK_DEADLOCK  FALSE\nNEXT N\n").expect("it is set");
+        let (rest, checks) =
+            without_deadlock("INIT I\nCHECK_DEADLOCK  FALSE\nNEXT N\n").expect("it is set");
         assert_eq!((&*rest, checks), ("INIT I\n\nNEXT N\n", false));
-        assert_eq!(without_deadlock("CHECK_DEADLOCK TRUE"), Some((String::new(), true)));
+        assert_eq!(
+            without_deadlock("CHECK_DEADLOCK TRUE"),
+            Some((String::new(), true))
+        );
         assert_eq!(without_deadlock("INIT I"), None);
         assert_eq!(without_deadlock("CHECK_DEADLOCK MAYBE"), None);
         assert_eq!(without_deadlock("CHECK_DEADLOCK false"), None);
-        assert_eq!(without_deadlock("CHECK_DEADLOCK TRUE CHECK_DEADLOCK FALSE"), None);
+        assert_eq!(
+            without_deadlock("CHECK_DEADLOCK TRUE CHECK_DEADLOCK FALSE"),
+            None
+        );
         assert_eq!(without_deadlock("\\* CHECK_DEADLOCK FALSE"), None);
-        assert_eq!(without_deadlock("CHECK_DEADLOCK FALSE\\* servers wait"), Some(("\\* servers wait".into(), false)));
+        assert_eq!(
+            without_deadlock("CHECK_DEADLOCK FALSE\\* servers wait"),
+            Some(("\\* servers wait".into(), false))
+        );
     }
 }

@@ -10,21 +10,39 @@ use crate::syntax::ast;
 
 /// Returns the set of accepted requests, if the clause `mapping` applies `Requests` and declares one.
 pub(super) fn argument(standard: Option<Standard>, mapping: &ast::Mapping) -> Option<&ast::Expr> {
-    let [_, ast::Argument::Value(accepted)] = &mapping.arguments[..] else { return None };
+    let [_, ast::Argument::Value(accepted)] = &mapping.arguments[..] else {
+        return None;
+    };
     (standard == Some(Standard::Requests)).then_some(accepted)
 }
 
 impl Resolver<'_, '_> {
     /// Asserts that the request which `read` chooses is in `accepted`.
     pub(super) fn assert_accepted(&mut self, read: &mut [Stmt], accepted: Expr) {
-        let Some(Stmt { kind: StmtKind::With(bound, is_choice, _, body), .. }) = read.last_mut() else { return };
+        let Some(Stmt {
+            kind: StmtKind::With(bound, is_choice, _, body),
+            ..
+        }) = read.last_mut()
+        else {
+            return;
+        };
         if !*is_choice {
             return self.assert_accepted(body, accepted);
         }
 
         let span = accepted.span;
         let request = self.model.expr(ExprKind::Bound(*bound), span);
-        let test = self.model.expr(ExprKind::Builtin(Op::In.row(), vec![request, accepted]), span);
-        body.insert(0, Stmt { label: None, kind: StmtKind::Assert(test), span });
+        let test = self.model.expr(
+            ExprKind::Builtin(Op::In.row(), vec![request, accepted]),
+            span,
+        );
+        body.insert(
+            0,
+            Stmt {
+                label: None,
+                kind: StmtKind::Assert(test),
+                span,
+            },
+        );
     }
 }

@@ -59,26 +59,38 @@ impl Resolver<'_, '_> {
             A::FunctionSet(a, b) => ExprKind::FunctionSet(self.boxed(a), self.boxed(b)),
             A::If(a, b, c) => ExprKind::If(self.boxed(a), self.boxed(b), self.boxed(c)),
             A::Case(arms, other) => {
-                let arms = arms.iter().map(|(g, v)| (self.expr(g), self.expr(v))).collect();
+                let arms = arms
+                    .iter()
+                    .map(|(g, v)| (self.expr(g), self.expr(v)))
+                    .collect();
                 ExprKind::Case(arms, other.as_ref().map(|e| self.boxed(e)))
             }
             A::At => match self.lookup("@") {
                 Some(ScopeEntry::Bound(id)) => ExprKind::Bound(id),
                 Some(ScopeEntry::Old(n)) => {
                     let old = self.old_values[n].clone();
-                    crate::ir::alpha_rename::AlphaRenamer::new(&mut self.model).copy(&old).kind
+                    crate::ir::alpha_rename::AlphaRenamer::new(&mut self.model)
+                        .copy(&old)
+                        .kind
                 }
                 _ => {
                     self.out.push(
-                        Diagnostic::error("unknown-name", span, "`@` stands for the old value in `EXCEPT` and `:=`")
-                            .because("this is neither inside an `EXCEPT` nor on the right of `:=`"),
+                        Diagnostic::error(
+                            "unknown-name",
+                            span,
+                            "`@` stands for the old value in `EXCEPT` and `:=`",
+                        )
+                        .because("this is neither inside an `EXCEPT` nor on the right of `:=`"),
                     );
                     ExprKind::DefaultInit
                 }
             },
             A::Except(base, updates) => {
                 let base = self.boxed(base);
-                let updates = updates.iter().map(|(path, value)| self.update(path, value)).collect();
+                let updates = updates
+                    .iter()
+                    .map(|(path, value)| self.update(path, value))
+                    .collect();
                 ExprKind::Except(base, updates)
             }
             A::Filter(b, body) => self
@@ -93,11 +105,14 @@ impl Resolver<'_, '_> {
                     Some(ExprKind::Choose(b, cx.boxed(body)))
                 })
                 .unwrap_or(ExprKind::DefaultInit),
-            A::Quantified(q, bindings, body) if bindings.iter().all(|b| b.set.is_some()) => self.scoped(|cx| {
-                let bindings = cx.bindings(bindings);
-                ExprKind::Quantified(*q, bindings, cx.boxed(body))
-            }),
-            A::Quantified(..) | A::Choose(..) => self.opaque(span, "it is an unbounded quantifier or `CHOOSE`"),
+            A::Quantified(q, bindings, body) if bindings.iter().all(|b| b.set.is_some()) => self
+                .scoped(|cx| {
+                    let bindings = cx.bindings(bindings);
+                    ExprKind::Quantified(*q, bindings, cx.boxed(body))
+                }),
+            A::Quantified(..) | A::Choose(..) => {
+                self.opaque(span, "it is an unbounded quantifier or `CHOOSE`")
+            }
             A::Map(body, bindings) => self.scoped(|cx| {
                 let bindings = cx.bindings(bindings);
                 ExprKind::Map(cx.boxed(body), bindings)
@@ -121,14 +136,18 @@ impl Resolver<'_, '_> {
             }
             A::TooLarge => {
                 let message = "this number does not fit in 64 bits";
-                self.out.push(Diagnostic::error("number-too-large", span, message));
+                self.out
+                    .push(Diagnostic::error("number-too-large", span, message));
                 ExprKind::Int(0)
             }
             A::Decimal => self.opaque(span, "there are no real numbers at run time"),
-            A::Subexpression(_) | A::Labelled(..) => self.opaque(span, "it names a part of a formula, as proofs do"),
-            A::Action(..) | A::Fair(..) | A::Temporal(..) => {
-                self.opaque(span, "it is an action or temporal formula, not a state expression")
+            A::Subexpression(_) | A::Labelled(..) => {
+                self.opaque(span, "it names a part of a formula, as proofs do")
             }
+            A::Action(..) | A::Fair(..) | A::Temporal(..) => self.opaque(
+                span,
+                "it is an action or temporal formula, not a state expression",
+            ),
         };
         self.node(kind, span)
     }
@@ -151,9 +170,14 @@ impl Resolver<'_, '_> {
     }
 
     pub(super) fn bind(&mut self, name: &Name, arity: usize) -> BoundId {
-        let text = if self.in_definition { self.name_in_definition(name) } else { name.text };
+        let text = if self.in_definition {
+            self.name_in_definition(name)
+        } else {
+            name.text
+        };
         let id = self.model.new_bound(text, name.span, arity);
-        self.scope.push((definition_key(&name.text, arity), ScopeEntry::Bound(id)));
+        self.scope
+            .push((definition_key(&name.text, arity), ScopeEntry::Bound(id)));
         id
     }
 
@@ -165,7 +189,9 @@ impl Resolver<'_, '_> {
     /// the MPCal block may shadow, because their bound names are renamed in the translation.
     fn name_in_definition(&mut self, name: &Name) -> Symbol {
         let found = self.lookup(&name.text).filter(|_| &*name.text != "@");
-        let Some(ScopeEntry::Bound(first)) = found else { return name.text };
+        let Some(ScopeEntry::Bound(first)) = found else {
+            return name.text;
+        };
         // In TLA+, the parameters of an enclosing instance are not in scope in the instantiated module, so this is not
         // shadowing. In the generated Rust they are in scope, so the binder is renamed.
         if self.instance_parameters.contains(&first) {
@@ -173,10 +199,14 @@ impl Resolver<'_, '_> {
         }
         let first = self.model.bound(first).span;
         self.out.push(
-            Diagnostic::error("duplicate-name", name.span, format!("`{}` shadows an outer binding", name.text))
-                .because("TLA+ has no shadowing")
-                .and(first, "first bound here")
-                .help("give one of them another name"),
+            Diagnostic::error(
+                "duplicate-name",
+                name.span,
+                format!("`{}` shadows an outer binding", name.text),
+            )
+            .because("TLA+ has no shadowing")
+            .and(first, "first bound here")
+            .help("give one of them another name"),
         );
         name.text
     }
@@ -184,13 +214,21 @@ impl Resolver<'_, '_> {
     fn binding(&mut self, b: &ast::Binding) -> Option<Binding> {
         let set = self.boxed(b.set.as_deref()?);
         let names = b.names.iter().map(|n| self.bind(n, 0)).collect();
-        Some(Binding { names, tuple: b.tuple, set })
+        Some(Binding {
+            names,
+            tuple: b.tuple,
+            set,
+        })
     }
 
     /// Resolves the bindings `x \in S` of a quantifier or a similar construct. The bound names are not in scope in any
     /// of the sets.
     pub(super) fn bindings(&mut self, list: &[ast::Binding]) -> Vec<Binding> {
-        let sets: Vec<_> = list.iter().filter_map(|b| b.set.as_deref()).map(|s| self.boxed(s)).collect();
+        let sets: Vec<_> = list
+            .iter()
+            .filter_map(|b| b.set.as_deref())
+            .map(|s| self.boxed(s))
+            .collect();
         let names: Vec<_> = list.iter().flat_map(|b| &b.names).collect();
         for (at, name) in names.iter().enumerate() {
             if let Some(first) = names[..at].iter().find(|first| first.text == name.text) {
@@ -201,7 +239,11 @@ impl Resolver<'_, '_> {
             .zip(sets)
             .map(|(b, set)| {
                 let names = b.names.iter().map(|n| self.bind(n, 0)).collect();
-                Binding { names, tuple: b.tuple, set }
+                Binding {
+                    names,
+                    tuple: b.tuple,
+                    set,
+                }
             })
             .collect()
     }
@@ -209,8 +251,18 @@ impl Resolver<'_, '_> {
     fn update(&mut self, path: &[ast::PathSegment], value: &ast::Expr) -> Update {
         let path = self.path(path);
         self.scoped(|cx| {
-            let at = cx.bind(&Name { text: Symbol::from("@"), span: value.span }, 0);
-            Update { path, at, value: cx.expr(value) }
+            let at = cx.bind(
+                &Name {
+                    text: Symbol::from("@"),
+                    span: value.span,
+                },
+                0,
+            );
+            Update {
+                path,
+                at,
+                value: cx.expr(value),
+            }
         })
     }
 
@@ -218,7 +270,11 @@ impl Resolver<'_, '_> {
         path.iter()
             .map(|s| match s {
                 ast::PathSegment::Index(list) => {
-                    let span = list.iter().map(|e| e.span).reduce(Span::to).unwrap_or_default();
+                    let span = list
+                        .iter()
+                        .map(|e| e.span)
+                        .reduce(Span::to)
+                        .unwrap_or_default();
                     PathStep::Index(self.index(list, span))
                 }
                 ast::PathSegment::Field(name) => PathStep::Field(name.text),
@@ -244,12 +300,23 @@ impl Resolver<'_, '_> {
                         recursive.push((d.name.text, id));
                     }
                     let (parameters, value) = self.scoped(|cx| {
-                        let parameters = d.parameters.iter().map(|(n, arity)| cx.bind(n, *arity)).collect();
+                        let parameters = d
+                            .parameters
+                            .iter()
+                            .map(|(n, arity)| cx.bind(n, *arity))
+                            .collect();
                         (parameters, cx.definition_body(d))
                     });
-                    let known = recursive.iter().find(|(n, _)| *n == d.name.text).map(|(_, id)| *id);
+                    let known = recursive
+                        .iter()
+                        .find(|(n, _)| *n == d.name.text)
+                        .map(|(_, id)| *id);
                     let bound = known.unwrap_or_else(|| self.bind(&d.name, d.parameters.len()));
-                    definitions.push(LetDefinition { bound, parameters, body: value });
+                    definitions.push(LetDefinition {
+                        bound,
+                        parameters,
+                        body: value,
+                    });
                 }
                 Unit::Instance(instance) => self.let_instance(instance, &mut definitions),
                 Unit::Constants(_)
@@ -276,7 +343,11 @@ impl Resolver<'_, '_> {
     }
 
     pub(super) fn lookup(&self, name: &str) -> Option<ScopeEntry> {
-        self.scope.iter().rev().find(|(n, _)| **n == *name).map(|(_, e)| *e)
+        self.scope
+            .iter()
+            .rev()
+            .find(|(n, _)| **n == *name)
+            .map(|(_, e)| *e)
     }
 
     /// Resolves `$variable` or `$value`, which exist only in a mapping macro.
@@ -286,9 +357,13 @@ impl Resolver<'_, '_> {
             ("$value", Some(MappingSide::Write)) => ExprKind::MappedValue,
             ("$value", Some(MappingSide::Read)) => {
                 self.out.push(
-                    Diagnostic::error("value-outside-write", span, "`$value` is the value being written")
-                        .because("a `read` body has no value to write")
-                        .help("use `$variable`"),
+                    Diagnostic::error(
+                        "value-outside-write",
+                        span,
+                        "`$value` is the value being written",
+                    )
+                    .because("a `read` body has no value to write")
+                    .help("use `$variable`"),
                 );
                 ExprKind::MappedVariable
             }
@@ -314,13 +389,23 @@ impl Resolver<'_, '_> {
         }
     }
 
-    pub(super) fn too_few_indices(&mut self, id: VariableId, count: usize, found: usize, span: Span) {
+    pub(super) fn too_few_indices(
+        &mut self,
+        id: VariableId,
+        count: usize,
+        found: usize,
+        span: Span,
+    ) {
         let v = self.model.variable(id).clone();
         self.out.push(
             Diagnostic::error(
                 "ref-indices",
                 span,
-                format!("`{}` expects {}, found {found}", v.name, count_of(count, "index")),
+                format!(
+                    "`{}` expects {}, found {found}",
+                    v.name,
+                    count_of(count, "index")
+                ),
             )
             .and(v.span, "declared here")
             .help(format!("write `{}{}`", v.name, "[…]".repeat(count))),
@@ -346,7 +431,10 @@ impl Resolver<'_, '_> {
                     }
                     let rest = chain.split_off(count);
                     let span = chain.last().map_or(base.span, |(_, s)| *s);
-                    let indices = chain.into_iter().map(|(list, span)| self.index(list, span)).collect();
+                    let indices = chain
+                        .into_iter()
+                        .map(|(list, span)| self.index(list, span))
+                        .collect();
                     let read = self.node(ExprKind::Read(id, indices), span);
                     return self.index_chain(read, rest).kind;
                 }

@@ -30,7 +30,13 @@ impl Resolver<'_, '_> {
     pub(super) fn collect_capturable(&mut self, block: &Block) {
         for global in self.model.globals.clone() {
             let v = self.model.variable(global);
-            self.capturable.push(CapturedVariable { name: Name { text: v.name, span: v.span }, global: Some(global) });
+            self.capturable.push(CapturedVariable {
+                name: Name {
+                    text: v.name,
+                    span: v.span,
+                },
+                global: Some(global),
+            });
         }
         let of_processes = block.processes.iter().flat_map(|p| match &p.kind {
             ProcessKind::Plain(variables, _) => &variables[..],
@@ -38,7 +44,10 @@ impl Resolver<'_, '_> {
         });
         for name in of_processes.map(|v| &v.name) {
             if self.capturable.iter().all(|o| o.name.text != name.text) {
-                self.capturable.push(CapturedVariable { name: name.clone(), global: None });
+                self.capturable.push(CapturedVariable {
+                    name: name.clone(),
+                    global: None,
+                });
             }
         }
     }
@@ -60,7 +69,12 @@ impl Resolver<'_, '_> {
     /// `hidden` holds the implicit `ref` parameter that stands for each outer variable. A variable counts as used if
     /// the code mentions that parameter. A global variable also counts as used if the code calls an operator that reads
     /// it.
-    pub(super) fn captured_by(&self, body: &[Stmt], locals: &[VariableId], hidden: &[VariableId]) -> Vec<usize> {
+    pub(super) fn captured_by(
+        &self,
+        body: &[Stmt],
+        locals: &[VariableId],
+        hidden: &[VariableId],
+    ) -> Vec<usize> {
         let mut used = stmt::variables_used(body);
         let mut operators = Vec::new();
         stmt::each_expr_inside(body, &mut |e| operators.extend(referenced_operators(e)));
@@ -71,9 +85,14 @@ impl Resolver<'_, '_> {
             }
         }
         let of_operators = self.model.globals_of_operators();
-        let mentioned: HashSet<_> = operators.iter().flat_map(|o| &of_operators[o.index()]).collect();
+        let mentioned: HashSet<_> = operators
+            .iter()
+            .flat_map(|o| &of_operators[o.index()])
+            .collect();
         let by_operator = |o: &CapturedVariable| o.global.is_some_and(|g| mentioned.contains(&g));
-        (0..hidden.len()).filter(|n| used.contains(&hidden[*n]) || by_operator(&self.capturable[*n])).collect()
+        (0..hidden.len())
+            .filter(|n| used.contains(&hidden[*n]) || by_operator(&self.capturable[*n]))
+            .collect()
     }
 
     /// Turns the global and process variables that a procedure uses into hidden parameters of that procedure.
@@ -85,7 +104,9 @@ impl Resolver<'_, '_> {
         let mut needs: Vec<HashSet<usize>> = (0..count)
             .map(|n| {
                 let procedure = &self.model.procedures[n];
-                self.captured_by(&procedure.body, &procedure.locals, &hidden[n]).into_iter().collect()
+                self.captured_by(&procedure.body, &procedure.locals, &hidden[n])
+                    .into_iter()
+                    .collect()
             })
             .collect();
         let calls: Vec<HashSet<usize>> = (0..count)
@@ -125,7 +146,9 @@ impl Resolver<'_, '_> {
             self.extend_calls(&mut body, own);
             let procedure = &mut self.model.procedures[n];
             procedure.body = body;
-            procedure.parameters.extend(self.captures[n].iter().map(|g| own[*g]));
+            procedure
+                .parameters
+                .extend(self.captures[n].iter().map(|g| own[*g]));
         }
     }
 
@@ -136,7 +159,11 @@ impl Resolver<'_, '_> {
     /// reaches it.
     pub(super) fn extend_calls(&self, body: &mut [Stmt], own: &[VariableId]) {
         each_call(body, &mut |callee, arguments| {
-            arguments.extend(self.captures[callee].iter().map(|g| Argument::Ref(own[*g], 0, Span::default())));
+            arguments.extend(
+                self.captures[callee]
+                    .iter()
+                    .map(|g| Argument::Ref(own[*g], 0, Span::default())),
+            );
         });
     }
 
@@ -154,10 +181,21 @@ impl Resolver<'_, '_> {
         at: Span,
     ) -> Vec<VariableId> {
         let mut required = HashSet::new();
-        each_call(body, &mut |callee, _| required.extend(self.captures[callee].iter().map(|n| (*n, callee))));
+        each_call(body, &mut |callee, _| {
+            required.extend(self.captures[callee].iter().map(|n| (*n, callee)))
+        });
         let mut own = hidden.to_vec();
-        for (n, outer) in self.capturable.clone().iter().enumerate().filter(|(_, o)| o.global.is_none()) {
-            match locals.iter().find(|v| self.model.variable(**v).name == outer.name.text) {
+        for (n, outer) in self
+            .capturable
+            .clone()
+            .iter()
+            .enumerate()
+            .filter(|(_, o)| o.global.is_none())
+        {
+            match locals
+                .iter()
+                .find(|v| self.model.variable(**v).name == outer.name.text)
+            {
                 Some(local) => own[n] = *local,
                 None => {
                     if let Some((_, callee)) = required.iter().find(|(m, _)| *m == n) {
@@ -171,7 +209,10 @@ impl Resolver<'_, '_> {
 
     fn report_missing_variable(&mut self, variable: &Name, callee: usize, at: Span) {
         let (procedure, name) = (&self.model.procedures[callee], &variable.text);
-        let message = format!("procedure `{}` uses `{name}`, which this process lacks", procedure.name);
+        let message = format!(
+            "procedure `{}` uses `{name}`, which this process lacks",
+            procedure.name
+        );
         self.out.push(
             Diagnostic::error("unknown-name", at, message)
                 .because("it calls the procedure")
@@ -190,7 +231,9 @@ impl Resolver<'_, '_> {
         } else if matches!(self.lookup("self"), Some(ScopeEntry::SelfId)) {
             error
                 .because("an archetype cannot see global variables")
-                .help(format!("add a parameter `ref {name}` to the archetype and pass the variable"))
+                .help(format!(
+                    "add a parameter `ref {name}` to the archetype and pass the variable"
+                ))
         } else if self.in_global_initial {
             error
                 .because("variables are initialized in declaration order")
@@ -210,7 +253,11 @@ impl Resolver<'_, '_> {
             if let Some(n) = self.captures[callee].first() {
                 let CapturedVariable { name, global } = &self.capturable[*n];
                 let (name, procedure) = (&name.text, &self.model.procedures[callee]);
-                let what = if global.is_some() { "the global variable" } else { "the process variable" };
+                let what = if global.is_some() {
+                    "the global variable"
+                } else {
+                    "the process variable"
+                };
                 problems.push(
                     Diagnostic::error(
                         "unknown-name",
@@ -219,7 +266,9 @@ impl Resolver<'_, '_> {
                     )
                     .because("an archetype cannot see variables that are declared outside it")
                     .and(at, "this archetype calls it")
-                    .help(format!("add a parameter `ref {name}` to both and pass the variable")),
+                    .help(format!(
+                        "add a parameter `ref {name}` to both and pass the variable"
+                    )),
                 );
             }
         });
@@ -236,9 +285,12 @@ fn each_call(body: &mut [Stmt], f: &mut dyn FnMut(usize, &mut Vec<Argument>)) {
                 each_call(a, f);
                 each_call(b, f);
             }
-            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => each_call(body, f),
+            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
+                each_call(body, f)
+            }
             StmtKind::Either(arms) => arms.iter_mut().for_each(|a| each_call(a, f)),
-            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => {}
+            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) => {
+            }
             StmtKind::Skip | StmtKind::Return | StmtKind::Goto(..) | StmtKind::Yield(_) => {}
         }
     }

@@ -43,24 +43,34 @@ impl<'a> Resolver<'a, '_> {
     ///
     /// Appends to `definitions` a definition for `I` itself, preceded by helper definitions for the values of `M`'s
     /// constants.
-    pub(super) fn let_instance(&mut self, instance: &ModuleInstance, definitions: &mut Vec<LetDefinition>) {
+    pub(super) fn let_instance(
+        &mut self,
+        instance: &ModuleInstance,
+        definitions: &mut Vec<LetDefinition>,
+    ) {
         let Some(name) = &instance.name else { return };
         let text = self.unused_instance(&name.text);
         let (mut values, mut header, mut constants) = (Vec::new(), Vec::new(), Vec::new());
         let module = match self.module(self.env, &instance.module.text) {
             None => ModuleItem::Standard(instance.module.text),
             // The error has been reported, so the instance stays opaque.
-            Some((module, _)) if !self.check_new_env(module, instance.module.span) => ModuleItem::Foreign,
+            Some((module, _)) if !self.check_new_env(module, instance.module.span) => {
+                ModuleItem::Foreign
+            }
             Some((module, enclosing)) => {
                 for (constant, arity) in self.declared(module) {
                     // The same constant may be inherited along several paths.
-                    let known = constants.iter().any(|(c, _): &(&Name, usize)| c.text == constant.text);
+                    let known = constants
+                        .iter()
+                        .any(|(c, _): &(&Name, usize)| c.text == constant.text);
                     if !known && self.is_substituted_locally(instance, constant) {
                         constants.push((constant, arity));
                     }
                 }
-                for (name, _) in
-                    instance.with.iter().filter(|(name, _)| constants.iter().all(|(c, _)| c.text != name.text))
+                for (name, _) in instance
+                    .with
+                    .iter()
+                    .filter(|(name, _)| constants.iter().all(|(c, _)| c.text != name.text))
                 {
                     self.undeclared(instance, name);
                 }
@@ -75,18 +85,39 @@ impl<'a> Resolver<'a, '_> {
                         )),
                         _ => ConstantArgument::Operator(e),
                     });
-                    header.push(self.model.new_bound(format!("{}_", constant.text), constant.span, *arity));
+                    header.push(self.model.new_bound(
+                        format!("{}_", constant.text),
+                        constant.span,
+                        *arity,
+                    ));
                 }
-                ModuleItem::Instance(self.build_let_env(module, enclosing, &text, constants.clone()))
+                ModuleItem::Instance(self.build_let_env(
+                    module,
+                    enclosing,
+                    &text,
+                    constants.clone(),
+                ))
             }
         };
         let body = self.header(instance, &constants);
         let bound = self.model.new_bound(text, name.span, header.len());
-        definitions.push(LetDefinition { bound, parameters: header, body });
+        definitions.push(LetDefinition {
+            bound,
+            parameters: header,
+            body,
+        });
         let parameters = instance.parameters.iter().map(|(n, _)| n.text).collect();
-        let made = LetInstance { name: text, module, parameters, values };
+        let made = LetInstance {
+            name: text,
+            module,
+            parameters,
+            values,
+        };
         self.let_instances.push(made);
-        self.scope.push((name.text, ScopeEntry::LetInstance(self.let_instances.len() - 1)));
+        self.scope.push((
+            name.text,
+            ScopeEntry::LetInstance(self.let_instances.len() - 1),
+        ));
     }
 
     /// Returns `true` if a module instance inside a `LET` gets the value of `constant` from a local source. The local
@@ -95,7 +126,10 @@ impl<'a> Resolver<'a, '_> {
     /// Otherwise the constant refers to the module-level name with the same spelling.
     fn is_substituted_locally(&self, instance: &ModuleInstance, constant: &Name) -> bool {
         instance.with.iter().any(|(n, _)| n.text == constant.text)
-            || instance.parameters.iter().any(|(n, _)| n.text == constant.text)
+            || instance
+                .parameters
+                .iter()
+                .any(|(n, _)| n.text == constant.text)
             || self.lookup(&constant.text).is_some()
     }
 
@@ -129,11 +163,19 @@ impl<'a> Resolver<'a, '_> {
         definitions: &mut Vec<LetDefinition>,
     ) -> BoundId {
         let (parameters, body) = self.scoped(|cx| {
-            let parameters: Vec<_> = instance.parameters.iter().map(|(n, arity)| cx.bind(n, *arity)).collect();
+            let parameters: Vec<_> = instance
+                .parameters
+                .iter()
+                .map(|(n, arity)| cx.bind(n, *arity))
+                .collect();
             (parameters, cx.expr(e))
         });
         let bound = self.model.new_bound(name, e.span, parameters.len());
-        definitions.push(LetDefinition { bound, parameters, body });
+        definitions.push(LetDefinition {
+            bound,
+            parameters,
+            body,
+        });
         bound
     }
 
@@ -141,10 +183,20 @@ impl<'a> Resolver<'a, '_> {
     /// expression. The text is `INSTANCE M WITH c <- c_`, where `c_` is a generated parameter for each `c` in
     /// `constants`.
     fn header(&mut self, instance: &ModuleInstance, constants: &[(&Name, usize)]) -> Expr {
-        let with: Vec<_> = constants.iter().map(|(c, _)| format!("{0} <- {0}_", c.text)).collect();
-        let with = if with.is_empty() { String::new() } else { format!(" WITH {}", with.join(", ")) };
+        let with: Vec<_> = constants
+            .iter()
+            .map(|(c, _)| format!("{0} <- {0}_", c.text))
+            .collect();
+        let with = if with.is_empty() {
+            String::new()
+        } else {
+            format!(" WITH {}", with.join(", "))
+        };
         let text = Symbol::from(format!("INSTANCE {}{with}", instance.module.text));
-        self.node(ExprKind::Opaque(text, LetDefinition::INSTANCE), instance.module.span)
+        self.node(
+            ExprKind::Opaque(text, LetDefinition::INSTANCE),
+            instance.module.span,
+        )
     }
 
     /// Reserves and returns a unique name for a module instance that is declared in a `LET`. The result is `name`
@@ -173,7 +225,9 @@ impl<'a> Resolver<'a, '_> {
         if instance.parameters.len() != args.len() {
             return Vec::new();
         }
-        let ModuleItem::Instance(view) = instance.module else { return Vec::new() };
+        let ModuleItem::Instance(view) = instance.module else {
+            return Vec::new();
+        };
         let inherited = self.envs[view.0].parameters.len() - instance.values.len();
         let mut list = self.instance_arguments(inherited, span);
         for value in instance.values.clone() {
@@ -182,8 +236,12 @@ impl<'a> Resolver<'a, '_> {
                     Some(at) => args[at].clone(),
                     None => self.expr(&e),
                 },
-                ConstantArgument::Value(bound) if args.is_empty() => self.node(ExprKind::Bound(bound), span),
-                ConstantArgument::Value(bound) => self.node(ExprKind::CallBound(bound, args.to_vec()), span),
+                ConstantArgument::Value(bound) if args.is_empty() => {
+                    self.node(ExprKind::Bound(bound), span)
+                }
+                ConstantArgument::Value(bound) => {
+                    self.node(ExprKind::CallBound(bound, args.to_vec()), span)
+                }
             });
         }
         list
@@ -199,6 +257,13 @@ fn parameter(instance: &LetInstance<'_>, e: &ast::Expr) -> Option<usize> {
 
 /// Returns the expression that `WITH` substitutes for `constant`, which defaults to the constant's own name.
 fn substitution_for(instance: &ModuleInstance, constant: &Name) -> ast::Expr {
-    let explicit = instance.with.iter().find(|(n, _)| n.text == constant.text).map(|(_, e)| e.clone());
-    explicit.unwrap_or(ast::Expr { kind: A::Name(constant.text), span: instance.module.span })
+    let explicit = instance
+        .with
+        .iter()
+        .find(|(n, _)| n.text == constant.text)
+        .map(|(_, e)| e.clone());
+    explicit.unwrap_or(ast::Expr {
+        kind: A::Name(constant.text),
+        span: instance.module.span,
+    })
 }

@@ -19,7 +19,8 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::front::standard::{self, Importable};
 use crate::ir::resolved::{
-    Expr, ExprKind, MappingMacro, MappingMacroId, Standard, Stmt, StmtKind, VariableId, VariableKind,
+    Expr, ExprKind, MappingMacro, MappingMacroId, Standard, Stmt, StmtKind, VariableId,
+    VariableKind,
 };
 use crate::syntax::ast::{self, Block, Name};
 
@@ -50,28 +51,46 @@ impl Resolver<'_, '_> {
     pub(super) fn mapping_macros(&mut self, block: &Block) {
         for m in &block.mapping_macros {
             self.check_parameters(m);
-            let placeholder = |p: &ast::Parameter| p.by_ref.map_or(Actual::Value(None), |_| Actual::Ref(None));
-            let (read, write) = self.bodies(m, &m.parameters.iter().map(placeholder).collect::<Vec<_>>(), None);
+            let placeholder =
+                |p: &ast::Parameter| p.by_ref.map_or(Actual::Value(None), |_| Actual::Ref(None));
+            let (read, write) = self.bodies(
+                m,
+                &m.parameters.iter().map(placeholder).collect::<Vec<_>>(),
+                None,
+            );
             self.declare_macro(m.clone(), None, read, write);
         }
         for name in block.imports.iter().flat_map(|import| &import.names) {
             self.model.imports.push(name.text);
             if let Some(standard) = standard::find(&name.text) {
-                let m = ast::MappingMacro { name: name.clone(), ..standard::parse(standard) };
+                let m = ast::MappingMacro {
+                    name: name.clone(),
+                    ..standard::parse(standard)
+                };
                 self.declare_macro(m, Some(standard), Vec::new(), Vec::new());
             } else if !ast::is_standard_statement(&name.text) {
                 let known: Vec<_> = Importable::all().map(Importable::name).collect();
                 self.out.push(
-                    Diagnostic::error("unknown-import", name.span, format!("cannot import `{}`", name.text))
-                        .because("the standard library has no such item")
-                        .help(format!("it has {}", known.join(", ")))
-                        .suggest(&name.text, known),
+                    Diagnostic::error(
+                        "unknown-import",
+                        name.span,
+                        format!("cannot import `{}`", name.text),
+                    )
+                    .because("the standard library has no such item")
+                    .help(format!("it has {}", known.join(", ")))
+                    .suggest(&name.text, known),
                 );
             }
         }
     }
 
-    fn declare_macro(&mut self, m: ast::MappingMacro, standard: Option<Standard>, read: Vec<Stmt>, write: Vec<Stmt>) {
+    fn declare_macro(
+        &mut self,
+        m: ast::MappingMacro,
+        standard: Option<Standard>,
+        read: Vec<Stmt>,
+        write: Vec<Stmt>,
+    ) {
         self.model.mapping_macros.push(MappingMacro {
             name: m.name.text,
             seam: m.seam,
@@ -89,19 +108,33 @@ impl Resolver<'_, '_> {
 
     fn check_parameters(&mut self, m: &ast::MappingMacro) {
         for (at, p) in m.parameters.iter().enumerate() {
-            if let Some(first) = m.parameters[..at].iter().find(|first| first.name.text == p.name.text) {
+            if let Some(first) = m.parameters[..at]
+                .iter()
+                .find(|first| first.name.text == p.name.text)
+            {
                 self.duplicate(&p.name, first.name.span);
             }
             if let Some(initial) = &p.initial {
                 self.out.push(
-                    Diagnostic::error("syntax", initial.span, "a parameter of a mapping macro has no default value")
-                        .help("pass the value in each `via` clause"),
+                    Diagnostic::error(
+                        "syntax",
+                        initial.span,
+                        "a parameter of a mapping macro has no default value",
+                    )
+                    .help("pass the value in each `via` clause"),
                 );
             }
             if p.by_ref.is_some_and(|indices| indices > 0) {
                 self.out.push(
-                    Diagnostic::error("ref-indices", p.name.span, "a mapping macro takes only whole variables")
-                        .help(format!("write `ref {0}`; the body may still use `{0}[i]`", p.name.text)),
+                    Diagnostic::error(
+                        "ref-indices",
+                        p.name.span,
+                        "a mapping macro takes only whole variables",
+                    )
+                    .help(format!(
+                        "write `ref {0}`; the body may still use `{0}[i]`",
+                        p.name.text
+                    )),
                 );
             }
         }
@@ -122,7 +155,9 @@ impl Resolver<'_, '_> {
             let mut values = Vec::new();
             for (parameter, actual) in m.parameters.iter().zip(actuals) {
                 match *actual {
-                    Actual::Ref(global) => self.scope.push((parameter.name.text, ScopeEntry::Shared(global))),
+                    Actual::Ref(global) => self
+                        .scope
+                        .push((parameter.name.text, ScopeEntry::Shared(global))),
                     Actual::Value(value) => values.push((self.bind(&parameter.name, 0), value)),
                 }
             }
@@ -130,17 +165,25 @@ impl Resolver<'_, '_> {
             let mut body = self.stmts(body);
             (self.in_mapping, self.macros.in_standard) = (None, None);
             if let Some((_, via)) = standard {
-                self.model.bounds[first_bound..].iter_mut().for_each(|bound| bound.span = via);
+                self.model.bounds[first_bound..]
+                    .iter_mut()
+                    .for_each(|bound| bound.span = via);
                 stmt::relocate(&mut body, via);
             }
             for (bound, value) in values.into_iter().rev() {
-                let Some(value) = value.map(|value| self.macro_argument(value)) else { continue };
+                let Some(value) = value.map(|value| self.macro_argument(value)) else {
+                    continue;
+                };
                 let mut is_used = false;
                 let is_bound = |e: &Expr| matches!(e.kind, ExprKind::Bound(b) if b == bound);
                 stmt::each_expr_inside(&body, &mut |e| is_used |= e.any(&mut |e| is_bound(e)));
                 if is_used {
                     let span = value.span;
-                    body = vec![Stmt { label: None, kind: StmtKind::With(bound, false, value, body), span }];
+                    body = vec![Stmt {
+                        label: None,
+                        kind: StmtKind::With(bound, false, value, body),
+                        span,
+                    }];
                 }
             }
             self.scope.clear();
@@ -152,7 +195,11 @@ impl Resolver<'_, '_> {
     /// Resolves a value argument of a mapping macro, which may read `self`, `pc` and global and local variables.
     fn macro_argument(&mut self, argument: &ast::Expr) -> Expr {
         self.scope = vec![(Symbol::from("self"), ScopeEntry::SelfId)];
-        self.scope.extend(self.globals.iter().map(|(name, id)| (*name, ScopeEntry::Shared(Some(*id)))));
+        self.scope.extend(
+            self.globals
+                .iter()
+                .map(|(name, id)| (*name, ScopeEntry::Shared(Some(*id)))),
+        );
 
         self.macros.variables.are_visible = true;
         let argument = self.expr(argument);
@@ -163,7 +210,11 @@ impl Resolver<'_, '_> {
     }
 
     /// Reports that a standard macro needs a module that the model does not extend. `via` is the macro's clause.
-    pub(super) fn report_module_of_standard(&mut self, (standard, via): (Standard, Span), module: &str) {
+    pub(super) fn report_module_of_standard(
+        &mut self,
+        (standard, via): (Standard, Span),
+        module: &str,
+    ) {
         let message = format!("`{}` needs the module {module}", standard.name());
         let error = Diagnostic::error("unknown-operator", via, message)
             .because("the translation of this macro uses its operators");
@@ -174,11 +225,22 @@ impl Resolver<'_, '_> {
     /// assertions forbid a read or a write, and so appear in no translation.
     fn require_assert(&mut self, id: MappingMacroId, parameter: VariableId) {
         let m = &self.model.mapping_macros[id.index()];
-        let Some(standard) = m.standard.filter(|_| !self.extends("TLC")) else { return };
-        let Some(archetype) = self.model.archetypes.iter().find(|a| a.parameters.contains(&parameter)) else { return };
+        let Some(standard) = m.standard.filter(|_| !self.extends("TLC")) else {
+            return;
+        };
+        let Some(archetype) = self
+            .model
+            .archetypes
+            .iter()
+            .find(|a| a.parameters.contains(&parameter))
+        else {
+            return;
+        };
         let (usage, mut asserts) = (Usage::of(&self.model, &archetype.body, parameter), false);
         for (is_used, body) in [(usage.is_read, &m.read), (usage.is_assigned, &m.write)] {
-            stmt::each_inside(body, &mut |s| asserts |= is_used && matches!(s.kind, StmtKind::Assert(_)));
+            stmt::each_inside(body, &mut |s| {
+                asserts |= is_used && matches!(s.kind, StmtKind::Assert(_))
+            });
         }
         if asserts {
             self.report_module_of_standard((standard, m.span), "TLC");
@@ -186,13 +248,25 @@ impl Resolver<'_, '_> {
     }
 
     /// Returns the macro that a `mapping` clause applies to `mapped`, the argument of an instance.
-    fn applied_macro(&mut self, mapping: &ast::Mapping, mapped: &ast::Argument) -> Option<MappingMacroId> {
+    fn applied_macro(
+        &mut self,
+        mapping: &ast::Mapping,
+        mapped: &ast::Argument,
+    ) -> Option<MappingMacroId> {
         let via = &mapping.via;
-        let Some(found) = self.macros.declarations.iter().position(|m| m.name.text == via.text) else {
+        let Some(found) = self
+            .macros
+            .declarations
+            .iter()
+            .position(|m| m.name.text == via.text)
+        else {
             self.out.push(self.unknown_mapping_macro(via));
             return None;
         };
-        let (m, template) = (self.macros.declarations[found].clone(), self.model.mapping_macros[found].clone());
+        let (m, template) = (
+            self.macros.declarations[found].clone(),
+            self.model.mapping_macros[found].clone(),
+        );
         let actuals = self.actuals(&m, template.standard, mapping, mapped)?;
         if !template.is_template {
             return Some(template.declaration);
@@ -201,26 +275,52 @@ impl Resolver<'_, '_> {
             ast::Argument::Ref(name, _) => name.text.to_string(),
             ast::Argument::Value(e) => self.source.file(e.span).aligned(e.span),
         };
-        let key = (template.declaration, mapping.indices, mapping.arguments.iter().chain([mapped]).map(text).collect());
+        let key = (
+            template.declaration,
+            mapping.indices,
+            mapping.arguments.iter().chain([mapped]).map(text).collect(),
+        );
         if let Some(known) = self.macros.expansions.get(&key) {
             return Some(*known);
         }
-        let clause = Span { start: via.span.start, end: mapping.span.end };
-        let (mut read, write) = self.bodies(&m, &actuals, template.standard.map(|standard| (standard, clause)));
+        let clause = Span {
+            start: via.span.start,
+            end: mapping.span.end,
+        };
+        let (mut read, write) = self.bodies(
+            &m,
+            &actuals,
+            template.standard.map(|standard| (standard, clause)),
+        );
         if let Some(set) = accepted::argument(template.standard, mapping) {
             let set = self.macro_argument(set);
             self.scope.clear();
             self.assert_accepted(&mut read, set);
         }
 
-        let global = |actual: &Actual<'_>| if let Actual::Ref(global) = actual { *global } else { None };
-        let is_budget = |p: &ast::Parameter| template.standard.is_some() && p.name.text == standard::BUDGET;
+        let global = |actual: &Actual<'_>| {
+            if let Actual::Ref(global) = actual {
+                *global
+            } else {
+                None
+            }
+        };
+        let is_budget =
+            |p: &ast::Parameter| template.standard.is_some() && p.name.text == standard::BUDGET;
         let id = MappingMacroId(self.model.mapping_macros.len() as u32);
         self.model.mapping_macros.push(MappingMacro {
             is_template: false,
             refs: actuals.iter().filter_map(global).collect(),
-            budget: m.parameters.iter().position(is_budget).and_then(|at| global(&actuals[at])),
-            span: if template.standard.is_some() { clause } else { template.span },
+            budget: m
+                .parameters
+                .iter()
+                .position(is_budget)
+                .and_then(|at| global(&actuals[at])),
+            span: if template.standard.is_some() {
+                clause
+            } else {
+                template.span
+            },
             read,
             write,
             ..template
@@ -237,10 +337,18 @@ impl Resolver<'_, '_> {
         if standard::find(&via.text).is_some() {
             return error
                 .because("the standard library has it, but the block does not import it")
-                .help(format!("write `import {};` at the start of the block", via.text));
+                .help(format!(
+                    "write `import {};` at the start of the block",
+                    via.text
+                ));
         }
         let own = self.macros.declarations.iter().map(|m| &*m.name.text);
-        error.suggest(&via.text, Standard::ALL.iter().map(|standard| standard.name())).suggest(&via.text, own)
+        error
+            .suggest(
+                &via.text,
+                Standard::ALL.iter().map(|standard| standard.name()),
+            )
+            .suggest(&via.text, own)
     }
 
     /// Matches the arguments of a `via` clause with the parameters of `m`. Returns `None` if an error was reported.
@@ -251,14 +359,19 @@ impl Resolver<'_, '_> {
         mapping: &'e ast::Mapping,
         mapped: &ast::Argument,
     ) -> Option<Vec<Actual<'e>>> {
-        let explain = |error: Diagnostic| match standard.and_then(|standard| Importable::find(standard.name())) {
+        let explain = |error: Diagnostic| match standard
+            .and_then(|standard| Importable::find(standard.name()))
+        {
             Some(item) => error.because(format!("it is declared as `{}`", item.header())),
             None => error.and(m.name.span, "defined here"),
         };
         let (takes, gets) = (m.parameters.len(), mapping.arguments.len());
         if takes != gets && accepted::argument(standard, mapping).is_none() {
-            let message =
-                format!("mapping macro `{}` expects {}, found {gets}", m.name.text, count_of(takes, "argument"));
+            let message = format!(
+                "mapping macro `{}` expects {}, found {gets}",
+                m.name.text,
+                count_of(takes, "argument")
+            );
             let error = explain(Diagnostic::error("arity", mapping.via.span, message));
             self.out.push(match m.parameters.iter().any(|p| p.name.text == standard::BUDGET && standard.is_some()) {
                 true => error.help("a budget is a global variable: declare `faults = 1;`, and pass `ref faults`"),
@@ -269,14 +382,19 @@ impl Resolver<'_, '_> {
         let mut actuals = Vec::new();
         for (parameter, argument) in m.parameters.iter().zip(&mapping.arguments) {
             let mismatch = |span, needs: &str, help: String| {
-                let message = format!("`{}` of `{}` expects {needs}", parameter.name.text, m.name.text);
+                let message = format!(
+                    "`{}` of `{}` expects {needs}",
+                    parameter.name.text, m.name.text
+                );
                 explain(Diagnostic::error("ref-mismatch", span, message)).help(help)
             };
             let actual = match (parameter.by_ref, argument) {
                 (None, ast::Argument::Value(e)) => Ok(Actual::Value(Some(e))),
-                (None, ast::Argument::Ref(name, _)) => {
-                    Err(mismatch(name.span, "a value", format!("write `{}` without `ref`", name.text)))
-                }
+                (None, ast::Argument::Ref(name, _)) => Err(mismatch(
+                    name.span,
+                    "a value",
+                    format!("write `{}` without `ref`", name.text),
+                )),
                 (Some(_), ast::Argument::Value(e)) => {
                     let help = match passed(argument).filter(|name| self.globals.contains_key(name)) {
                         Some(name) => format!("write `ref {name}`"),
@@ -284,22 +402,35 @@ impl Resolver<'_, '_> {
                     };
                     Err(mismatch(e.span, "a global variable", help))
                 }
-                (Some(_), ast::Argument::Ref(name, 1..)) => {
-                    Err(mismatch(name.span, "a whole variable", format!("write `ref {}` without `[_]`", name.text)))
+                (Some(_), ast::Argument::Ref(name, 1..)) => Err(mismatch(
+                    name.span,
+                    "a whole variable",
+                    format!("write `ref {}` without `[_]`", name.text),
+                )),
+                (Some(_), ast::Argument::Ref(name, 0)) => {
+                    match (self.globals.get(&name.text), mapped) {
+                        (Some(_), ast::Argument::Ref(own, _)) if own.text == name.text => {
+                            let help =
+                                "pass another variable: the macro reaches this one as `$variable`"
+                                    .to_owned();
+                            Err(mismatch(
+                                name.span,
+                                "a variable other than the mapped one",
+                                help,
+                            ))
+                        }
+                        (Some(global), _) => Ok(Actual::Ref(Some(*global))),
+                        (None, _) => {
+                            let message = format!("there is no global variable `{}`", name.text);
+                            Err(Diagnostic::error("unknown-name", name.span, message)
+                                .help(format!(
+                                    "declare `{}` among the block's `variables`",
+                                    name.text
+                                ))
+                                .suggest(&name.text, self.globals.keys().map(|known| &**known)))
+                        }
+                    }
                 }
-                (Some(_), ast::Argument::Ref(name, 0)) => match (self.globals.get(&name.text), mapped) {
-                    (Some(_), ast::Argument::Ref(own, _)) if own.text == name.text => {
-                        let help = "pass another variable: the macro reaches this one as `$variable`".to_owned();
-                        Err(mismatch(name.span, "a variable other than the mapped one", help))
-                    }
-                    (Some(global), _) => Ok(Actual::Ref(Some(*global))),
-                    (None, _) => {
-                        let message = format!("there is no global variable `{}`", name.text);
-                        Err(Diagnostic::error("unknown-name", name.span, message)
-                            .help(format!("declare `{}` among the block's `variables`", name.text))
-                            .suggest(&name.text, self.globals.keys().map(|known| &**known)))
-                    }
-                },
             };
             match actual {
                 Ok(actual) => actuals.push(actual),
@@ -320,9 +451,10 @@ impl Resolver<'_, '_> {
     ) {
         let position = match &mapping.target {
             ast::MappingTarget::Position(n) => (1..=parameters.len()).contains(n).then(|| n - 1),
-            ast::MappingTarget::Name(name) => {
-                instance.arguments.iter().rposition(|a| passed(a).is_some_and(|n| n == name.text))
-            }
+            ast::MappingTarget::Name(name) => instance
+                .arguments
+                .iter()
+                .rposition(|a| passed(a).is_some_and(|n| n == name.text)),
         };
         let Some(at) = position else {
             let names: Vec<_> = instance.arguments.iter().filter_map(passed).collect();
@@ -331,18 +463,27 @@ impl Resolver<'_, '_> {
                 ast::MappingTarget::Position(n) => (format!("@{n}"), mapping.span),
             };
             self.out.push(
-                Diagnostic::error("unknown-name", span, format!("the instance has no argument `{text}`"))
-                    .suggest(&text, names.iter().map(|n| &**n)),
+                Diagnostic::error(
+                    "unknown-name",
+                    span,
+                    format!("the instance has no argument `{text}`"),
+                )
+                .suggest(&text, names.iter().map(|n| &**n)),
             );
             return;
         };
-        let Some(found) = self.applied_macro(mapping, &instance.arguments[at]) else { return };
+        let Some(found) = self.applied_macro(mapping, &instance.arguments[at]) else {
+            return;
+        };
         self.require_assert(found, parameters[at]);
         let parameter = self.model.variable(parameters[at]).clone();
         match parameter.kind {
             VariableKind::Ref(count) if count == mapping.indices => {}
             VariableKind::Ref(count) => {
-                let message = format!("`{}` has {count} `[_]`, the mapping has {}", parameter.name, mapping.indices);
+                let message = format!(
+                    "`{}` has {count} `[_]`, the mapping has {}",
+                    parameter.name, mapping.indices
+                );
                 self.out.push(
                     Diagnostic::error("ref-indices", mapping.span, message)
                         .and(parameter.span, "the parameter is declared here"),
@@ -361,8 +502,12 @@ impl Resolver<'_, '_> {
         }
         if mappings[at].replace(found).is_some() {
             self.out.push(
-                Diagnostic::error("mapped-twice", mapping.span, format!("`{}` is mapped twice", parameter.name))
-                    .help("remove one of the mappings, or name the argument by its position with `@n`"),
+                Diagnostic::error(
+                    "mapped-twice",
+                    mapping.span,
+                    format!("`{}` is mapped twice", parameter.name),
+                )
+                .help("remove one of the mappings, or name the argument by its position with `@n`"),
             );
         }
     }
@@ -376,14 +521,26 @@ impl Resolver<'_, '_> {
         mappings: &[Option<MappingMacroId>],
     ) {
         for mapping in &instance.mappings {
-            let ast::MappingTarget::Name(name) = &mapping.target else { continue };
-            let mut positions = (0..parameters.len()).filter(|n| passed(&instance.arguments[*n]) == Some(name.text));
-            let Some(last) = positions.next_back() else { continue };
+            let ast::MappingTarget::Name(name) = &mapping.target else {
+                continue;
+            };
+            let mut positions = (0..parameters.len())
+                .filter(|n| passed(&instance.arguments[*n]) == Some(name.text));
+            let Some(last) = positions.next_back() else {
+                continue;
+            };
             let parameter = |n: usize| self.model.variable(parameters[n]);
-            let is_unmapped = |n: &usize| mappings[*n].is_none() && matches!(parameter(*n).kind, VariableKind::Ref(_));
-            let Some(other) = positions.find(is_unmapped) else { continue };
+            let is_unmapped = |n: &usize| {
+                mappings[*n].is_none() && matches!(parameter(*n).kind, VariableKind::Ref(_))
+            };
+            let Some(other) = positions.find(is_unmapped) else {
+                continue;
+            };
             let (mapped, unmapped) = (parameter(last), parameter(other));
-            let message = format!("`{}` is passed more than once, and only `{}` is mapped", name.text, mapped.name);
+            let message = format!(
+                "`{}` is passed more than once, and only `{}` is mapped",
+                name.text, mapped.name
+            );
             let help = format!(
                 "write `@{}` to map `{}`; to map `{}` too, add a mapping for `@{}`",
                 last + 1,
@@ -394,7 +551,10 @@ impl Resolver<'_, '_> {
             self.out.push(
                 Diagnostic::warning("ambiguous-mapping", name.span, message)
                     .because("a name selects the last argument that it matches")
-                    .and(unmapped.span, "this parameter accesses the variable without a mapping")
+                    .and(
+                        unmapped.span,
+                        "this parameter accesses the variable without a mapping",
+                    )
                     .help(help)
                     .fix(name.span, format!("@{}", last + 1)),
             );

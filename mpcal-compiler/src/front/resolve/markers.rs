@@ -20,9 +20,13 @@ impl Resolver<'_, '_> {
         };
         if !is_allowed {
             self.out.push(
-                Diagnostic::error("misplaced-marker", name.span, format!("`{}()` exists only in {place}", name.text))
-                    .because("it marks a choice of the environment")
-                    .help("move it to the mapping macro that makes the choice"),
+                Diagnostic::error(
+                    "misplaced-marker",
+                    name.span,
+                    format!("`{}()` exists only in {place}", name.text),
+                )
+                .because("it marks a choice of the environment")
+                .help("move it to the mapping macro that makes the choice"),
             );
         }
 

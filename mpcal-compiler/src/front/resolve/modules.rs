@@ -101,12 +101,19 @@ impl<'a> Resolver<'a, '_> {
 
     fn build(&mut self, module: &'a Module, env: Env<'a>, with: Option<With<'a>>) -> EnvId {
         let id = EnvId(self.envs.len());
-        self.envs.push(Env { with: with.unwrap_or_default(), ..env });
+        self.envs.push(Env {
+            with: with.unwrap_or_default(),
+            ..env
+        });
         self.open.push(module);
         for extended in &module.extends {
             self.extend(id, extended, with);
         }
-        for unit in module.units.iter().chain(module.translation.iter().filter(|_| with.is_some())) {
+        for unit in module
+            .units
+            .iter()
+            .chain(module.translation.iter().filter(|_| with.is_some()))
+        {
             self.declare(id, unit, with);
         }
         self.open.pop();
@@ -116,16 +123,23 @@ impl<'a> Resolver<'a, '_> {
     /// Checks that the resolver may build another symbol table for `module`. Reports an error and returns `false` if
     /// the module depends on itself, or if the limit `MAX_ENVS` has been reached.
     pub(super) fn check_new_env(&mut self, module: &Module, span: Span) -> bool {
-        if self.open.iter().chain(&self.envs[self.env.0].inside).any(|m| std::ptr::eq(*m, module)) {
+        if self
+            .open
+            .iter()
+            .chain(&self.envs[self.env.0].inside)
+            .any(|m| std::ptr::eq(*m, module))
+        {
             let name = module.name.as_ref().map_or("", |n| &n.text);
             let message = format!("module `{name}` depends on itself");
-            self.out.push(Diagnostic::error("module-cycle", span, message));
+            self.out
+                .push(Diagnostic::error("module-cycle", span, message));
             return false;
         }
         let fine = self.envs.len() < MAX_ENVS;
         if !fine {
             let message = format!("more than {MAX_ENVS} instances of modules");
-            self.out.push(Diagnostic::error("nesting-too-deep", span, message));
+            self.out
+                .push(Diagnostic::error("nesting-too-deep", span, message));
         }
         fine
     }
@@ -135,7 +149,11 @@ impl<'a> Resolver<'a, '_> {
             self.add_standard(id, &name.text);
             return;
         };
-        let cached = self.extended.iter().find(|(m, _)| std::ptr::eq(*m, module)).map(|(_, e)| *e);
+        let cached = self
+            .extended
+            .iter()
+            .find(|(m, _)| std::ptr::eq(*m, module))
+            .map(|(_, e)| *e);
         let from = match cached.filter(|_| with.is_none()) {
             Some(env) => env,
             None if !self.check_new_env(module, name.span) => return,
@@ -173,7 +191,13 @@ impl<'a> Resolver<'a, '_> {
 
     /// Makes the names of one module visible in another, as `EXTENDS` does. `from` identifies the exporting module's
     /// symbol table, and `id` the importing module's. Skips `LOCAL` names, and items that the filter `accepts` rejects.
-    fn import(&mut self, id: EnvId, from: EnvId, span: Span, accepts: impl Fn(&ModuleItem<'a>) -> bool) {
+    fn import(
+        &mut self,
+        id: EnvId,
+        from: EnvId,
+        span: Span,
+        accepts: impl Fn(&ModuleItem<'a>) -> bool,
+    ) {
         let other = &self.envs[from.0];
         let mut names: Vec<Symbol> = other
             .items
@@ -184,14 +208,19 @@ impl<'a> Resolver<'a, '_> {
         names.sort();
         for name in names {
             // The same definition may be imported along several paths, which is not a conflict.
-            let before = self.envs[id.0].items.get(&name).and_then(|_| self.definition_of(id, &name));
+            let before = self.envs[id.0]
+                .items
+                .get(&name)
+                .and_then(|_| self.definition_of(id, &name));
             let now = self.definition_of(from, &name);
             if let (Some(before), Some(now)) = (before, now) {
                 if !std::ptr::eq(before, now) {
                     self.duplicate(&Name { text: name, span }, before.name.span);
                 }
             }
-            self.envs[id.0].items.insert(name, ModuleItem::Imported(from));
+            self.envs[id.0]
+                .items
+                .insert(name, ModuleItem::Imported(from));
         }
     }
 
@@ -227,20 +256,27 @@ impl<'a> Resolver<'a, '_> {
         if STANDARD_MODULES.contains(&name) {
             return None;
         }
-        self.modules.iter().find(|m| m.name.as_ref().is_some_and(|n| *n.text == *name)).map(|m| (m, None))
+        self.modules
+            .iter()
+            .find(|m| m.name.as_ref().is_some_and(|n| *n.text == *name))
+            .map(|m| (m, None))
     }
 
     fn declare(&mut self, id: EnvId, unit: &'a Unit, with: Option<With<'a>>) {
         match unit {
             Unit::Constants(list) => {
                 for (name, arity) in list {
-                    self.declare_open(id, name, with, |cx| ModuleItem::Constant(cx.new_constant(name, *arity)));
+                    self.declare_open(id, name, with, |cx| {
+                        ModuleItem::Constant(cx.new_constant(name, *arity))
+                    });
                 }
             }
-            Unit::Variables(list) => {
-                list.iter().for_each(|name| self.declare_open(id, name, with, |_| ModuleItem::Foreign))
-            }
-            Unit::Recursive(list) => self.envs[id.0].recursive.extend(list.iter().map(|(n, _)| n.text)),
+            Unit::Variables(list) => list
+                .iter()
+                .for_each(|name| self.declare_open(id, name, with, |_| ModuleItem::Foreign)),
+            Unit::Recursive(list) => self.envs[id.0]
+                .recursive
+                .extend(list.iter().map(|(n, _)| n.text)),
             Unit::Definition(d) => {
                 let key = super::definition_key(&d.name.text, d.parameters.len());
                 if let Some(first) = self.first_of(id, &key, true) {
@@ -283,7 +319,13 @@ impl<'a> Resolver<'a, '_> {
             Some((_, e)) => ModuleItem::Substituted(e),
             None if with.is_none() => own(self),
             // An instance parameter with this name is in scope wherever a definition of the module is resolved.
-            None if self.envs[id.0].parameters.iter().any(|(n, _)| n.text == name.text) => return,
+            None if self.envs[id.0]
+                .parameters
+                .iter()
+                .any(|(n, _)| n.text == name.text) =>
+            {
+                return
+            }
             None => ModuleItem::Implicit,
         };
         self.envs[id.0].items.insert(name.text, item);
@@ -291,7 +333,13 @@ impl<'a> Resolver<'a, '_> {
 
     fn new_constant(&mut self, name: &Name, arity: usize) -> ConstantId {
         let id = ConstantId(self.model.constants.len() as u32);
-        self.model.constants.push(Constant { name: name.text, arity, span: name.span, given: None, replaced: None });
+        self.model.constants.push(Constant {
+            name: name.text,
+            arity,
+            span: name.span,
+            given: None,
+            replaced: None,
+        });
         id
     }
 
@@ -300,7 +348,9 @@ impl<'a> Resolver<'a, '_> {
         let Some((module, enclosing)) = self.module(id, &instance.module.text) else {
             match key {
                 Some(key) => {
-                    self.envs[id.0].items.insert(key, ModuleItem::Standard(instance.module.text));
+                    self.envs[id.0]
+                        .items
+                        .insert(key, ModuleItem::Standard(instance.module.text));
                 }
                 None => self.add_standard(id, &instance.module.text),
             }
@@ -319,7 +369,8 @@ impl<'a> Resolver<'a, '_> {
             inside: own.inside.clone(),
             ..Env::default()
         };
-        env.parameters.extend(instance.parameters.iter().map(|(n, arity)| (n, *arity)));
+        env.parameters
+            .extend(instance.parameters.iter().map(|(n, arity)| (n, *arity)));
         if let Some(name) = &key {
             env.prefix = format!("{}{name}!", env.prefix);
             env.parts.push(instance.parameters.len());
@@ -331,11 +382,14 @@ impl<'a> Resolver<'a, '_> {
                 if instance.local {
                     self.envs[id.0].local.insert(key);
                 }
-                self.envs[id.0].items.insert(key, ModuleItem::Instance(made));
+                self.envs[id.0]
+                    .items
+                    .insert(key, ModuleItem::Instance(made));
             }
             None => {
-                let defines =
-                    |item: &ModuleItem<'_>| !matches!(item, ModuleItem::Substituted(_) | ModuleItem::Implicit);
+                let defines = |item: &ModuleItem<'_>| {
+                    !matches!(item, ModuleItem::Substituted(_) | ModuleItem::Implicit)
+                };
                 self.import(id, made, instance.module.span, defines);
                 if instance.local {
                     let names: Vec<_> = self.envs[made.0].items.keys().copied().collect();
@@ -349,26 +403,46 @@ impl<'a> Resolver<'a, '_> {
     ///
     /// The check is skipped if a module or a translation is missing, because it might declare the name.
     fn check_with(&mut self, made: EnvId, instance: &ModuleInstance) {
-        let Env { items, standard, .. } = &self.envs[made.0];
-        if self.modules.iter().any(|module| self.is_untranslated(module))
-            || standard.iter().any(|module| !STANDARD_MODULES.contains(&&**module))
+        let Env {
+            items, standard, ..
+        } = &self.envs[made.0];
+        if self
+            .modules
+            .iter()
+            .any(|module| self.is_untranslated(module))
+            || standard
+                .iter()
+                .any(|module| !STANDARD_MODULES.contains(&&**module))
         {
             return;
         }
-        let unknown: Vec<_> = instance.with.iter().filter(|(name, _)| !items.contains_key(&name.text)).collect();
-        unknown.into_iter().for_each(|(name, _)| self.undeclared(instance, name));
+        let unknown: Vec<_> = instance
+            .with
+            .iter()
+            .filter(|(name, _)| !items.contains_key(&name.text))
+            .collect();
+        unknown
+            .into_iter()
+            .for_each(|(name, _)| self.undeclared(instance, name));
     }
 
     pub(super) fn undeclared(&mut self, instance: &ModuleInstance, name: &Name) {
-        let message = format!("module `{}` declares no `{}`", instance.module.text, name.text);
-        self.out.push(Diagnostic::error("unknown-name", name.span, message));
+        let message = format!(
+            "module `{}` declares no `{}`",
+            instance.module.text, name.text
+        );
+        self.out
+            .push(Diagnostic::error("unknown-name", name.span, message));
     }
 
     /// Returns `true` if the file of `module` has the comments that mark the place of a generated TLA+ translation, but
     /// no usable translation between them.
     fn is_untranslated(&self, module: &Module) -> bool {
         module.translation.is_empty()
-            && module.name.as_ref().is_some_and(|name| has_markers(self.source.file(name.span), TLA))
+            && module
+                .name
+                .as_ref()
+                .is_some_and(|name| has_markers(self.source.file(name.span), TLA))
     }
 
     /// Builds the symbol table for the module in `LET name == INSTANCE module`.
@@ -414,11 +488,17 @@ impl<'a> Resolver<'a, '_> {
                 Some(ModuleItem::Implicit) => env = self.envs[env.0].outer?,
                 Some(item) => return Some((env, item.clone())),
                 // The module's translation may declare this name once it is generated.
-                None if let Some((_, e)) = self.envs[env.0].with.iter().find(|(known, _)| *known.text == *name) => {
+                None if let Some((_, e)) = self.envs[env.0]
+                    .with
+                    .iter()
+                    .find(|(known, _)| *known.text == *name) =>
+                {
                     return Some((env, ModuleItem::Substituted(e)));
                 }
                 None => {
-                    env = self.envs[env.0].enclosing.or(self.envs[env.0].outer.filter(|_| self.is_variable(name)))?
+                    env = self.envs[env.0]
+                        .enclosing
+                        .or(self.envs[env.0].outer.filter(|_| self.is_variable(name)))?
                 }
             }
         }
@@ -433,7 +513,8 @@ impl<'a> Resolver<'a, '_> {
 
     /// Returns `true` if the TLA+ that is generated from the MPCal block has a variable called `name`.
     pub(super) fn is_variable(&self, name: &str) -> bool {
-        self.globals.contains_key(name) || self.observed.contains_key(name) && !matches!(name, "vars" | "ProcSet")
+        self.globals.contains_key(name)
+            || self.observed.contains_key(name) && !matches!(name, "vars" | "ProcSet")
     }
 
     /// Returns `true` if the module of `env` is reached through at least one `INSTANCE`, rather than by `EXTENDS`

@@ -35,15 +35,24 @@ impl Resolver<'_, '_> {
         }
         let found = self.find(self.env, name);
         // An instance shares the variables of the translation, but has its own `vars` and `ProcSet`.
-        let observed = self.observed.get(name).filter(|_| self.is_variable(name) || !self.is_instantiated(self.env));
+        let observed = self
+            .observed
+            .get(name)
+            .filter(|_| self.is_variable(name) || !self.is_instantiated(self.env));
         if let (Some(id), None | Some((_, ModuleItem::Foreign))) = (observed, &found) {
             return ExprKind::Variable(*id);
         }
         if let Some((env, item)) = found {
             return self.item(env, &item, name, None, span);
         }
-        if let Some(id) = self.has_ended.filter(|_| &**name == "Termination" && !self.is_instantiated(self.env)) {
-            return ExprKind::Builtin(Op::Eventually.row(), vec![self.node(ExprKind::Variable(id), span)]);
+        if let Some(id) = self
+            .has_ended
+            .filter(|_| &**name == "Termination" && !self.is_instantiated(self.env))
+        {
+            return ExprKind::Builtin(
+                Op::Eventually.row(),
+                vec![self.node(ExprKind::Variable(id), span)],
+            );
         }
         if let Some(op) = operators::call(name).filter(|o| self.extends(o.module)) {
             return if op.fixity == Fixity::Call(0) {
@@ -66,10 +75,16 @@ impl Resolver<'_, '_> {
         if matches!(&**name, "pc" | "stack" | "ProcSet") {
             return ExprKind::Opaque(*name, "it is a name of the PlusCal translation");
         }
-        self.process_variable(*name, span).unwrap_or_else(|| self.unknown(name, span))
+        self.process_variable(*name, span)
+            .unwrap_or_else(|| self.unknown(name, span))
     }
 
-    pub(super) fn operator(&mut self, symbol: &'static str, args: &[&ast::Expr], span: Span) -> ExprKind {
+    pub(super) fn operator(
+        &mut self,
+        symbol: &'static str,
+        args: &[&ast::Expr],
+        span: Span,
+    ) -> ExprKind {
         let args: Vec<_> = args.iter().map(|e| self.expr(e)).collect();
         let key = definition_key(symbol, args.len());
         if let Some(ScopeEntry::Bound(id)) = self.lookup(&key) {
@@ -100,8 +115,12 @@ impl Resolver<'_, '_> {
             self.report_module_of_standard(standard, op.module);
             return ExprKind::DefaultInit;
         }
-        let diagnostic = Diagnostic::error("unknown-operator", span, format!("`{}` is not defined here", op.name))
-            .because(format!("it is an operator of the module {}", op.module));
+        let diagnostic = Diagnostic::error(
+            "unknown-operator",
+            span,
+            format!("`{}` is not defined here", op.name),
+        )
+        .because(format!("it is an operator of the module {}", op.module));
         self.out.push(self.should_extend(diagnostic, op.module));
         ExprKind::DefaultInit
     }
@@ -132,7 +151,9 @@ impl Resolver<'_, '_> {
 
     /// Resolves an operator that is qualified by module instances: `I(x)!J!Op(a)`.
     pub(super) fn qualified(&mut self, parts: &[(Name, Vec<ast::Expr>)], span: Span) -> ExprKind {
-        let Some(((last, args_of_last), path)) = parts.split_last() else { return ExprKind::DefaultInit };
+        let Some(((last, args_of_last), path)) = parts.split_last() else {
+            return ExprKind::DefaultInit;
+        };
         let (mut env, mut instance_args) = (self.env, Vec::new());
         for (n, (name, args)) in path.iter().enumerate() {
             let args = self.exprs(args);
@@ -155,8 +176,9 @@ impl Resolver<'_, '_> {
                 Some(ModuleItem::Instance(made)) => env = made,
                 Some(ModuleItem::Standard(module)) if n + 1 == path.len() => {
                     let args = self.exprs(args_of_last);
-                    let provides =
-                        |o: &&Operator| *module == *o.module || operators::extended_by(&module).contains(&o.module);
+                    let provides = |o: &&Operator| {
+                        *module == *o.module || operators::extended_by(&module).contains(&o.module)
+                    };
                     let row = operators::call(&last.text).filter(provides);
                     return match row {
                         Some(op) => self.builtin(op, args, last.span),
@@ -168,12 +190,21 @@ impl Resolver<'_, '_> {
             }
         }
         let takes = self.envs[env.0].parameters.len();
-        self.check_arity(path.last().map_or("", |(n, _)| &n.text), takes, instance_args.len(), span);
+        self.check_arity(
+            path.last().map_or("", |(n, _)| &n.text),
+            takes,
+            instance_args.len(),
+            span,
+        );
         let args = self.exprs(args_of_last);
         let key = definition_key(&last.text, args.len());
         match self.find(env, &key) {
-            Some((found, item)) if args.is_empty() => self.item(found, &item, &key, Some(instance_args), span),
-            Some((found, item)) => self.apply_item(found, &item, &key, Some(instance_args), args, span),
+            Some((found, item)) if args.is_empty() => {
+                self.item(found, &item, &key, Some(instance_args), span)
+            }
+            Some((found, item)) => {
+                self.apply_item(found, &item, &key, Some(instance_args), args, span)
+            }
             None => self.unknown(&last.text, last.span),
         }
     }
@@ -181,7 +212,9 @@ impl Resolver<'_, '_> {
     /// Returns the instance name to print for `I` in the call `I!Op(a)`. This is normally `I` itself. An instance that
     /// is defined in a `LET` may have been renamed to make it unique, and its new name is returned.
     pub(super) fn qualifier(&self, parts: &[(Name, Vec<ast::Expr>)]) -> Option<Symbol> {
-        let [(instance, _), _] = parts else { return None };
+        let [(instance, _), _] = parts else {
+            return None;
+        };
         match self.lookup(&instance.text) {
             Some(ScopeEntry::LetInstance(local)) => Some(self.let_instances[local].name),
             _ => Some(instance.text),
@@ -212,7 +245,9 @@ impl Resolver<'_, '_> {
                     None => self.own_instance_parameters(env, span),
                 };
                 let parameters = d.parameters.iter();
-                let names: Vec<_> = parameters.map(|(n, arity)| self.model.new_bound(n.text, span, *arity)).collect();
+                let names: Vec<_> = parameters
+                    .map(|(n, arity)| self.model.new_bound(n.text, span, *arity))
+                    .collect();
                 all.extend(self.operands(names.iter().copied(), span));
                 let call = self.node(ExprKind::Call(id, all), span);
                 return ExprKind::Lambda(names, Box::new(call));
@@ -258,11 +293,17 @@ impl Resolver<'_, '_> {
                 ExprKind::Call(id, all)
             }
             ModuleItem::Substituted(e) => self.substituted(env, e, args, span),
-            ModuleItem::Foreign => self.opaque(span, "it is a variable of the module, not of the block"),
+            ModuleItem::Foreign => {
+                self.opaque(span, "it is a variable of the module, not of the block")
+            }
             ModuleItem::Instance(_) | ModuleItem::Standard(_) => {
                 self.out.push(
-                    Diagnostic::error("unknown-name", span, format!("`{key}` is an instance of a module"))
-                        .help(format!("write `{key}!Operator`")),
+                    Diagnostic::error(
+                        "unknown-name",
+                        span,
+                        format!("`{key}` is an instance of a module"),
+                    )
+                    .help(format!("write `{key}!Operator`")),
                 );
                 ExprKind::DefaultInit
             }
@@ -281,18 +322,30 @@ impl Resolver<'_, '_> {
     /// Returns expressions that forward instance parameters to a callee, such as `a` inside `I(a) == INSTANCE M`. Only
     /// the first `count` instance parameters in scope are forwarded.
     pub(super) fn instance_arguments(&mut self, count: usize, span: Span) -> Vec<Expr> {
-        let own: Vec<_> = self.instance_parameters.iter().copied().take(count).collect();
+        let own: Vec<_> = self
+            .instance_parameters
+            .iter()
+            .copied()
+            .take(count)
+            .collect();
         self.operands(own, span)
     }
 
     /// Returns one expression for each bound name in `names`, in order to pass these names as the arguments of a call.
-    pub(super) fn operands(&mut self, names: impl IntoIterator<Item = BoundId>, span: Span) -> Vec<Expr> {
+    pub(super) fn operands(
+        &mut self,
+        names: impl IntoIterator<Item = BoundId>,
+        span: Span,
+    ) -> Vec<Expr> {
         let kind = |cx: &Self, id| match cx.model.bound(id).arity {
             0 => ExprKind::Bound(id),
             // An operator parameter is forwarded without being applied.
             _ => ExprKind::CallBound(id, Vec::new()),
         };
-        names.into_iter().map(|id| self.node(kind(self, id), span)).collect()
+        names
+            .into_iter()
+            .map(|id| self.node(kind(self, id), span))
+            .collect()
     }
 
     /// Resolves a use of a constant `c` of the module instance `env`, where the `INSTANCE` statement says
@@ -316,12 +369,22 @@ impl Resolver<'_, '_> {
                 }
             }
             A::Lambda(names, body) if !args.is_empty() => self.scoped(|cx| {
-                let text = Name { text: Symbol::from("lambda"), span: e.span };
+                let text = Name {
+                    text: Symbol::from("lambda"),
+                    span: e.span,
+                };
                 let parameters = names.iter().map(|n| cx.bind(n, 0)).collect();
                 let body = cx.expr(body);
                 let bound = cx.bind(&text, names.len());
                 let call = cx.node(ExprKind::CallBound(bound, args), span);
-                ExprKind::Let(vec![LetDefinition { bound, parameters, body }], Box::new(call))
+                ExprKind::Let(
+                    vec![LetDefinition {
+                        bound,
+                        parameters,
+                        body,
+                    }],
+                    Box::new(call),
+                )
             }),
             _ => self.expr(e).kind,
         };
@@ -331,21 +394,28 @@ impl Resolver<'_, '_> {
 
     pub(super) fn check_arity(&mut self, name: &str, takes: usize, gets: usize, span: Span) {
         if takes != gets {
-            let message = format!("operator `{name}` expects {}, found {gets}", count_of(takes, "argument"));
+            let message = format!(
+                "operator `{name}` expects {}, found {gets}",
+                count_of(takes, "argument")
+            );
             self.out.push(Diagnostic::error("arity", span, message));
         }
     }
 
     fn unknown(&mut self, name: &str, span: Span) -> ExprKind {
-        let mut diagnostic = Diagnostic::error("unknown-name", span, format!("there is no `{name}`"));
+        let mut diagnostic =
+            Diagnostic::error("unknown-name", span, format!("there is no `{name}`"));
         if self.globals.contains_key(name) {
             diagnostic = self.explain_hidden_global(diagnostic, name);
         } else if let Some(op) = operators::call(name) {
             diagnostic = self.should_extend(diagnostic, op.module);
         } else if self.is_instantiated(self.env) && has_markers(self.source.file(span), TLA) {
-            diagnostic = diagnostic.because("the translation of this module may be missing or out of date");
+            diagnostic =
+                diagnostic.because("the translation of this module may be missing or out of date");
         } else if let Some(module) = self.missing_module_here() {
-            diagnostic = diagnostic.because(format!("it may be defined in module `{module}`, which was not found"));
+            diagnostic = diagnostic.because(format!(
+                "it may be defined in module `{module}`, which was not found"
+            ));
         } else {
             let known = self.known_names();
             diagnostic = diagnostic.suggest_first(name, known.iter().map(|n| &**n));
@@ -360,7 +430,13 @@ impl Resolver<'_, '_> {
         let is_here = diagnostic.primary.span.end <= self.source.model().end().end;
         let with_help = diagnostic.help(format!("add `{module}` to the `EXTENDS` of the module"));
         match self.last_extended.filter(|_| is_here) {
-            Some(last) => with_help.fix(Span { start: last.end, end: last.end }, format!(", {module}")),
+            Some(last) => with_help.fix(
+                Span {
+                    start: last.end,
+                    end: last.end,
+                },
+                format!(", {module}"),
+            ),
             None => with_help,
         }
     }
@@ -369,7 +445,9 @@ impl Resolver<'_, '_> {
     /// module is missing.
     pub(super) fn missing_module_here(&self) -> Option<Symbol> {
         let mut known = self.envs[self.env.0].standard.iter();
-        known.find(|m| !operators::STANDARD_MODULES.contains(&&***m)).copied()
+        known
+            .find(|m| !operators::STANDARD_MODULES.contains(&&***m))
+            .copied()
     }
 
     /// Switches name lookup to the module whose symbol table is `env`, in order to resolve a definition of that module.
@@ -380,7 +458,8 @@ impl Resolver<'_, '_> {
     pub(super) fn enter_module(&mut self, env: EnvId) -> SavedScope {
         // A later check decides whether the caller may use a definition that reads a global variable.
         let is_hidden = |name: &str| {
-            self.is_instantiated(env) && !matches!(self.find(env, name), None | Some((_, ModuleItem::Foreign)))
+            self.is_instantiated(env)
+                && !matches!(self.find(env, name), None | Some((_, ModuleItem::Foreign)))
         };
         let globals = self
             .globals
@@ -416,17 +495,35 @@ impl Resolver<'_, '_> {
         self.record_copy(d, id);
         let saved = self.enter_module(env);
         let inherited: Vec<_> = self.envs[env.0].parameters.clone();
-        let mut parameters: Vec<_> = inherited.iter().map(|(n, arity)| self.bind(n, *arity)).collect();
+        let mut parameters: Vec<_> = inherited
+            .iter()
+            .map(|(n, arity)| self.bind(n, *arity))
+            .collect();
         let outside = std::mem::replace(&mut self.instance_parameters, parameters.clone());
-        parameters.extend(d.parameters.iter().map(|(n, arity)| self.bind(n, *arity)).collect::<Vec<_>>());
+        parameters.extend(
+            d.parameters
+                .iter()
+                .map(|(n, arity)| self.bind(n, *arity))
+                .collect::<Vec<_>>(),
+        );
         let name: Symbol = Symbol::from(format!("{}{}", self.envs[env.0].prefix, d.name.text));
         let mut parts = self.envs[env.0].parts.clone();
         parts.push(d.parameters.len());
         let recursive = self.is_recursive(env, key);
         let placeholder = self.node(ExprKind::DefaultInit, d.span);
         let span = d.name.span;
-        self.model.operators.push(Definition { name, parts, parameters, body: placeholder, recursive, span });
-        let body = match self.home_of_overridden(d).filter(|home| *home != env && !self.is_instantiated(*home)) {
+        self.model.operators.push(Definition {
+            name,
+            parts,
+            parameters,
+            body: placeholder,
+            recursive,
+            span,
+        });
+        let body = match self
+            .home_of_overridden(d)
+            .filter(|home| *home != env && !self.is_instantiated(*home))
+        {
             Some(home) => {
                 let own = self.model.operators[id.index()].parameters[inherited.len()..].to_vec();
                 let call = ExprKind::Call(self.use_definition(home, key), self.operands(own, span));
@@ -449,7 +546,9 @@ impl Resolver<'_, '_> {
 /// Returns `true` if `e` has the form `CHOOSE n : n \notin S`, the TLA+ idiom for a value outside `S`. TLC cannot
 /// evaluate it, so configurations usually replace it by a model value. The compiler also treats it as a model value.
 fn is_fresh_value_idiom(e: &ast::Expr) -> bool {
-    let A::Choose(b, body) = &e.kind else { return false };
+    let A::Choose(b, body) = &e.kind else {
+        return false;
+    };
     let [name] = &b.names[..] else { return false };
     let is_name = |e: &ast::Expr| matches!(&e.kind, A::Name(n) if *n == name.text);
     b.set.is_none() && !b.tuple && matches!(&body.kind, A::Infix("\\notin", x, _) if is_name(x))

@@ -38,23 +38,41 @@ impl ProcessVariables {
             let (parameters, variables) = match &process.kind {
                 ProcessKind::Plain(variables, _) => (&[][..], variables),
                 ProcessKind::Instance(instance) => {
-                    let archetype = block.archetypes.iter().find(|a| a.name.text == instance.archetype.text);
+                    let archetype = block
+                        .archetypes
+                        .iter()
+                        .find(|a| a.name.text == instance.archetype.text);
                     let Some(archetype) = archetype else { continue };
                     (&archetype.parameters[..], &archetype.variables)
                 }
             };
 
-            let values = parameters.iter().filter(|p| p.by_ref.is_none()).map(|p| (&p.name, true));
-            let locals = variables.iter().map(|v| (&v.name, !matches!(v.initial, Initial::None)));
-            declarations.extend(values.chain(locals).map(|(name, is_initialized)| Declaration {
-                local: ObservedLocal { process: position, name: name.text },
-                span: name.span,
-                process_span: process.name.span,
-                is_indexed: matches!(process.selves, Initial::Element(_)),
-                is_initialized,
-            }));
+            let values = parameters
+                .iter()
+                .filter(|p| p.by_ref.is_none())
+                .map(|p| (&p.name, true));
+            let locals = variables
+                .iter()
+                .map(|v| (&v.name, !matches!(v.initial, Initial::None)));
+            declarations.extend(
+                values
+                    .chain(locals)
+                    .map(|(name, is_initialized)| Declaration {
+                        local: ObservedLocal {
+                            process: position,
+                            name: name.text,
+                        },
+                        span: name.span,
+                        process_span: process.name.span,
+                        is_indexed: matches!(process.selves, Initial::Element(_)),
+                        is_initialized,
+                    }),
+            );
         }
-        Self { declarations, ..Self::default() }
+        Self {
+            declarations,
+            ..Self::default()
+        }
     }
 }
 
@@ -66,7 +84,11 @@ impl Resolver<'_, '_> {
             return None;
         }
 
-        let named: Vec<_> = variables.declarations.iter().filter(|d| d.local.name == name).collect();
+        let named: Vec<_> = variables
+            .declarations
+            .iter()
+            .filter(|d| d.local.name == name)
+            .collect();
         let own = named.iter().find(|d| d.local.process == variables.process);
         let declaration = **own.or(named.first())?;
         variables.depends_on_process |= named.len() > 1;
@@ -80,10 +102,14 @@ impl Resolver<'_, '_> {
             );
         } else if !declaration.is_initialized {
             self.out.push(
-                Diagnostic::error("unknown-name", span, format!("`{name}` starts without a value"))
-                    .because("a mapping macro may evaluate its argument in any state")
-                    .and(declaration.span, "declared here")
-                    .help(format!("give `{name}` an initial value")),
+                Diagnostic::error(
+                    "unknown-name",
+                    span,
+                    format!("`{name}` starts without a value"),
+                )
+                .because("a mapping macro may evaluate its argument in any state")
+                .and(declaration.span, "declared here")
+                .help(format!("give `{name}` an initial value")),
             );
         }
 
@@ -96,14 +122,34 @@ impl Resolver<'_, '_> {
     /// Reports each variable of a set of processes that `e` uses without a process id.
     pub(super) fn require_process_ids(&mut self, e: &Expr) {
         let declarations = &self.macros.variables.declarations;
-        let indexed = |e: &Expr| declarations.iter().copied().find(|d| d.is_indexed && d.local.is_placeholder(e));
+        let indexed = |e: &Expr| {
+            declarations
+                .iter()
+                .copied()
+                .find(|d| d.is_indexed && d.local.is_placeholder(e))
+        };
 
         match (&e.kind, indexed(e)) {
-            (ExprKind::Index(base, id), _) if indexed(base).is_some() => self.require_process_ids(id),
-            (_, Some(Declaration { local: ObservedLocal { name, .. }, process_span, .. })) => self.out.push(
-                Diagnostic::error("unknown-name", e.span, format!("`{name}` needs the id of a process"))
-                    .and(process_span, "each process of this set has its own")
-                    .help(format!("write `{name}[self]`, or use the id of another process")),
+            (ExprKind::Index(base, id), _) if indexed(base).is_some() => {
+                self.require_process_ids(id)
+            }
+            (
+                _,
+                Some(Declaration {
+                    local: ObservedLocal { name, .. },
+                    process_span,
+                    ..
+                }),
+            ) => self.out.push(
+                Diagnostic::error(
+                    "unknown-name",
+                    e.span,
+                    format!("`{name}` needs the id of a process"),
+                )
+                .and(process_span, "each process of this set has its own")
+                .help(format!(
+                    "write `{name}[self]`, or use the id of another process"
+                )),
             ),
             (_, None) => e.each_child(&mut |child| self.require_process_ids(child)),
         }

@@ -10,8 +10,8 @@ use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::resolved::{
-    Clause, ClauseBinding, ExprKind, Formula, Observation, ObservedName, OperatorId, PropertySet, ResolvedProperty,
-    Role, VariableKind,
+    Clause, ClauseBinding, ExprKind, Formula, Observation, ObservedName, OperatorId, PropertySet,
+    ResolvedProperty, Role, VariableKind,
 };
 use crate::syntax::ast::{self, ExprKind as A, Name, Quantifier};
 
@@ -48,12 +48,23 @@ impl<'a> Resolver<'a, '_> {
         let own = OperatorId(self.model.operators.len() as u32);
         let (mut observed, mut all, mut specification) = (Vec::new(), Vec::new(), None);
         for ObservedName { name, what } in properties.observed {
-            let id = self.new_variable(&Name { text: *name, span: Span::default() }, VariableKind::Local);
+            let id = self.new_variable(
+                &Name {
+                    text: *name,
+                    span: Span::default(),
+                },
+                VariableKind::Local,
+            );
             observed.push((id, *what));
             self.observed.insert(*name, id);
         }
-        let has_ended =
-            self.new_variable(&Name { text: "Termination".into(), span: Span::default() }, VariableKind::Local);
+        let has_ended = self.new_variable(
+            &Name {
+                text: "Termination".into(),
+                span: Span::default(),
+            },
+            VariableKind::Local,
+        );
         observed.push((has_ended, Observation::HasEnded));
         self.has_ended = Some(has_ended);
         for (role, name, at) in properties.operators {
@@ -62,11 +73,14 @@ impl<'a> Resolver<'a, '_> {
                 // The translation's `Spec` is exactly what the block describes, so nothing needs recording.
                 Role::Specification if is_of_translation("Spec") => continue,
                 Role::Specification => {
-                    specification = Some(self.specification(&self.overridden(*name), *at, properties));
+                    specification =
+                        Some(self.specification(&self.overridden(*name), *at, properties));
                     continue;
                 }
                 // The translation's `Init` and `Next` describe the block without any fairness.
-                Role::Init | Role::Next if is_of_translation(if *role == Role::Init { "Init" } else { "Next" }) => {
+                Role::Init | Role::Next
+                    if is_of_translation(if *role == Role::Init { "Init" } else { "Next" }) =>
+                {
                     specification.get_or_insert_default();
                     continue;
                 }
@@ -77,7 +91,8 @@ impl<'a> Resolver<'a, '_> {
                 Role::Next => {
                     let message = "`NEXT` is supported for the block's own `Next` only";
                     let help = "name a `SPECIFICATION`, or check it with `mpcal-build tlc`";
-                    self.out.push(Diagnostic::error("configuration", *at, message).help(help));
+                    self.out
+                        .push(Diagnostic::error("configuration", *at, message).help(help));
                     continue;
                 }
                 Role::Property if is_of_translation("Termination") => {
@@ -86,7 +101,10 @@ impl<'a> Resolver<'a, '_> {
                     all.push(ResolvedProperty {
                         name: *name,
                         role: *role,
-                        clauses: vec![Clause { given: Vec::new(), formula }],
+                        clauses: vec![Clause {
+                            given: Vec::new(),
+                            formula,
+                        }],
                     });
                     continue;
                 }
@@ -103,49 +121,84 @@ impl<'a> Resolver<'a, '_> {
             if *role == Role::Alias && self.out.len() > before {
                 self.out.truncate(before);
                 let why = "it uses features that only TLC supports, so states are shown without it";
-                self.out.push(Diagnostic::warning("configuration", *at, "`ALIAS` is ignored").because(why));
+                self.out.push(
+                    Diagnostic::warning("configuration", *at, "`ALIAS` is ignored").because(why),
+                );
                 continue;
             }
-            all.push(ResolvedProperty { name: *name, role: *role, clauses });
+            all.push(ResolvedProperty {
+                name: *name,
+                role: *role,
+                clauses,
+            });
         }
-        self.model.questions = Some(PropertySet { all, observed, specification, own });
+        self.model.questions = Some(PropertySet {
+            all,
+            observed,
+            specification,
+            own,
+        });
     }
 
     /// Resolves the operator `name`, which the TLC configuration lists under the keyword `role`, and returns the
     /// formulas to check. A `PROPERTY` is split into its conjuncts. Any other operator gives one formula.
     fn clauses_of(&mut self, role: Role, name: &Symbol, at: Span) -> Vec<Clause> {
-        let Some((env, d)) = self.checked_definition(name, at) else { return Vec::new() };
+        let Some((env, d)) = self.checked_definition(name, at) else {
+            return Vec::new();
+        };
         if role != Role::Property || self.configuration.value(*name).is_some() {
             let operator = self.use_definition(env, name);
             let holds = self.node(ExprKind::Call(operator, Vec::new()), d.name.span);
-            let formula =
-                if role == Role::ActionConstraint { Formula::Steps(holds, None) } else { Formula::Always(holds) };
-            return vec![Clause { given: Vec::new(), formula }];
+            let formula = if role == Role::ActionConstraint {
+                Formula::Steps(holds, None)
+            } else {
+                Formula::Always(holds)
+            };
+            return vec![Clause {
+                given: Vec::new(),
+                formula,
+            }];
         }
-        let mut parts = PropertyParts { given: Vec::new(), clauses: Vec::new(), depth: 0 };
+        let mut parts = PropertyParts {
+            given: Vec::new(),
+            clauses: Vec::new(),
+            depth: 0,
+        };
         self.definition(env, &d.body, &mut parts);
         parts.clauses
     }
 
     /// Looks up an operator that the TLC configuration asks to check, such as `TypeOK` in `INVARIANT TypeOK`. Reports
     /// an error and returns `None` unless `name` is an operator without parameters.
-    pub(super) fn checked_definition(&mut self, name: &Symbol, at: Span) -> Option<(EnvId, &'a ast::Definition)> {
-        if let Some((env, ModuleItem::Definition(d, _))) =
-            self.find(self.env, name).filter(|(_, item)| is_constant(item))
+    pub(super) fn checked_definition(
+        &mut self,
+        name: &Symbol,
+        at: Span,
+    ) -> Option<(EnvId, &'a ast::Definition)> {
+        if let Some((env, ModuleItem::Definition(d, _))) = self
+            .find(self.env, name)
+            .filter(|(_, item)| is_constant(item))
         {
             if let Some(one) = self.scoped_override(d) {
                 self.out.push(
-                    Diagnostic::error("ignored-override", at, format!("`{name}` is both checked and overridden"))
-                        .because("TLC would check the original definition")
-                        .and(one.span, "it is overridden here")
-                        .help("remove `[Module]` from the override, or name the replacement here"),
+                    Diagnostic::error(
+                        "ignored-override",
+                        at,
+                        format!("`{name}` is both checked and overridden"),
+                    )
+                    .because("TLC would check the original definition")
+                    .and(one.span, "it is overridden here")
+                    .help("remove `[Module]` from the override, or name the replacement here"),
                 );
             }
             return Some((env, d));
         }
         let known: Vec<_> = self.item_names().collect();
         let message = format!("no operator `{name}` without parameters is defined");
-        self.out.push(Diagnostic::error("configuration", at, message).suggest(name, known.iter().map(|name| &**name)));
+        self.out.push(
+            Diagnostic::error("configuration", at, message)
+                .suggest(name, known.iter().map(|name| &**name)),
+        );
         None
     }
 
@@ -159,10 +212,14 @@ impl<'a> Resolver<'a, '_> {
         match &e.kind {
             A::Junction(true, items) => items.iter().for_each(|item| self.property(item, parts)),
             A::Prefix("[]", inner) => self.always(inner, parts),
-            A::Quantified(Quantifier::ForAll, bindings, body) if bindings.iter().all(|b| b.set.is_some()) => {
+            A::Quantified(Quantifier::ForAll, bindings, body)
+                if bindings.iter().all(|b| b.set.is_some()) =>
+            {
                 self.scoped(|cx| {
                     let count = parts.given.len();
-                    parts.given.extend(cx.bindings(bindings).into_iter().map(ClauseBinding::Each));
+                    parts
+                        .given
+                        .extend(cx.bindings(bindings).into_iter().map(ClauseBinding::Each));
                     cx.property(body, parts);
                     parts.given.truncate(count);
                 });
@@ -190,7 +247,9 @@ impl<'a> Resolver<'a, '_> {
                 let is_all = self.is_of_translation(subscript, "vars");
                 Formula::Steps(self.expr(action), (!is_all).then(|| self.expr(subscript)))
             }
-            A::Junction(true, items) => return items.iter().for_each(|item| self.always(item, parts)),
+            A::Junction(true, items) => {
+                return items.iter().for_each(|item| self.always(item, parts))
+            }
             A::Prefix("[]", _) => return self.property(e, parts),
             _ => Formula::Always(self.expr(e)),
         };
@@ -206,10 +265,20 @@ impl<'a> Resolver<'a, '_> {
             ExprKind::Builtin(op, _) if op.id == Op::Prime => !is_step,
             _ => is_step && kind.is_temporal(),
         };
-        if formula.exprs_mut().into_iter().any(|p| p.any(&mut |e| is_unsupported(&e.kind))) {
-            return self.refuse(e, "actions are supported only as a top-level conjunct `[][A]_v`");
+        if formula
+            .exprs_mut()
+            .into_iter()
+            .any(|p| p.any(&mut |e| is_unsupported(&e.kind)))
+        {
+            return self.refuse(
+                e,
+                "actions are supported only as a top-level conjunct `[][A]_v`",
+            );
         }
-        parts.clauses.push(Clause { given: parts.given.clone(), formula });
+        parts.clauses.push(Clause {
+            given: parts.given.clone(),
+            formula,
+        });
     }
 
     /// Returns `true` if `e` refers to the name `name` that the model's TLA+ translation generates, such as `Next` or
@@ -221,26 +290,50 @@ impl<'a> Resolver<'a, '_> {
     }
 
     fn is_definition(&self, name: &str) -> bool {
-        self.lookup(name).is_none() && matches!(self.find(self.env, name), Some((_, ModuleItem::Definition(..))))
+        self.lookup(name).is_none()
+            && matches!(
+                self.find(self.env, name),
+                Some((_, ModuleItem::Definition(..)))
+            )
     }
 
     /// Destructures a qualified name of the form `I!Name(arguments)`, where `I` is a module instance without
     /// parameters. Returns the symbol table of `I`, the name and the arguments, or `None` if `path` has any other form.
-    fn in_instance(&self, path: &'a [(Name, Vec<ast::Expr>)]) -> Option<(EnvId, &'a Symbol, &'a [ast::Expr])> {
-        let [(instance, given), (name, arguments)] = path else { return None };
-        let (_, ModuleItem::Instance(env)) = self.find(self.env, &instance.text)? else { return None };
-        (given.is_empty() && self.envs[env.0].parameters.is_empty()).then_some((env, &name.text, arguments))
+    fn in_instance(
+        &self,
+        path: &'a [(Name, Vec<ast::Expr>)],
+    ) -> Option<(EnvId, &'a Symbol, &'a [ast::Expr])> {
+        let [(instance, given), (name, arguments)] = path else {
+            return None;
+        };
+        let (_, ModuleItem::Instance(env)) = self.find(self.env, &instance.text)? else {
+            return None;
+        };
+        (given.is_empty() && self.envs[env.0].parameters.is_empty())
+            .then_some((env, &name.text, arguments))
     }
 
     /// Splits a property that is a call `name(arguments)` into clauses, by inlining the operator's definition. If the
     /// definition cannot be inlined, the whole call `e` becomes one clause.
-    fn named(&mut self, e: &ast::Expr, env: EnvId, name: &Symbol, arguments: &[ast::Expr], parts: &mut PropertyParts) {
+    fn named(
+        &mut self,
+        e: &ast::Expr,
+        env: EnvId,
+        name: &Symbol,
+        arguments: &[ast::Expr],
+        parts: &mut PropertyParts,
+    ) {
         let found = self.find_overridden(env, *name);
         let takes_values = |d: &ast::Definition| {
-            d.parameters.len() == arguments.len() && d.parameters.iter().all(|(_, arity)| *arity == 0)
+            d.parameters.len() == arguments.len()
+                && d.parameters.iter().all(|(_, arity)| *arity == 0)
         };
         let (env, d) = match found {
-            Some((env, ModuleItem::Definition(d, _))) if parts.depth < MAX_DEPTH && takes_values(d) => (env, d),
+            Some((env, ModuleItem::Definition(d, _)))
+                if parts.depth < MAX_DEPTH && takes_values(d) =>
+            {
+                (env, d)
+            }
             _ if self.find(env, name).is_none() => {
                 return self.refuse(e, "the module does not define this; if it has an algorithm, its translation is missing or cannot be read");
             }
@@ -249,7 +342,9 @@ impl<'a> Resolver<'a, '_> {
         let arguments = self.exprs(arguments);
         let (count, saved) = (parts.given.len(), self.enter_module(env));
         for ((parameter, _), argument) in d.parameters.iter().zip(arguments) {
-            parts.given.push(ClauseBinding::Is(self.bind(parameter, 0), argument));
+            parts
+                .given
+                .push(ClauseBinding::Is(self.bind(parameter, 0), argument));
         }
         parts.depth += 1;
         self.property(&d.body, parts);

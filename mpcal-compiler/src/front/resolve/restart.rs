@@ -12,7 +12,8 @@ use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::{
-    Archetype, Argument, BoundId, Expr, ExprKind, Initial, Model, Stmt, StmtKind, Target, VariableId, VariableKind,
+    Archetype, Argument, BoundId, Expr, ExprKind, Initial, Model, Stmt, StmtKind, Target,
+    VariableId, VariableKind,
 };
 use crate::syntax::ast::RESTART;
 
@@ -28,7 +29,12 @@ impl Resolver<'_, '_> {
         for n in 0..declared_count {
             let archetype = self.model.archetypes[n].clone();
             let (mut body, first) = (archetype.body.clone(), first_label(&archetype.body));
-            let mut cx = Restarter { model: &mut self.model, source: self.source, out: self.out, span: archetype.span };
+            let mut cx = Restarter {
+                model: &mut self.model,
+                source: self.source,
+                out: self.out,
+                span: archetype.span,
+            };
             cx.warn_of_kept_globals(n, &archetype.parameters, &mut body);
             each_restart(&mut body, &mut None, &mut |span, current| {
                 cx.span = span;
@@ -39,13 +45,29 @@ impl Resolver<'_, '_> {
             });
             self.model.archetypes[n].body = body;
         }
-        let Model { archetypes, procedures, mapping_macros, .. } = &mut self.model;
-        let others = archetypes.iter_mut().map(|a| &mut a.body).chain(procedures.iter_mut().map(|p| &mut p.body));
-        for body in others.chain(mapping_macros.iter_mut().flat_map(|m| [&mut m.read, &mut m.write])) {
+        let Model {
+            archetypes,
+            procedures,
+            mapping_macros,
+            ..
+        } = &mut self.model;
+        let others = archetypes
+            .iter_mut()
+            .map(|a| &mut a.body)
+            .chain(procedures.iter_mut().map(|p| &mut p.body));
+        for body in others.chain(
+            mapping_macros
+                .iter_mut()
+                .flat_map(|m| [&mut m.read, &mut m.write]),
+        ) {
             each_restart(body, &mut None, &mut |span, _| {
                 self.out.push(
-                    Diagnostic::error("restart", span, "`restart()` is allowed only in the body of an archetype")
-                        .help("move it to the archetype, or to a macro that the archetype uses"),
+                    Diagnostic::error(
+                        "restart",
+                        span,
+                        "`restart()` is allowed only in the body of an archetype",
+                    )
+                    .help("move it to the archetype, or to a macro that the archetype uses"),
                 );
                 StmtKind::Skip
             });
@@ -65,21 +87,28 @@ fn each_restart(
         match &mut s.kind {
             StmtKind::Goto(label, _) if *label == PLACEHOLDER => s.kind = expand(s.span, *current),
             StmtKind::Block(inner) => each_restart(inner, current, expand),
-            kind => stmt::inner_mut(kind).into_iter().for_each(|arm| each_restart(arm, &mut { *current }, expand)),
+            kind => stmt::inner_mut(kind)
+                .into_iter()
+                .for_each(|arm| each_restart(arm, &mut { *current }, expand)),
         }
     }
 }
 
 /// Returns the span of the first `restart()` in `list` whose step has not written `parameter` before it. `is_written`
 /// tells whether the current step has written it at the start of `list`.
-fn restart_without_write(list: &mut [Stmt], parameter: VariableId, is_written: &mut bool) -> Option<Span> {
+fn restart_without_write(
+    list: &mut [Stmt],
+    parameter: VariableId,
+    is_written: &mut bool,
+) -> Option<Span> {
     list.iter_mut().find_map(|s| {
         *is_written &= s.label.is_none();
         match &mut s.kind {
             StmtKind::Goto(label, _) if *label == PLACEHOLDER => (!*is_written).then_some(s.span),
             StmtKind::Assign(pairs) => {
-                *is_written |=
-                    pairs.iter().any(|(target, _)| matches!(target, Target::Write(id, _) if *id == parameter));
+                *is_written |= pairs
+                    .iter()
+                    .any(|(target, _)| matches!(target, Target::Write(id, _) if *id == parameter));
                 None
             }
             StmtKind::Block(inner) => restart_without_write(inner, parameter, is_written),
@@ -93,8 +122,13 @@ fn restart_without_write(list: &mut [Stmt], parameter: VariableId, is_written: &
 
 fn first_label(body: &[Stmt]) -> Option<Symbol> {
     match body.first()? {
-        Stmt { label: Some(label), .. } => Some(label.name),
-        Stmt { kind: StmtKind::Block(inner), .. } => first_label(inner),
+        Stmt {
+            label: Some(label), ..
+        } => Some(label.name),
+        Stmt {
+            kind: StmtKind::Block(inner),
+            ..
+        } => first_label(inner),
         _ => None,
     }
 }
@@ -112,12 +146,20 @@ impl Restarter<'_> {
     fn warn_of_kept_globals(&mut self, n: usize, parameters: &[VariableId], body: &mut [Stmt]) {
         let model = &*self.model;
         for (at, parameter) in parameters.iter().enumerate() {
-            let Some(restart) = restart_without_write(body, *parameter, &mut false) else { continue };
+            let Some(restart) = restart_without_write(body, *parameter, &mut false) else {
+                continue;
+            };
             if !Usage::of(model, body, *parameter).is_assigned {
                 continue;
             }
-            for process in model.processes.iter().filter(|process| process.archetype.index() == n) {
-                let Some(Argument::Ref(global, 0, span)) = process.arguments.get(at) else { continue };
+            for process in model
+                .processes
+                .iter()
+                .filter(|process| process.archetype.index() == n)
+            {
+                let Some(Argument::Ref(global, 0, span)) = process.arguments.get(at) else {
+                    continue;
+                };
                 let global = model.variable(*global);
                 if global.is_durable || process.mappings[at].is_some() {
                     continue;
@@ -135,7 +177,9 @@ impl Restarter<'_> {
     /// Returns the assignments that reset the volatile state of archetype `n`.
     fn resets(&mut self, n: usize, archetype: &Archetype) -> Vec<Stmt> {
         let parameters = archetype.parameters.iter().enumerate();
-        let mut resets: Vec<_> = parameters.filter_map(|(at, _)| self.reset_parameter(n, archetype, at)).collect();
+        let mut resets: Vec<_> = parameters
+            .filter_map(|(at, _)| self.reset_parameter(n, archetype, at))
+            .collect();
         let volatile = archetype.locals.iter().filter(|_| !archetype.is_durable);
         for (at, local) in volatile.enumerate() {
             let mut initial = self.model.variable(*local).initial.clone();
@@ -158,7 +202,10 @@ impl Restarter<'_> {
     /// variable may no longer have.
     fn replace_durable(&self, e: &mut Expr, earlier: &[VariableId]) {
         e.each_child_mut(&mut |child| self.replace_durable(child, earlier));
-        let Some(at) = earlier.iter().position(|id| matches!(e.kind, ExprKind::Variable(v) if v == *id)) else {
+        let Some(at) = earlier
+            .iter()
+            .position(|id| matches!(e.kind, ExprKind::Variable(v) if v == *id))
+        else {
             return;
         };
         let variable = self.model.variable(earlier[at]);
@@ -180,7 +227,11 @@ impl Restarter<'_> {
                 usage.is_assigned && !archetype.is_durable
             }
         };
-        let instances = self.model.processes.iter().filter(|process| is_own && process.archetype.index() == n);
+        let instances = self
+            .model
+            .processes
+            .iter()
+            .filter(|process| is_own && process.archetype.index() == n);
         let mut initials = instances.map(|process| match &process.arguments[at] {
             _ if process.mappings[at].is_some() => None,
             Argument::Ref(global, indices, _) => {
@@ -196,25 +247,37 @@ impl Restarter<'_> {
         };
         let first = initials.next()?;
         if initials.any(|other| text(&other) != text(&first)) {
-            self.report(parameter, "the instances disagree on its initial value, its durability or its mapping");
+            self.report(
+                parameter,
+                "the instances disagree on its initial value, its durability or its mapping",
+            );
             return None;
         }
         let initial = first?;
-        let (Initial::Value(e) | Initial::Element(e)) = &initial else { return None };
+        let (Initial::Value(e) | Initial::Element(e)) = &initial else {
+            return None;
+        };
         let globals = self.model.globals_of_operators();
-        let reads_through_operator = referenced_operators(e).iter().any(|id| !globals[id.index()].is_empty());
+        let reads_through_operator = referenced_operators(e)
+            .iter()
+            .any(|id| !globals[id.index()].is_empty());
         if reads_through_operator || e.any(&mut |e| matches!(e.kind, ExprKind::Variable(_))) {
             self.report(parameter, "its initial value depends on a global variable");
             return None;
         }
         let target = match kind {
             VariableKind::Ref(0) => Target::Write(parameter, Vec::new()),
-            VariableKind::Ref(1) => Target::Write(parameter, vec![self.model.expr(ExprKind::SelfId, self.span)]),
+            VariableKind::Ref(1) => Target::Write(
+                parameter,
+                vec![self.model.expr(ExprKind::SelfId, self.span)],
+            ),
             VariableKind::Ref(_) => {
                 self.report(parameter, "it has several indices");
                 return None;
             }
-            VariableKind::Value | VariableKind::Local | VariableKind::Global => Target::Variable(parameter, Vec::new()),
+            VariableKind::Value | VariableKind::Local | VariableKind::Global => {
+                Target::Variable(parameter, Vec::new())
+            }
         };
         Some(self.assignment(target, &initial))
     }
@@ -226,8 +289,14 @@ impl Restarter<'_> {
             Initial::None => (self.model.expr(ExprKind::DefaultInit, span), None),
             Initial::Value(e) => (AlphaRenamer::new(self.model).copy(e), None),
             Initial::Element(set) => {
-                let (set, bound) = (AlphaRenamer::new(self.model).copy(set), self.model.new_bound("initial", span, 0));
-                (self.model.expr(ExprKind::Bound(bound), span), Some((bound, set)))
+                let (set, bound) = (
+                    AlphaRenamer::new(self.model).copy(set),
+                    self.model.new_bound("initial", span, 0),
+                );
+                (
+                    self.model.expr(ExprKind::Bound(bound), span),
+                    Some((bound, set)),
+                )
             }
         };
         if matches!(&target, Target::Write(_, indices) if !indices.is_empty()) {
@@ -249,19 +318,28 @@ impl Restarter<'_> {
             e.each_child_mut(&mut |child| substitute(child, bound));
         }
         match function.kind {
-            ExprKind::Function(list, mut body) if list.len() == 1 && list[0].names.len() == 1 && !list[0].tuple => {
+            ExprKind::Function(list, mut body)
+                if list.len() == 1 && list[0].names.len() == 1 && !list[0].tuple =>
+            {
                 substitute(&mut body, list[0].names[0]);
                 *body
             }
             _ => {
                 let index = self.model.expr(ExprKind::SelfId, self.span);
-                self.model.expr(ExprKind::Index(Box::new(function), Box::new(index)), self.span)
+                self.model.expr(
+                    ExprKind::Index(Box::new(function), Box::new(index)),
+                    self.span,
+                )
             }
         }
     }
 
     fn stmt(&self, kind: StmtKind) -> Stmt {
-        Stmt { label: None, kind, span: self.span }
+        Stmt {
+            label: None,
+            kind,
+            span: self.span,
+        }
     }
 
     fn report(&mut self, variable: VariableId, reason: &str) {

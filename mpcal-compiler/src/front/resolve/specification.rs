@@ -13,7 +13,9 @@ use crate::base::diagnostic::Diagnostic;
 use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::ir::resolved::{ExprKind, FairAction, FairnessConjunct, Initial, Process, Specification};
+use crate::ir::resolved::{
+    ExprKind, FairAction, FairnessConjunct, Initial, Process, Specification,
+};
 use crate::syntax::ast::{self, ExprKind as A, Quantifier};
 
 /// The limit on nested definitions when a specification is split into conjuncts. A conjunct that names a definition is
@@ -34,16 +36,36 @@ struct SpecificationParts<'p> {
 }
 
 impl<'a> Resolver<'a, '_> {
-    pub(super) fn specification(&mut self, name: &Symbol, at: Span, properties: &PropertyScope<'_>) -> Specification {
-        self.split(name, at, properties, |parts| parts.found.extends || parts.has_init && parts.has_next)
+    pub(super) fn specification(
+        &mut self,
+        name: &Symbol,
+        at: Span,
+        properties: &PropertyScope<'_>,
+    ) -> Specification {
+        self.split(name, at, properties, |parts| {
+            parts.found.extends || parts.has_init && parts.has_next
+        })
     }
 
     /// Builds the specification for a TLC configuration that says `INIT name NEXT Next`. The operator `name` must be
     /// the generated `Init`, optionally with further conditions on the initial state.
-    pub(super) fn init(&mut self, name: &Symbol, at: Span, properties: &PropertyScope<'_>) -> Specification {
-        self.split(name, at, properties, |SpecificationParts { found, has_init, has_next, .. }| {
-            *has_init && !has_next && !found.extends && found.fair.is_empty()
-        })
+    pub(super) fn init(
+        &mut self,
+        name: &Symbol,
+        at: Span,
+        properties: &PropertyScope<'_>,
+    ) -> Specification {
+        self.split(
+            name,
+            at,
+            properties,
+            |SpecificationParts {
+                 found,
+                 has_init,
+                 has_next,
+                 ..
+             }| { *has_init && !has_next && !found.extends && found.fair.is_empty() },
+        )
     }
 
     fn split(
@@ -54,7 +76,13 @@ impl<'a> Resolver<'a, '_> {
         is_whole: fn(&SpecificationParts<'_>) -> bool,
     ) -> Specification {
         let found = Specification::default();
-        let mut parts = SpecificationParts { found, properties, depth: 0, has_init: false, has_next: false };
+        let mut parts = SpecificationParts {
+            found,
+            properties,
+            depth: 0,
+            has_init: false,
+            has_next: false,
+        };
         if let Some((env, d)) = self.checked_definition(name, at) {
             let saved = self.enter_module(env);
             self.conjunct(&d.body, &mut parts);
@@ -134,24 +162,33 @@ impl<'a> Resolver<'a, '_> {
         if let A::Junction(true, items) = &e.kind {
             return items.iter().for_each(|item| self.fair(item, parts, is_own));
         }
-        let A::Fair(is_strong, subscript, action) = &e.kind else { return self.report_unsupported(e) };
+        let A::Fair(is_strong, subscript, action) = &e.kind else {
+            return self.report_unsupported(e);
+        };
         if !self.is_all_variables(subscript, parts) {
             return self.report_unsupported(e);
         }
         let (action, except) = self.guarded(action).unwrap_or((action, Vec::new()));
         let processes = || self.model.processes.iter();
         let steps: Vec<FairAction> = match &action.kind {
-            A::Name(_) if self.is_of_translation(action, "Next") && !is_strong => vec![FairAction::All],
+            A::Name(_) if self.is_of_translation(action, "Next") && !is_strong => {
+                vec![FairAction::All]
+            }
             A::Name(name) => {
                 let is_it = |p: &&Process| p.name == *name && matches!(p.selves, Initial::Value(_));
-                processes().filter(is_it).map(|p| FairAction::Of(p.name)).collect()
+                processes()
+                    .filter(is_it)
+                    .map(|p| FairAction::Of(p.name))
+                    .collect()
             }
             A::Apply(name, args) if args.len() == 1 => {
                 let own = processes().filter(|p| is_own(self, &p.selves, &args[0]));
                 if parts.properties.procedures.contains(&name.text) {
                     own.map(|p| FairAction::Inside(p.name, name.text)).collect()
                 } else {
-                    own.filter(|p| p.name == name.text).map(|p| FairAction::Of(p.name)).collect()
+                    own.filter(|p| p.name == name.text)
+                        .map(|p| FairAction::Of(p.name))
+                        .collect()
                 }
             }
             _ => Vec::new(),
@@ -159,11 +196,14 @@ impl<'a> Resolver<'a, '_> {
         if steps.is_empty() {
             return self.report_unsupported(e);
         }
-        parts.found.fair.extend(steps.into_iter().map(|steps| FairnessConjunct {
-            steps,
-            except: except.clone(),
-            is_strong: *is_strong,
-        }));
+        parts
+            .found
+            .fair
+            .extend(steps.into_iter().map(|steps| FairnessConjunct {
+                steps,
+                except: except.clone(),
+                is_strong: *is_strong,
+            }));
     }
 
     /// Recognizes an action that a fairness condition restricts to exclude some labels, and returns the action and
@@ -172,25 +212,48 @@ impl<'a> Resolver<'a, '_> {
     /// The accepted forms are `pc[id] # "a" /\ Name(id)` and `pc[id] \notin {"a", "b"} /\ Name(id)`. The returned
     /// action is `Name(id)`.
     fn guarded<'e>(&self, e: &'e ast::Expr) -> Option<(&'e ast::Expr, Vec<Symbol>)> {
-        let A::Junction(true, items) = &e.kind else { return None };
-        let [guard, action] = &items[..] else { return None };
-        let (A::Infix(op, at, labels), A::Apply(_, id)) = (&guard.kind, &action.kind) else { return None };
-        let A::Index(pc, index) = &at.kind else { return None };
-        let ([index], [id]) = (&index[..], &id[..]) else { return None };
+        let A::Junction(true, items) = &e.kind else {
+            return None;
+        };
+        let [guard, action] = &items[..] else {
+            return None;
+        };
+        let (A::Infix(op, at, labels), A::Apply(_, id)) = (&guard.kind, &action.kind) else {
+            return None;
+        };
+        let A::Index(pc, index) = &at.kind else {
+            return None;
+        };
+        let ([index], [id]) = (&index[..], &id[..]) else {
+            return None;
+        };
         let labels = match (*op, &labels.kind) {
             ("#", _) => std::slice::from_ref(&**labels),
             ("\\notin", A::Set(labels)) => labels,
             _ => return None,
         };
-        let labels = labels.iter().map(|label| if let A::String(label) = label.kind { Some(label) } else { None });
-        let is_own = self.is_of_translation(pc, "pc") && self.text(index.span) == self.text(id.span);
+        let labels = labels.iter().map(|label| {
+            if let A::String(label) = label.kind {
+                Some(label)
+            } else {
+                None
+            }
+        });
+        let is_own =
+            self.is_of_translation(pc, "pc") && self.text(index.span) == self.text(id.span);
         is_own.then_some((action, labels.collect::<Option<_>>()?))
     }
 
     /// Returns `true` if `e` is `vars` or a tuple of all variables.
     fn is_all_variables(&self, e: &ast::Expr, parts: &SpecificationParts<'_>) -> bool {
-        let A::Tuple(items) = &e.kind else { return self.is_of_translation(e, "vars") };
-        parts.properties.variables.iter().all(|name| items.iter().any(|item| self.is_of_translation(item, name)))
+        let A::Tuple(items) = &e.kind else {
+            return self.is_of_translation(e, "vars");
+        };
+        parts
+            .properties
+            .variables
+            .iter()
+            .all(|name| items.iter().any(|item| self.is_of_translation(item, name)))
     }
 
     /// Records the next-state relation `e` of a user-written specification in `parts`. Each disjunct must be either the
@@ -212,13 +275,17 @@ impl<'a> Resolver<'a, '_> {
     /// The action is not evaluated.
     fn changes_nothing(&self, e: &ast::Expr, parts: &SpecificationParts<'_>, depth: usize) -> bool {
         match &e.kind {
-            A::Junction(true, items) => items.iter().any(|item| self.changes_nothing(item, parts, depth)),
-            A::Junction(false, items) => items.iter().all(|item| self.changes_nothing(item, parts, depth)),
+            A::Junction(true, items) => items
+                .iter()
+                .any(|item| self.changes_nothing(item, parts, depth)),
+            A::Junction(false, items) => items
+                .iter()
+                .all(|item| self.changes_nothing(item, parts, depth)),
             A::Quantified(Quantifier::Exists, _, body) => self.changes_nothing(body, parts, depth),
             A::Prefix("UNCHANGED", all) => self.is_all_variables(all, parts),
-            A::Name(name) | A::Apply(ast::Name { text: name, .. }, _) if depth < MAX_DEPTH => {
-                self.defined(name).is_some_and(|(_, d)| self.changes_nothing(&d.body, parts, depth + 1))
-            }
+            A::Name(name) | A::Apply(ast::Name { text: name, .. }, _) if depth < MAX_DEPTH => self
+                .defined(name)
+                .is_some_and(|(_, d)| self.changes_nothing(&d.body, parts, depth + 1)),
             _ => false,
         }
     }

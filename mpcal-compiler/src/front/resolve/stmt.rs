@@ -20,14 +20,21 @@ impl Resolver<'_, '_> {
     /// label, the list holds the block's statements. Otherwise it holds just `s`.
     fn list(&mut self, s: &ast::Stmt) -> Vec<Stmt> {
         match (&s.label, &s.kind) {
-            (None, A::Block(list)) if s.expands.is_some() => self.in_statement(s, |cx| cx.stmts(list)),
+            (None, A::Block(list)) if s.expands.is_some() => {
+                self.in_statement(s, |cx| cx.stmts(list))
+            }
             (None, A::Block(list)) => self.stmts(list),
             _ => vec![self.stmt(s)],
         }
     }
 
     /// Calls `resolve`, and records that the expressions that it creates belong to a new region.
-    fn in_region<T>(&mut self, kind: RegionKind, span: Span, resolve: impl FnOnce(&mut Self) -> T) -> T {
+    fn in_region<T>(
+        &mut self,
+        kind: RegionKind,
+        span: Span,
+        resolve: impl FnOnce(&mut Self) -> T,
+    ) -> T {
         // The text of a standard macro is not among the sources.
         if self.macros.in_standard.is_some() {
             return resolve(self);
@@ -39,7 +46,10 @@ impl Resolver<'_, '_> {
     }
 
     fn in_statement<T>(&mut self, s: &ast::Stmt, resolve: impl FnOnce(&mut Self) -> T) -> T {
-        let kind = s.expands.clone().map_or(RegionKind::Statement, |call| RegionKind::Macro(*call));
+        let kind = s
+            .expands
+            .clone()
+            .map_or(RegionKind::Statement, |call| RegionKind::Macro(*call));
         self.in_region(kind, s.span, resolve)
     }
 
@@ -48,7 +58,11 @@ impl Resolver<'_, '_> {
     }
 
     fn stmt_in_region(&mut self, s: &ast::Stmt) -> Stmt {
-        let label = s.label.as_ref().map(|l| Label { name: l.name.text, modifier: l.modifier, span: l.name.span });
+        let label = s.label.as_ref().map(|l| Label {
+            name: l.name.text,
+            modifier: l.modifier,
+            span: l.name.span,
+        });
         let kind = match &s.kind {
             A::Assign(list) => {
                 let each = |n: usize| self.assignment(&list[n].0, &list[n].1, &list[..n]);
@@ -57,11 +71,16 @@ impl Resolver<'_, '_> {
             A::If(c, then, otherwise) => {
                 let c = self.expr(c);
                 let then = self.list(then);
-                StmtKind::If(c, then, otherwise.as_ref().map(|s| self.list(s)).unwrap_or_default())
+                StmtKind::If(
+                    c,
+                    then,
+                    otherwise.as_ref().map(|s| self.list(s)).unwrap_or_default(),
+                )
             }
             A::While(c, body) => StmtKind::While(self.expr(c), self.list(body)),
             A::Either(arms) => {
-                let branch = |s: &ast::Stmt| self.in_region(RegionKind::Branch, s.span, |cx| cx.list(s));
+                let branch =
+                    |s: &ast::Stmt| self.in_region(RegionKind::Branch, s.span, |cx| cx.list(s));
                 StmtKind::Either(arms.iter().map(branch).collect())
             }
             A::With(bindings, body) => return self.scoped(|cx| cx.with(label, bindings, body, s)),
@@ -92,28 +111,60 @@ impl Resolver<'_, '_> {
             // Macro expansion leaves only the imported statements.
             A::Macro(name, arguments) => {
                 if !arguments.is_empty() {
-                    let message = format!("macro `{}` expects 0 arguments, found {}", name.text, arguments.len());
-                    self.out.push(Diagnostic::error("arity", name.span, message));
+                    let message = format!(
+                        "macro `{}` expects 0 arguments, found {}",
+                        name.text,
+                        arguments.len()
+                    );
+                    self.out
+                        .push(Diagnostic::error("arity", name.span, message));
                 }
-                self.marker(name).unwrap_or_else(|| StmtKind::Goto(super::restart::PLACEHOLDER.into(), name.span))
+                self.marker(name).unwrap_or_else(|| {
+                    StmtKind::Goto(super::restart::PLACEHOLDER.into(), name.span)
+                })
             }
         };
-        Stmt { label, kind, span: s.span }
+        Stmt {
+            label,
+            kind,
+            span: s.span,
+        }
     }
 
     /// Resolves a `with` into nested statements with one binding each. The outermost statement gets the label.
-    fn with(&mut self, label: Option<Label>, bindings: &[ast::WithBinding], body: &ast::Stmt, s: &ast::Stmt) -> Stmt {
+    fn with(
+        &mut self,
+        label: Option<Label>,
+        bindings: &[ast::WithBinding],
+        body: &ast::Stmt,
+        s: &ast::Stmt,
+    ) -> Stmt {
         let Some((first, rest)) = bindings.split_first() else {
-            return Stmt { label, kind: StmtKind::Block(self.list(body)), span: s.span };
+            return Stmt {
+                label,
+                kind: StmtKind::Block(self.list(body)),
+                span: s.span,
+            };
         };
         let (element, value) = match &first.initial {
             ast::Initial::Element(e) => (true, self.expr(e)),
             ast::Initial::Value(e) => (false, self.expr(e)),
-            ast::Initial::None => (false, self.model.expr(ExprKind::DefaultInit, first.name.span)),
+            ast::Initial::None => (
+                false,
+                self.model.expr(ExprKind::DefaultInit, first.name.span),
+            ),
         };
         let bound = self.bind(&first.name, 0);
-        let inner = if rest.is_empty() { self.list(body) } else { vec![self.with(None, rest, body, s)] };
-        Stmt { label, kind: StmtKind::With(bound, element, value, inner), span: s.span }
+        let inner = if rest.is_empty() {
+            self.list(body)
+        } else {
+            vec![self.with(None, rest, body, s)]
+        };
+        Stmt {
+            label,
+            kind: StmtKind::With(bound, element, value, inner),
+            span: s.span,
+        }
     }
 
     /// Resolves one assignment of a `||` statement. `earlier` holds the assignments to its left in the same statement.
@@ -135,25 +186,40 @@ impl Resolver<'_, '_> {
             }
             return Some((Target::Mapped(self.path(&place.path)), value));
         }
-        let found = self.scope.iter().rev().find(|(n, _)| *n == name.text).map(|(_, e)| *e);
+        let found = self
+            .scope
+            .iter()
+            .rev()
+            .find(|(n, _)| *n == name.text)
+            .map(|(_, e)| *e);
         let id = match found {
             Some(ScopeEntry::Variable(id)) => id,
             Some(ScopeEntry::Shared(global)) => global?,
             Some(_) => {
                 self.out.push(
-                    Diagnostic::error("not-assignable", name.span, format!("`{}` cannot be assigned", name.text))
-                        .because("only variables, parameters and `ref`s can"),
+                    Diagnostic::error(
+                        "not-assignable",
+                        name.span,
+                        format!("`{}` cannot be assigned", name.text),
+                    )
+                    .because("only variables, parameters and `ref`s can"),
                 );
                 return None;
             }
             None => {
-                let mut diagnostic =
-                    Diagnostic::error("unknown-name", name.span, format!("there is no variable `{}`", name.text));
+                let mut diagnostic = Diagnostic::error(
+                    "unknown-name",
+                    name.span,
+                    format!("there is no variable `{}`", name.text),
+                );
                 if self.globals.contains_key(&name.text) {
                     diagnostic = self.explain_hidden_global(diagnostic, &name.text);
                 } else if self.find(self.env, &name.text).is_some() {
-                    diagnostic =
-                        Diagnostic::error("not-assignable", name.span, format!("`{}` is not a variable", name.text));
+                    diagnostic = Diagnostic::error(
+                        "not-assignable",
+                        name.span,
+                        format!("`{}` is not a variable", name.text),
+                    );
                 } else {
                     let known = self.variable_names();
                     diagnostic = diagnostic.suggest_first(&name.text, known.iter().map(|n| &**n));
@@ -177,20 +243,33 @@ impl Resolver<'_, '_> {
         earlier: &[(ast::AssignmentTarget, ast::Expr)],
     ) -> Expr {
         // An unknown variable is reported once, when the target is resolved.
-        if !mentions_old_value(value) || self.lookup(&place.name.text).is_none() && &*place.name.text != "$variable" {
+        if !mentions_old_value(value)
+            || self.lookup(&place.name.text).is_none() && &*place.name.text != "$variable"
+        {
             return self.expr(value);
         }
-        let old = place.path.iter().fold(self.updated_variable(place, earlier), |base, step| {
-            let kind = match step {
-                ast::PathSegment::Index(list) => ast::ExprKind::Index(Box::new(base), list.clone()),
-                ast::PathSegment::Field(field) => ast::ExprKind::Field(Box::new(base), field.clone()),
-            };
-            ast::Expr { kind, span: place.span }
-        });
+        let old = place
+            .path
+            .iter()
+            .fold(self.updated_variable(place, earlier), |base, step| {
+                let kind = match step {
+                    ast::PathSegment::Index(list) => {
+                        ast::ExprKind::Index(Box::new(base), list.clone())
+                    }
+                    ast::PathSegment::Field(field) => {
+                        ast::ExprKind::Field(Box::new(base), field.clone())
+                    }
+                };
+                ast::Expr {
+                    kind,
+                    span: place.span,
+                }
+            });
         let old = self.expr(&old);
         self.old_values.push(old);
         let value = self.scoped(|cx| {
-            cx.scope.push(("@".into(), ScopeEntry::Old(cx.old_values.len() - 1)));
+            cx.scope
+                .push(("@".into(), ScopeEntry::Old(cx.old_values.len() - 1)));
             cx.expr(value)
         });
         self.old_values.pop();
@@ -206,17 +285,29 @@ impl Resolver<'_, '_> {
         place: &ast::AssignmentTarget,
         earlier: &[(ast::AssignmentTarget, ast::Expr)],
     ) -> ast::Expr {
-        let name = ast::Expr { kind: ast::ExprKind::Name(place.name.text), span: place.name.span };
+        let name = ast::Expr {
+            kind: ast::ExprKind::Name(place.name.text),
+            span: place.name.span,
+        };
         let indexed = match self.lookup(&place.name.text) {
-            Some(ScopeEntry::Variable(id)) => matches!(self.model.variable(id).kind, VariableKind::Ref(1..)),
+            Some(ScopeEntry::Variable(id)) => {
+                matches!(self.model.variable(id).kind, VariableKind::Ref(1..))
+            }
             _ => false,
         };
-        let same = earlier.iter().filter(|(p, _)| p.name.text == place.name.text && !p.path.is_empty());
-        let updates: Vec<_> = same.map(|(p, value)| (p.path.clone(), value.clone())).collect();
+        let same = earlier
+            .iter()
+            .filter(|(p, _)| p.name.text == place.name.text && !p.path.is_empty());
+        let updates: Vec<_> = same
+            .map(|(p, value)| (p.path.clone(), value.clone()))
+            .collect();
         if indexed || updates.is_empty() {
             return name;
         }
-        ast::Expr { kind: ast::ExprKind::Except(Box::new(name), updates), span: place.span }
+        ast::Expr {
+            kind: ast::ExprKind::Except(Box::new(name), updates),
+            span: place.span,
+        }
     }
 
     /// Resolves an assignment to a `ref` parameter that was declared with `count` indices (`[_]`). The assignment must
@@ -266,7 +357,16 @@ impl Resolver<'_, '_> {
             );
             return None;
         }
-        let indices = path.drain(..).filter_map(|s| if let PathStep::Index(e) = s { Some(e) } else { None }).collect();
+        let indices = path
+            .drain(..)
+            .filter_map(|s| {
+                if let PathStep::Index(e) = s {
+                    Some(e)
+                } else {
+                    None
+                }
+            })
+            .collect();
         Some((Target::Write(id, indices), value))
     }
 
@@ -275,8 +375,12 @@ impl Resolver<'_, '_> {
     fn require_module(&mut self, word: &str, operator: &str, module: &str, span: Span) {
         // `require_assert` covers the standard macros.
         if self.has_processes && !self.extends(module) && self.macros.in_standard.is_none() {
-            let diagnostic = Diagnostic::error("unknown-operator", span, format!("`{word}` needs the module {module}"))
-                .because(format!("the translator writes `{operator}` for it"));
+            let diagnostic = Diagnostic::error(
+                "unknown-operator",
+                span,
+                format!("`{word}` needs the module {module}"),
+            )
+            .because(format!("the translator writes `{operator}` for it"));
             self.out.push(self.should_extend(diagnostic, module));
         }
     }
@@ -287,17 +391,30 @@ impl Resolver<'_, '_> {
         let Some(&id) = self.procedures.get(&name.text) else {
             let known: Vec<_> = self.procedures.keys().copied().collect();
             self.out.push(
-                Diagnostic::error("unknown-procedure", name.span, format!("there is no procedure `{}`", name.text))
-                    .suggest(&name.text, known.iter().map(|n| &**n)),
+                Diagnostic::error(
+                    "unknown-procedure",
+                    name.span,
+                    format!("there is no procedure `{}`", name.text),
+                )
+                .suggest(&name.text, known.iter().map(|n| &**n)),
             );
             return StmtKind::Skip;
         };
         let procedure = &self.model.procedures[id.index()];
-        let takes = procedure.parameters.iter().filter(|p| !self.model.hidden.contains_key(p)).count();
+        let takes = procedure
+            .parameters
+            .iter()
+            .filter(|p| !self.model.hidden.contains_key(p))
+            .count();
         if takes != arguments.len() {
             let gets = arguments.len();
-            let message = format!("procedure `{}` expects {}, found {gets}", name.text, count_of(takes, "argument"));
-            let diagnostic = Diagnostic::error("arity", name.span, message).and(procedure.span, "defined here");
+            let message = format!(
+                "procedure `{}` expects {}, found {gets}",
+                name.text,
+                count_of(takes, "argument")
+            );
+            let diagnostic =
+                Diagnostic::error("arity", name.span, message).and(procedure.span, "defined here");
             self.out.push(diagnostic);
         }
         StmtKind::Call(id, arguments)
@@ -311,7 +428,8 @@ pub(super) fn variables_used(stmts: &[Stmt]) -> HashSet<VariableId> {
     each_inside(stmts, &mut |s| match &s.kind {
         StmtKind::Assign(list) => {
             for (target, _) in list {
-                if let Target::Write(id, _) | Target::Variable(id, _) | Target::Part(id, _) = target {
+                if let Target::Write(id, _) | Target::Variable(id, _) | Target::Part(id, _) = target
+                {
                     used.insert(*id);
                 }
             }
@@ -347,7 +465,9 @@ pub(super) fn each_inside<'s>(stmts: &'s [Stmt], f: &mut dyn FnMut(&'s Stmt)) {
                 each_inside(a, f);
                 each_inside(b, f);
             }
-            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => each_inside(body, f),
+            StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
+                each_inside(body, f)
+            }
             StmtKind::Either(arms) => arms.iter().for_each(|a| each_inside(a, f)),
             _ => {}
         }
@@ -385,7 +505,11 @@ pub(crate) fn each_expr<'s>(s: &'s Stmt, f: &mut dyn FnMut(&'s Expr)) {
                 f(e)
             }
         }),
-        StmtKind::Either(_) | StmtKind::Skip | StmtKind::Return | StmtKind::Goto(..) | StmtKind::Block(_) => {}
+        StmtKind::Either(_)
+        | StmtKind::Skip
+        | StmtKind::Return
+        | StmtKind::Goto(..)
+        | StmtKind::Block(_) => {}
     }
 }
 
@@ -393,9 +517,15 @@ pub(crate) fn each_expr<'s>(s: &'s Stmt, f: &mut dyn FnMut(&'s Expr)) {
 pub(super) fn inner_mut(kind: &mut StmtKind) -> Vec<&mut Vec<Stmt>> {
     match kind {
         StmtKind::If(_, a, b) => vec![a, b],
-        StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => vec![body],
+        StmtKind::While(_, body) | StmtKind::With(_, _, _, body) | StmtKind::Block(body) => {
+            vec![body]
+        }
         StmtKind::Either(arms) => arms.iter_mut().collect(),
-        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => vec![],
+        StmtKind::Assign(_)
+        | StmtKind::Await(_)
+        | StmtKind::Print(_)
+        | StmtKind::Assert(_)
+        | StmtKind::Skip => vec![],
         StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) | StmtKind::Yield(_) => vec![],
     }
 }
@@ -412,7 +542,9 @@ pub(super) fn relocate(stmts: &mut [Stmt], span: Span) {
             StmtKind::Assign(list) => {
                 for (target, value) in list {
                     relocate_expr(value, span);
-                    let (Target::Variable(_, path) | Target::Mapped(path)) = target else { continue };
+                    let (Target::Variable(_, path) | Target::Mapped(path)) = target else {
+                        continue;
+                    };
                     for step in path {
                         if let PathStep::Index(e) = step {
                             relocate_expr(e, span);
@@ -420,20 +552,26 @@ pub(super) fn relocate(stmts: &mut [Stmt], span: Span) {
                     }
                 }
             }
-            StmtKind::If(e, ..) | StmtKind::While(e, _) | StmtKind::With(_, _, e, _) => relocate_expr(e, span),
+            StmtKind::If(e, ..) | StmtKind::While(e, _) | StmtKind::With(_, _, e, _) => {
+                relocate_expr(e, span)
+            }
             StmtKind::Await(e) | StmtKind::Print(e) | StmtKind::Assert(e) | StmtKind::Yield(e) => {
                 relocate_expr(e, span)
             }
             StmtKind::Either(_) | StmtKind::Block(_) | StmtKind::Skip => {}
             StmtKind::Return | StmtKind::Goto(..) | StmtKind::Call(..) => {}
         }
-        inner_mut(&mut s.kind).into_iter().for_each(|inner| relocate(inner, span));
+        inner_mut(&mut s.kind)
+            .into_iter()
+            .for_each(|inner| relocate(inner, span));
     }
 }
 
 /// Returns `true` if `value` contains `@`.
 fn mentions_old_value(value: &ast::Expr) -> bool {
     let mut found = false;
-    crate::syntax::expand::walk(&mut value.clone(), &mut |kind| found |= matches!(kind, ast::ExprKind::At));
+    crate::syntax::expand::walk(&mut value.clone(), &mut |kind| {
+        found |= matches!(kind, ast::ExprKind::At)
+    });
     found
 }

@@ -32,9 +32,12 @@ impl Resolver<'_, '_> {
                 .suggest(&name, known.iter().map(|name| &**name).chain(TRANSLATED));
 
             // A configuration with another name may belong to a module that extends the model, such as `MC.tla`.
-            let is_own = Path::new(&self.source.file(entry.span).path).file_stem() == Path::new(&file.path).file_stem();
+            let is_own = Path::new(&self.source.file(entry.span).path).file_stem()
+                == Path::new(&file.path).file_stem();
             if is_own || warning.help.is_some() {
-                warning.help.get_or_insert_with(|| "define it in the model, or remove the entry".to_owned());
+                warning.help.get_or_insert_with(|| {
+                    "define it in the model, or remove the entry".to_owned()
+                });
                 self.out.push(warning);
             }
         }
@@ -48,7 +51,8 @@ impl Resolver<'_, '_> {
             None => {
                 // The translation also names an action after each label and process.
                 let takes_action = keyword == "NEXT" || keyword.starts_with("ACTION");
-                TRANSLATED.contains(&&*name) || (takes_action && self.source.model().text.contains(&*name))
+                TRANSLATED.contains(&&*name)
+                    || (takes_action && self.source.model().text.contains(&*name))
             }
         }
     }

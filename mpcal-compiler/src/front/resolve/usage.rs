@@ -1,7 +1,9 @@
 //! An analysis of the ways in which an archetype accesses one of its parameters.
 
 use super::stmt;
-use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Model, Stmt, StmtKind, Target, VariableId, VariableKind};
+use crate::ir::resolved::{
+    Argument, Expr, ExprKind, Initial, Model, Stmt, StmtKind, Target, VariableId, VariableKind,
+};
 
 /// The way in which a body and its callees use a parameter.
 #[derive(Default)]
@@ -20,10 +22,25 @@ impl Usage {
         usage
     }
 
-    fn add(&mut self, model: &Model, body: &[Stmt], parameter: VariableId, visited: &mut Vec<VariableId>) {
+    fn add(
+        &mut self,
+        model: &Model,
+        body: &[Stmt],
+        parameter: VariableId,
+        visited: &mut Vec<VariableId>,
+    ) {
         let mut aliases = Vec::new();
         stmt::each_inside(body, &mut |s| {
-            if let StmtKind::With(bound, false, Expr { kind: ExprKind::SelfId, .. }, _) = &s.kind {
+            if let StmtKind::With(
+                bound,
+                false,
+                Expr {
+                    kind: ExprKind::SelfId,
+                    ..
+                },
+                _,
+            ) = &s.kind
+            {
                 aliases.push(*bound);
             }
         });
@@ -32,16 +49,28 @@ impl Usage {
             ExprKind::Variable(id) => {
                 let variable = model.variable(id);
                 variable.kind == VariableKind::Local
-                    && matches!(variable.initial, Initial::Value(Expr { kind: ExprKind::SelfId, .. }))
+                    && matches!(
+                        variable.initial,
+                        Initial::Value(Expr {
+                            kind: ExprKind::SelfId,
+                            ..
+                        })
+                    )
             }
             _ => matches!(index.kind, ExprKind::SelfId),
         };
-        let is_own = |id: VariableId, indices: &[Expr]| id == parameter && indices.first().is_some_and(is_self);
-        let is_own_read = |e: &Expr| matches!(&e.kind, ExprKind::Read(id, indices) if is_own(*id, indices));
-        stmt::each_expr_inside(body, &mut |e| self.has_own_entry |= e.any(&mut |e| is_own_read(e)));
+        let is_own = |id: VariableId, indices: &[Expr]| {
+            id == parameter && indices.first().is_some_and(is_self)
+        };
+        let is_own_read =
+            |e: &Expr| matches!(&e.kind, ExprKind::Read(id, indices) if is_own(*id, indices));
+        stmt::each_expr_inside(body, &mut |e| {
+            self.has_own_entry |= e.any(&mut |e| is_own_read(e))
+        });
         let is_read = |e: &Expr| matches!(e.kind, ExprKind::Read(id, _) if id == parameter);
         stmt::each_expr_inside(body, &mut |e| self.is_read |= e.any(&mut |e| is_read(e)));
-        stmt::each_inside(body, &mut |s| match &s.kind {
+        stmt::each_inside(body, &mut |s| {
+            match &s.kind {
             StmtKind::Assign(list) => list.iter().for_each(|(target, _)| {
                 self.has_own_entry |= matches!(target, Target::Write(id, indices) if is_own(*id, indices));
                 self.is_assigned |=
@@ -57,6 +86,7 @@ impl Usage {
                 }
             }
             _ => {}
+        }
         });
     }
 }

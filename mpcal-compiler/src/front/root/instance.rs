@@ -15,7 +15,9 @@ use crate::syntax::ast::{Block, Definition, Expr, ExprKind, Module, ModuleInstan
 
 /// Returns the instance if `unit` is an unnamed `INSTANCE`, which imports definitions under their own names.
 pub(super) fn unnamed(unit: &Unit) -> Option<&ModuleInstance> {
-    let Unit::Instance(instance) = unit else { return None };
+    let Unit::Instance(instance) = unit else {
+        return None;
+    };
     instance.name.is_none().then_some(instance)
 }
 
@@ -27,20 +29,40 @@ pub(super) fn take(module: &mut Module, model: &[Symbol]) -> Option<ModuleInstan
     if module.extends.iter().any(|name| model.contains(&name.text)) {
         return None;
     }
-    let is_of_model = |unit: &Unit| unnamed(unit).is_some_and(|instance| model.contains(&instance.module.text));
+    let is_of_model =
+        |unit: &Unit| unnamed(unit).is_some_and(|instance| model.contains(&instance.module.text));
     let at = module.units.iter().position(is_of_model)?;
     let instance = unnamed(&module.units.remove(at))?.clone();
     // The module's variables only redeclare the model's variables.
-    module.units.retain(|unit| !matches!(unit, Unit::Variables(_)));
-    module.instantiates.retain(|name| name.span != instance.module.span);
+    module
+        .units
+        .retain(|unit| !matches!(unit, Unit::Variables(_)));
+    module
+        .instantiates
+        .retain(|name| name.span != instance.module.span);
     Some(instance)
 }
 
 /// Returns all top-level declarations and definitions of the model. They come from its module `own`, from the `define`
 /// sections of its MPCal block, and from the modules that it extends.
-pub(super) fn units(own: &Module, block: Option<&Block>, loader: &ModuleReader<'_>, sources: &Sources) -> Vec<Unit> {
-    let mut others = load(own, loader, &mut sources.clone(), &mut Diagnostics::default());
-    let (mut open, mut found) = (vec![own.clone()], block.map(|block| block.definitions.clone()).unwrap_or_default());
+pub(super) fn units(
+    own: &Module,
+    block: Option<&Block>,
+    loader: &ModuleReader<'_>,
+    sources: &Sources,
+) -> Vec<Unit> {
+    let mut others = load(
+        own,
+        loader,
+        &mut sources.clone(),
+        &mut Diagnostics::default(),
+    );
+    let (mut open, mut found) = (
+        vec![own.clone()],
+        block
+            .map(|block| block.definitions.clone())
+            .unwrap_or_default(),
+    );
     while let Some(Module { extends, units, .. }) = open.pop() {
         let is_extended = |name: &Name| extends.iter().any(|extended| extended.text == name.text);
         open.extend(others.extract_if(.., |other| other.name.as_ref().is_some_and(is_extended)));
@@ -60,26 +82,49 @@ pub(super) fn substitute(
     configuration: &mut Configuration,
     out: &mut Diagnostics,
 ) {
-    let lists = model.iter().filter_map(|unit| if let Unit::Constants(list) = unit { Some(list) } else { None });
-    let arities: HashMap<_, _> = lists.flatten().map(|(name, arity)| (name.text, *arity)).collect();
+    let lists = model.iter().filter_map(|unit| {
+        if let Unit::Constants(list) = unit {
+            Some(list)
+        } else {
+            None
+        }
+    });
+    let arities: HashMap<_, _> = lists
+        .flatten()
+        .map(|(name, arity)| (name.text, *arity))
+        .collect();
     for name in defined(model).filter(|name| is_configured(configuration, name.text)) {
         out.push(
-            Diagnostic::error("ignored-override", name.span, "this instance of the model is not supported")
-                .because("the configuration overrides this, which TLC would ignore inside the instance")
-                .help("remove the override from the configuration"),
+            Diagnostic::error(
+                "ignored-override",
+                name.span,
+                "this instance of the model is not supported",
+            )
+            .because("the configuration overrides this, which TLC would ignore inside the instance")
+            .help("remove the override from the configuration"),
         );
     }
     for name in defined(&module.units).filter(|name| &*name.text == "defaultInitValue") {
         refuse(name.span, "this has to stay a model value", out);
     }
     for (name, e) in &instance.with {
-        let is_taken =
-            is_configured(configuration, name.text) || defined(&module.units).any(|own| own.text == name.text);
+        let is_taken = is_configured(configuration, name.text)
+            || defined(&module.units).any(|own| own.text == name.text);
         match arities.get(&name.text) {
             _ if matches!(e.kind, ExprKind::Name(same) if same == name.text) => {}
-            None => refuse(name.span, "only constants of the model can be substituted", out),
-            Some(_) if is_taken => refuse(name.span, "this is also defined here, or set in the configuration", out),
-            Some(arity) => module.units.push(Unit::Definition(definition(name, *arity, e))),
+            None => refuse(
+                name.span,
+                "only constants of the model can be substituted",
+                out,
+            ),
+            Some(_) if is_taken => refuse(
+                name.span,
+                "this is also defined here, or set in the configuration",
+                out,
+            ),
+            Some(arity) => module
+                .units
+                .push(Unit::Definition(definition(name, *arity, e))),
         }
     }
     for unit in &mut module.units {
@@ -87,7 +132,11 @@ pub(super) fn substitute(
             Unit::Constants(list) => list.retain(|(name, _)| !arities.contains_key(&name.text)),
             Unit::Definition(d) if let Some(arity) = arities.get(&d.name.text) => {
                 if d.parameters.len() != *arity {
-                    refuse(d.name.span, &format!("the constant takes {}", count_of(*arity, "argument")), out);
+                    refuse(
+                        d.name.span,
+                        &format!("the constant takes {}", count_of(*arity, "argument")),
+                        out,
+                    );
                 }
                 rename(&mut d.name, instance.module.text, configuration);
             }
@@ -103,15 +152,33 @@ pub(super) fn substitute(
 fn rename(name: &mut Name, model: Symbol, configuration: &mut Configuration) {
     let by = format!("{}_of_{model}", name.text).into();
     if !is_configured(configuration, name.text) {
-        let (old, by) = (ConfiguredValue::Operator(name.text), ConfiguredValue::Operator(by));
-        configuration.overrides.iter_mut().filter(|other| other.by == old).for_each(|other| other.by = by.clone());
-        configuration.overrides.push(Override { name: name.text, module: None, by, span: name.span });
+        let (old, by) = (
+            ConfiguredValue::Operator(name.text),
+            ConfiguredValue::Operator(by),
+        );
+        configuration
+            .overrides
+            .iter_mut()
+            .filter(|other| other.by == old)
+            .for_each(|other| other.by = by.clone());
+        configuration.overrides.push(Override {
+            name: name.text,
+            module: None,
+            by,
+            span: name.span,
+        });
     }
     name.text = by;
 }
 
 fn defined(units: &[Unit]) -> impl Iterator<Item = &Name> {
-    units.iter().filter_map(|unit| if let Unit::Definition(d) = unit { Some(&d.name) } else { None })
+    units.iter().filter_map(|unit| {
+        if let Unit::Definition(d) = unit {
+            Some(&d.name)
+        } else {
+            None
+        }
+    })
 }
 
 fn is_configured(configuration: &Configuration, name: Symbol) -> bool {
@@ -125,20 +192,48 @@ fn definition(name: &Name, arity: usize, e: &Expr) -> Definition {
     let (parameters, body) = match &e.kind {
         ExprKind::Lambda(parameters, body) => (parameters.clone(), (**body).clone()),
         ExprKind::Name(text) if arity > 0 => {
-            let parameters: Vec<_> = (1..=arity).map(|n| Name { text: format!("{text}_{n}").into(), span }).collect();
-            let arguments = parameters.iter().map(|name| Expr { kind: ExprKind::Name(name.text), span }).collect();
-            (parameters, Expr { kind: ExprKind::Apply(Name { text: *text, span }, arguments), span })
+            let parameters: Vec<_> = (1..=arity)
+                .map(|n| Name {
+                    text: format!("{text}_{n}").into(),
+                    span,
+                })
+                .collect();
+            let arguments = parameters
+                .iter()
+                .map(|name| Expr {
+                    kind: ExprKind::Name(name.text),
+                    span,
+                })
+                .collect();
+            (
+                parameters,
+                Expr {
+                    kind: ExprKind::Apply(Name { text: *text, span }, arguments),
+                    span,
+                },
+            )
         }
         _ => (Vec::new(), e.clone()),
     };
     let parameters = parameters.into_iter().map(|name| (name, 0)).collect();
-    Definition { name: name.clone(), parameters, domain: None, body, local: false, span }
+    Definition {
+        name: name.clone(),
+        parameters,
+        domain: None,
+        body,
+        local: false,
+        span,
+    }
 }
 
 fn refuse(span: Span, why: &str, out: &mut Diagnostics) {
     out.push(
-        Diagnostic::error("configuration", span, "this instance of the model is not supported")
-            .because(why)
-            .help("check it with `mpcal-build tlc`"),
+        Diagnostic::error(
+            "configuration",
+            span,
+            "this instance of the model is not supported",
+        )
+        .because(why)
+        .help("check it with `mpcal-build tlc`"),
     );
 }

@@ -10,7 +10,11 @@ use crate::syntax::ast::{Binding, Expr, ExprKind, Module, Name, PathSegment, Qua
 ///
 /// The hash covers the name `operator`, and the syntax of `module` and of all its dependencies. The callback `find`
 /// looks up a dependency by name.
-pub(crate) fn seam_id<'m>(module: &'m Module, operator: &str, find: &dyn Fn(Symbol) -> Option<&'m Module>) -> u64 {
+pub(crate) fn seam_id<'m>(
+    module: &'m Module,
+    operator: &str,
+    find: &dyn Fn(Symbol) -> Option<&'m Module>,
+) -> u64 {
     let mut hasher = Hasher::new("seam");
     hasher.word(operator);
     // Breadth-first traversal: the list grows while it is traversed.
@@ -18,7 +22,12 @@ pub(crate) fn seam_id<'m>(module: &'m Module, operator: &str, find: &dyn Fn(Symb
     let mut next = 0;
     while let Some(module) = reached.get(next).copied() {
         hasher.module(module);
-        for needed in module.extends.iter().chain(&module.instantiates).filter_map(|name| find(name.text)) {
+        for needed in module
+            .extends
+            .iter()
+            .chain(&module.instantiates)
+            .filter_map(|name| find(name.text))
+        {
             if !reached.iter().any(|known| std::ptr::eq(*known, needed)) {
                 reached.push(needed);
             }
@@ -34,7 +43,9 @@ impl Hasher {
     }
 
     fn module(&mut self, module: &Module) -> &mut Self {
-        self.list(module.name.as_slice(), Self::name).list(&module.extends, Self::name).units(&module.units)
+        self.list(module.name.as_slice(), Self::name)
+            .list(&module.extends, Self::name)
+            .units(&module.units)
     }
 
     fn units(&mut self, units: &[Unit]) -> &mut Self {
@@ -47,13 +58,23 @@ impl Hasher {
             Unit::Variables(names) => self.word("variables").list(names, Self::name),
             Unit::Recursive(names) => self.word("recursive").signatures(names),
             Unit::Definition(d) => {
-                self.word("definition").flag(d.local).name(&d.name).signatures(&d.parameters);
-                self.list(d.domain.as_slice(), |hasher, domain| hasher.list(domain, Self::binding)).expr(&d.body)
+                self.word("definition")
+                    .flag(d.local)
+                    .name(&d.name)
+                    .signatures(&d.parameters);
+                self.list(d.domain.as_slice(), |hasher, domain| {
+                    hasher.list(domain, Self::binding)
+                })
+                .expr(&d.body)
             }
             Unit::Assume(condition) => self.word("assume").expr(condition),
             Unit::Instance(i) => {
-                self.word("instance").flag(i.local).list(i.name.as_slice(), Self::name);
-                self.signatures(&i.parameters).name(&i.module).fields(&i.with)
+                self.word("instance")
+                    .flag(i.local)
+                    .list(i.name.as_slice(), Self::name);
+                self.signatures(&i.parameters)
+                    .name(&i.module)
+                    .fields(&i.with)
             }
             Unit::Module(module) => self.word("module").module(module),
             Unit::Statement(_) | Unit::Opaque => self,
@@ -61,11 +82,15 @@ impl Hasher {
     }
 
     fn signatures(&mut self, names: &[(Name, usize)]) -> &mut Self {
-        self.list(names, |hasher, (name, arity)| hasher.name(name).count(*arity))
+        self.list(names, |hasher, (name, arity)| {
+            hasher.name(name).count(*arity)
+        })
     }
 
     fn fields(&mut self, fields: &[(Name, Expr)]) -> &mut Self {
-        self.list(fields, |hasher, (name, value)| hasher.name(name).expr(value))
+        self.list(fields, |hasher, (name, value)| {
+            hasher.name(name).expr(value)
+        })
     }
 
     fn binding(&mut self, binding: &Binding) -> &mut Self {
@@ -91,45 +116,76 @@ impl Hasher {
             ExprKind::Name(name) => self.word("name").word(name),
             ExprKind::Apply(name, arguments) => self.word("apply").name(name).exprs(arguments),
             ExprKind::Prefix(operator, operand) => self.word("prefix").word(operator).expr(operand),
-            ExprKind::Infix(operator, left, right) => self.word("infix").word(operator).expr(left).expr(right),
-            ExprKind::Postfix(operator, operand) => self.word("postfix").word(operator).expr(operand),
+            ExprKind::Infix(operator, left, right) => {
+                self.word("infix").word(operator).expr(left).expr(right)
+            }
+            ExprKind::Postfix(operator, operand) => {
+                self.word("postfix").word(operator).expr(operand)
+            }
             ExprKind::Product(sets) => self.word("product").exprs(sets),
-            ExprKind::Junction(is_and, operands) => self.word(if *is_and { "and" } else { "or" }).exprs(operands),
+            ExprKind::Junction(is_and, operands) => self
+                .word(if *is_and { "and" } else { "or" })
+                .exprs(operands),
             ExprKind::Index(function, indices) => self.word("index").expr(function).exprs(indices),
             ExprKind::Field(record, name) => self.word("field").expr(record).name(name),
             ExprKind::Tuple(items) => self.word("tuple").exprs(items),
             ExprKind::Set(elements) => self.word("set").exprs(elements),
-            ExprKind::Filter(binding, predicate) => self.word("filter").binding(binding).expr(predicate),
-            ExprKind::Map(body, bindings) => self.word("map").list(bindings, Self::binding).expr(body),
+            ExprKind::Filter(binding, predicate) => {
+                self.word("filter").binding(binding).expr(predicate)
+            }
+            ExprKind::Map(body, bindings) => {
+                self.word("map").list(bindings, Self::binding).expr(body)
+            }
             ExprKind::Record(fields) => self.word("record").fields(fields),
             ExprKind::RecordSet(fields) => self.word("records").fields(fields),
-            ExprKind::Function(bindings, body) => self.word("function").list(bindings, Self::binding).expr(body),
+            ExprKind::Function(bindings, body) => self
+                .word("function")
+                .list(bindings, Self::binding)
+                .expr(body),
             ExprKind::FunctionSet(domain, range) => self.word("functions").expr(domain).expr(range),
             ExprKind::Except(base, updates) => {
                 self.word("except").expr(base);
-                self.list(updates, |hasher, (path, value)| hasher.list(path, Self::step).expr(value))
+                self.list(updates, |hasher, (path, value)| {
+                    hasher.list(path, Self::step).expr(value)
+                })
             }
             ExprKind::At => self.word("@"),
-            ExprKind::Quantified(quantifier, bindings, predicate) => {
-                self.word(quantifier_word(*quantifier)).list(bindings, Self::binding).expr(predicate)
+            ExprKind::Quantified(quantifier, bindings, predicate) => self
+                .word(quantifier_word(*quantifier))
+                .list(bindings, Self::binding)
+                .expr(predicate),
+            ExprKind::Choose(binding, predicate) => {
+                self.word("choose").binding(binding).expr(predicate)
             }
-            ExprKind::Choose(binding, predicate) => self.word("choose").binding(binding).expr(predicate),
-            ExprKind::If(condition, then, otherwise) => self.word("if").expr(condition).expr(then).expr(otherwise),
+            ExprKind::If(condition, then, otherwise) => {
+                self.word("if").expr(condition).expr(then).expr(otherwise)
+            }
             ExprKind::Case(arms, other) => {
-                self.word("case").list(arms, |hasher, (guard, value)| hasher.expr(guard).expr(value));
+                self.word("case").list(arms, |hasher, (guard, value)| {
+                    hasher.expr(guard).expr(value)
+                });
                 self.list(other.as_slice(), |hasher, value| hasher.expr(value))
             }
             ExprKind::Let(units, body) => self.word("let").units(units).expr(body),
-            ExprKind::Lambda(parameters, body) => self.word("lambda").list(parameters, Self::name).expr(body),
+            ExprKind::Lambda(parameters, body) => {
+                self.word("lambda").list(parameters, Self::name).expr(body)
+            }
             ExprKind::Labelled(_, _, body) => self.expr(body),
-            ExprKind::Qualified(parts) => {
-                self.word("qualified").list(parts, |hasher, (name, arguments)| hasher.name(name).exprs(arguments))
+            ExprKind::Qualified(parts) => self
+                .word("qualified")
+                .list(parts, |hasher, (name, arguments)| {
+                    hasher.name(name).exprs(arguments)
+                }),
+            ExprKind::Action(is_box, action, frame) => {
+                self.word("action").flag(*is_box).expr(action).expr(frame)
             }
-            ExprKind::Action(is_box, action, frame) => self.word("action").flag(*is_box).expr(action).expr(frame),
-            ExprKind::Fair(is_strong, frame, action) => self.word("fair").flag(*is_strong).expr(frame).expr(action),
-            ExprKind::TooLarge | ExprKind::Decimal | ExprKind::Subexpression(_) | ExprKind::Temporal(..) => {
-                self.word("opaque")
+            ExprKind::Fair(is_strong, frame, action) => {
+                self.word("fair").flag(*is_strong).expr(frame).expr(action)
             }
+            ExprKind::TooLarge
+            | ExprKind::Decimal
+            | ExprKind::Subexpression(_)
+            | ExprKind::Temporal(..) => self.word("opaque"),
         }
     }
 }

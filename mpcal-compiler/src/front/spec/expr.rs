@@ -3,7 +3,9 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use mpcal_eval::spec::{Binder, Builtin, ChoiceOrder, Definition, LocalId, Parameter, Term, TermKind, Update};
+use mpcal_eval::spec::{
+    Binder, Builtin, ChoiceOrder, Definition, LocalId, Parameter, Term, TermKind, Update,
+};
 use mpcal_values::Value;
 
 use super::modules::{differs_from_declaration, never_defined, recursive_parameters, Resolver};
@@ -24,30 +26,49 @@ pub(super) struct LabelScope {
 
 impl Resolver<'_> {
     pub(super) fn expr(&mut self, e: &Expr) -> Term {
-        let name = |text: &str| Name { text: Symbol::from(text), span: e.span };
+        let name = |text: &str| Name {
+            text: Symbol::from(text),
+            span: e.span,
+        };
         match &e.kind {
-            ExprKind::Name(_) | ExprKind::Qualified(_) | ExprKind::Subexpression(_) => self.argument(e, 0),
-            ExprKind::Apply(operator, arguments) => self.apply(operator, &arguments.iter().collect::<Vec<_>>(), e.span),
+            ExprKind::Name(_) | ExprKind::Qualified(_) | ExprKind::Subexpression(_) => {
+                self.argument(e, 0)
+            }
+            ExprKind::Apply(operator, arguments) => {
+                self.apply(operator, &arguments.iter().collect::<Vec<_>>(), e.span)
+            }
             ExprKind::Prefix("-", operand) => self.apply(&name("-."), &[operand], e.span),
             ExprKind::Prefix(operator, operand) | ExprKind::Postfix(operator, operand) => {
                 self.apply(&name(operator), &[operand], e.span)
             }
-            ExprKind::Infix(operator, left, right) => self.apply(&name(operator), &[left, right], e.span),
+            ExprKind::Infix(operator, left, right) => {
+                self.apply(&name(operator), &[left, right], e.span)
+            }
             ExprKind::Product(operands) => self.builtin(Builtin::Product, operands, e.span),
             ExprKind::Junction(true, operands) => self.builtin(Builtin::And, operands, e.span),
             ExprKind::Junction(false, operands) => self.builtin(Builtin::Or, operands, e.span),
             ExprKind::Tuple(items) => self.builtin(Builtin::Tuple, items, e.span),
             ExprKind::Set(items) => self.builtin(Builtin::Set, items, e.span),
-            ExprKind::FunctionSet(domain, range) => self.builtin(Builtin::FunctionSet, [&**domain, range], e.span),
+            ExprKind::FunctionSet(domain, range) => {
+                self.builtin(Builtin::FunctionSet, [&**domain, range], e.span)
+            }
             ExprKind::If(condition, then, otherwise) => {
                 self.builtin(Builtin::If, [&**condition, then, otherwise], e.span)
             }
             ExprKind::Action(is_box, action, subscript) => {
-                let builtin = if *is_box { Builtin::ActionOrStutter } else { Builtin::ActionAndChange };
+                let builtin = if *is_box {
+                    Builtin::ActionOrStutter
+                } else {
+                    Builtin::ActionAndChange
+                };
                 self.builtin(builtin, [&**action, subscript], e.span)
             }
             ExprKind::Fair(is_strong, subscript, action) => {
-                let builtin = if *is_strong { Builtin::StrongFairness } else { Builtin::WeakFairness };
+                let builtin = if *is_strong {
+                    Builtin::StrongFairness
+                } else {
+                    Builtin::WeakFairness
+                };
                 self.builtin(builtin, [&**action, subscript], e.span)
             }
             _ => {
@@ -64,23 +85,34 @@ impl Resolver<'_> {
         match &e.kind {
             ExprKind::Number(number) => TermKind::Literal(Value::Int(*number)),
             ExprKind::String(text) => TermKind::Literal(text.value()),
-            ExprKind::TooLarge => TermKind::Unsupported("this integer does not fit in 64 bits".into()),
-            ExprKind::Decimal => TermKind::Unsupported("cannot evaluate a real number".into()),
-            ExprKind::Index(function, arguments) => {
-                TermKind::Builtin(Builtin::Apply, vec![self.expr(function), self.key(arguments)])
+            ExprKind::TooLarge => {
+                TermKind::Unsupported("this integer does not fit in 64 bits".into())
             }
+            ExprKind::Decimal => TermKind::Unsupported("cannot evaluate a real number".into()),
+            ExprKind::Index(function, arguments) => TermKind::Builtin(
+                Builtin::Apply,
+                vec![self.expr(function), self.key(arguments)],
+            ),
             ExprKind::Field(record, field) => {
                 let name = term(TermKind::Literal(field.text.value()), e.span);
                 TermKind::Builtin(Builtin::Apply, vec![self.expr(record), name])
             }
             ExprKind::Record(fields) => TermKind::Record(self.fields(fields)),
             ExprKind::RecordSet(fields) => TermKind::RecordSet(self.fields(fields)),
-            ExprKind::Filter(binding, body) => TermKind::Filter(self.binder(binding, e.span), self.boxed(body)),
-            ExprKind::Choose(binding, body) => {
-                TermKind::Choose(self.binder(binding, e.span), self.boxed(body), ChoiceOrder::Sorted)
+            ExprKind::Filter(binding, body) => {
+                TermKind::Filter(self.binder(binding, e.span), self.boxed(body))
             }
-            ExprKind::Map(body, bindings) => TermKind::Map(self.binders(bindings, e.span), self.boxed(body)),
-            ExprKind::Function(bindings, body) => TermKind::Function(self.binders(bindings, e.span), self.boxed(body)),
+            ExprKind::Choose(binding, body) => TermKind::Choose(
+                self.binder(binding, e.span),
+                self.boxed(body),
+                ChoiceOrder::Sorted,
+            ),
+            ExprKind::Map(body, bindings) => {
+                TermKind::Map(self.binders(bindings, e.span), self.boxed(body))
+            }
+            ExprKind::Function(bindings, body) => {
+                TermKind::Function(self.binders(bindings, e.span), self.boxed(body))
+            }
             ExprKind::Quantified(Quantifier::ForAll, bindings, body) => {
                 TermKind::ForAll(self.binders(bindings, e.span), self.boxed(body))
             }
@@ -89,27 +121,54 @@ impl Resolver<'_> {
             }
             ExprKind::Temporal(names, body) => {
                 // This has the form of an unbounded quantifier, so that a selector can still reach the body.
-                let message = "cannot check a formula with `\\EE` or `\\AA`: use a refinement mapping";
+                let message =
+                    "cannot check a formula with `\\EE` or `\\AA`: use a refinement mapping";
                 let set = term(TermKind::Unsupported(message.into()), e.span);
-                let binder = Binder { names: self.bind_all(names), is_tuple: true, set };
+                let binder = Binder {
+                    names: self.bind_all(names),
+                    is_tuple: true,
+                    set,
+                };
                 TermKind::Exists(vec![binder], self.boxed(body))
             }
             ExprKind::Except(base, updates) => TermKind::Except(
                 self.boxed(base),
-                updates.iter().map(|(path, value)| self.update(path, value)).collect(),
+                updates
+                    .iter()
+                    .map(|(path, value)| self.update(path, value))
+                    .collect(),
             ),
             ExprKind::At => match self.old_value {
                 Some(old) => TermKind::Local(old, Vec::new()),
-                None => self.invalid(Diagnostic::error("unknown-name", e.span, "`@` is used outside an `EXCEPT`")).kind,
+                None => {
+                    self.invalid(Diagnostic::error(
+                        "unknown-name",
+                        e.span,
+                        "`@` is used outside an `EXCEPT`",
+                    ))
+                    .kind
+                }
             },
             ExprKind::Case(arms, other) => {
-                let arms = arms.iter().map(|(guard, value)| (self.expr(guard), self.expr(value))).collect();
+                let arms = arms
+                    .iter()
+                    .map(|(guard, value)| (self.expr(guard), self.expr(value)))
+                    .collect();
                 TermKind::Case(arms, other.as_ref().map(|other| self.boxed(other)))
             }
             ExprKind::Let(units, body) => self.let_in(units, body),
-            ExprKind::Labelled(label, parameters, body) => self.labelled(label, parameters, body, e.span),
+            ExprKind::Labelled(label, parameters, body) => {
+                self.labelled(label, parameters, body, e.span)
+            }
             // `expr` has handled all other kinds.
-            _ => self.invalid(Diagnostic::error("arity", e.span, "expected an expression, found an operator")).kind,
+            _ => {
+                self.invalid(Diagnostic::error(
+                    "arity",
+                    e.span,
+                    "expected an expression, found an operator",
+                ))
+                .kind
+            }
         }
     }
 
@@ -117,7 +176,12 @@ impl Resolver<'_> {
         Box::new(self.expr(e))
     }
 
-    fn builtin<'e>(&mut self, builtin: Builtin, operands: impl IntoIterator<Item = &'e Expr>, span: Span) -> Term {
+    fn builtin<'e>(
+        &mut self,
+        builtin: Builtin,
+        operands: impl IntoIterator<Item = &'e Expr>,
+        span: Span,
+    ) -> Term {
         let mut terms = Vec::new();
         for operand in operands {
             terms.push(self.expr(operand));
@@ -130,7 +194,11 @@ impl Resolver<'_> {
         match arguments {
             [only] => self.expr(only),
             _ => {
-                let span = arguments.iter().map(|argument| argument.span).reduce(Span::to).unwrap_or_default();
+                let span = arguments
+                    .iter()
+                    .map(|argument| argument.span)
+                    .reduce(Span::to)
+                    .unwrap_or_default();
                 self.builtin(Builtin::Tuple, arguments, span)
             }
         }
@@ -147,7 +215,10 @@ impl Resolver<'_> {
             );
             self.report(error.and(pair[0].span, "first given here"));
         }
-        fields.iter().map(|(name, value)| ((*name.text).into(), self.expr(value))).collect()
+        fields
+            .iter()
+            .map(|(name, value)| ((*name.text).into(), self.expr(value)))
+            .collect()
     }
 
     fn update(&mut self, path: &[PathSegment], value: &Expr) -> Update {
@@ -174,7 +245,10 @@ impl Resolver<'_> {
 
     /// Brings the bound `names` into scope.
     pub(super) fn bind_all(&mut self, names: &[Name]) -> Vec<LocalId> {
-        let ids: Vec<_> = names.iter().map(|name| self.bind(name.text, name.span, Vec::new())).collect();
+        let ids: Vec<_> = names
+            .iter()
+            .map(|name| self.bind(name.text, name.span, Vec::new()))
+            .collect();
         self.labels.bound.extend(&ids);
         ids
     }
@@ -194,13 +268,19 @@ impl Resolver<'_> {
             let message = "cannot evaluate a quantifier without a set: write `x \\in S` for each of its names";
             term(TermKind::Unsupported(message.into()), whole)
         };
-        let sets: Vec<_> =
-            bindings.iter().map(|b| b.set.as_ref().map_or_else(unbounded, |set| self.expr(set))).collect();
+        let sets: Vec<_> = bindings
+            .iter()
+            .map(|b| b.set.as_ref().map_or_else(unbounded, |set| self.expr(set)))
+            .collect();
         let mut binders = Vec::new();
         for (binding, set) in bindings.iter().zip(sets) {
             let names = self.bind_all(&binding.names);
             if binding.tuple || names.len() == 1 {
-                binders.push(Binder { names, is_tuple: binding.tuple, set });
+                binders.push(Binder {
+                    names,
+                    is_tuple: binding.tuple,
+                    set,
+                });
             } else {
                 binders.extend(names.into_iter().map(|id| Binder {
                     names: vec![id],
@@ -221,10 +301,19 @@ impl Resolver<'_> {
                     name if name.is_empty() => "write `CHOOSE x \\in S : …`".to_owned(),
                     name => format!("override `{name}` in the configuration, for example with a model value: `CONSTANT {name} = {name}`"),
                 };
-                term(TermKind::Unsupported(format!("cannot evaluate a `CHOOSE` without a set: {advice}").into()), whole)
+                term(
+                    TermKind::Unsupported(
+                        format!("cannot evaluate a `CHOOSE` without a set: {advice}").into(),
+                    ),
+                    whole,
+                )
             }
         };
-        Box::new(Binder { names: self.bind_all(&binding.names), is_tuple: binding.tuple, set })
+        Box::new(Binder {
+            names: self.bind_all(&binding.names),
+            is_tuple: binding.tuple,
+            set,
+        })
     }
 
     /// Resolves the parameters and the body of a definition, in a module or in a `LET`.
@@ -232,14 +321,19 @@ impl Resolver<'_> {
         let (outer, labels) = (self.scope.len(), std::mem::take(&mut self.labels));
         let parameters = self.parameters(&text.parameters);
         let body = match &text.domain {
-            Some(domain) => {
-                term(TermKind::Function(self.binders(domain, text.span), self.boxed(&text.body)), text.span)
-            }
+            Some(domain) => term(
+                TermKind::Function(self.binders(domain, text.span), self.boxed(&text.body)),
+                text.span,
+            ),
             None => self.expr(&text.body),
         };
         self.scope.truncate(outer);
         self.labels = labels;
-        Definition { name: (*name).into(), parameters, body }
+        Definition {
+            name: (*name).into(),
+            parameters,
+            body,
+        }
     }
 
     fn let_in(&mut self, units: &[Unit], body: &Expr) -> TermKind {
@@ -256,18 +350,28 @@ impl Resolver<'_> {
                 }
                 Unit::Definition(text) => self.define_local(text, &mut pending),
                 Unit::Instance(text) => {
-                    let (Some(instance), Some(name)) = (self.instance(text), &text.name) else { continue };
+                    let (Some(instance), Some(name)) = (self.instance(text), &text.name) else {
+                        continue;
+                    };
                     self.check_unused(name.text, name.span);
                     let arities = text.parameters.iter().map(|(_, arity)| *arity).collect();
-                    let entity =
-                        self.program.add(name.text, name.span, self.module, arities, EntityKind::Instance(instance));
-                    self.scope.push((name.text, name.span, Target::Entity(entity)));
+                    let entity = self.program.add(
+                        name.text,
+                        name.span,
+                        self.module,
+                        arities,
+                        EntityKind::Instance(instance),
+                    );
+                    self.scope
+                        .push((name.text, name.span, Target::Entity(entity)));
                 }
                 Unit::Constants(_) | Unit::Variables(_) | Unit::Assume(_) | Unit::Module(_) => {}
                 Unit::Statement(_) | Unit::Opaque => {}
             }
         }
-        pending.into_iter().for_each(|(name, span, _)| self.report(never_defined(name, span)));
+        pending
+            .into_iter()
+            .for_each(|(name, span, _)| self.report(never_defined(name, span)));
         let body = self.boxed(body);
         TermKind::Let(self.lets.split_off(first), body)
     }
@@ -281,7 +385,11 @@ impl Resolver<'_> {
             let (_, declaration, declared) = pending.remove(at);
             let expected = &self.program.locals[declared.0 as usize];
             if *expected != arities {
-                self.report(differs_from_declaration(&text.name, declaration, expected.len()));
+                self.report(differs_from_declaration(
+                    &text.name,
+                    declaration,
+                    expected.len(),
+                ));
             }
             id = Some(declared);
         } else if text.domain.is_some() {
@@ -292,28 +400,53 @@ impl Resolver<'_> {
         self.lets.push((id, definition));
     }
 
-    fn labelled(&mut self, label: &Name, parameters: &[Name], body: &Expr, whole: Span) -> TermKind {
+    fn labelled(
+        &mut self,
+        label: &Name,
+        parameters: &[Name],
+        body: &Expr,
+        whole: Span,
+    ) -> TermKind {
         let is_bound = |(name, _, target): &(Symbol, Span, Target)| {
-            let Target::Local(id) = target else { return None };
+            let Target::Local(id) = target else {
+                return None;
+            };
             self.labels.bound.contains(id).then_some((*name, *id))
         };
         let bound: Vec<_> = self.scope.iter().filter_map(is_bound).collect();
-        let find = |parameter: &Name| bound.iter().find(|(name, _)| *name == parameter.text).map(|(_, id)| *id);
+        let find = |parameter: &Name| {
+            bound
+                .iter()
+                .find(|(name, _)| *name == parameter.text)
+                .map(|(_, id)| *id)
+        };
         let ids: Vec<_> = parameters.iter().filter_map(find).collect();
         if parameters.len() != bound.len() || bound.iter().any(|(_, id)| !ids.contains(id)) {
             let names: Vec<_> = bound.iter().map(|(name, _)| &**name).collect();
-            let list = if names.is_empty() { String::new() } else { format!("({})", names.join(", ")) };
+            let list = if names.is_empty() {
+                String::new()
+            } else {
+                format!("({})", names.join(", "))
+            };
             self.report(
-                Diagnostic::error("arity", label.span, format!("the label `{}` has the wrong parameters", label.text))
-                    .because("it must list the names that are bound since the enclosing definition or label")
-                    .help(format!("write `{}{list}::`", label.text)),
+                Diagnostic::error(
+                    "arity",
+                    label.span,
+                    format!("the label `{}` has the wrong parameters", label.text),
+                )
+                .because(
+                    "it must list the names that are bound since the enclosing definition or label",
+                )
+                .help(format!("write `{}{list}::`", label.text)),
             );
         }
         if !self.labels.labels.insert(label.text) {
             let message = format!("the label `{}` is defined twice", label.text);
             self.report(Diagnostic::error("duplicate-name", label.span, message));
         }
-        self.program.labels.insert(location(whole), (label.text, ids));
+        self.program
+            .labels
+            .insert(location(whole), (label.text, ids));
         let outer = std::mem::take(&mut self.labels);
         let body = self.boxed(body);
         self.labels = outer;

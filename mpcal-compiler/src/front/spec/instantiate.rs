@@ -64,7 +64,12 @@ pub(super) struct Instantiator<'p> {
 }
 
 impl<'p> Instantiator<'p> {
-    pub(super) fn new(program: &'p Program, root: ModuleId, overrides: &'p Overrides, variables: &[Symbol]) -> Self {
+    pub(super) fn new(
+        program: &'p Program,
+        root: ModuleId,
+        overrides: &'p Overrides,
+        variables: &[Symbol],
+    ) -> Self {
         Self {
             program,
             overrides,
@@ -88,12 +93,26 @@ impl<'p> Instantiator<'p> {
     /// Returns the definitions that the copied terms reach.
     pub(super) fn finish(mut self, out: &mut Diagnostics) -> Vec<Definition> {
         let mut definitions = Vec::new();
-        while let Some(Pending { name, parameters, body, context }) = self.queue.pop_front() {
-            definitions.push(Definition { name: name.into(), parameters, body: self.term(body, context) });
+        while let Some(Pending {
+            name,
+            parameters,
+            body,
+            context,
+        }) = self.queue.pop_front()
+        {
+            definitions.push(Definition {
+                name: name.into(),
+                parameters,
+                body: self.term(body, context),
+            });
             if let Some(instance) = self.overflow {
                 let message =
                     format!("more than {MAX_CONTEXTS} instances, or instances nested more than {MAX_DEPTH} deep");
-                out.push(Diagnostic::error("nesting-too-deep", self.program.instances[instance].span, message));
+                out.push(Diagnostic::error(
+                    "nesting-too-deep",
+                    self.program.instances[instance].span,
+                    message,
+                ));
                 break;
             }
         }
@@ -118,8 +137,18 @@ impl<'p> Instantiator<'p> {
             TermKind::Call(entity, arguments) => {
                 let arguments = self.terms(arguments, context);
                 let leading = self.contexts[context].parameters.clone();
-                let leading = leading.into_iter().map(|parameter| self.forward(parameter, location)).collect();
-                self.reference(*entity, Use { context, leading, arguments })
+                let leading = leading
+                    .into_iter()
+                    .map(|parameter| self.forward(parameter, location))
+                    .collect();
+                self.reference(
+                    *entity,
+                    Use {
+                        context,
+                        leading,
+                        arguments,
+                    },
+                )
             }
             TermKind::Builtin(builtin @ (Builtin::And | Builtin::Or), operands) => {
                 junction(*builtin, self.terms(operands, context))
@@ -129,12 +158,20 @@ impl<'p> Instantiator<'p> {
                 operands,
             ) => {
                 let mut operands = self.terms(operands, context);
-                operands.extend(self.substituted_variables(context).into_iter().map(|kind| Term { kind, location }));
+                operands.extend(
+                    self.substituted_variables(context)
+                        .into_iter()
+                        .map(|kind| Term { kind, location }),
+                );
                 TermKind::Builtin(*builtin, operands)
             }
-            TermKind::Builtin(builtin, operands) => TermKind::Builtin(*builtin, self.terms(operands, context)),
+            TermKind::Builtin(builtin, operands) => {
+                TermKind::Builtin(*builtin, self.terms(operands, context))
+            }
             TermKind::Local(id, arguments) => TermKind::Local(*id, self.terms(arguments, context)),
-            TermKind::Let(definitions, body) if definitions.is_empty() => return self.term(body, context),
+            TermKind::Let(definitions, body) if definitions.is_empty() => {
+                return self.term(body, context)
+            }
             _ => self.form(term, context),
         };
         Term { kind, location }
@@ -144,9 +181,21 @@ impl<'p> Instantiator<'p> {
     fn substituted_variables(&mut self, mut context: ContextId) -> Vec<TermKind> {
         let (program, mut calls) = (self.program, Vec::new());
         while let Some((parent, instance)) = self.contexts[context].last {
-            let all = program.instances[instance].substitutions.iter().map(|(entity, _)| *entity);
-            for entity in all.filter(|entity| matches!(program.entity(*entity).kind, EntityKind::Variable)) {
-                let call = self.declaration(entity, Use { context, leading: Vec::new(), arguments: Vec::new() });
+            let all = program.instances[instance]
+                .substitutions
+                .iter()
+                .map(|(entity, _)| *entity);
+            for entity in
+                all.filter(|entity| matches!(program.entity(*entity).kind, EntityKind::Variable))
+            {
+                let call = self.declaration(
+                    entity,
+                    Use {
+                        context,
+                        leading: Vec::new(),
+                        arguments: Vec::new(),
+                    },
+                );
                 calls.extend(if let TermKind::Call(id, _) = call {
                     Some(TermKind::Call(id, Vec::new()))
                 } else {
@@ -160,19 +209,33 @@ impl<'p> Instantiator<'p> {
 
     /// Copies a term that is not an operator application.
     fn form(&mut self, term: &Term, context: ContextId) -> TermKind {
-        let mut sets = super::selection::binders(term).into_iter().flat_map(|(binders, _)| binders).map(|b| &b.set);
+        let mut sets = super::selection::binders(term)
+            .into_iter()
+            .flat_map(|(binders, _)| binders)
+            .map(|b| &b.set);
         if let Some(unbounded) = sets.find(|set| matches!(set.kind, TermKind::Unsupported(_))) {
             return unbounded.kind.clone();
         }
         let mut fields = |all: &[(_, Term)]| {
-            all.iter().map(|(name, value)| (std::sync::Arc::clone(name), self.term(value, context))).collect()
+            all.iter()
+                .map(|(name, value)| (std::sync::Arc::clone(name), self.term(value, context)))
+                .collect()
         };
         match &term.kind {
             TermKind::Record(all) => TermKind::Record(fields(all)),
             TermKind::RecordSet(all) => TermKind::RecordSet(fields(all)),
-            TermKind::Lambda(names, body) => TermKind::Lambda(names.clone(), self.boxed(body, context)),
+            TermKind::Lambda(names, body) => {
+                TermKind::Lambda(names.clone(), self.boxed(body, context))
+            }
             TermKind::Let(definitions, body) => {
-                let copy = |(id, Definition { name, parameters, body }): &(LocalId, Definition)| {
+                let copy = |(
+                    id,
+                    Definition {
+                        name,
+                        parameters,
+                        body,
+                    },
+                ): &(LocalId, Definition)| {
                     (
                         *id,
                         Definition {
@@ -182,11 +245,16 @@ impl<'p> Instantiator<'p> {
                         },
                     )
                 };
-                TermKind::Let(definitions.iter().map(copy).collect(), self.boxed(body, context))
+                TermKind::Let(
+                    definitions.iter().map(copy).collect(),
+                    self.boxed(body, context),
+                )
             }
             TermKind::Case(arms, other) => {
-                let arms =
-                    arms.iter().map(|(guard, value)| (self.term(guard, context), self.term(value, context))).collect();
+                let arms = arms
+                    .iter()
+                    .map(|(guard, value)| (self.term(guard, context), self.term(value, context)))
+                    .collect();
                 TermKind::Case(arms, other.as_ref().map(|other| self.boxed(other, context)))
             }
             TermKind::Except(base, updates) => {
@@ -204,27 +272,43 @@ impl<'p> Instantiator<'p> {
             TermKind::Exists(binders, body) => {
                 TermKind::Exists(self.binders(binders, context), self.boxed(body, context))
             }
-            TermKind::Map(binders, body) => TermKind::Map(self.binders(binders, context), self.boxed(body, context)),
+            TermKind::Map(binders, body) => {
+                TermKind::Map(self.binders(binders, context), self.boxed(body, context))
+            }
             TermKind::Function(binders, body) => {
                 TermKind::Function(self.binders(binders, context), self.boxed(body, context))
             }
-            TermKind::Choose(binder, body, order) => {
-                TermKind::Choose(Box::new(self.binder(binder, context)), self.boxed(body, context), *order)
+            TermKind::Choose(binder, body, order) => TermKind::Choose(
+                Box::new(self.binder(binder, context)),
+                self.boxed(body, context),
+                *order,
+            ),
+            TermKind::Filter(binder, body) => TermKind::Filter(
+                Box::new(self.binder(binder, context)),
+                self.boxed(body, context),
+            ),
+            TermKind::Literal(_) | TermKind::Variable(_) | TermKind::Unsupported(_) => {
+                term.kind.clone()
             }
-            TermKind::Filter(binder, body) => {
-                TermKind::Filter(Box::new(self.binder(binder, context)), self.boxed(body, context))
+            TermKind::Call(..) | TermKind::Builtin(..) | TermKind::Local(..) => {
+                self.term(term, context).kind
             }
-            TermKind::Literal(_) | TermKind::Variable(_) | TermKind::Unsupported(_) => term.kind.clone(),
-            TermKind::Call(..) | TermKind::Builtin(..) | TermKind::Local(..) => self.term(term, context).kind,
         }
     }
 
     fn binder(&mut self, binder: &Binder, context: ContextId) -> Binder {
-        Binder { names: binder.names.clone(), is_tuple: binder.is_tuple, set: self.term(&binder.set, context) }
+        Binder {
+            names: binder.names.clone(),
+            is_tuple: binder.is_tuple,
+            set: self.term(&binder.set, context),
+        }
     }
 
     fn binders(&mut self, binders: &[Binder], context: ContextId) -> Vec<Binder> {
-        binders.iter().map(|binder| self.binder(binder, context)).collect()
+        binders
+            .iter()
+            .map(|binder| self.binder(binder, context))
+            .collect()
     }
 
     fn forward(&mut self, parameter: Parameter, location: Location) -> Term {
@@ -238,10 +322,20 @@ impl<'p> Instantiator<'p> {
     fn reference(&mut self, entity: EntityId, mut call: Use) -> TermKind {
         let program = self.program;
         // An instance may substitute a constant, so its override applies only in the root context.
-        let replacement = self.overrides.replacement(program, entity).filter(|_| !program.is_declaration(entity));
-        let Some(replacement) = replacement else { return self.follow(entity, call) };
+        let replacement = self
+            .overrides
+            .replacement(program, entity)
+            .filter(|_| !program.is_declaration(entity));
+        let Some(replacement) = replacement else {
+            return self.follow(entity, call);
+        };
         // A replacement does not take the parameters of the instances through which the use leads.
-        call.arguments.drain(..call.arguments.len().saturating_sub(program.entity(replacement).parameters.len()));
+        call.arguments.drain(
+            ..call
+                .arguments
+                .len()
+                .saturating_sub(program.entity(replacement).parameters.len()),
+        );
         self.follow(replacement, call)
     }
 
@@ -254,19 +348,33 @@ impl<'p> Instantiator<'p> {
             match &found.kind {
                 EntityKind::Import(instance, inner) => {
                     let through = &program.instances[*instance];
-                    call.leading.extend(call.arguments.drain(..through.captured.len() + through.parameters.len()));
+                    call.leading.extend(
+                        call.arguments
+                            .drain(..through.captured.len() + through.parameters.len()),
+                    );
                     // An `ENABLED` in the operator must not quantify over the instance's variables in its arguments.
-                    let is_separate = !call.arguments.is_empty() && merges_variables(program, *instance);
-                    let Some(child) = self.child(call.context, *instance, is_separate.then_some(*inner)) else {
+                    let is_separate =
+                        !call.arguments.is_empty() && merges_variables(program, *instance);
+                    let Some(child) =
+                        self.child(call.context, *instance, is_separate.then_some(*inner))
+                    else {
                         return invalid();
                     };
                     (call.context, entity) = (child, *inner);
                 }
-                EntityKind::Constant | EntityKind::Variable => return self.declaration(entity, call),
+                EntityKind::Constant | EntityKind::Variable => {
+                    return self.declaration(entity, call)
+                }
                 EntityKind::Native(builtin) => return TermKind::Builtin(*builtin, call.arguments),
                 EntityKind::Defined(definition) => {
                     let context = call.context;
-                    return self.call(entity, call, definition.parameters.iter().copied(), &definition.body, context);
+                    return self.call(
+                        entity,
+                        call,
+                        definition.parameters.iter().copied(),
+                        &definition.body,
+                        context,
+                    );
                 }
                 EntityKind::Pending | EntityKind::Instance(_) => return invalid(),
             }
@@ -277,7 +385,10 @@ impl<'p> Instantiator<'p> {
     fn declaration(&mut self, entity: EntityId, mut call: Use) -> TermKind {
         let program = self.program;
         while let Some((parent, instance)) = self.contexts[call.context].last {
-            let Some((_, replacement)) = program.instances[instance].substitutions.iter().find(|(of, _)| *of == entity)
+            let Some((_, replacement)) = program.instances[instance]
+                .substitutions
+                .iter()
+                .find(|(of, _)| *of == entity)
             else {
                 self.leave(&mut call, parent);
                 continue;
@@ -288,7 +399,8 @@ impl<'p> Instantiator<'p> {
                 TermKind::Literal(_) if !is_variable(entity) => return replacement.kind.clone(),
                 TermKind::Call(outer, arguments)
                     if arguments.is_empty()
-                        && (!is_variable(entity) || is_variable(*outer) && !merges_variables(program, instance)) =>
+                        && (!is_variable(entity)
+                            || is_variable(*outer) && !merges_variables(program, instance)) =>
                 {
                     self.leave(&mut call, parent);
                     return self.reference(*outer, call);
@@ -296,7 +408,13 @@ impl<'p> Instantiator<'p> {
                 TermKind::Lambda(names, body) => (names, &**body),
                 _ => (&[], replacement),
             };
-            return self.call(entity, call, names.iter().map(|id| Parameter { id: *id, arity: 0 }), body, parent);
+            return self.call(
+                entity,
+                call,
+                names.iter().map(|id| Parameter { id: *id, arity: 0 }),
+                body,
+                parent,
+            );
         }
         // Two extended modules may declare the same name, so the root module's entity is found by name.
         let name = program.entity(entity).name;
@@ -326,7 +444,12 @@ impl<'p> Instantiator<'p> {
             let context = &self.contexts[call.context];
             let name = format!("{}{}", context.prefix, self.program.entity(entity).name);
             let parameters = context.parameters.iter().copied().chain(own).collect();
-            self.queue.push_back(Pending { name, parameters, body, context: written });
+            self.queue.push_back(Pending {
+                name,
+                parameters,
+                body,
+                context: written,
+            });
         }
         call.leading.append(&mut call.arguments);
         TermKind::Call(id, call.leading)
@@ -344,25 +467,39 @@ impl<'p> Instantiator<'p> {
             return;
         }
         let (program, contexts) = (self.program, &self.contexts);
-        let trimmed = *self.trimmed.entry((call.context, module)).or_insert_with(|| {
-            let enclosing = || std::iter::successors(Some(module), |module| program.modules[*module].parent);
-            let is_visible = |(of, _): &(EntityId, Term)| {
-                enclosing().any(|module| program.modules[module].declarations.contains(of))
-            };
-            let mut context = call.context;
-            while let Some((parent, instance)) = contexts[context].last {
-                if program.instances[instance].substitutions.iter().any(is_visible) {
-                    break;
+        let trimmed = *self
+            .trimmed
+            .entry((call.context, module))
+            .or_insert_with(|| {
+                let enclosing = || {
+                    std::iter::successors(Some(module), |module| program.modules[*module].parent)
+                };
+                let is_visible = |(of, _): &(EntityId, Term)| {
+                    enclosing().any(|module| program.modules[module].declarations.contains(of))
+                };
+                let mut context = call.context;
+                while let Some((parent, instance)) = contexts[context].last {
+                    if program.instances[instance]
+                        .substitutions
+                        .iter()
+                        .any(is_visible)
+                    {
+                        break;
+                    }
+                    context = parent;
                 }
-                context = parent;
-            }
-            context
-        });
+                context
+            });
         self.leave(call, trimmed);
     }
 
     /// Returns the context `parent` followed by `instance`, or `None` if that exceeds a limit.
-    fn child(&mut self, parent: ContextId, instance: InstanceId, operator: Option<EntityId>) -> Option<ContextId> {
+    fn child(
+        &mut self,
+        parent: ContextId,
+        instance: InstanceId,
+        operator: Option<EntityId>,
+    ) -> Option<ContextId> {
         if let Some(child) = self.children.get(&(parent, instance, operator)) {
             return Some(*child);
         }
@@ -372,9 +509,18 @@ impl<'p> Instantiator<'p> {
             return None;
         }
         let parameters = [&outer.parameters[..], &added.captured, &added.parameters].concat();
-        let prefix = added.name.map_or_else(|| outer.prefix.clone(), |name| format!("{}{name}!", outer.prefix));
-        self.contexts.push(Context { last: Some((parent, instance)), parameters, prefix, depth: outer.depth + 1 });
-        self.children.insert((parent, instance, operator), self.contexts.len() - 1);
+        let prefix = added.name.map_or_else(
+            || outer.prefix.clone(),
+            |name| format!("{}{name}!", outer.prefix),
+        );
+        self.contexts.push(Context {
+            last: Some((parent, instance)),
+            parameters,
+            prefix,
+            depth: outer.depth + 1,
+        });
+        self.children
+            .insert((parent, instance, operator), self.contexts.len() - 1);
         Some(self.contexts.len() - 1)
     }
 }
@@ -391,10 +537,15 @@ struct Use {
 fn merges_variables(program: &Program, instance: InstanceId) -> bool {
     let is_variable = |entity| matches!(program.entity(entity).kind, EntityKind::Variable);
     let mut seen = HashSet::new();
-    program.instances[instance].substitutions.iter().any(|(entity, replacement)| match replacement.kind {
-        TermKind::Call(outer, _) => is_variable(*entity) && is_variable(outer) && !seen.insert(outer),
-        _ => false,
-    })
+    program.instances[instance]
+        .substitutions
+        .iter()
+        .any(|(entity, replacement)| match replacement.kind {
+            TermKind::Call(outer, _) => {
+                is_variable(*entity) && is_variable(outer) && !seen.insert(outer)
+            }
+            _ => false,
+        })
 }
 
 /// Returns the term that stands in for a use whose error is reported elsewhere.
@@ -409,7 +560,10 @@ fn junction(builtin: Builtin, operands: Vec<Term>) -> TermKind {
         match operand.kind {
             TermKind::Builtin(inner, items) if inner == builtin && flat.is_empty() => flat = items,
             TermKind::Builtin(inner, items) if inner == builtin => flat.extend(items),
-            kind => flat.push(Term { kind, location: operand.location }),
+            kind => flat.push(Term {
+                kind,
+                location: operand.location,
+            }),
         }
     }
     match <[Term; 1]>::try_from(flat) {

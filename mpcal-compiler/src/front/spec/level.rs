@@ -49,14 +49,30 @@ struct Usage {
     limit: Level,
 }
 
-const UNUSED: Usage = Usage { raises_level: false, limit: Level::Temporal };
+const UNUSED: Usage = Usage {
+    raises_level: false,
+    limit: Level::Temporal,
+};
 
 impl Signature {
     /// Returns the signature of an entity whose body, if it has one, has not been checked.
     pub(super) fn of(kind: &EntityKind, parameter_count: usize) -> Self {
-        let level = if matches!(kind, EntityKind::Variable) { Level::State } else { Level::Constant };
+        let level = if matches!(kind, EntityKind::Variable) {
+            Level::State
+        } else {
+            Level::Constant
+        };
         let raises_level = matches!(kind, EntityKind::Constant | EntityKind::Native(_));
-        Self { level, parameters: vec![Usage { raises_level, ..UNUSED }; parameter_count] }
+        Self {
+            level,
+            parameters: vec![
+                Usage {
+                    raises_level,
+                    ..UNUSED
+                };
+                parameter_count
+            ],
+        }
     }
 
     /// Adapts the signature of a native operator whose published definition is a placeholder, such as
@@ -64,14 +80,24 @@ impl Signature {
     pub(super) fn follow_published_definition(&mut self, module: &str, name: &str) {
         let mentioned: &[usize] = match (module, name) {
             ("TLC", "Print") => &[1],
-            ("TLC", "Assert") | ("TLCExt", "TLCCache") | ("SVG", "NodesOfDirectedMultiGraph") => &[0],
-            ("Randomization", "RandomSetOfSubsets") => &[0, 2],
-            ("Naturals", "*") | ("TLC", "PrintT" | "TLCGet" | "TLCSet") | ("CSV", _) | ("Statistics", "ChiSquare") => {
-                &[]
+            ("TLC", "Assert") | ("TLCExt", "TLCCache") | ("SVG", "NodesOfDirectedMultiGraph") => {
+                &[0]
             }
-            ("TLCExt", "TLCGetOrDefault" | "ToTrace" | "TLCDefer" | "TLCFP" | "TLCEvalDefinition") => &[],
+            ("Randomization", "RandomSetOfSubsets") => &[0, 2],
+            ("Naturals", "*")
+            | ("TLC", "PrintT" | "TLCGet" | "TLCSet")
+            | ("CSV", _)
+            | ("Statistics", "ChiSquare") => &[],
+            (
+                "TLCExt",
+                "TLCGetOrDefault" | "ToTrace" | "TLCDefer" | "TLCFP" | "TLCEvalDefinition",
+            ) => &[],
             ("SVG", "SVGElemToString" | "NodeOfRingNetwork") => &[],
-            ("IOUtils" | "Json", _) if ["Serialize", "Deserialize", "Exec"].iter().any(|verb| name.contains(verb)) => {
+            ("IOUtils" | "Json", _)
+                if ["Serialize", "Deserialize", "Exec"]
+                    .iter()
+                    .any(|verb| name.contains(verb)) =>
+            {
                 &[]
             }
             _ => return,
@@ -84,19 +110,35 @@ impl Signature {
 
     /// Returns `true` if some argument must not be an action.
     pub(super) fn primes_parameter(&self) -> bool {
-        self.parameters.iter().any(|usage| usage.limit < Level::Action)
+        self.parameters
+            .iter()
+            .any(|usage| usage.limit < Level::Action)
     }
 
     /// Returns this signature with `count` more parameters at its start.
     pub(super) fn after(&self, count: usize) -> Self {
-        let parameters = std::iter::repeat_n(UNUSED, count).chain(self.parameters.iter().copied()).collect();
-        Self { level: self.level, parameters }
+        let parameters = std::iter::repeat_n(UNUSED, count)
+            .chain(self.parameters.iter().copied())
+            .collect();
+        Self {
+            level: self.level,
+            parameters,
+        }
     }
 }
 
 /// Returns the signature of an operator, and the level errors in its body.
-pub(super) fn check(program: &Program, parameters: &[Parameter], body: &Term) -> (Signature, Vec<Diagnostic>) {
-    let mut checker = Checker { program, open: Vec::new(), operators: HashMap::new(), errors: Vec::new() };
+pub(super) fn check(
+    program: &Program,
+    parameters: &[Parameter],
+    body: &Term,
+) -> (Signature, Vec<Diagnostic>) {
+    let mut checker = Checker {
+        program,
+        open: Vec::new(),
+        operators: HashMap::new(),
+        errors: Vec::new(),
+    };
     let (signature, _) = checker.operator(parameters, body);
     (signature, checker.errors)
 }
@@ -111,12 +153,18 @@ struct Bound {
 
 impl Bound {
     fn join(self, other: Self) -> Self {
-        Self { level: self.level.max(other.level), parameters: self.parameters | other.parameters }
+        Self {
+            level: self.level.max(other.level),
+            parameters: self.parameters | other.parameters,
+        }
     }
 }
 
 fn bit(index: usize) -> u64 {
-    u32::try_from(index).ok().and_then(|index| 1u64.checked_shl(index)).unwrap_or(0)
+    u32::try_from(index)
+        .ok()
+        .and_then(|index| 1u64.checked_shl(index))
+        .unwrap_or(0)
 }
 
 struct Checker<'p> {
@@ -131,29 +179,55 @@ struct Checker<'p> {
 impl Checker<'_> {
     fn operator(&mut self, parameters: &[Parameter], body: &Term) -> (Signature, u64) {
         let first = self.open.len();
-        self.open.extend(parameters.iter().map(|parameter| (parameter.id, Level::Temporal)));
+        self.open.extend(
+            parameters
+                .iter()
+                .map(|parameter| (parameter.id, Level::Temporal)),
+        );
         let bound = self.term(body);
-        let usage = |(at, (_, limit))| Usage { raises_level: bound.parameters & bit(first + at) != 0, limit };
+        let usage = |(at, (_, limit))| Usage {
+            raises_level: bound.parameters & bit(first + at) != 0,
+            limit,
+        };
         let parameters = self.open.drain(first..).enumerate().map(usage).collect();
-        (Signature { level: bound.level, parameters }, bound.parameters & bit(first).wrapping_sub(1))
+        (
+            Signature {
+                level: bound.level,
+                parameters,
+            },
+            bound.parameters & bit(first).wrapping_sub(1),
+        )
     }
 
     /// Returns the level of `term`, and reports an error if it is above `limit`.
     fn limited(&mut self, term: &Term, limit: Level, role: &str) -> Bound {
         let bound = self.term(term);
         if bound.level > limit {
-            let error = Diagnostic::error("level", span(term.location), format!("{role} cannot be {}", bound.level));
-            self.errors.push(error.because(format!("expected at most {limit}")));
+            let error = Diagnostic::error(
+                "level",
+                span(term.location),
+                format!("{role} cannot be {}", bound.level),
+            );
+            self.errors
+                .push(error.because(format!("expected at most {limit}")));
             return Bound::default();
         }
-        for (_, (_, known)) in self.open.iter_mut().enumerate().filter(|(at, _)| bound.parameters & bit(*at) != 0) {
+        for (_, (_, known)) in self
+            .open
+            .iter_mut()
+            .enumerate()
+            .filter(|(at, _)| bound.parameters & bit(*at) != 0)
+        {
             *known = limit.min(*known);
         }
         bound
     }
 
     fn call(&mut self, signature: &Signature, parameters: u64, arguments: &[Term]) -> Bound {
-        let mut bound = Bound { level: signature.level, parameters };
+        let mut bound = Bound {
+            level: signature.level,
+            parameters,
+        };
         for (at, argument) in arguments.iter().enumerate() {
             let usage = signature.parameters.get(at).unwrap_or(&UNUSED);
             let level = self.limited(argument, usage.limit, "this argument");
@@ -171,10 +245,13 @@ impl Checker<'_> {
                 return self.call(&self.program.entity(*entity).signature, 0, arguments)
             }
             TermKind::Builtin(builtin, operands) => return self.builtin(*builtin, operands),
-            TermKind::ForAll(binders, body) | TermKind::Exists(binders, body) => return self.quantifier(binders, body),
+            TermKind::ForAll(binders, body) | TermKind::Exists(binders, body) => {
+                return self.quantifier(binders, body)
+            }
             TermKind::Local(id, arguments) => {
                 let Some(at) = self.open.iter().rposition(|(open, _)| open == id) else {
-                    let (signature, parameters) = self.operators.get(id).cloned().unwrap_or_default();
+                    let (signature, parameters) =
+                        self.operators.get(id).cloned().unwrap_or_default();
                     return self.call(&signature, parameters, arguments);
                 };
                 bound.parameters = bit(at);
@@ -194,10 +271,14 @@ impl Checker<'_> {
 
     fn quantifier(&mut self, binders: &[Binder], body: &Term) -> Bound {
         let body = self.term(body);
-        let limit = if body.level == Level::Temporal { Level::State } else { Level::Action };
-        binders
-            .iter()
-            .fold(body, |bound, binder| bound.join(self.limited(&binder.set, limit, "the set of this quantifier")))
+        let limit = if body.level == Level::Temporal {
+            Level::State
+        } else {
+            Level::Action
+        };
+        binders.iter().fold(body, |bound, binder| {
+            bound.join(self.limited(&binder.set, limit, "the set of this quantifier"))
+        })
     }
 
     fn builtin(&mut self, builtin: Builtin, operands: &[Term]) -> Bound {
@@ -205,31 +286,51 @@ impl Checker<'_> {
         const SUBSCRIPT: (Level, &str) = (Level::State, "a subscript");
         let (level, limits): (_, &[_]) = match builtin {
             Builtin::Prime => (Level::Action, &[(Level::State, "a primed expression")]),
-            Builtin::Unchanged => (Level::Action, &[(Level::State, "the operand of `UNCHANGED`")]),
+            Builtin::Unchanged => (
+                Level::Action,
+                &[(Level::State, "the operand of `UNCHANGED`")],
+            ),
             Builtin::Enabled => (Level::State, &[ACTION]),
             Builtin::Compose => (Level::Action, &[ACTION, ACTION]),
-            Builtin::ActionOrStutter | Builtin::ActionAndChange => (Level::Action, &[ACTION, SUBSCRIPT]),
-            Builtin::WeakFairness | Builtin::StrongFairness => (Level::Temporal, &[ACTION, SUBSCRIPT]),
+            Builtin::ActionOrStutter | Builtin::ActionAndChange => {
+                (Level::Action, &[ACTION, SUBSCRIPT])
+            }
+            Builtin::WeakFairness | Builtin::StrongFairness => {
+                (Level::Temporal, &[ACTION, SUBSCRIPT])
+            }
             _ => return self.connective(builtin, operands),
         };
         for (operand, (limit, role)) in operands.iter().zip(limits) {
             self.limited(operand, *limit, role);
         }
-        Bound { level, parameters: 0 }
+        Bound {
+            level,
+            parameters: 0,
+        }
     }
 
     /// Checks a constant or temporal operator. Neither may combine an action with a temporal formula.
     fn connective(&mut self, builtin: Builtin, operands: &[Term]) -> Bound {
-        let is_temporal = matches!(builtin, Builtin::Always | Builtin::Eventually | Builtin::LeadsTo);
-        let is_logical = matches!(builtin, Builtin::And | Builtin::Or | Builtin::Implies | Builtin::Equivalent);
+        let is_temporal = matches!(
+            builtin,
+            Builtin::Always | Builtin::Eventually | Builtin::LeadsTo
+        );
+        let is_logical = matches!(
+            builtin,
+            Builtin::And | Builtin::Or | Builtin::Implies | Builtin::Equivalent
+        );
         let (mut bound, mut action) = (Bound::default(), None);
         for operand in operands {
             let level = self.term(operand);
             let is_allowed = matches!(
                 (builtin, &operand.kind),
-                (Builtin::Always, TermKind::Builtin(Builtin::ActionOrStutter, _))
-                    | (Builtin::Eventually, TermKind::Builtin(Builtin::ActionAndChange, _))
-                    | (Builtin::Always | Builtin::Eventually, TermKind::Let(..))
+                (
+                    Builtin::Always,
+                    TermKind::Builtin(Builtin::ActionOrStutter, _)
+                ) | (
+                    Builtin::Eventually,
+                    TermKind::Builtin(Builtin::ActionAndChange, _)
+                ) | (Builtin::Always | Builtin::Eventually, TermKind::Let(..))
             );
             if level.level == Level::Action && !is_allowed {
                 action = action.or(Some(operand.location));
@@ -237,12 +338,21 @@ impl Checker<'_> {
             bound = bound.join(level);
         }
         if is_temporal {
-            bound = Bound { level: Level::Temporal, parameters: 0 };
+            bound = Bound {
+                level: Level::Temporal,
+                parameters: 0,
+            };
         }
-        if let Some(action) = action.filter(|_| bound.level == Level::Temporal && (is_temporal || is_logical)) {
+        if let Some(action) =
+            action.filter(|_| bound.level == Level::Temporal && (is_temporal || is_logical))
+        {
             self.errors.push(
-                Diagnostic::error("level", span(action), "an action cannot be an operand of a temporal formula")
-                    .help("write `[][A]_v` or `<><<A>>_v`, where `v` is the tuple of the variables"),
+                Diagnostic::error(
+                    "level",
+                    span(action),
+                    "an action cannot be an operand of a temporal formula",
+                )
+                .help("write `[][A]_v` or `<><<A>>_v`, where `v` is the tuple of the variables"),
             );
         }
         bound

@@ -48,7 +48,11 @@ impl Files {
     pub(super) fn extends_algorithm(&self) -> bool {
         let (mut pending, mut seen) = (vec![0], HashSet::new());
         while let Some(at) = pending.pop() {
-            let extended = self.list[at].module.extends.iter().filter_map(|name| self.index.get(&name.text));
+            let extended = self.list[at]
+                .module
+                .extends
+                .iter()
+                .filter_map(|name| self.index.get(&name.text));
             pending.extend(extended.filter(|next| seen.insert(**next)));
             if self.list[at].has_algorithm {
                 return true;
@@ -72,7 +76,11 @@ pub(crate) fn load(
 ) -> Files {
     let mut root = parse(sources.model(), root.has_algorithm, root.needs_tlc, out);
     if let Some(source) = appendix.and_then(|source| sources.add(source)) {
-        let File { module, instantiates, .. } = parse(source, false, false, out);
+        let File {
+            module,
+            instantiates,
+            ..
+        } = parse(source, false, false, out);
         root.module.units.extend(module.units);
         root.module.instantiates.extend(module.instantiates);
         root.instantiates.extend(instantiates);
@@ -80,11 +88,22 @@ pub(crate) fn load(
     warn_module_name(sources.model(), &root.module, out);
     let index: HashMap<_, _> = root.module.name.iter().map(|name| (name.text, 0)).collect();
     let mut requested: HashSet<_> = index.keys().copied().collect();
-    let mut files = Files { list: vec![root], index };
+    let mut files = Files {
+        list: vec![root],
+        index,
+    };
     let mut next = 0;
     while let Some(file) = files.list.get(next) {
-        let needed: Vec<_> = file.extends.iter().chain(&file.instantiates).cloned().collect();
-        for name in needed.into_iter().filter(|name| requested.insert(name.text)) {
+        let needed: Vec<_> = file
+            .extends
+            .iter()
+            .chain(&file.instantiates)
+            .cloned()
+            .collect();
+        for name in needed
+            .into_iter()
+            .filter(|name| requested.insert(name.text))
+        {
             if let Some(file) = read(&name, reader, translate, sources, out) {
                 files.index.insert(name.text, files.list.len());
                 files.list.push(file);
@@ -104,51 +123,98 @@ fn read(
 ) -> Option<File> {
     let error = |message: String| Diagnostic::error("module-not-found", name.span, message);
     let own = reader(&name.text)
-        .map_err(|cause| out.push(error(format!("cannot read module `{}`: {cause}", name.text))))
+        .map_err(|cause| {
+            out.push(error(format!(
+                "cannot read module `{}`: {cause}",
+                name.text
+            )))
+        })
         .ok()?;
     let is_built_in = own.is_none();
-    let plain = |(path, text)| Translated { source: Source::new(path, text), has_algorithm: false, needs_tlc: false };
+    let plain = |(path, text)| Translated {
+        source: Source::new(path, text),
+        has_algorithm: false,
+        needs_tlc: false,
+    };
     // A missing module is reported during name resolution, because an extended module may have it as a nested module.
-    let text = own.map(translate).or_else(|| community::library_module(&name.text).map(plain))?;
+    let text = own
+        .map(translate)
+        .or_else(|| community::library_module(&name.text).map(plain))?;
     let Some(source) = sources.add(text.source) else {
-        out.push(error(format!("the modules are larger than {} MiB together", MAX_BYTES >> 20)));
+        out.push(error(format!(
+            "the modules are larger than {} MiB together",
+            MAX_BYTES >> 20
+        )));
         return None;
     };
     let file = parse(source, text.has_algorithm, text.needs_tlc, out);
-    if let Some(found) = file.module.name.as_ref().filter(|found| found.text != name.text) {
-        let message = format!("the file of module `{}` holds module `{}`", name.text, found.text);
+    if let Some(found) = file
+        .module
+        .name
+        .as_ref()
+        .filter(|found| found.text != name.text)
+    {
+        let message = format!(
+            "the file of module `{}` holds module `{}`",
+            name.text, found.text
+        );
         out.push(
             Diagnostic::error("module-not-found", found.span, message)
                 .and(name.span, "it is needed here")
                 .help("give the file and the module the same name"),
         );
     }
-    Some(File { is_built_in, ..file })
+    Some(File {
+        is_built_in,
+        ..file
+    })
 }
 
 /// Returns the error for a module that does not exist.
 pub(super) fn not_found(name: &Name) -> Diagnostic {
-    Diagnostic::error("module-not-found", name.span, format!("there is no module `{}`", name.text))
-        .because(format!("it is not a standard module, and there is no file `{}.tla` beside this one", name.text))
-        .help("if the file is in another directory, add that with `--include DIR`")
-        .suggest(&name.text, community::library_names())
+    Diagnostic::error(
+        "module-not-found",
+        name.span,
+        format!("there is no module `{}`", name.text),
+    )
+    .because(format!(
+        "it is not a standard module, and there is no file `{}.tla` beside this one",
+        name.text
+    ))
+    .help("if the file is in another directory, add that with `--include DIR`")
+    .suggest(&name.text, community::library_names())
 }
 
 fn parse(source: &Source, has_algorithm: bool, needs_tlc: bool, out: &mut Diagnostics) -> File {
-    let VerbatimModule { mut module, words, strings } = verbatim::parse(source, out);
+    let VerbatimModule {
+        mut module,
+        words,
+        strings,
+    } = verbatim::parse(source, out);
     if crate::front::root::translation_mark(source).is_some() {
         // This is a separate translation of the extended model, whose text already has an up-to-date translation.
         module.units.clear();
     }
     if let Some(name) = module.name.as_ref().filter(|_| needs_tlc) {
-        module.extends.push(Name { text: Symbol::from("TLC"), span: name.span });
+        module.extends.push(Name {
+            text: Symbol::from("TLC"),
+            span: name.span,
+        });
     }
     let (mut nested, mut extends) = (Vec::new(), Vec::new());
     collect(&module, &mut nested, &mut extends);
     let mut instantiates = module.instantiates.clone();
     extends.retain(|name| !nested.contains(&name.text));
     instantiates.retain(|name| !nested.contains(&name.text));
-    File { module, words, strings, extends, instantiates, is_built_in: false, has_algorithm }
+    File {
+        module,
+        words,
+        strings,
+        extends,
+        instantiates,
+        is_built_in: false,
+        has_algorithm,
+    }
 }
 
 /// Adds the names of the modules nested in `module` to `nested`, and the names that any of them extends to `extends`.

@@ -10,7 +10,9 @@ use mpcal_eval::spec::{Definition, LocalId, NamedTerm, Parameter, Term, TermKind
 use super::expr::LabelScope;
 use super::level::{self, Level};
 use super::load::Files;
-use super::program::{term, EntityId, EntityKind, Instance, InstanceId, Member, Module, ModuleId, Program};
+use super::program::{
+    term, EntityId, EntityKind, Instance, InstanceId, Member, Module, ModuleId, Program,
+};
 use super::reference::{canonical, declared, is_reserved, Target};
 use crate::base::diagnostic::{count_of, Diagnostic, Diagnostics};
 use crate::base::source::{Sources, Span};
@@ -23,7 +25,11 @@ use crate::syntax::ast::{self, Name, Unit};
 const MAX_DIAGNOSTICS: usize = 100;
 
 /// Resolves the root module and the modules that it needs. Returns the program and its root module.
-pub(super) fn resolve(files: &Files, sources: &Sources, out: &mut Diagnostics) -> Option<(Program, ModuleId)> {
+pub(super) fn resolve(
+    files: &Files,
+    sources: &Sources,
+    out: &mut Diagnostics,
+) -> Option<(Program, ModuleId)> {
     let mut resolver = Resolver {
         files,
         sources,
@@ -89,7 +95,10 @@ impl Resolver<'_> {
 
     /// Reports an error, and returns a term that stands in for the invalid expression.
     pub(super) fn invalid(&mut self, diagnostic: Diagnostic) -> Term {
-        let placeholder = term(TermKind::Unsupported(diagnostic.message.as_str().into()), diagnostic.primary.span);
+        let placeholder = term(
+            TermKind::Unsupported(diagnostic.message.as_str().into()),
+            diagnostic.primary.span,
+        );
         self.report(diagnostic);
         placeholder
     }
@@ -100,8 +109,12 @@ impl Resolver<'_> {
             FileState::Resolved(module) => return Some(module),
             FileState::Open => {
                 self.report(
-                    Diagnostic::error("module-cycle", name.span, format!("module `{}` depends on itself", name.text))
-                        .because("it is already part of this chain of `EXTENDS` and `INSTANCE`"),
+                    Diagnostic::error(
+                        "module-cycle",
+                        name.span,
+                        format!("module `{}` depends on itself", name.text),
+                    )
+                    .because("it is already part of this chain of `EXTENDS` and `INSTANCE`"),
                 );
                 return None;
             }
@@ -131,11 +144,16 @@ impl Resolver<'_> {
     /// Returns the module that `name` refers to in the current module.
     fn find_module(&mut self, name: &Name) -> Option<ModuleId> {
         let modules = &self.program.modules;
-        let mut enclosing = std::iter::successors(Some(self.module), |module| modules[*module].parent);
-        if let Some(nested) = enclosing.find_map(|module| modules[module].submodules.get(&name.text)) {
+        let mut enclosing =
+            std::iter::successors(Some(self.module), |module| modules[*module].parent);
+        if let Some(nested) =
+            enclosing.find_map(|module| modules[module].submodules.get(&name.text))
+        {
             return Some(*nested);
         }
-        if let Some(FileState::Resolved(module)) = self.files.index.get(&name.text).map(|at| self.states[*at]) {
+        if let Some(FileState::Resolved(module)) =
+            self.files.index.get(&name.text).map(|at| self.states[*at])
+        {
             return Some(module);
         }
         self.report(super::load::not_found(name));
@@ -143,27 +161,58 @@ impl Resolver<'_> {
         None
     }
 
-    fn module(&mut self, text: &ast::Module, parent: Option<ModuleId>, is_built_in: bool) -> ModuleId {
-        let (name, span) = text.name.as_ref().map(|name| (name.text, name.span)).unwrap_or_default();
+    fn module(
+        &mut self,
+        text: &ast::Module,
+        parent: Option<ModuleId>,
+        is_built_in: bool,
+    ) -> ModuleId {
+        let (name, span) = text
+            .name
+            .as_ref()
+            .map(|name| (name.text, name.span))
+            .unwrap_or_default();
         let (id, first_entity) = (self.program.modules.len(), self.program.entities.len());
         let is_replaceable = is_built_in && is_replaceable(&name);
-        self.program.modules.push(Module { name, parent, is_replaceable, ..Module::default() });
+        self.program.modules.push(Module {
+            name,
+            parent,
+            is_replaceable,
+            ..Module::default()
+        });
         let outer = std::mem::replace(&mut self.module, id);
-        text.extends.iter().for_each(|extended| self.extend(extended));
+        text.extends
+            .iter()
+            .for_each(|extended| self.extend(extended));
         let natives: Vec<_> = mpcal_eval::library::operators()
             .filter(|o| parent.is_none() && name == o.module && (is_built_in || o.is_override))
             .collect();
         for native in natives.iter().filter(|_| is_built_in) {
             let defines = |unit: &Unit| matches!(unit, Unit::Definition(d) if declared(&d.name, d.parameters.len()) == native.name);
             if !text.units.iter().any(defines) {
-                let (name, kind) = (Symbol::from(native.name), EntityKind::Native(native.builtin));
-                let entity = self.program.add(name, span, id, native.parameters.to_vec(), kind);
-                self.program.modules[id].names.insert(name, Member { entity, is_local: false });
+                let (name, kind) = (
+                    Symbol::from(native.name),
+                    EntityKind::Native(native.builtin),
+                );
+                let entity = self
+                    .program
+                    .add(name, span, id, native.parameters.to_vec(), kind);
+                self.program.modules[id].names.insert(
+                    name,
+                    Member {
+                        entity,
+                        is_local: false,
+                    },
+                );
             }
         }
-        text.units.iter().for_each(|unit| self.unit(unit, &text.units));
+        text.units
+            .iter()
+            .for_each(|unit| self.unit(unit, &text.units));
         for native in natives {
-            let Some(member) = self.program.modules[id].names.get(native.name).copied() else { continue };
+            let Some(member) = self.program.modules[id].names.get(native.name).copied() else {
+                continue;
+            };
             let entity = self.program.entity_mut(member.entity);
             if entity.module == id
                 && entity.parameters == native.parameters
@@ -172,11 +221,18 @@ impl Resolver<'_> {
                 entity.kind = EntityKind::Native(native.builtin);
             }
             if entity.module == id && is_built_in {
-                entity.signature.follow_published_definition(native.module, native.name);
+                entity
+                    .signature
+                    .follow_published_definition(native.module, native.name);
             }
         }
-        let pending = self.program.entities[first_entity..].iter().filter(|e| matches!(e.kind, EntityKind::Pending));
-        for error in pending.map(|entity| never_defined(entity.name, entity.span)).collect::<Vec<_>>() {
+        let pending = self.program.entities[first_entity..]
+            .iter()
+            .filter(|e| matches!(e.kind, EntityKind::Pending));
+        for error in pending
+            .map(|entity| never_defined(entity.name, entity.span))
+            .collect::<Vec<_>>()
+        {
             self.report(error);
         }
         self.module = outer;
@@ -184,15 +240,23 @@ impl Resolver<'_> {
     }
 
     fn extend(&mut self, name: &Name) {
-        let Some(extended) = self.find_module(name) else { return };
+        let Some(extended) = self.find_module(name) else {
+            return;
+        };
         for (text, entity) in self.program.modules[extended].exports() {
-            let known = self.program.modules[self.module].names.get(&text).map(|member| member.entity);
+            let known = self.program.modules[self.module]
+                .names
+                .get(&text)
+                .map(|member| member.entity);
             match known {
                 None => self.insert(text, entity, false),
-                Some(known) if self.gives_way(known) && !self.gives_way(entity) => self.insert(text, entity, false),
+                Some(known) if self.gives_way(known) && !self.gives_way(entity) => {
+                    self.insert(text, entity, false)
+                }
                 Some(known) if self.gives_way(entity) && !self.gives_way(known) => {}
                 Some(known) => {
-                    let is_error = self.program.is_declaration(known) != self.program.is_declaration(entity);
+                    let is_error =
+                        self.program.is_declaration(known) != self.program.is_declaration(entity);
                     self.ambiguous(known, entity, name.span, is_error);
                 }
             }
@@ -202,40 +266,63 @@ impl Resolver<'_> {
         let submodules = from.submodules.clone();
         let own = &mut self.program.modules[self.module];
         let known: HashSet<_> = own.declarations.iter().copied().collect();
-        own.declarations.extend(declarations.into_iter().filter(|declaration| !known.contains(declaration)));
-        let known: HashSet<_> = own.assumptions.iter().map(|assumption| assumption.term.location).collect();
-        own.assumptions.extend(assumptions.into_iter().filter(|assumption| !known.contains(&assumption.term.location)));
+        own.declarations.extend(
+            declarations
+                .into_iter()
+                .filter(|declaration| !known.contains(declaration)),
+        );
+        let known: HashSet<_> = own
+            .assumptions
+            .iter()
+            .map(|assumption| assumption.term.location)
+            .collect();
+        own.assumptions.extend(
+            assumptions
+                .into_iter()
+                .filter(|assumption| !known.contains(&assumption.term.location)),
+        );
         own.submodules.extend(submodules);
     }
 
     /// Reports that the module named at `span` gives a second meaning, `new`, to the name of `known`.
     fn ambiguous(&mut self, known: EntityId, new: EntityId, span: Span, is_error: bool) {
         let (first, second) = (self.program.path(known).1, self.program.path(new).1);
-        let has_parameters = !self.program.modules[self.program.entity(first).module].declarations.is_empty();
+        let has_parameters = !self.program.modules[self.program.entity(first).module]
+            .declarations
+            .is_empty();
         if known == new || (first == second && !has_parameters) {
             return;
         }
         let (known, new) = (self.program.entity(known), self.program.entity(new));
         let message = format!("`{}` is defined twice", known.name);
         let diagnostic = match is_error {
-            true => Diagnostic::error("duplicate-name", span, message).and(known.span, "first defined here"),
-            false => Diagnostic::warning("duplicate-name", span, message).and(known.span, "this definition is used"),
+            true => Diagnostic::error("duplicate-name", span, message)
+                .and(known.span, "first defined here"),
+            false => Diagnostic::warning("duplicate-name", span, message)
+                .and(known.span, "this definition is used"),
         };
-        let diagnostic = diagnostic.because("this module defines it again").and(new.span, "defined again here");
+        let diagnostic = diagnostic
+            .because("this module defines it again")
+            .and(new.span, "defined again here");
         if is_error || self.out.len() < MAX_DIAGNOSTICS {
             self.report(diagnostic);
         }
     }
 
     fn insert(&mut self, name: Symbol, entity: EntityId, is_local: bool) {
-        self.program.modules[self.module].names.insert(name, Member { entity, is_local });
+        self.program.modules[self.module]
+            .names
+            .insert(name, Member { entity, is_local });
     }
 
     /// Returns the module-level entity that `name` refers to.
     pub(super) fn global(&self, name: Symbol) -> Option<EntityId> {
         let modules = &self.program.modules;
-        let mut enclosing = std::iter::successors(Some(self.module), |module| modules[*module].parent);
-        enclosing.find_map(|module| modules[module].names.get(&name)).map(|member| member.entity)
+        let mut enclosing =
+            std::iter::successors(Some(self.module), |module| modules[*module].parent);
+        enclosing
+            .find_map(|module| modules[module].names.get(&name))
+            .map(|member| member.entity)
     }
 
     /// Returns `true` if `entity` comes from a built-in module whose names a user may define again.
@@ -245,14 +332,25 @@ impl Resolver<'_> {
 
     /// Returns `true` if `name` has no meaning yet. Otherwise reports an error, because TLA+ has no shadowing.
     pub(super) fn check_unused(&mut self, name: Symbol, span: Span) -> bool {
-        let local = self.scope.iter().find(|(known, ..)| *known == name).map(|(_, span, _)| *span);
+        let local = self
+            .scope
+            .iter()
+            .find(|(known, ..)| *known == name)
+            .map(|(_, span, _)| *span);
         let error = |message| Diagnostic::error("duplicate-name", span, message);
         let global = self.global(name).filter(|entity| !self.gives_way(*entity));
-        if let Some(first) = local.or_else(|| global.map(|entity| self.program.entity(entity).span)) {
+        if let Some(first) = local.or_else(|| global.map(|entity| self.program.entity(entity).span))
+        {
             let error = error(format!("`{name}` is already defined"));
-            self.report(error.and(first, "first defined here").help("rename one of the two"));
+            self.report(
+                error
+                    .and(first, "first defined here")
+                    .help("rename one of the two"),
+            );
         } else if is_reserved(name) {
-            self.report(error(format!("`{name}` is built into TLA+ and cannot be defined")));
+            self.report(error(format!(
+                "`{name}` is built into TLA+ and cannot be defined"
+            )));
         } else {
             return true;
         }
@@ -278,24 +376,40 @@ impl Resolver<'_> {
     /// Resolves `unit`, which is one of the module's `units`.
     fn unit(&mut self, unit: &Unit, units: &[Unit]) {
         match unit {
-            Unit::Constants(names) => {
-                names.iter().for_each(|(name, arity)| self.declaration(name, *arity, EntityKind::Constant))
-            }
-            Unit::Variables(names) => names.iter().for_each(|name| self.declaration(name, 0, EntityKind::Variable)),
+            Unit::Constants(names) => names
+                .iter()
+                .for_each(|(name, arity)| self.declaration(name, *arity, EntityKind::Constant)),
+            Unit::Variables(names) => names
+                .iter()
+                .for_each(|name| self.declaration(name, 0, EntityKind::Variable)),
             Unit::Recursive(names) => {
                 for (name, arity) in names {
                     let parameters = recursive_parameters(name, *arity, units);
-                    self.declare(declared(name, *arity), name.span, parameters, EntityKind::Pending, false);
+                    self.declare(
+                        declared(name, *arity),
+                        name.span,
+                        parameters,
+                        EntityKind::Pending,
+                        false,
+                    );
                 }
             }
             Unit::Definition(definition) => self.define(definition),
             Unit::Statement(statement) => self.statement(statement),
             Unit::Instance(text) => {
-                let Some(instance) = self.instance(text) else { return };
+                let Some(instance) = self.instance(text) else {
+                    return;
+                };
                 match &text.name {
                     Some(name) => {
                         let arities = text.parameters.iter().map(|(_, arity)| *arity).collect();
-                        self.declare(name.text, name.span, arities, EntityKind::Instance(instance), text.local);
+                        self.declare(
+                            name.text,
+                            name.span,
+                            arities,
+                            EntityKind::Instance(instance),
+                            text.local,
+                        );
                     }
                     None => self.import_all(instance, text.local),
                 }
@@ -303,7 +417,9 @@ impl Resolver<'_> {
             Unit::Module(text) => {
                 let nested = self.module(text, Some(self.module), false);
                 let name = self.program.modules[nested].name;
-                let known = self.program.modules[self.module].submodules.insert(name, nested);
+                let known = self.program.modules[self.module]
+                    .submodules
+                    .insert(name, nested);
                 if let (Some(_), Some(name)) = (known, &text.name) {
                     let message = format!("module `{}` is defined twice", name.text);
                     self.report(Diagnostic::error("duplicate-name", name.span, message));
@@ -316,11 +432,24 @@ impl Resolver<'_> {
     fn declaration(&mut self, name: &Name, arity: usize, kind: EntityKind) {
         let text = declared(name, arity);
         let is_repeated = |known: &&super::program::Entity| {
-            std::mem::discriminant(&known.kind) == std::mem::discriminant(&kind) && known.parameters.len() == arity
+            std::mem::discriminant(&known.kind) == std::mem::discriminant(&kind)
+                && known.parameters.len() == arity
         };
-        if let Some(first) = self.global(text).map(|known| self.program.entity(known)).filter(is_repeated) {
-            let warning = Diagnostic::warning("duplicate-name", name.span, format!("`{text}` is declared twice"));
-            return self.report(warning.and(first.span, "first declared here").help("remove one of the two"));
+        if let Some(first) = self
+            .global(text)
+            .map(|known| self.program.entity(known))
+            .filter(is_repeated)
+        {
+            let warning = Diagnostic::warning(
+                "duplicate-name",
+                name.span,
+                format!("`{text}` is declared twice"),
+            );
+            return self.report(
+                warning
+                    .and(first.span, "first declared here")
+                    .help("remove one of the two"),
+            );
         }
         let entity = self.declare(text, name.span, vec![0; arity], kind, false);
         self.program.modules[self.module].declarations.push(entity);
@@ -330,12 +459,20 @@ impl Resolver<'_> {
         let (name, span) = (declared(&text.name, text.parameters.len()), text.name.span);
         self.defining = name;
         let arities: Vec<_> = text.parameters.iter().map(|(_, arity)| *arity).collect();
-        let own = self.program.modules[self.module].names.get(&name).map(|member| member.entity);
-        let mut entity = own.filter(|own| matches!(self.program.entity(*own).kind, EntityKind::Pending));
+        let own = self.program.modules[self.module]
+            .names
+            .get(&name)
+            .map(|member| member.entity);
+        let mut entity =
+            own.filter(|own| matches!(self.program.entity(*own).kind, EntityKind::Pending));
         if let Some(entity) = entity {
             let declaration = self.program.entity(entity);
             if declaration.parameters != arities {
-                self.report(differs_from_declaration(&text.name, declaration.span, declaration.parameters.len()));
+                self.report(differs_from_declaration(
+                    &text.name,
+                    declaration.span,
+                    declaration.parameters.len(),
+                ));
             }
             self.insert(name, entity, text.local);
         } else if text.domain.is_some() {
@@ -343,7 +480,8 @@ impl Resolver<'_> {
         }
         let is_recursive = entity.is_some();
         let definition = self.definition(name, text);
-        let entity = entity.unwrap_or_else(|| self.declare(name, span, arities, EntityKind::Pending, text.local));
+        let entity = entity
+            .unwrap_or_else(|| self.declare(name, span, arities, EntityKind::Pending, text.local));
         self.complete(entity, definition);
         if is_recursive && self.program.entity(entity).signature.primes_parameter() {
             self.report(Diagnostic::error(
@@ -356,7 +494,8 @@ impl Resolver<'_> {
 
     /// Checks the levels in `definition`, and makes it the definition of `entity`.
     pub(super) fn complete(&mut self, entity: EntityId, definition: Definition) {
-        let (signature, errors) = level::check(&self.program, &definition.parameters, &definition.body);
+        let (signature, errors) =
+            level::check(&self.program, &definition.parameters, &definition.body);
         errors.into_iter().for_each(|error| self.report(error));
         let entity = self.program.entity_mut(entity);
         (entity.kind, entity.signature) = (EntityKind::Defined(definition), signature);
@@ -373,7 +512,10 @@ impl Resolver<'_> {
         (self.defining, self.labels) = Default::default();
         let body = match (&statement.body, &statement.name) {
             (Some(body), _) => self.expr(body),
-            (None, Some(name)) => term(TermKind::Unsupported("cannot evaluate `ASSUME … PROVE …`".into()), name.span),
+            (None, Some(name)) => term(
+                TermKind::Unsupported("cannot evaluate `ASSUME … PROVE …`".into()),
+                name.span,
+            ),
             (None, None) => return,
         };
         let level = self.level(&body);
@@ -386,11 +528,23 @@ impl Resolver<'_> {
                 );
             }
             let name = statement.name.as_ref().map_or("", |name| &name.text).into();
-            self.program.modules[self.module].assumptions.push(NamedTerm { name, term: body.clone() });
+            self.program.modules[self.module]
+                .assumptions
+                .push(NamedTerm {
+                    name,
+                    term: body.clone(),
+                });
         }
         if let Some(name) = &statement.name {
             let entity = self.declare(name.text, name.span, Vec::new(), EntityKind::Pending, false);
-            self.complete(entity, Definition { name: (*name.text).into(), parameters: Vec::new(), body });
+            self.complete(
+                entity,
+                Definition {
+                    name: (*name.text).into(),
+                    parameters: Vec::new(),
+                    body,
+                },
+            );
         }
     }
 
@@ -401,7 +555,9 @@ impl Resolver<'_> {
         let parameters = self.parameters(&text.parameters);
         let declarations = self.program.modules[module].declarations.clone();
         let explicit = self.explicit_substitutions(text, &declarations);
-        let has_variables = declarations.iter().any(|declaration| self.program.is_variable(*declaration));
+        let has_variables = declarations
+            .iter()
+            .any(|declaration| self.program.is_variable(*declaration));
         let mut substitutions = Vec::new();
         for declaration in declarations {
             let entity = self.program.entity(declaration);
@@ -424,14 +580,27 @@ impl Resolver<'_> {
                     ),
                 },
             };
-            let (level, is_variable) = (self.level(&replacement), self.program.is_variable(declaration));
-            if has_variables && level > if is_variable { Level::State } else { Level::Constant } {
+            let (level, is_variable) = (
+                self.level(&replacement),
+                self.program.is_variable(declaration),
+            );
+            if has_variables
+                && level
+                    > if is_variable {
+                        Level::State
+                    } else {
+                        Level::Constant
+                    }
+            {
                 let message = format!(
                     "the {} `{name}` cannot be replaced by {level}",
                     if is_variable { "variable" } else { "constant" }
                 );
                 let span = super::program::span(replacement.location);
-                self.report(Diagnostic::error("level", span, message).and(declared_at, "it is declared here"));
+                self.report(
+                    Diagnostic::error("level", span, message)
+                        .and(declared_at, "it is declared here"),
+                );
             }
             if !matches!(replacement.kind, TermKind::Call(same, _) if same == declaration) {
                 substitutions.push((declaration, replacement));
@@ -439,9 +608,23 @@ impl Resolver<'_> {
         }
         self.scope.truncate(outer);
         let mut captured = Vec::new();
-        substitutions.iter().for_each(|(_, replacement)| self.capture(replacement, first_own, &mut captured));
-        let (name, span, owner) = (text.name.as_ref().map(|name| name.text), text.module.span, self.module);
-        self.program.instances.push(Instance { name, span, owner, module, captured, parameters, substitutions });
+        substitutions
+            .iter()
+            .for_each(|(_, replacement)| self.capture(replacement, first_own, &mut captured));
+        let (name, span, owner) = (
+            text.name.as_ref().map(|name| name.text),
+            text.module.span,
+            self.module,
+        );
+        self.program.instances.push(Instance {
+            name,
+            span,
+            owner,
+            module,
+            captured,
+            parameters,
+            substitutions,
+        });
         Some(self.program.instances.len() - 1)
     }
 
@@ -451,17 +634,27 @@ impl Resolver<'_> {
         text: &'t ast::ModuleInstance,
         declarations: &[EntityId],
     ) -> Vec<(Symbol, &'t ast::Expr)> {
-        let names: Vec<_> = declarations.iter().map(|declaration| self.program.entity(*declaration).name).collect();
+        let names: Vec<_> = declarations
+            .iter()
+            .map(|declaration| self.program.entity(*declaration).name)
+            .collect();
         let mut explicit: Vec<(Symbol, &ast::Expr)> = Vec::new();
         for (target, value) in &text.with {
             // The syntax tree has the same name for `-` and `-.`.
             let name = canonical(Symbol::from(self.sources.slice(target.span)));
             if !names.contains(&name) {
-                let message = format!("module `{}` has no constant or variable `{name}`", text.module.text);
+                let message = format!(
+                    "module `{}` has no constant or variable `{name}`",
+                    text.module.text
+                );
                 let error = Diagnostic::error("unknown-name", target.span, message);
                 self.report(error.suggest(&name, names.iter().map(|name| &**name)));
             } else if explicit.iter().any(|(earlier, _)| *earlier == name) {
-                self.report(Diagnostic::error("duplicate-name", target.span, format!("`{name}` is substituted twice")));
+                self.report(Diagnostic::error(
+                    "duplicate-name",
+                    target.span,
+                    format!("`{name}` is substituted twice"),
+                ));
             } else {
                 explicit.push((name, value));
             }
@@ -473,7 +666,10 @@ impl Resolver<'_> {
     fn capture(&self, term: &Term, first_own: usize, captured: &mut Vec<Parameter>) {
         if let TermKind::Local(id, arguments) = &term.kind {
             if (id.0 as usize) < first_own && captured.iter().all(|known| known.id != *id) {
-                captured.push(Parameter { id: *id, arity: arguments.len() });
+                captured.push(Parameter {
+                    id: *id,
+                    arity: arguments.len(),
+                });
             }
         }
         term.each_child(|child| self.capture(child, first_own, captured));
@@ -488,10 +684,19 @@ impl Resolver<'_> {
             }
             // The identity of an entity determines the reach of an override, so entities are shared exactly if SANY
             // shares them.
-            let origin = &self.program.modules[self.program.entity(self.program.source(inner)).module];
-            let is_closed = origin.declarations.is_empty() || self.program.modules[module].declarations.is_empty();
-            let Some(known) = self.global(name).filter(|known| !self.gives_way(*known) || self.gives_way(inner)) else {
-                let entity = if is_closed && !is_local { inner } else { self.program.import(instance, inner) };
+            let origin =
+                &self.program.modules[self.program.entity(self.program.source(inner)).module];
+            let is_closed = origin.declarations.is_empty()
+                || self.program.modules[module].declarations.is_empty();
+            let Some(known) = self
+                .global(name)
+                .filter(|known| !self.gives_way(*known) || self.gives_way(inner))
+            else {
+                let entity = if is_closed && !is_local {
+                    inner
+                } else {
+                    self.program.import(instance, inner)
+                };
                 self.insert(name, entity, is_local);
                 continue;
             };
@@ -499,7 +704,8 @@ impl Resolver<'_> {
                 continue;
             }
             let is_error = self.program.is_declaration(known)
-                || self.program.entity(known).parameters.len() != self.program.entity(inner).parameters.len();
+                || self.program.entity(known).parameters.len()
+                    != self.program.entity(inner).parameters.len();
             self.ambiguous(known, inner, span, is_error);
         }
     }
@@ -511,21 +717,46 @@ impl Resolver<'_> {
 /// requires only that the last parameter is an ordinary one.
 pub(super) fn recursive_parameters(name: &Name, count: usize, units: &[Unit]) -> Vec<usize> {
     let of_definition = |unit: &Unit| {
-        let Unit::Definition(text) = unit else { return None };
-        let is_match = text.parameters.len() == count && declared(&text.name, count) == declared(name, count);
-        is_match.then(|| text.parameters.iter().map(|(_, arity)| *arity).collect::<Vec<_>>())
+        let Unit::Definition(text) = unit else {
+            return None;
+        };
+        let is_match =
+            text.parameters.len() == count && declared(&text.name, count) == declared(name, count);
+        is_match.then(|| {
+            text.parameters
+                .iter()
+                .map(|(_, arity)| *arity)
+                .collect::<Vec<_>>()
+        })
     };
 
-    let arities = units.iter().find_map(of_definition).filter(|arities| arities.last() == Some(&0));
+    let arities = units
+        .iter()
+        .find_map(of_definition)
+        .filter(|arities| arities.last() == Some(&0));
     arities.unwrap_or_else(|| vec![0; count])
 }
 
 pub(super) fn never_defined(name: Symbol, span: Span) -> Diagnostic {
-    Diagnostic::error("unknown-name", span, format!("`{name}` is declared `RECURSIVE` but never defined"))
+    Diagnostic::error(
+        "unknown-name",
+        span,
+        format!("`{name}` is declared `RECURSIVE` but never defined"),
+    )
 }
 
 pub(super) fn differs_from_declaration(name: &Name, declaration: Span, arity: usize) -> Diagnostic {
-    Diagnostic::error("arity", name.span, format!("the parameters of `{}` differ from its declaration", name.text))
-        .and(declaration, format!("it is declared with {}", count_of(arity, "parameter")))
-        .help("give both the same number of parameters, of which the last must not be an operator")
+    Diagnostic::error(
+        "arity",
+        name.span,
+        format!(
+            "the parameters of `{}` differ from its declaration",
+            name.text
+        ),
+    )
+    .and(
+        declaration,
+        format!("it is declared with {}", count_of(arity, "parameter")),
+    )
+    .help("give both the same number of parameters, of which the last must not be an operator")
 }

@@ -30,8 +30,16 @@ enum Field {
 
 /// Returns the names in the order in which TLC interns them, with duplicates.
 pub(super) fn names(files: &Files, configuration: &Configuration) -> Vec<Arc<str>> {
-    let names = configuration.words.iter().map(|word| Arc::from(&**word)).collect();
-    let mut order = Interner { files, names, done: HashSet::new() };
+    let names = configuration
+        .words
+        .iter()
+        .map(|word| Arc::from(&**word))
+        .collect();
+    let mut order = Interner {
+        files,
+        names,
+        done: HashSet::new(),
+    };
     order.add("<start>", Field::Words);
     if let Some(root) = &files.list[0].module.name {
         order.parse(&root.text);
@@ -68,9 +76,17 @@ impl<'f> Interner<'f> {
     fn list(&self, module: &str, field: Field) -> Vec<&'f str> {
         let file = self.file(module);
         if file.is_none_or(|file| file.is_built_in) {
-            let is_named = |line: &&str| line.strip_prefix(module).is_some_and(|rest| rest.starts_with('|'));
+            let is_named = |line: &&str| {
+                line.strip_prefix(module)
+                    .is_some_and(|rest| rest.starts_with('|'))
+            };
             if let Some(line) = LIBRARY.lines().find(is_named) {
-                return line.split('|').nth(field as usize).unwrap_or_default().split_whitespace().collect();
+                return line
+                    .split('|')
+                    .nth(field as usize)
+                    .unwrap_or_default()
+                    .split_whitespace()
+                    .collect();
             }
         }
         let Some(file) = file else { return Vec::new() };
@@ -83,7 +99,8 @@ impl<'f> Interner<'f> {
     }
 
     fn add(&mut self, module: &str, field: Field) {
-        self.names.extend(self.list(module, field).into_iter().map(Arc::from));
+        self.names
+            .extend(self.list(module, field).into_iter().map(Arc::from));
     }
 
     fn parse(&mut self, module: &'f str) {
@@ -106,18 +123,26 @@ impl<'f> Interner<'f> {
                 self.parse(next);
                 self.extend(next);
             }
-            self.dependencies(module).into_iter().for_each(|next| self.instantiate(next));
+            self.dependencies(module)
+                .into_iter()
+                .for_each(|next| self.instantiate(next));
         }
     }
 
     fn analyse(&mut self, module: &'f str) {
         if self.done.insert((Step::Analyse, module)) {
-            self.dependencies(module).into_iter().for_each(|next| self.analyse(next));
+            self.dependencies(module)
+                .into_iter()
+                .for_each(|next| self.analyse(next));
             self.add(module, Field::Strings);
         }
     }
 
     fn dependencies(&self, module: &str) -> Vec<&'f str> {
-        [self.list(module, Field::Extends), self.list(module, Field::Instantiates)].concat()
+        [
+            self.list(module, Field::Extends),
+            self.list(module, Field::Instantiates),
+        ]
+        .concat()
     }
 }

@@ -8,7 +8,9 @@
 
 use std::collections::HashMap;
 
-use mpcal_eval::spec::{Builtin, Definition, DefinitionId, LocalId, Location, NamedTerm, Parameter, Term, TermKind};
+use mpcal_eval::spec::{
+    Builtin, Definition, DefinitionId, LocalId, Location, NamedTerm, Parameter, Term, TermKind,
+};
 
 use super::level::Signature;
 use crate::base::source::Span;
@@ -108,7 +110,9 @@ impl Module {
     /// Returns the names that are not `LOCAL`, in a deterministic order.
     pub(super) fn exports(&self) -> Vec<(Symbol, EntityId)> {
         let exported = self.names.iter().filter(|(_, member)| !member.is_local);
-        let mut exports: Vec<_> = exported.map(|(name, member)| (*name, member.entity)).collect();
+        let mut exports: Vec<_> = exported
+            .map(|(name, member)| (*name, member.entity))
+            .collect();
         exports.sort_unstable_by_key(|(_, entity)| *entity);
         exports
     }
@@ -133,7 +137,14 @@ impl Program {
         kind: EntityKind,
     ) -> EntityId {
         let signature = Signature::of(&kind, parameters.len());
-        self.entities.push(Entity { name, span, module, parameters, kind, signature });
+        self.entities.push(Entity {
+            name,
+            span,
+            module,
+            parameters,
+            kind,
+            signature,
+        });
         DefinitionId(self.entities.len() as u32 - 1)
     }
 
@@ -145,7 +156,10 @@ impl Program {
 
     /// Returns a new parameter that takes `arity` arguments.
     pub(super) fn parameter(&mut self, arity: usize) -> Parameter {
-        Parameter { id: self.local(vec![0; arity]), arity }
+        Parameter {
+            id: self.local(vec![0; arity]),
+            arity,
+        }
     }
 
     /// Returns the entity `inner` as it is seen through `instance`. Equal arguments give equal results.
@@ -156,8 +170,16 @@ impl Program {
         let (through, entity) = (&self.instances[instance], self.entity(inner));
         let own = through.parameters.iter().map(|parameter| parameter.arity);
         let parameters = own.chain(entity.parameters.iter().copied()).collect();
-        let signature = entity.signature.after(through.captured.len() + through.parameters.len());
-        let id = self.add(entity.name, entity.span, through.owner, parameters, EntityKind::Import(instance, inner));
+        let signature = entity
+            .signature
+            .after(through.captured.len() + through.parameters.len());
+        let id = self.add(
+            entity.name,
+            entity.span,
+            through.owner,
+            parameters,
+            EntityKind::Import(instance, inner),
+        );
         self.entity_mut(id).signature = signature;
         self.imports.insert((instance, inner), id);
         id
@@ -165,7 +187,9 @@ impl Program {
 
     /// Returns the instance through which `id` is imported and the entity behind it, or `None` if `id` is no import.
     pub(super) fn imported(&self, id: EntityId) -> Option<(InstanceId, EntityId)> {
-        let EntityKind::Import(instance, inner) = self.entity(id).kind else { return None };
+        let EntityKind::Import(instance, inner) = self.entity(id).kind else {
+            return None;
+        };
         Some((instance, inner))
     }
 
@@ -182,7 +206,10 @@ impl Program {
     /// Returns the entity that has the same body as `id`, by skipping the instances that have nothing to substitute.
     pub(super) fn source(&self, mut id: EntityId) -> EntityId {
         while let Some((instance, inner)) = self.imported(id) {
-            if !self.modules[self.instances[instance].module].declarations.is_empty() {
+            if !self.modules[self.instances[instance].module]
+                .declarations
+                .is_empty()
+            {
                 break;
             }
             id = inner;
@@ -192,25 +219,40 @@ impl Program {
 
     /// Returns the instantiated module if `id` is the name of an instance.
     pub(super) fn instantiated(&self, id: EntityId) -> Option<ModuleId> {
-        let EntityKind::Instance(instance) = self.entity(self.path(id).1).kind else { return None };
+        let EntityKind::Instance(instance) = self.entity(self.path(id).1).kind else {
+            return None;
+        };
         Some(self.instances[instance].module)
     }
 
     /// Returns the meaning of `I!name`, where `id` is the instance `I`.
     pub(super) fn member(&mut self, id: EntityId, name: Symbol) -> Option<EntityId> {
         let (mut path, base) = self.path(id);
-        let EntityKind::Instance(instance) = self.entity(base).kind else { return None };
+        let EntityKind::Instance(instance) = self.entity(base).kind else {
+            return None;
+        };
         path.push(instance);
-        let member = *self.modules[self.instances[instance].module].names.get(&name)?;
+        let member = *self.modules[self.instances[instance].module]
+            .names
+            .get(&name)?;
         if member.is_local || self.is_declaration(member.entity) {
             return None;
         }
-        Some(path.into_iter().rev().fold(member.entity, |inner, instance| self.import(instance, inner)))
+        Some(
+            path.into_iter()
+                .rev()
+                .fold(member.entity, |inner, instance| {
+                    self.import(instance, inner)
+                }),
+        )
     }
 
     /// Returns `true` if `id` is a constant or a variable.
     pub(super) fn is_declaration(&self, id: EntityId) -> bool {
-        matches!(self.entity(id).kind, EntityKind::Constant | EntityKind::Variable)
+        matches!(
+            self.entity(id).kind,
+            EntityKind::Constant | EntityKind::Variable
+        )
     }
 
     /// Returns `true` if `id` is a variable.
@@ -220,24 +262,49 @@ impl Program {
 }
 
 pub(super) fn location(span: Span) -> Location {
-    Location { start: span.start, end: span.end }
+    Location {
+        start: span.start,
+        end: span.end,
+    }
 }
 
 pub(super) fn span(location: Location) -> Span {
-    Span { start: location.start, end: location.end }
+    Span {
+        start: location.start,
+        end: location.end,
+    }
 }
 
 pub(super) fn term(kind: TermKind, span: Span) -> Term {
-    Term { kind, location: location(span) }
+    Term {
+        kind,
+        location: location(span),
+    }
 }
 
 /// Returns the argument that passes `parameter` on to another operator. `fresh` must return an unused id.
-pub(super) fn forward(parameter: Parameter, location: Location, mut fresh: impl FnMut() -> LocalId) -> Term {
+pub(super) fn forward(
+    parameter: Parameter,
+    location: Location,
+    mut fresh: impl FnMut() -> LocalId,
+) -> Term {
     let names: Vec<_> = (0..parameter.arity).map(|_| fresh()).collect();
-    let arguments = names.iter().map(|id| Term { kind: TermKind::Local(*id, Vec::new()), location }).collect();
-    let call = Term { kind: TermKind::Local(parameter.id, arguments), location };
+    let arguments = names
+        .iter()
+        .map(|id| Term {
+            kind: TermKind::Local(*id, Vec::new()),
+            location,
+        })
+        .collect();
+    let call = Term {
+        kind: TermKind::Local(parameter.id, arguments),
+        location,
+    };
     if names.is_empty() {
         return call;
     }
-    Term { kind: TermKind::Lambda(names, Box::new(call)), location }
+    Term {
+        kind: TermKind::Lambda(names, Box::new(call)),
+        location,
+    }
 }

@@ -71,9 +71,16 @@ pub(super) fn canonical(name: Symbol) -> Symbol {
         "ℝ" => Symbol::from("Real"),
         text if text.starts_with(|c: char| c.is_ascii_alphanumeric()) => name,
         text => {
-            let lookups = [operators::infix, operators::prefix, operators::postfix, operators::call];
+            let lookups = [
+                operators::infix,
+                operators::prefix,
+                operators::postfix,
+                operators::call,
+            ];
             let operator = lookups.into_iter().find_map(|lookup| lookup(text));
-            operator.filter(|operator| operator.name != text).map_or(name, |operator| Symbol::from(operator.name))
+            operator
+                .filter(|operator| operator.name != text)
+                .map_or(name, |operator| Symbol::from(operator.name))
         }
     }
 }
@@ -89,8 +96,15 @@ pub(super) fn declared(name: &Name, arity: usize) -> Symbol {
 impl Resolver<'_> {
     /// Returns the meaning of a canonical name in the current scope.
     pub(super) fn lookup(&self, name: Symbol) -> Option<Target> {
-        let local = self.scope.iter().rev().find(|(known, ..)| *known == name).map(|(.., target)| *target);
-        local.or_else(|| built_in(&name)).or_else(|| self.global(name).map(Target::Entity))
+        let local = self
+            .scope
+            .iter()
+            .rev()
+            .find(|(known, ..)| *known == name)
+            .map(|(.., target)| *target);
+        local
+            .or_else(|| built_in(&name))
+            .or_else(|| self.global(name).map(Target::Entity))
     }
 
     /// Returns the meaning of `name`, or reports that it has none.
@@ -104,18 +118,35 @@ impl Resolver<'_> {
     }
 
     fn unknown(&self, name: Symbol, span: Span) -> Diagnostic {
-        if let Some(operator) = mpcal_eval::library::operators().find(|operator| name == operator.name) {
-            return Diagnostic::error("unknown-operator", span, format!("`{name}` is not defined here"))
-                .because(format!("it is an operator of the module `{}`", operator.module))
-                .help(format!("add `{}` to `EXTENDS`", operator.module));
+        if let Some(operator) =
+            mpcal_eval::library::operators().find(|operator| name == operator.name)
+        {
+            return Diagnostic::error(
+                "unknown-operator",
+                span,
+                format!("`{name}` is not defined here"),
+            )
+            .because(format!(
+                "it is an operator of the module `{}`",
+                operator.module
+            ))
+            .help(format!("add `{}` to `EXTENDS`", operator.module));
         }
-        let error = Diagnostic::error("unknown-name", span, format!("`{name}` is not defined here"));
+        let error = Diagnostic::error(
+            "unknown-name",
+            span,
+            format!("`{name}` is not defined here"),
+        );
         if name == self.defining {
-            return error.help(format!("to define it recursively, declare it first with `RECURSIVE {name}`"));
+            return error.help(format!(
+                "to define it recursively, declare it first with `RECURSIVE {name}`"
+            ));
         }
         let global = self.program.modules[self.module].names.keys();
         let known = self.scope.iter().map(|(known, ..)| known).chain(global);
-        error.help("a name must be declared or defined before it is used").suggest(&name, known.map(|known| &**known))
+        error
+            .help("a name must be declared or defined before it is used")
+            .suggest(&name, known.map(|known| &**known))
     }
 
     /// Returns the arity of each parameter of `target`.
@@ -158,7 +189,11 @@ impl Resolver<'_> {
             return None;
         }
         for (argument, arity) in arguments.iter().zip(arities) {
-            terms.push(if *arity == 0 { self.expr(argument) } else { self.argument(argument, *arity) });
+            terms.push(if *arity == 0 {
+                self.expr(argument)
+            } else {
+                self.argument(argument, *arity)
+            });
         }
         Some(())
     }
@@ -166,8 +201,20 @@ impl Resolver<'_> {
     /// Resolves an expression if `arity` is 0, and otherwise an operator with that many parameters, as a lambda.
     pub(super) fn argument(&mut self, e: &Expr, arity: usize) -> Term {
         let resolved = match &e.kind {
-            ExprKind::Name(text) => self.reference(&[(Name { text: *text, span: e.span }, Vec::new())], arity, e.span),
-            ExprKind::Qualified(parts) | ExprKind::Subexpression(parts) => self.reference(parts, arity, e.span),
+            ExprKind::Name(text) => self.reference(
+                &[(
+                    Name {
+                        text: *text,
+                        span: e.span,
+                    },
+                    Vec::new(),
+                )],
+                arity,
+                e.span,
+            ),
+            ExprKind::Qualified(parts) | ExprKind::Subexpression(parts) => {
+                self.reference(parts, arity, e.span)
+            }
             ExprKind::Lambda(names, body) if names.len() == arity => {
                 let outer = self.scope.len();
                 let kind = TermKind::Lambda(self.bind_all(names), Box::new(self.expr(body)));
@@ -189,21 +236,36 @@ impl Resolver<'_> {
             // An operator that is passed as an argument has no arguments of its own.
             if arity == 0 || !arguments.is_empty() {
                 let arguments: Vec<_> = arguments.iter().collect();
-                let missing = if terms.len() == seen { &arities[seen..] } else { &[] };
+                let missing = if terms.len() == seen {
+                    &arities[seen..]
+                } else {
+                    &[]
+                };
                 self.arguments(name, missing, &arguments, &mut terms)?;
             }
             seen = arities.len();
-            let Some((next, _)) = parts.get(at + 1) else { break };
+            let Some((next, _)) = parts.get(at + 1) else {
+                break;
+            };
             let instance = match target {
-                Target::Entity(entity) => self.program.instantiated(entity).map(|module| (entity, module)),
-                Target::Local(_) | Target::Builtin(..) | Target::Boolean(_) | Target::Guarantees => None,
+                Target::Entity(entity) => self
+                    .program
+                    .instantiated(entity)
+                    .map(|module| (entity, module)),
+                Target::Local(_)
+                | Target::Builtin(..)
+                | Target::Boolean(_)
+                | Target::Guarantees => None,
             };
             let Some((instance, module)) = instance else {
                 return self.select(target, terms, &parts[at + 1..], arity, span);
             };
             let Some(member) = self.program.member(instance, canonical(next.text)) else {
                 let module = &self.program.modules[module];
-                let message = format!("module `{}` exports no definition `{}`", module.name, next.text);
+                let message = format!(
+                    "module `{}` exports no definition `{}`",
+                    module.name, next.text
+                );
                 let error = Diagnostic::error("unknown-name", next.span, message);
                 self.report(error.suggest(&next.text, module.names.keys().map(|known| &**known)));
                 return None;
@@ -214,26 +276,42 @@ impl Resolver<'_> {
     }
 
     /// Applies `target` to `arguments`. If `arity` is not 0, returns a lambda that takes the remaining arguments.
-    pub(super) fn call(&mut self, target: Target, mut arguments: Vec<Term>, arity: usize, span: Span) -> Option<Term> {
+    pub(super) fn call(
+        &mut self,
+        target: Target,
+        mut arguments: Vec<Term>,
+        arity: usize,
+        span: Span,
+    ) -> Option<Term> {
         let arities = self.parameters_of(target);
-        if arities.len() != arguments.len() + arity || arities[arguments.len()..].iter().any(|arity| *arity > 0) {
+        if arities.len() != arguments.len() + arity
+            || arities[arguments.len()..].iter().any(|arity| *arity > 0)
+        {
             self.report(expected_operator(arity, span));
             return None;
         }
         let names: Vec<_> = (0..arity).map(|_| self.program.local(Vec::new())).collect();
-        arguments.extend(names.iter().map(|id| term(TermKind::Local(*id, Vec::new()), span)));
+        arguments.extend(
+            names
+                .iter()
+                .map(|id| term(TermKind::Local(*id, Vec::new()), span)),
+        );
         let kind = match target {
             Target::Entity(entity) if self.program.instantiated(entity).is_some() => {
                 let name = self.program.entity(entity).name;
-                let error =
-                    Diagnostic::error("unknown-name", span, format!("`{name}` is an instance, not an operator"));
+                let error = Diagnostic::error(
+                    "unknown-name",
+                    span,
+                    format!("`{name}` is an instance, not an operator"),
+                );
                 self.report(error.help(format!("name one of its definitions, as in `{name}!Op`")));
                 return None;
             }
             Target::Entity(entity) => {
                 if let Some((instance, _)) = self.program.imported(entity) {
                     let captured = self.program.instances[instance].captured.clone();
-                    let pass = |local| forward(local, location(span), || self.program.local(Vec::new()));
+                    let pass =
+                        |local| forward(local, location(span), || self.program.local(Vec::new()));
                     arguments.splice(0..0, captured.into_iter().map(pass));
                 }
                 TermKind::Call(entity, arguments)
@@ -241,22 +319,38 @@ impl Resolver<'_> {
             Target::Local(id) => TermKind::Local(id, arguments),
             Target::Builtin(builtin, _) => TermKind::Builtin(builtin, arguments),
             Target::Boolean(value) => TermKind::Literal(Value::Bool(value)),
-            Target::Guarantees => TermKind::Unsupported("cannot check a formula with `-+->`".into()),
+            Target::Guarantees => {
+                TermKind::Unsupported("cannot check a formula with `-+->`".into())
+            }
         };
         let call = term(kind, span);
-        Some(if names.is_empty() { call } else { term(TermKind::Lambda(names, Box::new(call)), span) })
+        Some(if names.is_empty() {
+            call
+        } else {
+            term(TermKind::Lambda(names, Box::new(call)), span)
+        })
     }
 }
 
 /// Returns the term that stands in for an expression whose error has been reported.
 fn placeholder(span: Span) -> Term {
-    term(TermKind::Unsupported("this expression is invalid".into()), span)
+    term(
+        TermKind::Unsupported("this expression is invalid".into()),
+        span,
+    )
 }
 
 fn expected_operator(arity: usize, span: Span) -> Diagnostic {
     if arity == 0 {
         return Diagnostic::error("arity", span, "expected an expression, found an operator");
     }
-    Diagnostic::error("arity", span, format!("expected an operator with {}", count_of(arity, "ordinary parameter")))
-        .help("pass the name of such an operator, or a `LAMBDA`")
+    Diagnostic::error(
+        "arity",
+        span,
+        format!(
+            "expected an operator with {}",
+            count_of(arity, "ordinary parameter")
+        ),
+    )
+    .help("pass the name of such an operator, or a `LAMBDA`")
 }

@@ -23,18 +23,37 @@ pub(super) fn build(
     let module = &program.modules[root];
     let is_variable = |id: &&_| {
         program.is_variable(**id)
-            && module.names.get(&program.entity(**id).name).is_some_and(|member| member.entity == **id)
+            && module
+                .names
+                .get(&program.entity(**id).name)
+                .is_some_and(|member| member.entity == **id)
     };
-    let variables: Vec<_> = module.declarations.iter().filter(is_variable).map(|id| program.entity(*id).name).collect();
+    let variables: Vec<_> = module
+        .declarations
+        .iter()
+        .filter(is_variable)
+        .map(|id| program.entity(*id).name)
+        .collect();
     let mut instantiator = Instantiator::new(program, root, overrides, &variables);
-    let mut spec = Spec { variables: variables.iter().map(|name| (**name).into()).collect(), ..Spec::default() };
+    let mut spec = Spec {
+        variables: variables.iter().map(|name| (**name).into()).collect(),
+        ..Spec::default()
+    };
     for NamedTerm { name, term } in &module.assumptions {
-        spec.assumptions.push(NamedTerm { name: name.clone(), term: instantiator.root_term(term) });
+        spec.assumptions.push(NamedTerm {
+            name: name.clone(),
+            term: instantiator.root_term(term),
+        });
     }
     let (mut init, mut next) = (None, None);
     for entry in &configuration.named {
-        let Some(formula) = formula(program, root, overrides, entry, out) else { continue };
-        let named = NamedTerm { name: (*entry.name).into(), term: instantiator.root_term(&formula) };
+        let Some(formula) = formula(program, root, overrides, entry, out) else {
+            continue;
+        };
+        let named = NamedTerm {
+            name: (*entry.name).into(),
+            term: instantiator.root_term(&formula),
+        };
         match entry.keyword {
             "SPECIFICATION" => spec.behaviour = Some(Behaviour::Specification(named)),
             "INIT" => init = Some(named),
@@ -49,15 +68,23 @@ pub(super) fn build(
             "POSTCONDITION" | "POSTCONDITIONS" => spec.postconditions.push(named),
             "_POSSIBLE" => spec.possibilities.push(named),
             keyword => out.push(
-                Diagnostic::warning("configuration", entry.span, format!("`{keyword}` has no effect"))
-                    .because("only TLC evaluates it"),
+                Diagnostic::warning(
+                    "configuration",
+                    entry.span,
+                    format!("`{keyword}` has no effect"),
+                )
+                .because("only TLC evaluates it"),
             ),
         }
     }
     if let (Some(init), Some(next)) = (init, next) {
         spec.behaviour = Some(Behaviour::InitAndNext(init, next));
     }
-    spec.local_names = program.local_names.iter().map(|(id, name)| (*id, (**name).into())).collect();
+    spec.local_names = program
+        .local_names
+        .iter()
+        .map(|(id, name)| (*id, (**name).into()))
+        .collect();
     spec.definitions = instantiator.finish(out);
     spec
 }
@@ -70,13 +97,25 @@ fn formula(
     entry: &SectionEntry,
     out: &mut Diagnostics,
 ) -> Option<Term> {
-    let SectionEntry { keyword, name, span, .. } = *entry;
+    let SectionEntry {
+        keyword,
+        name,
+        span,
+        ..
+    } = *entry;
     let module = &program.modules[root];
     let error = |message| Diagnostic::error("configuration", span, message);
-    let Some(id) = module.names.get(&name).map(|member| member.entity).filter(|id| program.instantiated(*id).is_none())
+    let Some(id) = module
+        .names
+        .get(&name)
+        .map(|member| member.entity)
+        .filter(|id| program.instantiated(*id).is_none())
     else {
         if let Some(super::reference::Target::Boolean(value)) = super::reference::built_in(&name) {
-            return Some(term(TermKind::Literal(mpcal_values::Value::Bool(value)), span));
+            return Some(term(
+                TermKind::Literal(mpcal_values::Value::Bool(value)),
+                span,
+            ));
         }
         let error = error(format!("module `{}` does not define `{name}`", module.name));
         out.push(error.suggest(&name, module.names.keys().map(|known| &**known)));
@@ -84,8 +123,10 @@ fn formula(
     };
     let entity = program.entity(overrides.replacement(program, id).unwrap_or(id));
     if !entity.parameters.is_empty() {
-        let error = error(format!("`{name}` has parameters, so `{keyword}` cannot name it"))
-            .and(entity.span, "it is defined here");
+        let error = error(format!(
+            "`{name}` has parameters, so `{keyword}` cannot name it"
+        ))
+        .and(entity.span, "it is defined here");
         out.push(error.help("define an operator without parameters that applies it"));
         return None;
     }
@@ -97,7 +138,11 @@ fn formula(
                 format!("define `[][{name}]_vars` and list that under `PROPERTY`")
             }
         };
-        out.push(error.and(entity.span, format!("it is {}", entity.signature.level)).help(help));
+        out.push(
+            error
+                .and(entity.span, format!("it is {}", entity.signature.level))
+                .help(help),
+        );
         return None;
     }
     Some(term(TermKind::Call(id, Vec::new()), entity.span))
@@ -113,25 +158,34 @@ pub(super) fn check_behaviour(
     follow_tlc: bool,
     out: &mut Diagnostics,
 ) {
-    let find = |keyword| configuration.named.iter().find(|entry| entry.keyword == keyword).map(|entry| entry.span);
+    let find = |keyword| {
+        configuration
+            .named
+            .iter()
+            .find(|entry| entry.keyword == keyword)
+            .map(|entry| entry.span)
+    };
     let error = |span, message: &str| Diagnostic::error("configuration", span, message);
     let has_formulas = !spec.invariants.is_empty() || !spec.properties.is_empty();
     out.push(match (find("SPECIFICATION"), find("INIT"), find("NEXT")) {
-        (Some(specification), Some(other), _) | (Some(specification), _, Some(other)) => {
-            error(other, "`INIT` and `NEXT` cannot be combined with `SPECIFICATION`")
-                .and(specification, "the specification is named here")
-                .help("remove either `SPECIFICATION`, or `INIT` and `NEXT`")
-        }
+        (Some(specification), Some(other), _) | (Some(specification), _, Some(other)) => error(
+            other,
+            "`INIT` and `NEXT` cannot be combined with `SPECIFICATION`",
+        )
+        .and(specification, "the specification is named here")
+        .help("remove either `SPECIFICATION`, or `INIT` and `NEXT`"),
         (None, Some(init), None) => error(init, "the configuration has `INIT` but no `NEXT`"),
         (None, None, Some(next)) => error(next, "the configuration has `NEXT` but no `INIT`"),
         (None, None, None) if has_formulas || (follow_tlc && !spec.variables.is_empty()) => {
             error(start, "the configuration names no specification").help(ADD_BEHAVIOUR)
         }
-        (None, None, None) if !spec.variables.is_empty() => {
-            Diagnostic::warning("configuration", start, "the configuration names no specification")
-                .because("only the assumptions are checked")
-                .help(ADD_BEHAVIOUR)
-        }
+        (None, None, None) if !spec.variables.is_empty() => Diagnostic::warning(
+            "configuration",
+            start,
+            "the configuration names no specification",
+        )
+        .because("only the assumptions are checked")
+        .help(ADD_BEHAVIOUR),
         (Some(_), None, None) | (None, Some(_), Some(_)) | (None, None, None) => return,
     });
 }

@@ -35,27 +35,50 @@ impl Resolver<'_> {
         span: Span,
     ) -> Option<Term> {
         let Some(whole) = self.definition_of(target) else {
-            let error =
-                Diagnostic::error("unknown-name", span, "the name before `!` is neither an instance nor a definition");
+            let error = Diagnostic::error(
+                "unknown-name",
+                span,
+                "the name before `!` is neither an instance nor a definition",
+            );
             return Some(self.invalid(error));
         };
-        let (mut cursor, mut parameters) = (Cursor { term: &whole.body, lets: Vec::new() }, whole.parameters.clone());
+        let (mut cursor, mut parameters) = (
+            Cursor {
+                term: &whole.body,
+                lets: Vec::new(),
+            },
+            whole.parameters.clone(),
+        );
         let of_instances = self.parameters_of(target).len() - parameters.len();
         let mut rest = selectors.iter();
         while let Some((selector, given)) = rest.next() {
             if matches!(cursor.term.kind, TermKind::Unsupported(_)) {
                 return Some(term(cursor.term.kind.clone(), span));
             }
-            let Some(passed) =
-                cursor.advance(&self.program, canonical(selector.text), || rest.next().map(|(next, _)| next.text))
-            else {
-                let message = format!("`{}` has no subexpression `{}` here", whole.name, selector.text);
-                return Some(self.invalid(Diagnostic::error("unknown-name", selector.span, message)));
+            let Some(passed) = cursor.advance(&self.program, canonical(selector.text), || {
+                rest.next().map(|(next, _)| next.text)
+            }) else {
+                let message = format!(
+                    "`{}` has no subexpression `{}` here",
+                    whole.name, selector.text
+                );
+                return Some(self.invalid(Diagnostic::error(
+                    "unknown-name",
+                    selector.span,
+                    message,
+                )));
             };
             if arity == 0 || !given.is_empty() {
-                let missing = passed.iter().filter(|_| arguments.len() == of_instances + parameters.len());
+                let missing = passed
+                    .iter()
+                    .filter(|_| arguments.len() == of_instances + parameters.len());
                 let arities: Vec<_> = missing.map(|parameter| parameter.arity).collect();
-                self.arguments(selector, &arities, &given.iter().collect::<Vec<_>>(), &mut arguments)?;
+                self.arguments(
+                    selector,
+                    &arities,
+                    &given.iter().collect::<Vec<_>>(),
+                    &mut arguments,
+                )?;
             }
             parameters.extend(passed);
         }
@@ -68,35 +91,58 @@ impl Resolver<'_> {
             kind: TermKind::Let(definitions.to_vec(), Box::new(body)),
         };
         let body = cursor.lets.iter().rev().fold(cursor.term.clone(), enclose);
-        let name = selectors.iter().fold(whole.name.to_string(), |name, (next, _)| format!("{name}!{}", next.text));
+        let name = selectors
+            .iter()
+            .fold(whole.name.to_string(), |name, (next, _)| {
+                format!("{name}!{}", next.text)
+            });
         let arities = parameters.iter().map(|parameter| parameter.arity).collect();
-        let part = Definition { name: name.as_str().into(), parameters, body };
+        let part = Definition {
+            name: name.as_str().into(),
+            parameters,
+            body,
+        };
         let Target::Entity(entity) = target else {
             let id = self.program.local(arities);
             let call = self.call(Target::Local(id), arguments, arity, span)?;
             let enclose = |body| term(TermKind::Let(vec![(id, part)], body), span);
             return Some(match call.kind {
-                TermKind::Lambda(names, body) => term(TermKind::Lambda(names, Box::new(enclose(body))), span),
+                TermKind::Lambda(names, body) => {
+                    term(TermKind::Lambda(names, Box::new(enclose(body))), span)
+                }
                 kind => enclose(Box::new(term(kind, span))),
             });
         };
         let (path, base) = self.program.path(entity);
-        let added =
-            self.program.add(Symbol::from(name), span, self.program.entity(base).module, arities, EntityKind::Pending);
+        let added = self.program.add(
+            Symbol::from(name),
+            span,
+            self.program.entity(base).module,
+            arities,
+            EntityKind::Pending,
+        );
         self.complete(added, part);
-        let added = path.into_iter().rev().fold(added, |inner, instance| self.program.import(instance, inner));
+        let added = path.into_iter().rev().fold(added, |inner, instance| {
+            self.program.import(instance, inner)
+        });
         self.call(Target::Entity(added), arguments, arity, span)
     }
 
     fn definition_of(&self, target: Target) -> Option<Definition> {
         match target {
             Target::Entity(entity) => {
-                let EntityKind::Defined(definition) = &self.program.entity(self.program.path(entity).1).kind else {
+                let EntityKind::Defined(definition) =
+                    &self.program.entity(self.program.path(entity).1).kind
+                else {
                     return None;
                 };
                 Some(definition.clone())
             }
-            Target::Local(id) => self.lets.iter().find(|(known, _)| *known == id).map(|(_, found)| found.clone()),
+            Target::Local(id) => self
+                .lets
+                .iter()
+                .find(|(known, _)| *known == id)
+                .map(|(_, found)| found.clone()),
             Target::Builtin(..) | Target::Boolean(_) | Target::Guarantees => None,
         }
     }
@@ -115,11 +161,18 @@ impl<'t> Cursor<'t> {
         if selector == ":" {
             return Some(Vec::new());
         }
-        let is_name = !matches!(&*selector, "(" | "@" | "<<" | ">>") && selector.parse::<usize>().is_err();
-        if let Some(names) = is_name.then(|| self.enter_label(program, selector)).flatten() {
+        let is_name =
+            !matches!(&*selector, "(" | "@" | "<<" | ">>") && selector.parse::<usize>().is_err();
+        if let Some(names) = is_name
+            .then(|| self.enter_label(program, selector))
+            .flatten()
+        {
             return Some(names);
         }
-        while let (TermKind::Let(_, body), true) = (&self.term.kind, program.labels.contains_key(&self.term.location)) {
+        while let (TermKind::Let(_, body), true) = (
+            &self.term.kind,
+            program.labels.contains_key(&self.term.location),
+        ) {
             self.term = body;
         }
         if is_name {
@@ -128,16 +181,21 @@ impl<'t> Cursor<'t> {
         if matches!(&*selector, "(" | "@") {
             let (names, body) = match &self.term.kind {
                 TermKind::Lambda(names, body) => (ordinary(names), &**body),
-                _ => binders(self.term)
-                    .map(|(all, body)| (all.iter().flat_map(|b| ordinary(&b.names)).collect(), body))?,
+                _ => binders(self.term).map(|(all, body)| {
+                    (all.iter().flat_map(|b| ordinary(&b.names)).collect(), body)
+                })?,
             };
             self.term = body;
             return Some(names);
         }
         self.term = match &self.term.kind {
             TermKind::Case(arms, other) => {
-                let arms = arms.iter().map(|(guard, value)| vec![Some(guard), Some(value)]);
-                let arms = arms.chain(other.as_deref().map(|value| vec![None, Some(value)])).collect();
+                let arms = arms
+                    .iter()
+                    .map(|(guard, value)| vec![Some(guard), Some(value)]);
+                let arms = arms
+                    .chain(other.as_deref().map(|value| vec![None, Some(value)]))
+                    .collect();
                 pick(pick(arms, selector)?, next()?)??
             }
             TermKind::Let(definitions, body) => {
@@ -151,8 +209,12 @@ impl<'t> Cursor<'t> {
 
     /// Moves to the body of the definition `name`, if the current term is a `LET` that defines it.
     fn enter_definition(&mut self, name: Symbol) -> Option<Vec<Parameter>> {
-        let TermKind::Let(definitions, _) = &self.term.kind else { return None };
-        let (_, found) = definitions.iter().find(|(_, definition)| name == *definition.name)?;
+        let TermKind::Let(definitions, _) = &self.term.kind else {
+            return None;
+        };
+        let (_, found) = definitions
+            .iter()
+            .find(|(_, definition)| name == *definition.name)?;
         self.lets.push(definitions);
         self.term = &found.body;
         Some(found.parameters.clone())
@@ -188,7 +250,10 @@ impl<'t> Cursor<'t> {
 }
 
 fn ordinary(names: &[LocalId]) -> Vec<Parameter> {
-    names.iter().map(|id| Parameter { id: *id, arity: 0 }).collect()
+    names
+        .iter()
+        .map(|id| Parameter { id: *id, arity: 0 })
+        .collect()
 }
 
 /// Returns the binders and the body of a term that binds names to the elements of sets.
@@ -198,7 +263,9 @@ pub(super) fn binders(term: &Term) -> Option<(&[Binder], &Term)> {
         | TermKind::Exists(all, body)
         | TermKind::Map(all, body)
         | TermKind::Function(all, body) => Some((all, body)),
-        TermKind::Choose(one, body, _) | TermKind::Filter(one, body) => Some((std::slice::from_ref(&**one), body)),
+        TermKind::Choose(one, body, _) | TermKind::Filter(one, body) => {
+            Some((std::slice::from_ref(&**one), body))
+        }
         _ => None,
     }
 }
@@ -216,7 +283,9 @@ fn operands<'t>(program: &Program, term: &'t Term) -> Vec<&'t Term> {
     match &term.kind {
         TermKind::Builtin(Builtin::WeakFairness | Builtin::StrongFairness, _) => operands.reverse(),
         TermKind::Except(..) => operands.truncate(1),
-        TermKind::Call(entity, _) => drop(operands.drain(..operands.len() - program.entity(*entity).parameters.len())),
+        TermKind::Call(entity, _) => {
+            drop(operands.drain(..operands.len() - program.entity(*entity).parameters.len()))
+        }
         _ => {}
     }
     operands

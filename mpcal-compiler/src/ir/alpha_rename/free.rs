@@ -70,9 +70,10 @@ pub(crate) fn bound_by(e: &Expr) -> Vec<BoundId> {
             list.iter().flat_map(|b| b.names.clone()).collect()
         }
         ExprKind::Lambda(names, _) => names.clone(),
-        ExprKind::Let(definitions, _) => {
-            definitions.iter().flat_map(|d| std::iter::once(d.bound).chain(d.parameters.clone())).collect()
-        }
+        ExprKind::Let(definitions, _) => definitions
+            .iter()
+            .flat_map(|d| std::iter::once(d.bound).chain(d.parameters.clone()))
+            .collect(),
         ExprKind::Except(_, updates) => updates.iter().map(|u| u.at).collect(),
         _ => Vec::new(),
     }

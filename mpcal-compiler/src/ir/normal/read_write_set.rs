@@ -55,8 +55,13 @@ impl Section {
         });
         self.block.each(&mut |Block { end, .. }| {
             if let End::Call(_, arguments, _) = end {
-                let passed =
-                    arguments.iter().filter_map(|a| if let Argument::Ref(id, ..) = a { Some(*id) } else { None });
+                let passed = arguments.iter().filter_map(|a| {
+                    if let Argument::Ref(id, ..) = a {
+                        Some(*id)
+                    } else {
+                        None
+                    }
+                });
                 accesses.reads.extend(passed.map(name));
             }
         });

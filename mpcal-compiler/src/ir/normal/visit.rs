@@ -11,7 +11,11 @@ impl Step {
     pub fn each_expr<'s>(&'s self, f: &mut dyn FnMut(&'s Expr)) {
         match self {
             Step::Let { value: e, .. } | Step::Pick { set: e, .. } => f(e),
-            Step::Yield(e) | Step::Await(e) | Step::Assert(e) | Step::Print(e) | Step::If(e, ..) => f(e),
+            Step::Yield(e)
+            | Step::Await(e)
+            | Step::Assert(e)
+            | Step::Print(e)
+            | Step::If(e, ..) => f(e),
             Step::Read { indices, .. } => indices.iter().for_each(f),
             Step::Write { indices, value, .. } => {
                 indices.iter().for_each(&mut *f);
@@ -33,7 +37,11 @@ impl Step {
     pub fn each_expr_mut(&mut self, f: &mut dyn FnMut(&mut Expr)) {
         match self {
             Step::Let { value: e, .. } | Step::Pick { set: e, .. } => f(e),
-            Step::Yield(e) | Step::Await(e) | Step::Assert(e) | Step::Print(e) | Step::If(e, ..) => f(e),
+            Step::Yield(e)
+            | Step::Await(e)
+            | Step::Assert(e)
+            | Step::Print(e)
+            | Step::If(e, ..) => f(e),
             Step::Read { indices, .. } => indices.iter_mut().for_each(f),
             Step::Write { indices, value, .. } => {
                 indices.iter_mut().for_each(&mut *f);
@@ -56,10 +64,18 @@ impl Step {
         match self {
             Step::If(_, a, b) => vec![a, b],
             Step::Either(arms) => arms.iter_mut().collect(),
-            Step::Let { .. } | Step::Pick { .. } | Step::Read { .. } | Step::Write { .. } | Step::Assign { .. } => {
+            Step::Let { .. }
+            | Step::Pick { .. }
+            | Step::Read { .. }
+            | Step::Write { .. }
+            | Step::Assign { .. } => {
                 vec![]
             }
-            Step::AssignMapped { .. } | Step::Yield(_) | Step::Await(_) | Step::Assert(_) | Step::Print(_) => vec![],
+            Step::AssignMapped { .. }
+            | Step::Yield(_)
+            | Step::Await(_)
+            | Step::Assert(_)
+            | Step::Print(_) => vec![],
         }
     }
 
@@ -69,10 +85,18 @@ impl Step {
         match self {
             Step::If(_, a, b) => vec![a, b],
             Step::Either(arms) => arms.iter().map(|a| &a[..]).collect(),
-            Step::Let { .. } | Step::Pick { .. } | Step::Read { .. } | Step::Write { .. } | Step::Assign { .. } => {
+            Step::Let { .. }
+            | Step::Pick { .. }
+            | Step::Read { .. }
+            | Step::Write { .. }
+            | Step::Assign { .. } => {
                 vec![]
             }
-            Step::AssignMapped { .. } | Step::Yield(_) | Step::Await(_) | Step::Assert(_) | Step::Print(_) => vec![],
+            Step::AssignMapped { .. }
+            | Step::Yield(_)
+            | Step::Await(_)
+            | Step::Assert(_)
+            | Step::Print(_) => vec![],
         }
     }
 
@@ -150,7 +174,10 @@ impl Block {
     /// Calls `f` mutably on this block and on all blocks nested in its terminator, in pre-order.
     pub fn each_mut(&mut self, f: &mut dyn FnMut(&mut Block)) {
         f(self);
-        self.end.blocks_mut().into_iter().for_each(|b| b.each_mut(f));
+        self.end
+            .blocks_mut()
+            .into_iter()
+            .for_each(|b| b.each_mut(f));
     }
 
     /// Calls `f` on every step of this block, including nested steps and those of nested blocks.
@@ -171,7 +198,9 @@ impl Block {
     /// does not call `f` on subexpressions.
     pub fn each_expr_mut(&mut self, f: &mut dyn FnMut(&mut Expr)) {
         self.each_mut(&mut |b| {
-            b.steps.iter_mut().for_each(|s| s.each_mut(&mut |s| s.each_expr_mut(f)));
+            b.steps
+                .iter_mut()
+                .for_each(|s| s.each_mut(&mut |s| s.each_expr_mut(f)));
             b.end.each_expr_mut(f);
         });
     }

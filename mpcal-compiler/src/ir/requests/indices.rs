@@ -33,7 +33,11 @@ pub(crate) fn find(
     let sets = RequestSets::of(model, normal, mapping).filter(|sets| sets.test.is_none())?;
     let mut flow = Flow::default();
     for storage in ProcessStorage::of_instances(model, normal) {
-        flow.add_process(&storage, &ProcessCode::new(model, normal, storage.process), mapping);
+        flow.add_process(
+            &storage,
+            &ProcessCode::new(model, normal, storage.process),
+            mapping,
+        );
     }
     flow.propagate();
 
@@ -44,12 +48,20 @@ pub(crate) fn find(
 
     flow.lookups.iter().find_map(|(function, index)| {
         let domain = flow.fixed_domain(model, *function)?;
-        let is_validated = |taint: &Taint| validated.iter().any(|part| taint.part.starts_with(part));
-        let taint = flow.taints(index).into_iter().find(|taint| taint.at.is_empty() && !is_validated(taint))?;
+        let is_validated =
+            |taint: &Taint| validated.iter().any(|part| taint.part.starts_with(part));
+        let taint = flow
+            .taints(index)
+            .into_iter()
+            .find(|taint| taint.at.is_empty() && !is_validated(taint))?;
 
         let is_same_set = sources.slice(domain.span) == sources.slice(sets.choices.span);
-        let is_constant = !domain.any(&mut |e| matches!(e.kind, ExprKind::SelfId | ExprKind::Variable(_)));
-        Some(UncheckedIndex { span: index.span, needs_choices: taint.part.is_empty() && is_same_set && is_constant })
+        let is_constant =
+            !domain.any(&mut |e| matches!(e.kind, ExprKind::SelfId | ExprKind::Variable(_)));
+        Some(UncheckedIndex {
+            span: index.span,
+            needs_choices: taint.part.is_empty() && is_same_set && is_constant,
+        })
     })
 }
 
@@ -90,27 +102,54 @@ struct Flow<'m> {
 }
 
 impl<'m> Flow<'m> {
-    fn add_process(&mut self, storage: &ProcessStorage<'_>, code: &ProcessCode<'m>, mapping: MappingMacroId) {
+    fn add_process(
+        &mut self,
+        storage: &ProcessStorage<'_>,
+        code: &ProcessCode<'m>,
+        mapping: MappingMacroId,
+    ) {
         for step in code.steps() {
             step.each_expr(&mut |e| self.add_lookups(e));
             match step {
-                Step::Let { bound, value, .. } => self.assignments.push((Location::Bound(*bound), value)),
-                Step::Assign { variable, path, value, .. } if path.is_empty() => {
-                    self.assignments.push((Location::Variable(*variable), value));
+                Step::Let { bound, value, .. } => {
+                    self.assignments.push((Location::Bound(*bound), value))
+                }
+                Step::Assign {
+                    variable,
+                    path,
+                    value,
+                    ..
+                } if path.is_empty() => {
+                    self.assignments
+                        .push((Location::Variable(*variable), value));
                 }
                 Step::Await(condition) | Step::If(condition, ..) => self.conditions.push(condition),
-                Step::Read { parameter, indices, .. } | Step::Write { parameter, indices, .. } => {
-                    let Some(stored) = storage.parameter(code.referent(*parameter)) else { continue };
+                Step::Read {
+                    parameter, indices, ..
+                }
+                | Step::Write {
+                    parameter, indices, ..
+                } => {
+                    let Some(stored) = storage.parameter(code.referent(*parameter)) else {
+                        continue;
+                    };
                     let variable = stored.global.unwrap_or(stored.parameter);
                     let is_plain = matches!(stored.backing, Backing::Memory | Backing::Log);
                     let is_copy = stored.delivery().is_some() || (is_plain && indices.is_empty());
 
                     match step {
                         Step::Read { bound, .. } if stored.mapping == Some(mapping) => {
-                            self.tainted.entry(Location::Bound(*bound)).or_default().insert(Taint::default());
+                            self.tainted
+                                .entry(Location::Bound(*bound))
+                                .or_default()
+                                .insert(Taint::default());
                         }
-                        Step::Read { bound, .. } if is_copy => _ = self.reads.insert(*bound, variable),
-                        Step::Read { .. } if is_plain => self.lookups.push((Location::Variable(variable), &indices[0])),
+                        Step::Read { bound, .. } if is_copy => {
+                            _ = self.reads.insert(*bound, variable)
+                        }
+                        Step::Read { .. } if is_plain => self
+                            .lookups
+                            .push((Location::Variable(variable), &indices[0])),
                         Step::Write { value, .. } if is_copy => {
                             self.assignments.push((Location::Variable(variable), value))
                         }
@@ -131,10 +170,16 @@ impl<'m> Flow<'m> {
 
     fn add_lookups(&mut self, e: &'m Expr) {
         match &e.kind {
-            ExprKind::Index(function, index) => self.lookups.extend(Location::of(function).zip(Some(&**index))),
+            ExprKind::Index(function, index) => self
+                .lookups
+                .extend(Location::of(function).zip(Some(&**index))),
             ExprKind::If(condition, ..) => self.conditions.push(condition),
-            ExprKind::Case(arms, _) => self.conditions.extend(arms.iter().map(|(condition, _)| condition)),
-            ExprKind::And(conditions) | ExprKind::Or(conditions) => self.conditions.extend(conditions),
+            ExprKind::Case(arms, _) => self
+                .conditions
+                .extend(arms.iter().map(|(condition, _)| condition)),
+            ExprKind::And(conditions) | ExprKind::Or(conditions) => {
+                self.conditions.extend(conditions)
+            }
             _ => {}
         }
         e.each_child(&mut |child| self.add_lookups(child));
@@ -146,15 +191,21 @@ impl<'m> Flow<'m> {
             for (target, value) in &self.assignments {
                 for taint in self.taints(value) {
                     let is_shallow = taint.at.len().max(taint.part.len()) <= MAX_DEPTH;
-                    has_changed |= is_shallow && self.tainted.entry(*target).or_default().insert(taint);
+                    has_changed |=
+                        is_shallow && self.tainted.entry(*target).or_default().insert(taint);
                 }
             }
         }
     }
 
     fn origin(&self, location: Location) -> Location {
-        let Location::Bound(bound) = location else { return location };
-        self.reads.get(&bound).copied().map_or(location, Location::Variable)
+        let Location::Bound(bound) = location else {
+            return location;
+        };
+        self.reads
+            .get(&bound)
+            .copied()
+            .map_or(location, Location::Variable)
     }
 
     fn taints(&self, e: &Expr) -> Vec<Taint> {
@@ -178,11 +229,14 @@ impl<'m> Flow<'m> {
                     }
                 }
             }
-            ExprKind::Builtin(operator, operands) if matches!(operator.id, Op::Append | Op::Head) => {
+            ExprKind::Builtin(operator, operands)
+                if matches!(operator.id, Op::Append | Op::Head) =>
+            {
                 found.extend(operands.iter().flat_map(|operand| self.taints(operand)));
             }
             _ => {
-                let known = Location::of(e).and_then(|location| self.tainted.get(&self.origin(location)));
+                let known =
+                    Location::of(e).and_then(|location| self.tainted.get(&self.origin(location)));
                 found.extend(known.into_iter().flatten().cloned());
             }
         }
@@ -191,7 +245,11 @@ impl<'m> Flow<'m> {
 
     /// Collects the parts of the request that `e` tests. A lookup that may fail is not a test.
     fn mentioned_parts(&self, model: &Model, e: &Expr, parts: &mut Vec<Vec<Symbol>>) {
-        let has_fixed_domain = |function| Location::of(function).and_then(|at| self.fixed_domain(model, at)).is_some();
+        let has_fixed_domain = |function| {
+            Location::of(function)
+                .and_then(|at| self.fixed_domain(model, at))
+                .is_some()
+        };
         match &e.kind {
             ExprKind::Index(function, _) if has_fixed_domain(function) => {}
             ExprKind::Field(..) | ExprKind::Bound(_) | ExprKind::Variable(_) => {
@@ -203,13 +261,25 @@ impl<'m> Flow<'m> {
 
     /// Returns the domain of a variable that starts as a function and is never replaced as a whole.
     fn fixed_domain<'a>(&self, model: &'a Model, function: Location) -> Option<&'a Expr> {
-        let location @ Location::Variable(variable) = self.origin(function) else { return None };
-        let Initial::Value(initial) = &model.variable(variable).initial else { return None };
-        let ExprKind::Function(bindings, _) = &initial.kind else { return None };
+        let location @ Location::Variable(variable) = self.origin(function) else {
+            return None;
+        };
+        let Initial::Value(initial) = &model.variable(variable).initial else {
+            return None;
+        };
+        let ExprKind::Function(bindings, _) = &initial.kind else {
+            return None;
+        };
 
-        let keeps_domain = |value: &Expr| value.span == initial.span || matches!(value.kind, ExprKind::Except(..));
-        let is_fixed = self.assignments.iter().all(|(target, value)| *target != location || keeps_domain(value));
-        let [binding] = &bindings[..] else { return None };
+        let keeps_domain =
+            |value: &Expr| value.span == initial.span || matches!(value.kind, ExprKind::Except(..));
+        let is_fixed = self
+            .assignments
+            .iter()
+            .all(|(target, value)| *target != location || keeps_domain(value));
+        let [binding] = &bindings[..] else {
+            return None;
+        };
         (is_fixed && !is_enumeration(model, &binding.set)).then_some(&binding.set)
     }
 }
@@ -218,7 +288,9 @@ impl<'m> Flow<'m> {
 fn is_enumeration(model: &Model, set: &Expr) -> bool {
     match &set.kind {
         ExprKind::Builtin(operator, _) => operator.id == Op::Boolean,
-        ExprKind::Set(items) => items.iter().all(|item| matches!(item.kind, ExprKind::Str(_) | ExprKind::Bool(_))),
+        ExprKind::Set(items) => items
+            .iter()
+            .all(|item| matches!(item.kind, ExprKind::Str(_) | ExprKind::Bool(_))),
         ExprKind::Call(id, _) => {
             let definition = &model.operators[id.index()];
             !definition.recursive && is_enumeration(model, &definition.body)

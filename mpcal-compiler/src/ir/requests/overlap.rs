@@ -21,15 +21,31 @@ pub(crate) struct LateReply {
 }
 
 /// Returns a late reply of a process that has one `Requests` and one `Replies`, preferably a certain one.
-pub(crate) fn find(model: &Model, normal: &Normal, storage: &ProcessStorage<'_>) -> Option<LateReply> {
-    let [requests] = storage.mapped_via(Standard::Requests)[..] else { return None };
-    let [replies] = storage.mapped_via(Standard::Replies)[..] else { return None };
+pub(crate) fn find(
+    model: &Model,
+    normal: &Normal,
+    storage: &ProcessStorage<'_>,
+) -> Option<LateReply> {
+    let [requests] = storage.mapped_via(Standard::Requests)[..] else {
+        return None;
+    };
+    let [replies] = storage.mapped_via(Standard::Replies)[..] else {
+        return None;
+    };
     let code = ProcessCode::new(model, normal, storage.process);
 
-    let requests_have_id = mentions_id(model, RequestSets::of(model, normal, requests.mapping?)?.choices);
+    let requests_have_id = mentions_id(
+        model,
+        RequestSets::of(model, normal, requests.mapping?)?.choices,
+    );
     let has_id = |step: &Step| match step {
-        Step::Write { parameter, value, .. } if code.referent(*parameter) == replies.parameter => {
-            let is_literal = matches!(value.kind, ExprKind::Record(_) | ExprKind::Str(_) | ExprKind::Int(_));
+        Step::Write {
+            parameter, value, ..
+        } if code.referent(*parameter) == replies.parameter => {
+            let is_literal = matches!(
+                value.kind,
+                ExprKind::Record(_) | ExprKind::Str(_) | ExprKind::Int(_)
+            );
             mentions_id(model, value) || (requests_have_id && !is_literal)
         }
         _ => false,
@@ -49,16 +65,25 @@ pub(crate) fn find(model: &Model, normal: &Normal, storage: &ProcessStorage<'_>)
     let mut seen = BTreeSet::new();
     while let Some(entry @ (body, section, progress)) = search.pending.pop() {
         if seen.insert(entry) {
-            search.block(body, &code.bodies[&body].sections.get(section)?.block, BTreeSet::from([progress]));
+            search.block(
+                body,
+                &code.bodies[&body].sections.get(section)?.block,
+                BTreeSet::from([progress]),
+            );
         }
     }
-    search.found.into_iter().min_by_key(|reply| (!reply.is_certain, reply.span.start))
+    search
+        .found
+        .into_iter()
+        .min_by_key(|reply| (!reply.is_certain, reply.span.start))
 }
 
 /// Returns `true` if `e` or an operator that it uses builds a record with the field `requestId`.
 fn mentions_id(model: &Model, e: &Expr) -> bool {
     let mut has_field = |e: &Expr| match &e.kind {
-        ExprKind::Record(fields) | ExprKind::RecordSet(fields) => fields.iter().any(|(name, _)| *name == "requestId"),
+        ExprKind::Record(fields) | ExprKind::RecordSet(fields) => {
+            fields.iter().any(|(name, _)| *name == "requestId")
+        }
         _ => false,
     };
 
@@ -68,7 +93,9 @@ fn mentions_id(model: &Model, e: &Expr) -> bool {
         if e.any(&mut has_field) {
             return true;
         }
-        let unseen = referenced_operators(e).into_iter().filter(|id| seen.insert(*id));
+        let unseen = referenced_operators(e)
+            .into_iter()
+            .filter(|id| seen.insert(*id));
         pending.extend(unseen.map(|id| &model.operators[id.index()].body));
     }
     false
@@ -98,25 +125,48 @@ struct Dependencies {
 
 impl Dependencies {
     fn new(storage: &ProcessStorage<'_>, code: &ProcessCode<'_>, requests: VariableId) -> Self {
-        let is_plain = |id| storage.parameter(code.referent(id)).is_none_or(|stored| stored.mapping.is_none());
+        let is_plain = |id| {
+            storage
+                .parameter(code.referent(id))
+                .is_none_or(|stored| stored.mapping.is_none())
+        };
         let mut all = Self::default();
         loop {
             let before = all.clone();
             for step in code.steps() {
                 match step {
-                    Step::Read { bound, parameter, .. } if code.referent(*parameter) == requests => {
+                    Step::Read {
+                        bound, parameter, ..
+                    } if code.referent(*parameter) == requests => {
                         all.bind(*bound, BTreeSet::from([Origin::Request(*bound)]));
                     }
-                    Step::Read { bound, parameter, .. } => {
-                        all.bind(*bound, all.variables.get(&code.referent(*parameter)).cloned().unwrap_or_default());
+                    Step::Read {
+                        bound, parameter, ..
+                    } => {
+                        all.bind(
+                            *bound,
+                            all.variables
+                                .get(&code.referent(*parameter))
+                                .cloned()
+                                .unwrap_or_default(),
+                        );
                     }
                     Step::Let { bound, value, .. } => all.bind(*bound, all.of(value)),
                     Step::Pick { bound, set } => all.bind(*bound, dequeued(all.of(set))),
-                    Step::Assign { variable, path, value, .. } if !path.is_empty() => {
+                    Step::Assign {
+                        variable,
+                        path,
+                        value,
+                        ..
+                    } if !path.is_empty() => {
                         all.assign(*variable, collected(all.of(value)));
                     }
-                    Step::Assign { variable, value, .. } => all.assign(*variable, all.of(value)),
-                    Step::Write { parameter, value, .. } if is_plain(*parameter) => {
+                    Step::Assign {
+                        variable, value, ..
+                    } => all.assign(*variable, all.of(value)),
+                    Step::Write {
+                        parameter, value, ..
+                    } if is_plain(*parameter) => {
                         all.assign(code.referent(*parameter), all.of(value));
                     }
                     _ => {}
@@ -133,7 +183,10 @@ impl Dependencies {
     }
 
     fn assign(&mut self, variable: VariableId, origins: BTreeSet<Origin>) {
-        self.variables.entry(variable).or_default().extend(origins.into_iter().chain([Origin::State]));
+        self.variables
+            .entry(variable)
+            .or_default()
+            .extend(origins.into_iter().chain([Origin::State]));
     }
 
     fn of(&self, e: &Expr) -> BTreeSet<Origin> {
@@ -142,7 +195,9 @@ impl Dependencies {
 
         match &e.kind {
             ExprKind::Bound(bound) => self.bounds.get(bound).cloned().unwrap_or_default(),
-            ExprKind::Variable(variable) => self.variables.get(variable).cloned().unwrap_or_default(),
+            ExprKind::Variable(variable) => {
+                self.variables.get(variable).cloned().unwrap_or_default()
+            }
             ExprKind::Builtin(operator, _)
                 if matches!(operator.id, Op::Append | Op::Concat | Op::Union | Op::Merge) =>
             {
@@ -160,8 +215,12 @@ impl Dependencies {
         match &condition.kind {
             ExprKind::And(conjuncts) => conjuncts.iter().any(|conjunct| self.is_flag(conjunct)),
             ExprKind::Builtin(operator, operands)
-                if matches!(operator.id, Op::Less | Op::LessEqual | Op::Greater | Op::GreaterEqual)
-                    && !operands.iter().any(|operand| matches!(operand.kind, ExprKind::Int(0 | 1))) =>
+                if matches!(
+                    operator.id,
+                    Op::Less | Op::LessEqual | Op::Greater | Op::GreaterEqual
+                ) && !operands
+                    .iter()
+                    .any(|operand| matches!(operand.kind, ExprKind::Int(0 | 1))) =>
             {
                 false
             }
@@ -171,7 +230,10 @@ impl Dependencies {
 }
 
 fn collected(mut origins: BTreeSet<Origin>) -> BTreeSet<Origin> {
-    if origins.iter().any(|origin| matches!(origin, Origin::Request(_))) {
+    if origins
+        .iter()
+        .any(|origin| matches!(origin, Origin::Request(_)))
+    {
         origins.insert(Origin::Collection);
     }
     origins
@@ -225,7 +287,13 @@ impl PathSearch<'_> {
             End::Goto(jump) => self.jump(body, jump, &paths),
             End::Call(procedure, ..) => self.enter(Some(*procedure), 0, &paths),
             End::Return => self.return_from(body, &paths),
-            End::If(Expr { kind: ExprKind::Bool(_), .. }, ..) => {}
+            End::If(
+                Expr {
+                    kind: ExprKind::Bool(_),
+                    ..
+                },
+                ..,
+            ) => {}
             End::If(condition, ..) => paths = after_branch(self.guard(condition, paths)),
             End::Either(_) => paths = after_branch(paths),
         }
@@ -240,7 +308,9 @@ impl PathSearch<'_> {
         for (caller, body) in &self.code.bodies {
             for section in &body.sections {
                 section.block.each(&mut |block| match &block.end {
-                    End::Call(callee, _, Some(jump)) if Some(*callee) == procedure => self.jump(*caller, jump, paths),
+                    End::Call(callee, _, Some(jump)) if Some(*callee) == procedure => {
+                        self.jump(*caller, jump, paths)
+                    }
                     _ => {}
                 });
             }
@@ -249,40 +319,70 @@ impl PathSearch<'_> {
 
     fn jump(&mut self, body: Option<ProcedureId>, jump: &Jump, paths: &BTreeSet<Progress>) {
         let sections = &self.code.bodies[&body].sections;
-        if let Some(section) = sections.iter().position(|section| *jump == Jump::Label(section.label)) {
+        if let Some(section) = sections
+            .iter()
+            .position(|section| *jump == Jump::Label(section.label))
+        {
             self.enter(body, section, paths);
         }
     }
 
     fn enter(&mut self, body: Option<ProcedureId>, section: usize, paths: &BTreeSet<Progress>) {
         let at_label = |path: &Progress| {
-            (body, section, Progress { has_read: false, is_guarded: false, has_alternative: false, ..*path })
+            (
+                body,
+                section,
+                Progress {
+                    has_read: false,
+                    is_guarded: false,
+                    has_alternative: false,
+                    ..*path
+                },
+            )
         };
         self.pending.extend(paths.iter().map(at_label));
     }
 
     fn guard(&self, condition: &Expr, paths: BTreeSet<Progress>) -> BTreeSet<Progress> {
         let is_flag = self.dependencies.is_flag(condition);
-        paths.into_iter().map(|path| Progress { is_guarded: path.is_guarded || is_flag, ..path }).collect()
+        paths
+            .into_iter()
+            .map(|path| Progress {
+                is_guarded: path.is_guarded || is_flag,
+                ..path
+            })
+            .collect()
     }
 
     fn steps(&mut self, steps: &[Step], mut paths: BTreeSet<Progress>) -> BTreeSet<Progress> {
         for step in steps {
             paths = match step {
                 Step::Await(condition) | Step::If(condition, ..) => self.guard(condition, paths),
-                Step::Read { bound, parameter, .. } if self.code.referent(*parameter) == self.requests => {
-                    paths.into_iter().map(|path| after_read(path, *bound)).collect()
-                }
-                Step::Write { parameter, value, span, .. } if self.code.referent(*parameter) == self.replies => {
-                    paths.into_iter().map(|path| self.after_reply(path, value, *span)).collect()
-                }
+                Step::Read {
+                    bound, parameter, ..
+                } if self.code.referent(*parameter) == self.requests => paths
+                    .into_iter()
+                    .map(|path| after_read(path, *bound))
+                    .collect(),
+                Step::Write {
+                    parameter,
+                    value,
+                    span,
+                    ..
+                } if self.code.referent(*parameter) == self.replies => paths
+                    .into_iter()
+                    .map(|path| self.after_reply(path, value, *span))
+                    .collect(),
                 _ => paths,
             };
 
             let arms = step.inner();
             if !arms.is_empty() {
                 paths = after_branch(paths);
-                paths = arms.into_iter().flat_map(|arm| self.steps(arm, paths.clone())).collect();
+                paths = arms
+                    .into_iter()
+                    .flat_map(|arm| self.steps(arm, paths.clone()))
+                    .collect();
             }
         }
         paths
@@ -290,27 +390,49 @@ impl PathSearch<'_> {
 
     fn after_reply(&mut self, path: Progress, reply: &Expr, span: Span) -> Progress {
         let origins = self.dependencies.of(reply);
-        let uses = |request: Option<BoundId>| request.is_some_and(|bound| origins.contains(&Origin::Request(bound)));
+        let uses = |request: Option<BoundId>| {
+            request.is_some_and(|bound| origins.contains(&Origin::Request(bound)))
+        };
 
         let uses_only_earlier = uses(path.earlier) && !uses(path.last) && !path.has_read;
         let is_surplus = path.is_last_answered && path.earlier.is_some();
         let serves_waiter = path.earlier.is_some() && origins.contains(&Origin::Waiter);
 
-        let is_certain = uses_only_earlier || serves_waiter || (is_surplus && origins.contains(&Origin::Element));
+        let is_certain = uses_only_earlier
+            || serves_waiter
+            || (is_surplus && origins.contains(&Origin::Element));
         if is_certain || (is_surplus && !path.is_abandoned) {
             self.found.push(LateReply { span, is_certain });
         }
-        Progress { is_last_answered: true, ..path }
+        Progress {
+            is_last_answered: true,
+            ..path
+        }
     }
 }
 
 fn after_branch(paths: BTreeSet<Progress>) -> BTreeSet<Progress> {
-    paths.into_iter().map(|path| Progress { has_alternative: true, ..path }).collect()
+    paths
+        .into_iter()
+        .map(|path| Progress {
+            has_alternative: true,
+            ..path
+        })
+        .collect()
 }
 
 fn after_read(path: Progress, request: BoundId) -> Progress {
-    let unanswered = path.last.filter(|_| !path.is_last_answered).or(path.earlier);
+    let unanswered = path
+        .last
+        .filter(|_| !path.is_last_answered)
+        .or(path.earlier);
     let earlier = unanswered.filter(|_| !path.is_guarded);
     let is_abandoned = earlier == Some(request) && !path.has_alternative;
-    Progress { last: Some(request), earlier, has_read: true, is_abandoned, ..Progress::default() }
+    Progress {
+        last: Some(request),
+        earlier,
+        has_read: true,
+        is_abandoned,
+        ..Progress::default()
+    }
 }

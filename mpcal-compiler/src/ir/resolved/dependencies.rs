@@ -7,7 +7,11 @@ impl Model {
     #[must_use]
     pub fn globals_of_operators(&self) -> Vec<Vec<VariableId>> {
         let mut found: Vec<Vec<VariableId>> = vec![Vec::new(); self.operators.len()];
-        let callees: Vec<Vec<OperatorId>> = self.operators.iter().map(|o| referenced_operators(&o.body)).collect();
+        let callees: Vec<Vec<OperatorId>> = self
+            .operators
+            .iter()
+            .map(|o| referenced_operators(&o.body))
+            .collect();
         for (own, o) in found.iter_mut().zip(&self.operators) {
             o.body.any(&mut |e| {
                 if let ExprKind::Variable(v) = e.kind {
@@ -24,8 +28,11 @@ impl Model {
             changed = false;
             for (n, callees) in callees.iter().enumerate() {
                 for callee in callees {
-                    let more: Vec<_> =
-                        found[callee.index()].iter().filter(|v| !found[n].contains(v)).copied().collect();
+                    let more: Vec<_> = found[callee.index()]
+                        .iter()
+                        .filter(|v| !found[n].contains(v))
+                        .copied()
+                        .collect();
                     changed |= !more.is_empty();
                     found[n].extend(more);
                 }

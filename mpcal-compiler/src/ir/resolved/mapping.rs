@@ -40,13 +40,17 @@ impl Model {
     /// Returns `true` if a `via` clause passes the global `variable` by `ref`, so that a mapping macro may assign it.
     #[must_use]
     pub fn is_assigned_by_macro(&self, variable: VariableId) -> bool {
-        self.mapping_macros.iter().any(|m| m.refs.contains(&variable))
+        self.mapping_macros
+            .iter()
+            .any(|m| m.refs.contains(&variable))
     }
 
     /// Returns `true` if the global `variable` limits the faults of a standard macro.
     #[must_use]
     pub fn is_budget(&self, variable: VariableId) -> bool {
-        self.mapping_macros.iter().any(|m| m.budget == Some(variable))
+        self.mapping_macros
+            .iter()
+            .any(|m| m.budget == Some(variable))
     }
 }
 
@@ -114,7 +118,8 @@ impl super::Model {
     #[must_use]
     pub fn is_instance(&self, process: &super::Process) -> bool {
         let archetype = &self.archetypes[process.archetype.index()];
-        let is_inside = process.span.start <= archetype.span.start && archetype.span.end <= process.span.end;
+        let is_inside =
+            process.span.start <= archetype.span.start && archetype.span.end <= process.span.end;
         let is_plain = archetype.name == process.name && is_inside;
         !matches!(process.selves, super::Initial::None) && !is_plain
     }

@@ -55,8 +55,15 @@ pub struct PropertySet {
 impl PropertySet {
     /// Returns mutable references to all expressions of the properties and of the specification.
     pub fn exprs_mut(&mut self) -> Vec<&mut Expr> {
-        let own = self.specification.iter_mut().flat_map(|own| own.idle.iter_mut().chain(&mut own.initially));
-        self.all.iter_mut().flat_map(ResolvedProperty::exprs_mut).chain(own).collect()
+        let own = self
+            .specification
+            .iter_mut()
+            .flat_map(|own| own.idle.iter_mut().chain(&mut own.initially));
+        self.all
+            .iter_mut()
+            .flat_map(ResolvedProperty::exprs_mut)
+            .chain(own)
+            .collect()
     }
 }
 
@@ -199,7 +206,11 @@ impl Clause {
             ClauseBinding::Each(binding) => &*binding.set,
             ClauseBinding::Is(_, e) => e,
         });
-        let subscript = if let Formula::Steps(_, subscript) = &self.formula { subscript.as_ref() } else { None };
+        let subscript = if let Formula::Steps(_, subscript) = &self.formula {
+            subscript.as_ref()
+        } else {
+            None
+        };
         given.chain([self.formula.head()]).chain(subscript)
     }
 }

@@ -36,11 +36,15 @@ impl Expr {
                 f(&b.set);
                 f(p);
             }
-            ExprKind::Map(e, bindings) | ExprKind::Function(bindings, e) | ExprKind::Quantified(_, bindings, e) => {
+            ExprKind::Map(e, bindings)
+            | ExprKind::Function(bindings, e)
+            | ExprKind::Quantified(_, bindings, e) => {
                 bindings.iter().for_each(|b| f(&b.set));
                 f(e);
             }
-            ExprKind::Record(fields) | ExprKind::RecordSet(fields) => fields.iter().for_each(|(_, e)| f(e)),
+            ExprKind::Record(fields) | ExprKind::RecordSet(fields) => {
+                fields.iter().for_each(|(_, e)| f(e))
+            }
             ExprKind::Except(base, updates) => {
                 f(base);
                 for update in updates {
@@ -95,11 +99,15 @@ impl Expr {
                 f(&mut b.set);
                 f(p);
             }
-            ExprKind::Map(e, bindings) | ExprKind::Function(bindings, e) | ExprKind::Quantified(_, bindings, e) => {
+            ExprKind::Map(e, bindings)
+            | ExprKind::Function(bindings, e)
+            | ExprKind::Quantified(_, bindings, e) => {
                 bindings.iter_mut().for_each(|b| f(&mut b.set));
                 f(e);
             }
-            ExprKind::Record(fields) | ExprKind::RecordSet(fields) => fields.iter_mut().for_each(|(_, e)| f(e)),
+            ExprKind::Record(fields) | ExprKind::RecordSet(fields) => {
+                fields.iter_mut().for_each(|(_, e)| f(e))
+            }
             ExprKind::Except(base, updates) => {
                 f(base);
                 for update in updates {

@@ -36,22 +36,50 @@ impl<'m> ProcessStorage<'m> {
     pub(crate) fn claims<'s>(&'s self, all: &[Self]) -> Vec<Claim<'s, 'm>> {
         let mut claims = Vec::new();
         for parameter in &self.parameters {
-            let Some(global) = parameter.global else { continue };
+            let Some(global) = parameter.global else {
+                continue;
+            };
             let mut users = Self::parameters_over(all, global);
             let entries = parameter.keys(&self.fixed).map(Part::Entries);
 
-            if parameter.computed_inbox(&self.fixed).is_some() && self.other_reader(all, global).is_none() {
-                claims.push(Claim { global, part: Part::AllInboxes, is_written: true });
+            if parameter.computed_inbox(&self.fixed).is_some()
+                && self.other_reader(all, global).is_none()
+            {
+                claims.push(Claim {
+                    global,
+                    part: Part::AllInboxes,
+                    is_written: true,
+                });
             } else if parameter.delivery().is_some() {
-                let mut indices = users.flat_map(|user| &user.accesses).filter_map(|access| access.indices.first());
+                let mut indices = users
+                    .flat_map(|user| &user.accesses)
+                    .filter_map(|access| access.indices.first());
                 let has_tuple_keys = indices.any(|index| matches!(index.kind, ExprKind::Tuple(_)));
-                let reads = |other: &ParameterStorage<'_>| other.global == Some(global) && other.is_read();
-                let is_only_reader = all.iter().filter(|process| process.parameters.iter().any(reads)).count() == 1;
+                let reads =
+                    |other: &ParameterStorage<'_>| other.global == Some(global) && other.is_read();
+                let is_only_reader = all
+                    .iter()
+                    .filter(|process| process.parameters.iter().any(reads))
+                    .count()
+                    == 1;
 
-                let own = Part::OwnInboxes { index_count: parameter.index_count, has_tuple_keys, is_only_reader };
-                claims.push(Claim { global, part: entries.unwrap_or(own), is_written: true });
-            } else if parameter.is_plain() && users.any(|user| user.is_plain() && user.is_written()) {
-                claims.push(Claim { global, part: entries.unwrap_or(Part::Whole), is_written: parameter.is_written() });
+                let own = Part::OwnInboxes {
+                    index_count: parameter.index_count,
+                    has_tuple_keys,
+                    is_only_reader,
+                };
+                claims.push(Claim {
+                    global,
+                    part: entries.unwrap_or(own),
+                    is_written: true,
+                });
+            } else if parameter.is_plain() && users.any(|user| user.is_plain() && user.is_written())
+            {
+                claims.push(Claim {
+                    global,
+                    part: entries.unwrap_or(Part::Whole),
+                    is_written: parameter.is_written(),
+                });
             }
         }
         claims
@@ -60,13 +88,25 @@ impl<'m> ProcessStorage<'m> {
     /// Returns a declaration among `all` with another process that reads `global`, which this process reads.
     pub(crate) fn other_reader<'a>(&self, all: &'a [Self], global: VariableId) -> Option<&'a Self> {
         let is_set = matches!(self.process.selves, Initial::Element(_));
-        let mut others = all.iter().filter(|other| is_set || !std::ptr::eq(other.process, self.process));
-        others.find(|other| other.parameters.iter().any(|link| link.global == Some(global) && link.is_read()))
+        let mut others = all
+            .iter()
+            .filter(|other| is_set || !std::ptr::eq(other.process, self.process));
+        others.find(|other| {
+            other
+                .parameters
+                .iter()
+                .any(|link| link.global == Some(global) && link.is_read())
+        })
     }
 
     /// Returns the parameters to which any of the processes `all` passes `global`.
-    pub(crate) fn parameters_over(all: &[Self], global: VariableId) -> impl Iterator<Item = &ParameterStorage<'m>> {
-        all.iter().flat_map(|process| &process.parameters).filter(move |parameter| parameter.global == Some(global))
+    pub(crate) fn parameters_over(
+        all: &[Self],
+        global: VariableId,
+    ) -> impl Iterator<Item = &ParameterStorage<'m>> {
+        all.iter()
+            .flat_map(|process| &process.parameters)
+            .filter(move |parameter| parameter.global == Some(global))
     }
 }
 

@@ -6,7 +6,9 @@
 use std::collections::{HashMap, HashSet};
 
 use crate::ir::normal::{Body, End, Normal, Step};
-use crate::ir::resolved::{ArchetypeId, Argument, BoundId, Expr, ExprKind, Initial, Model, VariableId, VariableKind};
+use crate::ir::resolved::{
+    ArchetypeId, Argument, BoundId, Expr, ExprKind, Initial, Model, VariableId, VariableKind,
+};
 
 /// A read or write through a `ref` parameter.
 #[derive(Clone)]
@@ -33,19 +35,38 @@ pub(crate) fn accesses<'m>(
         };
         for section in &body.sections {
             section.block.each_step(&mut |step| match step {
-                Step::Let { bound, value, .. } => _ = aliases.insert(*bound, resolve(&aliases, value)),
-                Step::Read { parameter, indices, .. } | Step::Write { parameter, indices, .. }
-                    if *parameter == tracked =>
-                {
-                    let indices = indices.iter().map(|index| resolve(&aliases, index)).collect();
-                    found.push(Access { is_write: matches!(step, Step::Write { .. }), indices });
+                Step::Let { bound, value, .. } => {
+                    _ = aliases.insert(*bound, resolve(&aliases, value))
+                }
+                Step::Read {
+                    parameter, indices, ..
+                }
+                | Step::Write {
+                    parameter, indices, ..
+                } if *parameter == tracked => {
+                    let indices = indices
+                        .iter()
+                        .map(|index| resolve(&aliases, index))
+                        .collect();
+                    found.push(Access {
+                        is_write: matches!(step, Step::Write { .. }),
+                        indices,
+                    });
                 }
                 _ => {}
             });
             section.block.each(&mut |block| {
-                let End::Call(procedure, arguments, _) = &block.end else { return };
-                for (inner, argument) in model.procedures[procedure.index()].parameters.iter().zip(arguments) {
-                    if matches!(argument, Argument::Ref(passed, ..) if *passed == tracked) && seen.insert(*inner) {
+                let End::Call(procedure, arguments, _) = &block.end else {
+                    return;
+                };
+                for (inner, argument) in model.procedures[procedure.index()]
+                    .parameters
+                    .iter()
+                    .zip(arguments)
+                {
+                    if matches!(argument, Argument::Ref(passed, ..) if *passed == tracked)
+                        && seen.insert(*inner)
+                    {
                         pending.push((&normal.procedures[procedure.index()], *inner));
                     }
                 }
@@ -57,11 +78,20 @@ pub(crate) fn accesses<'m>(
 
 /// Returns the value parameters and local variables of `archetype` that keep their initial values, in declaration
 /// order. The initial value of such a local is [fixed](is_fixed), given the variables before it.
-pub(crate) fn fixed_variables(model: &Model, normal: &Normal, archetype: ArchetypeId) -> Vec<VariableId> {
+pub(crate) fn fixed_variables(
+    model: &Model,
+    normal: &Normal,
+    archetype: ArchetypeId,
+) -> Vec<VariableId> {
     let declared = &model.archetypes[archetype.index()];
     let changed = changed_variables(model, &normal.archetypes[archetype.index()]);
     let mut fixed = Vec::new();
-    for id in declared.parameters.iter().chain(&declared.locals).filter(|id| !changed.contains(id)) {
+    for id in declared
+        .parameters
+        .iter()
+        .chain(&declared.locals)
+        .filter(|id| !changed.contains(id))
+    {
         let variable = model.variable(*id);
         let has_fixed_value = matches!(&variable.initial, Initial::Value(e) if is_fixed(e, &fixed));
         if variable.kind == VariableKind::Value || has_fixed_value {
@@ -83,7 +113,9 @@ pub(crate) fn changed_variables(model: &Model, body: &Body) -> HashSet<VariableI
             }
         });
         section.block.each(&mut |block| {
-            let End::Call(_, arguments, _) = &block.end else { return };
+            let End::Call(_, arguments, _) = &block.end else {
+                return;
+            };
             for argument in arguments {
                 if let Argument::Ref(variable, ..) = argument {
                     changed.insert(*variable);

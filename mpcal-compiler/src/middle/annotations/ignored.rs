@@ -30,13 +30,48 @@ struct Form {
 }
 
 static FORMS: [Form; 7] = [
-    Form { keyword: Keyword::Crashes, name: "crashes", value: ": 1;", place: "in the model or its configuration" },
-    Form { keyword: Keyword::Default, name: "default", value: ": retries = 0;", place: "in the model" },
-    Form { keyword: Keyword::Durable, name: "durable", value: "", place: "directly above a variable or an archetype" },
-    Form { keyword: Keyword::Rust, name: "rust", value: ": Bytes;", place: "directly above a constant" },
-    Form { keyword: Keyword::Specialize, name: "specialize", value: "", place: "in the model's file" },
-    Form { keyword: Keyword::Type, name: "type", value: ": Int;", place: "directly above a declaration" },
-    Form { keyword: Keyword::TypeAlias, name: "typeAlias", value: ": id = Int;", place: "in the model" },
+    Form {
+        keyword: Keyword::Crashes,
+        name: "crashes",
+        value: ": 1;",
+        place: "in the model or its configuration",
+    },
+    Form {
+        keyword: Keyword::Default,
+        name: "default",
+        value: ": retries = 0;",
+        place: "in the model",
+    },
+    Form {
+        keyword: Keyword::Durable,
+        name: "durable",
+        value: "",
+        place: "directly above a variable or an archetype",
+    },
+    Form {
+        keyword: Keyword::Rust,
+        name: "rust",
+        value: ": Bytes;",
+        place: "directly above a constant",
+    },
+    Form {
+        keyword: Keyword::Specialize,
+        name: "specialize",
+        value: "",
+        place: "in the model's file",
+    },
+    Form {
+        keyword: Keyword::Type,
+        name: "type",
+        value: ": Int;",
+        place: "directly above a declaration",
+    },
+    Form {
+        keyword: Keyword::TypeAlias,
+        name: "typeAlias",
+        value: ": id = Int;",
+        place: "in the model",
+    },
 ];
 
 /// An `@` and the word after it, which resembles the name of `form`.
@@ -60,18 +95,34 @@ struct Context<'m> {
 }
 
 /// Warns of each ignored annotation. `block` is the span of the MPCal block.
-pub(crate) fn warn(sources: &Sources, model: &Model, block: Span, durable_markers: &[Span], out: &mut Diagnostics) {
-    let context = Context { sources, model, block, durable_markers };
+pub(crate) fn warn(
+    sources: &Sources,
+    model: &Model,
+    block: Span,
+    durable_markers: &[Span],
+    out: &mut Diagnostics,
+) {
+    let context = Context {
+        sources,
+        model,
+        block,
+        durable_markers,
+    };
 
     // The annotations of another model are checked when that model is compiled.
-    for file in sources.files().filter(|file| context.is_model(file) || !crate::syntax::has_block(file)) {
-        let (effective, ignored): (Vec<_>, Vec<_>) =
-            mentions(file).into_iter().partition(|(mention, target)| context.is_in_effect(mention, *target));
+    for file in sources
+        .files()
+        .filter(|file| context.is_model(file) || !crate::syntax::has_block(file))
+    {
+        let (effective, ignored): (Vec<_>, Vec<_>) = mentions(file)
+            .into_iter()
+            .partition(|(mention, target)| context.is_in_effect(mention, *target));
 
         for (mention, target) in ignored {
             // A sentence may describe an annotation that is in effect: in the block, that of the same declaration.
             let describes_another = effective.iter().any(|(other, other_target)| {
-                other.form.keyword == mention.form.keyword && (*other_target == target || !context.in_block(&mention))
+                other.form.keyword == mention.form.keyword
+                    && (*other_target == target || !context.in_block(&mention))
             });
             if !mention.is_prose(describes_another) {
                 out.push(mention.warning());
@@ -82,24 +133,39 @@ pub(crate) fn warn(sources: &Sources, model: &Model, block: Span, durable_marker
 
 /// Returns the mentions in the comments of `file`, each with the first name after its comment.
 fn mentions(file: &Source) -> Vec<(Mention<'_>, Option<Span>)> {
-    let mut found: Vec<_> = file.text.match_indices('@').filter_map(|(offset, _)| Mention::at(file, offset)).collect();
+    let mut found: Vec<_> = file
+        .text
+        .match_indices('@')
+        .filter_map(|(offset, _)| Mention::at(file, offset))
+        .collect();
     if found.is_empty() {
         return Vec::new();
     }
 
     // A translation copies the comments of its model.
-    for region in [PLUSCAL, TLA].into_iter().filter_map(|region| find_region(file, region)) {
+    for region in [PLUSCAL, TLA]
+        .into_iter()
+        .filter_map(|region| find_region(file, region))
+    {
         found.retain(|mention| !region.contains(&mention.offset));
     }
 
-    let mut tokens: Vec<_> = crate::syntax::tokens_of(file).iter().map(|token| token.span).collect();
+    let mut tokens: Vec<_> = crate::syntax::tokens_of(file)
+        .iter()
+        .map(|token| token.span)
+        .collect();
     tokens.sort();
 
     let mut in_comments = Vec::new();
     for mention in found {
         let following = &tokens[tokens.partition_point(|token| token.end <= mention.span.start)..];
-        if following.first().is_none_or(|token| token.start > mention.span.start) {
-            let target = following.iter().find(|token| !DECLARATION_PREFIXES.contains(&file.slice(**token)));
+        if following
+            .first()
+            .is_none_or(|token| token.start > mention.span.start)
+        {
+            let target = following
+                .iter()
+                .find(|token| !DECLARATION_PREFIXES.contains(&file.slice(**token)));
             in_comments.push((mention, target.copied()));
         }
     }
@@ -114,13 +180,19 @@ fn resembled_form(word: &str) -> Option<&'static Form> {
     let word = word.to_lowercase();
     let has_stem = |form: &&Form| {
         let name = form.name.to_lowercase();
-        name == word || name.get(..STEM_LENGTH).is_some_and(|stem| word.starts_with(stem))
+        name == word
+            || name
+                .get(..STEM_LENGTH)
+                .is_some_and(|stem| word.starts_with(stem))
     };
 
     FORMS.iter().find(has_stem).or_else(|| {
         // A word that lacks the initial is another word, such as `@mutable`.
         let names = FORMS.iter().map(|form| form.name);
-        let near = nearest(&word, names.filter(|name| word.contains(&name[..1]) || word == name[1..]))?;
+        let near = nearest(
+            &word,
+            names.filter(|name| word.contains(&name[..1]) || word == name[1..]),
+        )?;
         FORMS.iter().find(|form| form.name == near)
     })
 }
@@ -134,13 +206,22 @@ impl<'s> Mention<'s> {
 
         let before = file.text[..offset].rsplit('\n').next()?;
         let after = tail.lines().next().unwrap_or_default();
-        let is_quoted = ['`', '"'].iter().any(|quote| before.matches(*quote).count() % 2 == 1);
+        let is_quoted = ['`', '"']
+            .iter()
+            .any(|quote| before.matches(*quote).count() % 2 == 1);
         if is_quoted || before.ends_with(|c: char| c.is_alphanumeric() || c == '\'') {
             return None;
         }
 
         let span = file.span(offset..file.text.len() - tail.len());
-        Some(Self { file, offset, span, form, before, after })
+        Some(Self {
+            file,
+            offset,
+            span,
+            form,
+            before,
+            after,
+        })
     }
 
     fn is_spelt_correctly(&self) -> bool {
@@ -149,38 +230,63 @@ impl<'s> Mention<'s> {
 
     /// Returns `true` if no word of the comment precedes the mention on its line.
     fn is_first_word(&self) -> bool {
-        !self.before.rsplit('*').next().unwrap_or_default().contains(char::is_alphanumeric)
+        !self
+            .before
+            .rsplit('*')
+            .next()
+            .unwrap_or_default()
+            .contains(char::is_alphanumeric)
     }
 
     fn follows_comment_marker(&self) -> bool {
-        ["\\*", "(*"].iter().any(|marker| self.before.trim_end().ends_with(marker))
+        ["\\*", "(*"]
+            .iter()
+            .any(|marker| self.before.trim_end().ends_with(marker))
     }
 
     /// Returns `true` if the comment talks about the annotation instead of attempting one.
     fn is_prose(&self, describes_another: bool) -> bool {
-        let word_count = self.after.split_whitespace().filter(|word| word.contains(char::is_alphanumeric)).count();
+        let word_count = self
+            .after
+            .split_whitespace()
+            .filter(|word| word.contains(char::is_alphanumeric))
+            .count();
 
         // A heading, as in `@rust: see the main program`.
-        let is_sentence = |text: &str| text.chars().all(|c| c.is_lowercase() || " ,.".contains(c)) && word_count > 2;
-        if self.is_spelt_correctly() && self.is_first_word() && self.after.strip_prefix(':').is_some_and(is_sentence) {
+        let is_sentence = |text: &str| {
+            text.chars().all(|c| c.is_lowercase() || " ,.".contains(c)) && word_count > 2
+        };
+        if self.is_spelt_correctly()
+            && self.is_first_word()
+            && self.after.strip_prefix(':').is_some_and(is_sentence)
+        {
             return true;
         }
 
         if self.form.value.is_empty() {
-            let previous = self.before.split_whitespace().last().unwrap_or_default().to_lowercase();
-            let is_negated = ["not", "no", "non-", "never", "without", "isn't"].contains(&previous.as_str());
+            let previous = self
+                .before
+                .split_whitespace()
+                .last()
+                .unwrap_or_default()
+                .to_lowercase();
+            let is_negated =
+                ["not", "no", "non-", "never", "without", "isn't"].contains(&previous.as_str());
             let stands_alone = self.is_first_word() && word_count == 0;
             return is_negated || (describes_another && !stands_alone);
         }
 
         let ends_value = self.after.trim_end_matches([' ', '*', ')']).ends_with(';');
         let starts_value = self.after.trim_start().starts_with([':', '=', '(']);
-        let has_bare_value = self.is_first_word() && (word_count <= 1 || self.after.contains(['=', '>', '{']));
+        let has_bare_value =
+            self.is_first_word() && (word_count <= 1 || self.after.contains(['=', '>', '{']));
         !(ends_value || starts_value || has_bare_value)
     }
 
     fn warning(&self) -> Diagnostic {
-        let Form { name, value, place, .. } = self.form;
+        let Form {
+            name, value, place, ..
+        } = self.form;
         let message = format!("`{}` has no effect", self.file.slice(self.span));
         let warning = Diagnostic::warning("ignored-annotation", self.span, message).help(format!(
             "write `\\* @{name}{value}` on its own line, {place},\nor put the word in backticks if it is prose"
@@ -214,9 +320,17 @@ impl Context<'_> {
             return false;
         }
 
-        let Mention { file, offset, after, .. } = *mention;
+        let Mention {
+            file,
+            offset,
+            after,
+            ..
+        } = *mention;
         let annotated = target.filter(|target| {
-            let found = annotation_above(&file.text[..file.range(*target).start], &format!("@{}:", mention.form.name));
+            let found = annotation_above(
+                &file.text[..file.range(*target).start],
+                &format!("@{}:", mention.form.name),
+            );
             found.is_some_and(|(_, at)| at == offset)
         });
 
@@ -225,7 +339,10 @@ impl Context<'_> {
             Keyword::Default => after.starts_with(':') && mention.follows_comment_marker(),
             Keyword::Durable => self.durable_markers.contains(&mention.span),
             Keyword::Rust => {
-                self.model.constants.iter().any(|constant| Some(constant.span) == annotated)
+                self.model
+                    .constants
+                    .iter()
+                    .any(|constant| Some(constant.span) == annotated)
                     && opaque::is_annotation(&file.text, offset)
             }
             Keyword::Specialize => {
@@ -235,7 +352,11 @@ impl Context<'_> {
             // Name resolution skips the declarations that the block does not use.
             Keyword::Type => annotated.is_some_and(|name| {
                 !self.in_block(mention)
-                    || self.model.variables.iter().any(|variable| variable.span == name)
+                    || self
+                        .model
+                        .variables
+                        .iter()
+                        .any(|variable| variable.span == name)
                     || starts_with_declaration(&file.text[file.range(name).start..], true)
             }),
             Keyword::TypeAlias => after.starts_with(':'),

@@ -22,8 +22,8 @@ const MAX_LENGTH: usize = 200;
 
 /// The types that need no path.
 const PRELUDE: &[&str] = &[
-    "Box", "Option", "Result", "String", "Vec", "bool", "char", "f32", "f64", "i128", "i16", "i32", "i64", "i8",
-    "isize", "str", "u128", "u16", "u32", "u64", "u8", "usize",
+    "Box", "Option", "Result", "String", "Vec", "bool", "char", "f32", "f64", "i128", "i16", "i32",
+    "i64", "i8", "isize", "str", "u128", "u16", "u32", "u64", "u8", "usize",
 ];
 
 /// Returns the opaque types that the annotations in `sources` declare.
@@ -32,7 +32,9 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
     for (id, constant) in (0..).map(ConstantId).zip(&model.constants) {
         let file = sources.file(constant.span);
         let before = &file.text[..file.range(constant.span).start];
-        let Some((_, at)) = annotation_above(before, WORD).filter(|(_, at)| is_annotation(&file.text, *at)) else {
+        let Some((_, at)) =
+            annotation_above(before, WORD).filter(|(_, at)| is_annotation(&file.text, *at))
+        else {
             continue;
         };
         let marker = file.span(at..at + WORD.len());
@@ -44,7 +46,13 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
         let declared = annotation_above(before, super::WORD).map(|(text, _)| text);
         let opaque = rust.and_then(|rust| {
             let (notation, samples) = (notation(constant, declared)?, samples(constant, &found)?);
-            Ok(OpaqueType { constant: id, name: constant.name, rust, notation, samples })
+            Ok(OpaqueType {
+                constant: id,
+                name: constant.name,
+                rust,
+                notation,
+                samples,
+            })
         });
         match opaque {
             Ok(opaque) => found.push(opaque),
@@ -52,11 +60,20 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
         }
     }
     let file = sources.model();
-    for (at, _) in file.text.match_indices(WORD).filter(|(at, _)| is_annotation(&file.text, *at)) {
+    for (at, _) in file
+        .text
+        .match_indices(WORD)
+        .filter(|(at, _)| is_annotation(&file.text, *at))
+    {
         let marker = file.span(at..at + WORD.len());
         if !attached.contains(&marker) {
-            let stray = error(marker, "this `@rust` annotation belongs to no constant".to_owned());
-            out.push(stray.help("write it in a comment on its own line, directly above the name of a constant"));
+            let stray = error(
+                marker,
+                "this `@rust` annotation belongs to no constant".to_owned(),
+            );
+            out.push(stray.help(
+                "write it in a comment on its own line, directly above the name of a constant",
+            ));
         }
     }
     reject_named_samples(model, &found, out);
@@ -73,8 +90,12 @@ pub(super) fn is_annotation(text: &str, at: usize) -> bool {
     let line = text[at + WORD.len()..].lines().next().unwrap_or_default();
     let mut words = line.split_whitespace();
     let is_prose = !line.contains(';')
-        && words.next().is_some_and(|word| word.chars().all(char::is_alphabetic))
-        && words.next().is_some_and(|word| word.starts_with(char::is_alphabetic));
+        && words
+            .next()
+            .is_some_and(|word| word.chars().all(char::is_alphabetic))
+        && words
+            .next()
+            .is_some_and(|word| word.starts_with(char::is_alphabetic));
     starts_comment(&text[..at]) && !is_prose
 }
 
@@ -96,25 +117,44 @@ fn rust_type(text: &str) -> Result<Option<Symbol>, String> {
         return Err(format!("it is longer than {MAX_LENGTH} characters"));
     }
     let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    if let Some(c) = text.chars().find(|c| !is_word(*c) && !" :<>,()[];".contains(*c)) {
-        return Err(format!("unexpected {c:?}; only paths, tuples and arrays are allowed"));
+    if let Some(c) = text
+        .chars()
+        .find(|c| !is_word(*c) && !" :<>,()[];".contains(*c))
+    {
+        return Err(format!(
+            "unexpected {c:?}; only paths, tuples and arrays are allowed"
+        ));
     }
     if syn::parse_str::<syn::Type>(&text).is_err() {
         return Err(format!("`{text}` is not a type"));
     }
-    if matches!(text.replace(' ', "").trim_start_matches("::"), "Bytes" | "bytes::Bytes") {
+    if matches!(
+        text.replace(' ', "").trim_start_matches("::"),
+        "Bytes" | "bytes::Bytes"
+    ) {
         return Ok(None);
     }
     // The generated module is nested in the user's, so only an absolute path means the same in both.
-    let compact = text.split("::").map(str::trim).collect::<Vec<_>>().join("::");
-    for path in
-        compact.split(|c| !is_word(c) && c != ':').filter(|path| !path.starts_with(|c: char| c.is_ascii_digit()))
+    let compact = text
+        .split("::")
+        .map(str::trim)
+        .collect::<Vec<_>>()
+        .join("::");
+    for path in compact
+        .split(|c| !is_word(c) && c != ':')
+        .filter(|path| !path.starts_with(|c: char| c.is_ascii_digit()))
     {
         match path.split_once("::") {
-            Some(("self" | "super" | "Self", _)) => return Err(format!("the path `{path}` must start with `crate`")),
-            None if path == "Bytes" => return Err("inside another type, `Bytes` is written `bytes::Bytes`".to_owned()),
+            Some(("self" | "super" | "Self", _)) => {
+                return Err(format!("the path `{path}` must start with `crate`"))
+            }
+            None if path == "Bytes" => {
+                return Err("inside another type, `Bytes` is written `bytes::Bytes`".to_owned())
+            }
             None if !path.is_empty() && !PRELUDE.contains(&path) => {
-                return Err(format!("`{path}` is not in Rust's prelude, so it needs a path such as `crate::{path}`"));
+                return Err(format!(
+                    "`{path}` is not in Rust's prelude, so it needs a path such as `crate::{path}`"
+                ));
             }
             _ => {}
         }
@@ -125,19 +165,43 @@ fn rust_type(text: &str) -> Result<Option<Symbol>, String> {
 /// Returns the name of the elements' type in `@type` annotations. `declared` is the constant's own such annotation.
 fn notation(constant: &Constant, declared: Option<String>) -> Result<Symbol, Diagnostic> {
     let upper_case = constant.name.to_uppercase();
-    let Some(declared) = declared else { return Ok(upper_case.into()) };
+    let Some(declared) = declared else {
+        return Ok(upper_case.into());
+    };
     let element = declared.replace(' ', "");
-    let element = element.strip_prefix("Set(").and_then(|rest| rest.strip_suffix(')'));
-    let is_uninterpreted = |name: &&str| name.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_');
-    element.filter(is_uninterpreted).map(Symbol::from).ok_or_else(|| {
-        error(constant.span, format!("`{}` is bound to a Rust type, but is declared as `{declared}`", constant.name))
-            .help(format!("declare it as a set of model values: `@type: Set({upper_case});`"))
-    })
+    let element = element
+        .strip_prefix("Set(")
+        .and_then(|rest| rest.strip_suffix(')'));
+    let is_uninterpreted = |name: &&str| {
+        name.chars()
+            .all(|c| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_')
+    };
+    element
+        .filter(is_uninterpreted)
+        .map(Symbol::from)
+        .ok_or_else(|| {
+            error(
+                constant.span,
+                format!(
+                    "`{}` is bound to a Rust type, but is declared as `{declared}`",
+                    constant.name
+                ),
+            )
+            .help(format!(
+                "declare it as a set of model values: `@type: Set({upper_case});`"
+            ))
+        })
 }
 
 /// Returns the model values that the configuration assigns to `constant`. None may be in one of the `earlier` sets.
 fn samples(constant: &Constant, earlier: &[OpaqueType]) -> Result<Vec<Symbol>, Diagnostic> {
-    let model_value = |item: &Literal| if let Literal::Model(name) = item { Some(*name) } else { None };
+    let model_value = |item: &Literal| {
+        if let Literal::Model(name) = item {
+            Some(*name)
+        } else {
+            None
+        }
+    };
     let samples: Option<Vec<Symbol>> = match &constant.given {
         _ if constant.arity > 0 || constant.replaced.is_some() => None,
         None => Some(Vec::new()),
@@ -146,14 +210,25 @@ fn samples(constant: &Constant, earlier: &[OpaqueType]) -> Result<Vec<Symbol>, D
     };
     let name = constant.name;
     let samples = samples.ok_or_else(|| {
-        error(constant.span, format!("`{name}` is bound to a Rust type, but is not a set of model values"))
-            .help(format!("assign it in the configuration as `{name} = {{v1, v2}}`, without quotes"))
+        error(
+            constant.span,
+            format!("`{name}` is bound to a Rust type, but is not a set of model values"),
+        )
+        .help(format!(
+            "assign it in the configuration as `{name} = {{v1, v2}}`, without quotes"
+        ))
     })?;
-    for (other, sample) in earlier.iter().flat_map(|other| other.samples.iter().map(move |sample| (other, sample))) {
+    for (other, sample) in earlier
+        .iter()
+        .flat_map(|other| other.samples.iter().map(move |sample| (other, sample)))
+    {
         if samples.contains(sample) {
-            return Err(error(constant.span, format!("`{sample}` is in both `{}` and `{name}`", other.name))
-                .because("in production, these sets have no element in common")
-                .help("give each set its own model values in the configuration"));
+            return Err(error(
+                constant.span,
+                format!("`{sample}` is in both `{}` and `{name}`", other.name),
+            )
+            .because("in production, these sets have no element in common")
+            .help("give each set its own model values in the configuration"));
         }
     }
     Ok(samples)
@@ -161,12 +236,20 @@ fn samples(constant: &Constant, earlier: &[OpaqueType]) -> Result<Vec<Symbol>, D
 
 /// Reports each operator that the configuration replaces by an element of an opaque set, which production lacks.
 fn reject_named_samples(model: &Model, opaque: &[OpaqueType], out: &mut Diagnostics) {
-    for (set, operator) in opaque.iter().flat_map(|set| model.operators.iter().map(move |operator| (set, operator))) {
-        if operator.body.any(&mut |e| matches!(e.kind, ExprKind::ModelValue(name) if set.samples.contains(&name))) {
-            let message =
-                format!("`{}` names an element of `{}`, which is bound to a Rust type", operator.name, set.name);
+    for (set, operator) in opaque
+        .iter()
+        .flat_map(|set| model.operators.iter().map(move |operator| (set, operator)))
+    {
+        if operator.body.any(
+            &mut |e| matches!(e.kind, ExprKind::ModelValue(name) if set.samples.contains(&name)),
+        ) {
+            let message = format!(
+                "`{}` names an element of `{}`, which is bound to a Rust type",
+                operator.name, set.name
+            );
             out.push(
-                error(operator.span, message).help("declare it as a `CONSTANT`, so that the program can supply it"),
+                error(operator.span, message)
+                    .help("declare it as a `CONSTANT`, so that the program can supply it"),
             );
         }
     }
@@ -178,8 +261,17 @@ mod tests {
 
     #[test]
     fn accepts_paths_tuples_and_arrays() {
-        for text in ["u64", "uuid::Uuid", "::uuid::Uuid", "[u8; 32]", "(String, Vec<crate::Order>)"] {
-            assert_eq!(rust_type(&format!(" {text}; and more")), Ok(Some(text.into())));
+        for text in [
+            "u64",
+            "uuid::Uuid",
+            "::uuid::Uuid",
+            "[u8; 32]",
+            "(String, Vec<crate::Order>)",
+        ] {
+            assert_eq!(
+                rust_type(&format!(" {text}; and more")),
+                Ok(Some(text.into()))
+            );
         }
         assert_eq!(rust_type(" bytes::Bytes;"), Ok(None));
     }
@@ -187,7 +279,18 @@ mod tests {
     #[test]
     fn rejects_everything_else() {
         let deep = format!("{}u8{};", "(".repeat(5000), ")".repeat(5000));
-        for text in [";", "u64", "u64 u64;", "m!();", "&str;", "[u8; { 1 }];", "Order;", "super::A;", "_;", &deep] {
+        for text in [
+            ";",
+            "u64",
+            "u64 u64;",
+            "m!();",
+            "&str;",
+            "[u8; { 1 }];",
+            "Order;",
+            "super::A;",
+            "_;",
+            &deep,
+        ] {
             assert!(rust_type(text).is_err(), "{text}");
         }
     }

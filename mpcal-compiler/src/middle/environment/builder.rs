@@ -8,7 +8,9 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::normal::{MappingBody, Step};
-use crate::ir::resolved::{BoundId, Expr, ExprKind, Initial, Model, Variable, VariableId, VariableKind};
+use crate::ir::resolved::{
+    BoundId, Expr, ExprKind, Initial, Model, Variable, VariableId, VariableKind,
+};
 
 /// A model under construction.
 pub(super) struct Builder<'m> {
@@ -36,7 +38,10 @@ impl Builder<'_> {
     }
 
     pub(super) fn names(&mut self, bounds: &[BoundId]) -> Vec<Expr> {
-        bounds.iter().map(|bound| self.expr(ExprKind::Bound(*bound))).collect()
+        bounds
+            .iter()
+            .map(|bound| self.expr(ExprKind::Bound(*bound)))
+            .collect()
     }
 
     pub(super) fn bound(&mut self, name: &str) -> BoundId {
@@ -44,7 +49,13 @@ impl Builder<'_> {
     }
 
     pub(super) fn assign(&self, variable: VariableId, value: Expr) -> Step {
-        Step::Assign { variable, path: Vec::new(), value, group: None, span: self.span }
+        Step::Assign {
+            variable,
+            path: Vec::new(),
+            value,
+            group: None,
+            span: self.span,
+        }
     }
 
     /// Declares a global variable. Its name is `name`, with a number if that is taken.
@@ -59,7 +70,13 @@ impl Builder<'_> {
         let id = VariableId(self.model.variables.len() as u32);
         let initial = Initial::Value(self.expr(initial));
         let kind = VariableKind::Global;
-        self.model.variables.push(Variable { name, span: self.span, kind, initial, is_durable: false });
+        self.model.variables.push(Variable {
+            name,
+            span: self.span,
+            kind,
+            initial,
+            is_durable: false,
+        });
         self.model.globals.push(id);
         id
     }
@@ -73,7 +90,10 @@ impl Builder<'_> {
         for step in steps {
             step.each_mut(&mut |step| {
                 step.each_expr_mut(&mut |e| *e = renamer.copy(e));
-                if let Step::Let { bound, .. } | Step::Pick { bound, .. } | Step::Read { bound, .. } = step {
+                if let Step::Let { bound, .. }
+                | Step::Pick { bound, .. }
+                | Step::Read { bound, .. } = step
+                {
                     *bound = renamer.rename(*bound);
                 }
             });

@@ -12,19 +12,28 @@ use crate::ir::normal::{Block, Step};
 use crate::ir::resolved::{ExprKind, MappingMacroId, Model, VariableId};
 
 /// Returns the mapping macros whose faults may be the only way for `block` to make progress.
-pub(super) fn forcible(model: &Model, resources: &Resources, block: &Block) -> BTreeSet<MappingMacroId> {
+pub(super) fn forcible(
+    model: &Model,
+    resources: &Resources,
+    block: &Block,
+) -> BTreeSet<MappingMacroId> {
     let environment = &model.environment;
     let mut mappings = BTreeSet::new();
 
     block.each_step(&mut |step| {
-        let (Step::Read { parameter, .. } | Step::Write { parameter, .. }) = step else { return };
+        let (Step::Read { parameter, .. } | Step::Write { parameter, .. }) = step else {
+            return;
+        };
         for resource in resources.mapped(*parameter) {
-            let Some(body) = environment.marked.get(&resource.mapping) else { continue };
+            let Some(body) = environment.marked.get(&resource.mapping) else {
+                continue;
+            };
             let is_forcible = if matches!(step, Step::Read { .. }) {
                 environment.contains(&body.read, Marker::Fault)
             } else {
                 // A standard link can always deliver a message instead of losing it.
-                resource.standard(model).is_none() && environment.contains(&body.write, Marker::Fault)
+                resource.standard(model).is_none()
+                    && environment.contains(&body.write, Marker::Fault)
             };
             mappings.extend(is_forcible.then_some(resource.mapping));
         }
@@ -58,7 +67,9 @@ fn insert_guards(builder: &mut Builder<'_>, flag: VariableId, steps: &mut Vec<St
         if builder.model.environment.marker(&step) == Some(Marker::Fault) {
             steps.push(await_unset(builder, flag));
         }
-        step.inner_mut().into_iter().for_each(|inner| insert_guards(builder, flag, inner));
+        step.inner_mut()
+            .into_iter()
+            .for_each(|inner| insert_guards(builder, flag, inner));
         steps.push(step);
     }
 }
@@ -69,21 +80,38 @@ fn await_unset(builder: &mut Builder<'_>, flag: VariableId) -> Step {
 }
 
 /// Returns the step that ends all faults, or `None` if fairness cannot force a fault in `block`.
-pub(super) fn end_step(builder: &mut Builder<'_>, resources: &Resources, block: &Block) -> Option<Vec<Step>> {
+pub(super) fn end_step(
+    builder: &mut Builder<'_>,
+    resources: &Resources,
+    block: &Block,
+) -> Option<Vec<Step>> {
     let mappings = forcible(builder.model, resources, block);
-    let flag = builder.model.environment.faults_ended.filter(|_| !mappings.is_empty())?;
+    let flag = builder
+        .model
+        .environment
+        .faults_ended
+        .filter(|_| !mappings.is_empty())?;
     let mut steps = vec![await_unset(builder, flag)];
 
     // Once the budgets are spent, the flag would only duplicate states.
-    let budgets: Option<BTreeSet<_>> =
-        mappings.iter().map(|id| builder.model.mapping_macros[id.index()].budget).collect();
+    let budgets: Option<BTreeSet<_>> = mappings
+        .iter()
+        .map(|id| builder.model.mapping_macros[id.index()].budget)
+        .collect();
     if let Some(budgets) = budgets {
         let is_positive = |budget| {
-            let operands = vec![builder.expr(ExprKind::Variable(budget)), builder.expr(ExprKind::Int(0))];
+            let operands = vec![
+                builder.expr(ExprKind::Variable(budget)),
+                builder.expr(ExprKind::Int(0)),
+            ];
             builder.apply(Op::Greater, operands)
         };
         let mut tests: Vec<_> = budgets.into_iter().map(is_positive).collect();
-        let any = if tests.len() == 1 { tests.remove(0) } else { builder.expr(ExprKind::Or(tests)) };
+        let any = if tests.len() == 1 {
+            tests.remove(0)
+        } else {
+            builder.expr(ExprKind::Or(tests))
+        };
         steps.push(Step::Await(any));
     }
 

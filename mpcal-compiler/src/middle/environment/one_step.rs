@@ -11,7 +11,12 @@ use crate::base::symbol::Symbol;
 use crate::ir::normal::{Normal, Step};
 use crate::ir::resolved::{Expr, ExprKind, Model, Standard};
 
-pub(crate) fn warn_answers_in_one_step(sources: &Sources, model: &Model, normal: &Normal, out: &mut Diagnostics) {
+pub(crate) fn warn_answers_in_one_step(
+    sources: &Sources,
+    model: &Model,
+    normal: &Normal,
+    out: &mut Diagnostics,
+) {
     if model.environment.marked.is_empty() {
         return;
     }
@@ -19,13 +24,25 @@ pub(crate) fn warn_answers_in_one_step(sources: &Sources, model: &Model, normal:
     let resources = Resources::of(model, normal);
     for section in super::sections(normal) {
         let sites = read_sites(model, &resources, &section.block);
-        let lint = Lint { sources, model, resources: &resources, label: section.label, sites: &sites };
+        let lint = Lint {
+            sources,
+            model,
+            resources: &resources,
+            label: section.label,
+            sites: &sites,
+        };
 
         for site in &sites {
             let mut mapped = resources.mapped(site.parameter).into_iter();
-            let Some((earlier, reason)) = mapped.find_map(|resource| lint.conflict(site, resource)) else { continue };
+            let Some((earlier, reason)) = mapped.find_map(|resource| lint.conflict(site, resource))
+            else {
+                continue;
+            };
 
-            let message = format!("this step needs a new answer from `{}`", model.variable(site.parameter).name);
+            let message = format!(
+                "this step needs a new answer from `{}`",
+                model.variable(site.parameter).name
+            );
             out.push(
                 Diagnostic::warning("answer-in-one-step", site.span, message)
                     .because(reason)
@@ -58,15 +75,28 @@ impl Lint<'_> {
             if let Step::Assign { variable, .. } = step {
                 assigned.push(*variable);
             }
-            let (Step::Read { parameter, indices, span, .. } | Step::Write { parameter, indices, span, .. }) = step
+            let (Step::Read {
+                parameter,
+                indices,
+                span,
+                ..
+            }
+            | Step::Write {
+                parameter,
+                indices,
+                span,
+                ..
+            }) = step
             else {
                 continue;
             };
 
             let is_same = |other: &Resource| other.id(self.model) == resource.id(self.model);
-            let is_alias = *parameter == site.parameter || self.resources.mapped(*parameter).iter().all(is_same);
+            let is_alias = *parameter == site.parameter
+                || self.resources.mapped(*parameter).iter().all(is_same);
             let is_same_index = |(one, other): (&Expr, &Expr)| {
-                let has_changed = one.any(&mut |e| matches!(e.kind, ExprKind::Variable(v) if assigned.contains(&v)));
+                let has_changed = one
+                    .any(&mut |e| matches!(e.kind, ExprKind::Variable(v) if assigned.contains(&v)));
                 !has_changed && self.sources.slice(one.span) == self.sources.slice(other.span)
             };
             if !is_alias
@@ -93,27 +123,52 @@ impl Lint<'_> {
         None
     }
 
-    fn after_read(&self, first: &ReadSite<'_>, second: &ReadSite<'_>, resource: Resource) -> Option<&'static str> {
+    fn after_read(
+        &self,
+        first: &ReadSite<'_>,
+        second: &ReadSite<'_>,
+        resource: Resource,
+    ) -> Option<&'static str> {
         // These two give the same answer again.
-        if matches!(resource.standard(self.model), Some(Standard::Lease | Standard::LeaseGrant)) {
+        if matches!(
+            resource.standard(self.model),
+            Some(Standard::Lease | Standard::LeaseGrant)
+        ) {
             return None;
         }
 
-        let accepts = |answer| !first.outcome(self.model, self.resources, answer).jumps.is_empty();
+        let accepts = |answer| {
+            !first
+                .outcome(self.model, self.resources, answer)
+                .jumps
+                .is_empty()
+        };
         let is_consumed = held_answers(self.model, resource).into_iter().any(accepts);
         let is_rejected = second.may_reject(self.model, self.resources, resource, self.label);
-        (is_consumed && is_rejected)
-            .then_some("the checker would let the guard choose this answer, which a real guard cannot")
+        (is_consumed && is_rejected).then_some(
+            "the checker would let the guard choose this answer, which a real guard cannot",
+        )
     }
 
-    fn after_write(&self, site: &ReadSite<'_>, resource: Resource, is_certain: bool) -> Option<&'static str> {
+    fn after_write(
+        &self,
+        site: &ReadSite<'_>,
+        resource: Resource,
+        is_certain: bool,
+    ) -> Option<&'static str> {
         if resource.standard(self.model).is_none() {
             let is_rejected = site.may_reject(self.model, self.resources, resource, self.label);
-            return is_rejected.then_some("the write discards the held answer, so the guard would choose a new one");
+            return is_rejected.then_some(
+                "the write discards the held answer, so the guard would choose a new one",
+            );
         }
 
-        let is_timer = resource.is_timer(self.model) || resource.standard(self.model) == Some(Standard::LeaseGrant);
-        let is_awaited = site.outcome(self.model, self.resources, Some(false)).rejects;
-        (is_timer && (is_certain || is_awaited)).then_some("a real timer never fires in the step that restarts it")
+        let is_timer = resource.is_timer(self.model)
+            || resource.standard(self.model) == Some(Standard::LeaseGrant);
+        let is_awaited = site
+            .outcome(self.model, self.resources, Some(false))
+            .rejects;
+        (is_timer && (is_certain || is_awaited))
+            .then_some("a real timer never fires in the step that restarts it")
     }
 }

@@ -39,34 +39,72 @@ pub(super) struct Outcome {
 /// Splits the `read` block of `resource` at each `hold()`.
 pub(super) fn hold_points(model: &Model, resource: Resource) -> Vec<Split<'_>> {
     let environment = &model.environment;
-    let Some(body) = environment.marked.get(&resource.mapping) else { return Vec::new() };
-    split_steps(&body.read, &|step| environment.marker(step) == Some(Marker::Hold))
+    let Some(body) = environment.marked.get(&resource.mapping) else {
+        return Vec::new();
+    };
+    split_steps(&body.read, &|step| {
+        environment.marker(step) == Some(Marker::Hold)
+    })
 }
 
 /// Returns the answers that `resource` can hold: a Boolean constant, or `None` for any other.
 pub(super) fn held_answers(model: &Model, resource: Resource) -> BTreeSet<Option<bool>> {
     let answer = |point: &Split<'_>| {
-        let Some(Step::Yield(Expr { kind: ExprKind::Bool(answer), .. })) = point.after.last() else { return None };
+        let Some(Step::Yield(Expr {
+            kind: ExprKind::Bool(answer),
+            ..
+        })) = point.after.last()
+        else {
+            return None;
+        };
         Some(*answer)
     };
     hold_points(model, resource).iter().map(answer).collect()
 }
 
 /// Returns the reads of `block` whose answer can be held.
-pub(super) fn read_sites<'s>(model: &Model, resources: &Resources, block: &'s Block) -> Vec<ReadSite<'s>> {
+pub(super) fn read_sites<'s>(
+    model: &Model,
+    resources: &Resources,
+    block: &'s Block,
+) -> Vec<ReadSite<'s>> {
     let can_hold = |resource: Resource| !hold_points(model, resource).is_empty();
     let is_wanted = |step: &Step| matches!(step, Step::Read { parameter, .. } if resources.mapped(*parameter).into_iter().any(can_hold));
 
     let site = |(split, end): (Split<'s>, &'s End)| {
-        let Step::Read { bound, parameter, indices, span } = split.step else { return None };
-        Some(ReadSite { bound: *bound, parameter: *parameter, indices, span: *span, split, end })
+        let Step::Read {
+            bound,
+            parameter,
+            indices,
+            span,
+        } = split.step
+        else {
+            return None;
+        };
+        Some(ReadSite {
+            bound: *bound,
+            parameter: *parameter,
+            indices,
+            span: *span,
+            split,
+            end,
+        })
     };
-    split_block(block, &is_wanted).into_iter().filter_map(site).collect()
+    split_block(block, &is_wanted)
+        .into_iter()
+        .filter_map(site)
+        .collect()
 }
 
 impl ReadSite<'_> {
     /// Returns `true` if the section at `label` may be stuck with a held answer, but could go on with another one.
-    pub(super) fn may_reject(&self, model: &Model, resources: &Resources, resource: Resource, label: Symbol) -> bool {
+    pub(super) fn may_reject(
+        &self,
+        model: &Model,
+        resources: &Resources,
+        resource: Resource,
+        label: Symbol,
+    ) -> bool {
         // A read does not consume a grantor's expiry, so a section that polls for its absence is stuck too.
         let is_permanent = resource.standard(model) == Some(Standard::LeaseGrant);
 
@@ -79,9 +117,23 @@ impl ReadSite<'_> {
     }
 
     /// Follows the rest of the section after a read of `answer`, or of an unknown value if that is `None`.
-    pub(super) fn outcome(&self, model: &Model, resources: &Resources, answer: Option<bool>) -> Outcome {
-        let constants = answer.map(|answer| (self.bound, answer)).into_iter().collect();
-        let mut flow = Flow { model, resources, constants, taint: Taint::default(), outcome: Outcome::default() };
+    pub(super) fn outcome(
+        &self,
+        model: &Model,
+        resources: &Resources,
+        answer: Option<bool>,
+    ) -> Outcome {
+        let constants = answer
+            .map(|answer| (self.bound, answer))
+            .into_iter()
+            .collect();
+        let mut flow = Flow {
+            model,
+            resources,
+            constants,
+            taint: Taint::default(),
+            outcome: Outcome::default(),
+        };
 
         flow.taint.add_results(resources, self.split.step);
         flow.block(&self.split.after, self.end, false);
@@ -109,7 +161,9 @@ impl Flow<'_> {
         match end {
             End::Goto(jump) => self.outcome.jumps.push(Some(jump.clone())),
             End::Return | End::Call(..) => self.outcome.jumps.push(None),
-            End::Either(arms) => arms.iter().for_each(|arm| self.block(&arm.steps, &arm.end, is_controlled)),
+            End::Either(arms) => arms
+                .iter()
+                .for_each(|arm| self.block(&arm.steps, &arm.end, is_controlled)),
             End::If(condition, then, otherwise) => {
                 let is_controlled = is_controlled || self.taint.reaches(condition);
                 for arm in self.possible_arms(condition, then, otherwise) {
@@ -131,7 +185,9 @@ impl Flow<'_> {
         }
 
         match step {
-            Step::Let { bound, value, .. } => self.constants.extend(self.truth(value).map(|value| (*bound, value))),
+            Step::Let { bound, value, .. } => self
+                .constants
+                .extend(self.truth(value).map(|value| (*bound, value))),
             Step::Pick { .. } => self.outcome.rejects |= is_dependent,
             Step::Await(condition) => {
                 let truth = self.truth(condition);
@@ -139,20 +195,34 @@ impl Flow<'_> {
                 return truth != Some(false);
             }
             Step::Read { parameter, .. } => {
-                self.outcome.rejects |= is_dependent && !self.resources.blocking(*parameter, false).is_empty();
+                self.outcome.rejects |=
+                    is_dependent && !self.resources.blocking(*parameter, false).is_empty();
             }
-            Step::Write { parameter, indices, .. } => {
+            Step::Write {
+                parameter, indices, ..
+            } => {
                 // No standard macro blocks because of the value that is written.
-                let is_directed = is_controlled || indices.iter().any(|index| self.taint.reaches(index));
-                let depends = |resource: &Resource| is_directed || resource.standard(self.model).is_none();
-                self.outcome.rejects |= is_dependent && self.resources.blocking(*parameter, true).iter().any(depends);
+                let is_directed =
+                    is_controlled || indices.iter().any(|index| self.taint.reaches(index));
+                let depends =
+                    |resource: &Resource| is_directed || resource.standard(self.model).is_none();
+                self.outcome.rejects |= is_dependent
+                    && self
+                        .resources
+                        .blocking(*parameter, true)
+                        .iter()
+                        .any(depends);
             }
             Step::If(condition, then, otherwise) => {
                 let arms = self.possible_arms(condition, then, otherwise);
                 return self.arms(arms, is_dependent);
             }
             Step::Either(arms) => return self.arms(arms.iter().collect(), is_dependent),
-            Step::Assign { .. } | Step::AssignMapped { .. } | Step::Yield(_) | Step::Assert(_) | Step::Print(_) => {}
+            Step::Assign { .. }
+            | Step::AssignMapped { .. }
+            | Step::Yield(_)
+            | Step::Assert(_)
+            | Step::Print(_) => {}
         }
         true
     }
@@ -224,21 +294,42 @@ pub(super) fn may_postpone(
     timer: Resource,
     label: Symbol,
 ) -> bool {
-    let is_own = |parameter| resources.mapped(parameter).iter().any(|other| other.id(model) == timer.id(model));
-    let is_timer =
-        |resource: &Resource| resource.is_timer(model) || resource.standard(model) == Some(Standard::LeaseGrant);
+    let is_own = |parameter| {
+        resources
+            .mapped(parameter)
+            .iter()
+            .any(|other| other.id(model) == timer.id(model))
+    };
+    let is_timer = |resource: &Resource| {
+        resource.is_timer(model) || resource.standard(model) == Some(Standard::LeaseGrant)
+    };
     let has_effect = |step: &Step| match step {
-        Step::Read { parameter, .. } => is_own(*parameter) || !resources.blocking(*parameter, false).is_empty(),
+        Step::Read { parameter, .. } => {
+            is_own(*parameter) || !resources.blocking(*parameter, false).is_empty()
+        }
         Step::Write { parameter, .. } => !resources.mapped(*parameter).iter().all(is_timer),
-        Step::Let { .. } | Step::Pick { .. } | Step::Await(_) | Step::Assert(_) | Step::Print(_) => false,
-        Step::Assign { .. } | Step::AssignMapped { .. } | Step::Yield(_) | Step::If(..) | Step::Either(_) => false,
+        Step::Let { .. }
+        | Step::Pick { .. }
+        | Step::Await(_)
+        | Step::Assert(_)
+        | Step::Print(_) => false,
+        Step::Assign { .. }
+        | Step::AssignMapped { .. }
+        | Step::Yield(_)
+        | Step::If(..)
+        | Step::Either(_) => false,
     };
     if !is_timer(&timer) {
         return false;
     }
 
-    let restarts = split_block(block, &|step| matches!(step, Step::Write { parameter, .. } if is_own(*parameter)));
-    restarts.iter().any(|(split, end)| may_stay(end, label) && !split.before.iter().chain(&split.after).any(has_effect))
+    let restarts = split_block(
+        block,
+        &|step| matches!(step, Step::Write { parameter, .. } if is_own(*parameter)),
+    );
+    restarts.iter().any(|(split, end)| {
+        may_stay(end, label) && !split.before.iter().chain(&split.after).any(has_effect)
+    })
 }
 
 /// Returns `true` if a polling step tests the timer of `site` together with another one, as in `if (one /\ other)`.
@@ -251,10 +342,16 @@ pub(super) fn may_miss(
     sites: &[ReadSite<'_>],
     label: Symbol,
 ) -> bool {
-    let is_timer = |site: &ReadSite<'_>| resources.mapped(site.parameter).iter().any(|own| own.is_timer(model));
+    let is_timer = |site: &ReadSite<'_>| {
+        resources
+            .mapped(site.parameter)
+            .iter()
+            .any(|own| own.is_timer(model))
+    };
     let outcome = site.outcome(model, resources, Some(true));
-    let is_partner =
-        |other: &ReadSite<'_>| other.bound != site.bound && is_timer(other) && outcome.undecided.contains(&other.bound);
+    let is_partner = |other: &ReadSite<'_>| {
+        other.bound != site.bound && is_timer(other) && outcome.undecided.contains(&other.bound)
+    };
 
     outcome.jumps.contains(&Some(Jump::Label(label))) && sites.iter().any(is_partner)
 }

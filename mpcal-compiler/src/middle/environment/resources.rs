@@ -22,13 +22,19 @@ impl Resource {
     }
 
     pub(super) fn is_timer(self, model: &Model) -> bool {
-        matches!(self.standard(model), Some(Standard::Timer | Standard::Timeout))
+        matches!(
+            self.standard(model),
+            Some(Standard::Timer | Standard::Timeout)
+        )
     }
 
     /// Returns a value that is equal for all parameters of a process that name the same real resource.
     pub(super) fn id(self, model: &Model) -> ResourceId {
         let declaration = model.mapping_macros[self.mapping.index()].declaration;
-        (self.variable, (!self.is_timer(model)).then_some(declaration))
+        (
+            self.variable,
+            (!self.is_timer(model)).then_some(declaration),
+        )
     }
 }
 
@@ -46,8 +52,14 @@ impl Resources {
         let mut callees: HashMap<VariableId, Vec<VariableId>> = HashMap::new();
         for section in super::sections(normal) {
             section.block.each(&mut |block| {
-                let End::Call(procedure, arguments, _) = &block.end else { return };
-                for (parameter, argument) in model.procedures[procedure.index()].parameters.iter().zip(arguments) {
+                let End::Call(procedure, arguments, _) = &block.end else {
+                    return;
+                };
+                for (parameter, argument) in model.procedures[procedure.index()]
+                    .parameters
+                    .iter()
+                    .zip(arguments)
+                {
                     if let Argument::Ref(passed, ..) = argument {
                         callees.entry(*passed).or_default().push(*parameter);
                     }
@@ -58,8 +70,16 @@ impl Resources {
         let mut worklist = Vec::new();
         for process in &model.processes {
             let parameters = &model.archetypes[process.archetype.index()].parameters;
-            for ((parameter, argument), mapping) in parameters.iter().zip(&process.arguments).zip(&process.mappings) {
-                let variable = if let Argument::Ref(global, ..) = argument { *global } else { *parameter };
+            for ((parameter, argument), mapping) in parameters
+                .iter()
+                .zip(&process.arguments)
+                .zip(&process.mappings)
+            {
+                let variable = if let Argument::Ref(global, ..) = argument {
+                    *global
+                } else {
+                    *parameter
+                };
                 worklist.push((*parameter, (variable, *mapping)));
             }
         }
@@ -67,7 +87,13 @@ impl Resources {
         let mut arguments: HashMap<_, BTreeSet<_>> = HashMap::new();
         while let Some((parameter, argument)) = worklist.pop() {
             if arguments.entry(parameter).or_default().insert(argument) {
-                worklist.extend(callees.get(&parameter).into_iter().flatten().map(|callee| (*callee, argument)));
+                worklist.extend(
+                    callees
+                        .get(&parameter)
+                        .into_iter()
+                        .flatten()
+                        .map(|callee| (*callee, argument)),
+                );
             }
         }
 
@@ -80,13 +106,24 @@ impl Resources {
             }
         }
 
-        Self { arguments, blocking, inputs: normal.mapping_macros.iter().map(inputs_of).collect() }
+        Self {
+            arguments,
+            blocking,
+            inputs: normal.mapping_macros.iter().map(inputs_of).collect(),
+        }
     }
 
     /// Returns the mapped variables that `parameter` can stand for.
     pub(super) fn mapped(&self, parameter: VariableId) -> Vec<Resource> {
         let arguments = self.arguments.get(&parameter).into_iter().flatten();
-        arguments.filter_map(|&(variable, mapping)| Some(Resource { variable, mapping: mapping? })).collect()
+        arguments
+            .filter_map(|&(variable, mapping)| {
+                Some(Resource {
+                    variable,
+                    mapping: mapping?,
+                })
+            })
+            .collect()
     }
 
     /// Returns `parameter` and the variables that it can stand for, mapped or not.
@@ -97,7 +134,9 @@ impl Resources {
 
     /// Returns the variables that the mapping macros of `parameter` read, directly or through their arguments.
     pub(super) fn inputs(&self, parameter: VariableId) -> impl Iterator<Item = VariableId> + '_ {
-        self.mapped(parameter).into_iter().flat_map(|resource| self.inputs[resource.mapping.index()].iter().copied())
+        self.mapped(parameter)
+            .into_iter()
+            .flat_map(|resource| self.inputs[resource.mapping.index()].iter().copied())
     }
 
     /// Returns the resources at which a read or a write of `parameter` may block.

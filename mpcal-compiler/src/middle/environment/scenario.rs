@@ -23,9 +23,16 @@ pub(crate) fn apply_scenario(
     is_free: &dyn Fn(&str) -> bool,
 ) -> Option<CrashVariables> {
     let span = storage.first()?.process.span;
-    let labels = super::sections(&trees.normal).map(|section| section.label).collect();
-    let mut builder =
-        Builder { model: &mut trees.model, macros: &mut trees.normal.mapping_macros, span, labels, is_free };
+    let labels = super::sections(&trees.normal)
+        .map(|section| section.label)
+        .collect();
+    let mut builder = Builder {
+        model: &mut trees.model,
+        macros: &mut trees.normal.mapping_macros,
+        span,
+        labels,
+        is_free,
+    };
 
     limit_links(&mut builder, storage, &scenario.capacities);
     let count = scenario.crashes.filter(|count| *count > 0)?;
@@ -33,8 +40,11 @@ pub(crate) fn apply_scenario(
     // A behaviour may start with fewer crashes. Every state is thus also reached with none left, where no crash can
     // hide a deadlock and no fairness condition can force one.
     let left = builder.global("crashesLeft", ExprKind::Int(0));
-    let counts = (0..=count).map(|count| builder.expr(ExprKind::Int(count.into()))).collect();
-    builder.model.variables[left.index()].initial = Initial::Element(builder.expr(ExprKind::Set(counts)));
+    let counts = (0..=count)
+        .map(|count| builder.expr(ExprKind::Int(count.into())))
+        .collect();
+    builder.model.variables[left.index()].initial =
+        Initial::Element(builder.expr(ExprKind::Set(counts)));
 
     Some(CrashVariables {
         left,
@@ -49,11 +59,17 @@ fn expansions<'s, 'm: 's>(
     standard: Standard,
 ) -> BTreeSet<MappingMacroId> {
     let parameters = processes.flat_map(|process| &process.parameters);
-    parameters.filter(|own| own.backing == Backing::Standard(standard)).filter_map(|own| own.mapping).collect()
+    parameters
+        .filter(|own| own.backing == Backing::Standard(standard))
+        .filter_map(|own| own.mapping)
+        .collect()
 }
 
 /// Returns the macros whose `read` block runs for one of `mappings`, each with its purpose.
-fn readers(builder: &Builder<'_>, mappings: &BTreeSet<MappingMacroId>) -> BTreeMap<MappingMacroId, Purpose> {
+fn readers(
+    builder: &Builder<'_>,
+    mappings: &BTreeSet<MappingMacroId>,
+) -> BTreeMap<MappingMacroId, Purpose> {
     let mut readers: BTreeMap<_, _> = mappings.iter().map(|id| (*id, Purpose::Read)).collect();
     for ((_, resource), substitute) in &builder.model.environment.substitutes {
         if resource.is_some_and(|(_, mapping)| mappings.contains(&mapping)) {
@@ -64,8 +80,14 @@ fn readers(builder: &Builder<'_>, mappings: &BTreeSet<MappingMacroId>) -> BTreeM
 }
 
 /// Makes a logged call yield `"failed"` after a crash, whatever its budget.
-fn add_ended_calls(builder: &mut Builder<'_>, storage: &[ProcessStorage<'_>]) -> Option<VariableId> {
-    let calls = expansions(storage.iter().filter(|process| process.recovers()), Standard::Call);
+fn add_ended_calls(
+    builder: &mut Builder<'_>,
+    storage: &[ProcessStorage<'_>],
+) -> Option<VariableId> {
+    let calls = expansions(
+        storage.iter().filter(|process| process.recovers()),
+        Standard::Call,
+    );
     if calls.is_empty() {
         return None;
     }
@@ -77,7 +99,11 @@ fn add_ended_calls(builder: &mut Builder<'_>, storage: &[ProcessStorage<'_>]) ->
         let operands = vec![builder.expr(key()), builder.expr(ExprKind::Variable(ended))];
         match purpose {
             Purpose::Read => {
-                let failure = vec![remove(builder, ended, key()), forget_call(builder), yield_failed(builder)];
+                let failure = vec![
+                    remove(builder, ended, key()),
+                    forget_call(builder),
+                    yield_failed(builder),
+                ];
                 read = vec![Step::If(builder.apply(Op::In, operands), failure, read)];
             }
             Purpose::Hold => read.insert(0, Step::Await(builder.apply(Op::NotIn, operands))),
@@ -102,8 +128,15 @@ fn forget_call(builder: &mut Builder<'_>) -> Step {
     let caller = builder.bound("caller");
     let key = builder.expr(ExprKind::Bound(caller));
     let argument = builder.index(calls, key);
-    let binding = Binding { names: vec![caller], tuple: false, set: Box::new(others) };
-    Step::AssignMapped { path: Vec::new(), value: builder.expr(ExprKind::Function(vec![binding], Box::new(argument))) }
+    let binding = Binding {
+        names: vec![caller],
+        tuple: false,
+        set: Box::new(others),
+    };
+    Step::AssignMapped {
+        path: Vec::new(),
+        value: builder.expr(ExprKind::Function(vec![binding], Box::new(argument))),
+    }
 }
 
 fn yield_failed(builder: &mut Builder<'_>) -> Step {
@@ -121,8 +154,15 @@ fn add_rejoining(builder: &mut Builder<'_>, storage: &[ProcessStorage<'_>]) -> O
     // A process that takes its own crash branch decides by itself whether it comes back.
     for id in expansions(storage.iter(), Standard::Crash) {
         let leave = remove(builder, rejoining, ExprKind::SelfId);
-        for arm in builder.macros[id.index()].read.iter_mut().flat_map(Step::inner_mut) {
-            if let Some(position) = arm.iter().position(|step| matches!(step, Step::AssignMapped { .. })) {
+        for arm in builder.macros[id.index()]
+            .read
+            .iter_mut()
+            .flat_map(Step::inner_mut)
+        {
+            if let Some(position) = arm
+                .iter()
+                .position(|step| matches!(step, Step::AssignMapped { .. }))
+            {
                 arm.insert(position, leave.clone());
             }
         }
@@ -131,25 +171,41 @@ fn add_rejoining(builder: &mut Builder<'_>, storage: &[ProcessStorage<'_>]) -> O
 }
 
 /// Makes a write to a full link block, or lose its message without a fault if the link is lossy.
-fn limit_links(builder: &mut Builder<'_>, storage: &[ProcessStorage<'_>], capacities: &BTreeMap<String, usize>) {
+fn limit_links(
+    builder: &mut Builder<'_>,
+    storage: &[ProcessStorage<'_>],
+    capacities: &BTreeMap<String, usize>,
+) {
     let mut limited = BTreeSet::new();
     for parameter in storage.iter().flat_map(|process| &process.parameters) {
-        let capacity = parameter.global.and_then(|global| capacities.get(&*builder.model.variable(global).name));
-        let Some((&capacity, id)) = capacity.zip(parameter.mapping).filter(|(_, id)| limited.insert(*id)) else {
+        let capacity = parameter
+            .global
+            .and_then(|global| capacities.get(&*builder.model.variable(global).name));
+        let Some((&capacity, id)) = capacity
+            .zip(parameter.mapping)
+            .filter(|(_, id)| limited.insert(*id))
+        else {
             continue;
         };
 
         let mut write = std::mem::take(&mut builder.macros[id.index()].write);
         let variable = builder.expr(ExprKind::MappedVariable);
         if parameter.delivery() == Some(Delivery::Relaxed) {
-            let overflow = vec![Step::Await(is_full(builder, variable.clone(), capacity)), Step::Yield(variable)];
+            let overflow = vec![
+                Step::Await(is_full(builder, variable.clone(), capacity)),
+                Step::Yield(variable),
+            ];
             write = vec![Step::Either(vec![write, overflow])];
         } else if parameter.delivery().is_some() {
             let full = is_full(builder, variable, capacity);
             write.insert(0, Step::Await(builder.apply(Op::Not, vec![full])));
         } else if parameter.backing == Backing::Standard(Standard::Broadcast) {
             let (receivers, full) = full_receivers(builder, capacity);
-            let any = builder.expr(ExprKind::Quantified(Quantifier::Exists, vec![receivers], Box::new(full)));
+            let any = builder.expr(ExprKind::Quantified(
+                Quantifier::Exists,
+                vec![receivers],
+                Box::new(full),
+            ));
             write.insert(0, Step::Await(builder.apply(Op::Not, vec![any])));
         } else if parameter.backing == Backing::Standard(Standard::LossyBroadcast) {
             drop_overflow(builder, &mut write, capacity);
@@ -172,11 +228,18 @@ fn drop_overflow(builder: &mut Builder<'_>, write: &mut Vec<Step>, capacity: usi
     let all = (*receivers.set).clone();
     let full = builder.expr(ExprKind::Filter(receivers, Box::new(full)));
     let dropped = builder.bound("dropped");
-    let choice = Step::Pick { bound: dropped, set: builder.apply(Op::PowerSet, vec![full]) };
+    let choice = Step::Pick {
+        bound: dropped,
+        set: builder.apply(Op::PowerSet, vec![full]),
+    };
 
     let operands = vec![all, builder.expr(ExprKind::Bound(dropped))];
     let target = builder.bound("target");
-    let binding = Binding { names: vec![target], tuple: false, set: Box::new(builder.apply(Op::Difference, operands)) };
+    let binding = Binding {
+        names: vec![target],
+        tuple: false,
+        set: Box::new(builder.apply(Op::Difference, operands)),
+    };
     let messages = builder.expr(ExprKind::MappedValue);
     let key = builder.expr(ExprKind::Bound(target));
     let message = builder.index(messages, key);
@@ -187,7 +250,17 @@ fn drop_overflow(builder: &mut Builder<'_>, write: &mut Vec<Step>, capacity: usi
     for step in write.iter_mut() {
         step.each_mut(&mut |step| step.each_expr_mut(&mut |e| replace_value(e, &name)));
     }
-    write.splice(..0, [choice, Step::Let { bound: sent, value, author: true }]);
+    write.splice(
+        ..0,
+        [
+            choice,
+            Step::Let {
+                bound: sent,
+                value,
+                author: true,
+            },
+        ],
+    );
 }
 
 /// Returns a binding of the receivers of a broadcast, and the condition that the bound receiver's inbox is full.
@@ -199,7 +272,14 @@ fn full_receivers(builder: &mut Builder<'_>, capacity: usize) -> (Binding, Expr)
     let link = builder.expr(ExprKind::MappedVariable);
     let key = builder.expr(ExprKind::Bound(receiver));
     let inbox = builder.index(link, key);
-    (Binding { names: vec![receiver], tuple: false, set: Box::new(receivers) }, is_full(builder, inbox, capacity))
+    (
+        Binding {
+            names: vec![receiver],
+            tuple: false,
+            set: Box::new(receivers),
+        },
+        is_full(builder, inbox, capacity),
+    )
 }
 
 /// Returns `self \in DOMAIN inbox /\ capacity \in DOMAIN inbox[self]`.

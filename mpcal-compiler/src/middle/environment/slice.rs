@@ -28,10 +28,14 @@ impl Taint {
         step.each_expr(&mut |e| is_reached |= self.reaches(e));
 
         if let Step::Read { parameter, .. } = step {
-            is_reached |= resources.variables(*parameter).any(|variable| self.variables.contains(&variable));
+            is_reached |= resources
+                .variables(*parameter)
+                .any(|variable| self.variables.contains(&variable));
         }
         if let Step::Read { parameter, .. } | Step::Write { parameter, .. } = step {
-            is_reached |= resources.inputs(*parameter).any(|variable| self.variables.contains(&variable));
+            is_reached |= resources
+                .inputs(*parameter)
+                .any(|variable| self.variables.contains(&variable));
         }
         is_reached
     }
@@ -42,7 +46,11 @@ impl Taint {
             Step::Let { bound, .. } | Step::Pick { bound, .. } | Step::Read { bound, .. } => {
                 self.bounds.insert(*bound);
             }
-            Step::Assign { variable, .. } | Step::Write { parameter: variable, .. } => {
+            Step::Assign { variable, .. }
+            | Step::Write {
+                parameter: variable,
+                ..
+            } => {
                 self.variables.extend(resources.variables(*variable));
             }
             Step::AssignMapped { .. } | Step::Yield(_) | Step::Await(_) | Step::Assert(_) => {}

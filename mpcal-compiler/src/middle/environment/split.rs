@@ -14,16 +14,27 @@ pub(super) struct Split<'s> {
 }
 
 /// Splits `steps` at each step that `is_wanted` accepts, in source order.
-pub(super) fn split_steps<'s>(steps: &'s [Step], is_wanted: &dyn Fn(&Step) -> bool) -> Vec<Split<'s>> {
+pub(super) fn split_steps<'s>(
+    steps: &'s [Step],
+    is_wanted: &dyn Fn(&Step) -> bool,
+) -> Vec<Split<'s>> {
     let mut splits = Vec::new();
     for (position, step) in steps.iter().enumerate() {
         let earlier = &steps[..position];
         let later = &steps[position + 1..];
         if is_wanted(step) {
-            splits.push(Split { before: earlier.to_vec(), step, after: later.to_vec() });
+            splits.push(Split {
+                before: earlier.to_vec(),
+                step,
+                after: later.to_vec(),
+            });
         }
 
-        let condition = if let Step::If(condition, ..) = step { Some(condition) } else { None };
+        let condition = if let Step::If(condition, ..) = step {
+            Some(condition)
+        } else {
+            None
+        };
         for (arm, inner) in step.inner().into_iter().enumerate() {
             for mut split in split_steps(inner, is_wanted) {
                 split.enter(earlier, condition, arm);
@@ -36,11 +47,18 @@ pub(super) fn split_steps<'s>(steps: &'s [Step], is_wanted: &dyn Fn(&Step) -> bo
 }
 
 /// Splits `block` like [`split_steps`]. Each split comes with the terminator that follows it.
-pub(super) fn split_block<'s>(block: &'s Block, is_wanted: &dyn Fn(&Step) -> bool) -> Vec<(Split<'s>, &'s End)> {
+pub(super) fn split_block<'s>(
+    block: &'s Block,
+    is_wanted: &dyn Fn(&Step) -> bool,
+) -> Vec<(Split<'s>, &'s End)> {
     let own = split_steps(&block.steps, is_wanted);
     let mut splits: Vec<_> = own.into_iter().map(|split| (split, &block.end)).collect();
 
-    let condition = if let End::If(condition, ..) = &block.end { Some(condition) } else { None };
+    let condition = if let End::If(condition, ..) = &block.end {
+        Some(condition)
+    } else {
+        None
+    };
     for (arm, inner) in block.end.blocks().into_iter().enumerate() {
         for (mut split, end) in split_block(inner, is_wanted) {
             split.enter(&block.steps, condition, arm);
@@ -55,8 +73,12 @@ impl Split<'_> {
     fn enter(&mut self, earlier: &[Step], condition: Option<&Expr>, arm: usize) {
         let guard = condition.map(|condition| match arm {
             0 => condition.clone(),
-            _ => Expr { kind: ExprKind::Builtin(Op::Not.row(), vec![condition.clone()]), ..*condition },
+            _ => Expr {
+                kind: ExprKind::Builtin(Op::Not.row(), vec![condition.clone()]),
+                ..*condition
+            },
         });
-        self.before.splice(..0, earlier.iter().cloned().chain(guard.map(Step::Await)));
+        self.before
+            .splice(..0, earlier.iter().cloned().chain(guard.map(Step::Await)));
     }
 }

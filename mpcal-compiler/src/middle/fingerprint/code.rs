@@ -15,8 +15,8 @@ use crate::base::stable_hash::{HashEncoder, Hasher};
 use crate::front::seam::id::quantifier_word;
 use crate::ir::normal::{Block, Body, End, Jump, Normal, Step};
 use crate::ir::resolved::{
-    self, Argument, Binding, BoundId, ConstantId, Expr, ExprKind, Initial, Model, OperatorId, ProcedureId, VariableId,
-    VariableKind,
+    self, Argument, Binding, BoundId, ConstantId, Expr, ExprKind, Initial, Model, OperatorId,
+    ProcedureId, VariableId, VariableKind,
 };
 use crate::middle::infer::TypedModel;
 
@@ -24,10 +24,23 @@ use crate::middle::infer::TypedModel;
 ///
 /// The hash covers the first `declared_count` archetypes, which are those that the user declared. The remaining
 /// archetypes are generated for plain PlusCal processes. They are covered only if `declared_count` is 0.
-pub(crate) fn model_hash(model: &Model, normal: &Normal, typed: &TypedModel, declared_count: usize) -> u64 {
-    let deployed_count = if declared_count == 0 { model.archetypes.len() } else { declared_count };
-    let mut deployed: Vec<_> =
-        model.archetypes.iter().zip(normal.archetypes.iter().zip(&typed.types.selves)).take(deployed_count).collect();
+pub(crate) fn model_hash(
+    model: &Model,
+    normal: &Normal,
+    typed: &TypedModel,
+    declared_count: usize,
+) -> u64 {
+    let deployed_count = if declared_count == 0 {
+        model.archetypes.len()
+    } else {
+        declared_count
+    };
+    let mut deployed: Vec<_> = model
+        .archetypes
+        .iter()
+        .zip(normal.archetypes.iter().zip(&typed.types.selves))
+        .take(deployed_count)
+        .collect();
     deployed.sort_by(|(a, _), (b, _)| str::cmp(&a.name, &b.name));
     let mut wire_types = WireTypes::new(&typed.types);
     let mut code = ModelEncoder {
@@ -40,10 +53,15 @@ pub(crate) fn model_hash(model: &Model, normal: &Normal, typed: &TypedModel, dec
     };
     code.word(&model.name).count(deployed.len());
     for (archetype, (body, id_type)) in deployed {
-        code.word(&archetype.name).routine(&archetype.parameters, &archetype.locals, body);
+        code.word(&archetype.name)
+            .routine(&archetype.parameters, &archetype.locals, body);
         // Replicas and replicated variables send the ids of their members.
         code.number(wire_types.of(id_type));
-        for types in archetype.parameters.iter().filter_map(|parameter| typed.types.refs.get(parameter)) {
+        for types in archetype
+            .parameters
+            .iter()
+            .filter_map(|parameter| typed.types.refs.get(parameter))
+        {
             code.number(wire_types.of_parameter(types));
         }
     }
@@ -54,11 +72,16 @@ pub(crate) fn model_hash(model: &Model, normal: &Normal, typed: &TypedModel, dec
             DefinitionRef::Operator(id) => {
                 let operator = &model.operators[id.index()];
                 code.bounds.clear();
-                code.list(&operator.parameters, ModelEncoder::bound).expr(&operator.body)
+                code.list(&operator.parameters, ModelEncoder::bound)
+                    .expr(&operator.body)
             }
             DefinitionRef::Procedure(id) => {
                 let procedure = &model.procedures[id.index()];
-                code.routine(&procedure.parameters, &procedure.locals, &normal.procedures[id.index()])
+                code.routine(
+                    &procedure.parameters,
+                    &procedure.locals,
+                    &normal.procedures[id.index()],
+                )
             }
         };
         next += 1;
@@ -99,10 +122,18 @@ impl HashEncoder for ModelEncoder<'_> {
 }
 
 impl ModelEncoder<'_> {
-    fn routine(&mut self, parameters: &[VariableId], locals: &[VariableId], body: &Body) -> &mut Self {
+    fn routine(
+        &mut self,
+        parameters: &[VariableId],
+        locals: &[VariableId],
+        body: &Body,
+    ) -> &mut Self {
         self.bounds.clear();
-        self.list(parameters, Self::declaration).list(locals, Self::declaration);
-        self.list(&body.sections, |code, section| code.word(&section.label).block(&section.block))
+        self.list(parameters, Self::declaration)
+            .list(locals, Self::declaration);
+        self.list(&body.sections, |code, section| {
+            code.word(&section.label).block(&section.block)
+        })
     }
 
     fn declaration(&mut self, id: &VariableId) -> &mut Self {
@@ -144,8 +175,13 @@ impl ModelEncoder<'_> {
     /// value at compile time. In that case the replacement is encoded instead.
     fn constant(&mut self, id: ConstantId) -> &mut Self {
         let constant = &self.configured.constants[id.index()];
-        match (constant.replaced.filter(|_| self.configured.is_closed), self.configured.constant_tag(id)) {
-            (Some(operator), _) => self.word("operator").definition(DefinitionRef::Operator(operator)),
+        match (
+            constant.replaced.filter(|_| self.configured.is_closed),
+            self.configured.constant_tag(id),
+        ) {
+            (Some(operator), _) => self
+                .word("operator")
+                .definition(DefinitionRef::Operator(operator)),
             (None, Some(tag)) => self.word("model value").word(tag.text()),
             (None, None) => self.word("constant").word(&constant.name),
         }
@@ -153,7 +189,9 @@ impl ModelEncoder<'_> {
 
     fn builtin(&mut self, operator: &Operator) -> &mut Self {
         match self.model.replaced.get(operator.name) {
-            Some(replacement) => self.word("operator").definition(DefinitionRef::Operator(*replacement)),
+            Some(replacement) => self
+                .word("operator")
+                .definition(DefinitionRef::Operator(*replacement)),
             None => self.word("builtin").word(operator.name),
         }
     }
@@ -164,10 +202,14 @@ impl ModelEncoder<'_> {
             End::Goto(jump) => self.word("goto").jump(jump),
             End::Return => self.word("return"),
             End::Call(procedure, arguments, next) => {
-                self.word("call").definition(DefinitionRef::Procedure(*procedure));
-                self.list(arguments, Self::argument).list(next.as_slice(), Self::jump)
+                self.word("call")
+                    .definition(DefinitionRef::Procedure(*procedure));
+                self.list(arguments, Self::argument)
+                    .list(next.as_slice(), Self::jump)
             }
-            End::If(condition, then, otherwise) => self.word("if").expr(condition).block(then).block(otherwise),
+            End::If(condition, then, otherwise) => {
+                self.word("if").expr(condition).block(then).block(otherwise)
+            }
             End::Either(branches) => self.word("either").list(branches, Self::block),
         }
     }
@@ -182,7 +224,9 @@ impl ModelEncoder<'_> {
 
     fn argument(&mut self, argument: &Argument) -> &mut Self {
         match argument {
-            Argument::Ref(variable, index_count, _) => self.word("ref").variable(*variable).count(*index_count),
+            Argument::Ref(variable, index_count, _) => {
+                self.word("ref").variable(*variable).count(*index_count)
+            }
             Argument::Value(value) => self.word("value").expr(value),
         }
     }
@@ -193,24 +237,57 @@ impl ModelEncoder<'_> {
 
     fn step(&mut self, step: &Step) -> &mut Self {
         match step {
-            Step::Let { bound, value, author: _ } => self.word("let").bound(bound).expr(value),
+            Step::Let {
+                bound,
+                value,
+                author: _,
+            } => self.word("let").bound(bound).expr(value),
             Step::Pick { bound, set } => self.word("pick").bound(bound).expr(set),
-            Step::Read { bound, parameter, indices, span: _ } => {
-                self.word("read").bound(bound).variable(*parameter).exprs(indices)
+            Step::Read {
+                bound,
+                parameter,
+                indices,
+                span: _,
+            } => self
+                .word("read")
+                .bound(bound)
+                .variable(*parameter)
+                .exprs(indices),
+            Step::Write {
+                parameter,
+                indices,
+                value,
+                group: _,
+                span: _,
+            } => self
+                .word("write")
+                .variable(*parameter)
+                .exprs(indices)
+                .expr(value),
+            Step::Assign {
+                variable,
+                path,
+                value,
+                group: _,
+                span: _,
+            } => self
+                .word("assign")
+                .variable(*variable)
+                .path(path)
+                .expr(value),
+            Step::AssignMapped { path, value } => {
+                self.word("assign $variable").path(path).expr(value)
             }
-            Step::Write { parameter, indices, value, group: _, span: _ } => {
-                self.word("write").variable(*parameter).exprs(indices).expr(value)
-            }
-            Step::Assign { variable, path, value, group: _, span: _ } => {
-                self.word("assign").variable(*variable).path(path).expr(value)
-            }
-            Step::AssignMapped { path, value } => self.word("assign $variable").path(path).expr(value),
             Step::Yield(value) => self.word("yield").expr(value),
             Step::Await(condition) => self.word("await").expr(condition),
             Step::Assert(condition) => self.word("assert").expr(condition),
             Step::Print(value) => self.word("print").expr(value),
-            Step::If(condition, then, otherwise) => self.word("if").expr(condition).steps(then).steps(otherwise),
-            Step::Either(branches) => self.word("either").list(branches, |code, steps| code.steps(steps)),
+            Step::If(condition, then, otherwise) => {
+                self.word("if").expr(condition).steps(then).steps(otherwise)
+            }
+            Step::Either(branches) => self
+                .word("either")
+                .list(branches, |code, steps| code.steps(steps)),
         }
     }
 
@@ -222,7 +299,9 @@ impl ModelEncoder<'_> {
     }
 
     fn binding(&mut self, binding: &Binding) -> &mut Self {
-        self.list(&binding.names, Self::bound).flag(binding.tuple).expr(&binding.set)
+        self.list(&binding.names, Self::bound)
+            .flag(binding.tuple)
+            .expr(&binding.set)
     }
 
     fn exprs(&mut self, list: &[Expr]) -> &mut Self {
@@ -238,18 +317,32 @@ impl ModelEncoder<'_> {
             ExprKind::ModelValue(name) => self.word("model value").word(name),
             ExprKind::DefaultInit => self.word("defaultInitValue"),
             ExprKind::Variable(variable) => self.word("variable").variable(*variable),
-            ExprKind::Read(parameter, indices) => self.word("read").variable(*parameter).exprs(indices),
+            ExprKind::Read(parameter, indices) => {
+                self.word("read").variable(*parameter).exprs(indices)
+            }
             ExprKind::Bound(bound) => self.word("bound").bound(bound),
             ExprKind::Constant(constant) => self.constant(*constant),
             ExprKind::MappedVariable => self.word("$variable"),
             ExprKind::MappedValue => self.word("$value"),
-            ExprKind::Call(id, arguments) => {
-                self.word("apply").word("operator").definition(DefinitionRef::Operator(*id)).exprs(arguments)
+            ExprKind::Call(id, arguments) => self
+                .word("apply")
+                .word("operator")
+                .definition(DefinitionRef::Operator(*id))
+                .exprs(arguments),
+            ExprKind::CallBound(bound, arguments) => self
+                .word("apply")
+                .word("bound")
+                .bound(bound)
+                .exprs(arguments),
+            ExprKind::CallConstant(constant, arguments) => {
+                self.word("apply").constant(*constant).exprs(arguments)
             }
-            ExprKind::CallBound(bound, arguments) => self.word("apply").word("bound").bound(bound).exprs(arguments),
-            ExprKind::CallConstant(constant, arguments) => self.word("apply").constant(*constant).exprs(arguments),
-            ExprKind::Builtin(operator, arguments) => self.word("apply").builtin(operator).exprs(arguments),
-            ExprKind::OperatorRef(id) => self.word("operator").definition(DefinitionRef::Operator(*id)),
+            ExprKind::Builtin(operator, arguments) => {
+                self.word("apply").builtin(operator).exprs(arguments)
+            }
+            ExprKind::OperatorRef(id) => self
+                .word("operator")
+                .definition(DefinitionRef::Operator(*id)),
             ExprKind::BuiltinRef(operator) => self.builtin(operator),
             ExprKind::And(operands) => self.word("and").exprs(operands),
             ExprKind::Or(operands) => self.word("or").exprs(operands),
@@ -257,31 +350,58 @@ impl ModelEncoder<'_> {
             ExprKind::Field(record, name) => self.word("field").expr(record).word(name),
             ExprKind::Tuple(items) => self.word("tuple").exprs(items),
             ExprKind::Set(elements) => self.word("set").exprs(elements),
-            ExprKind::Filter(binding, predicate) => self.word("filter").binding(binding).expr(predicate),
-            ExprKind::Map(body, bindings) => self.word("map").list(bindings, Self::binding).expr(body),
-            ExprKind::Record(fields) => self.word("record").list(fields, |code, (name, e)| code.word(name).expr(e)),
-            ExprKind::RecordSet(fields) => self.word("records").list(fields, |code, (name, e)| code.word(name).expr(e)),
-            ExprKind::Function(bindings, body) => self.word("function").list(bindings, Self::binding).expr(body),
+            ExprKind::Filter(binding, predicate) => {
+                self.word("filter").binding(binding).expr(predicate)
+            }
+            ExprKind::Map(body, bindings) => {
+                self.word("map").list(bindings, Self::binding).expr(body)
+            }
+            ExprKind::Record(fields) => self
+                .word("record")
+                .list(fields, |code, (name, e)| code.word(name).expr(e)),
+            ExprKind::RecordSet(fields) => self
+                .word("records")
+                .list(fields, |code, (name, e)| code.word(name).expr(e)),
+            ExprKind::Function(bindings, body) => self
+                .word("function")
+                .list(bindings, Self::binding)
+                .expr(body),
             ExprKind::FunctionSet(domain, range) => self.word("functions").expr(domain).expr(range),
             ExprKind::Except(base, updates) => {
                 self.word("except").expr(base);
-                self.list(updates, |code, update| code.path(&update.path).bound(&update.at).expr(&update.value))
+                self.list(updates, |code, update| {
+                    code.path(&update.path)
+                        .bound(&update.at)
+                        .expr(&update.value)
+                })
             }
-            ExprKind::Quantified(quantifier, bindings, predicate) => {
-                self.word(quantifier_word(*quantifier)).list(bindings, Self::binding).expr(predicate)
+            ExprKind::Quantified(quantifier, bindings, predicate) => self
+                .word(quantifier_word(*quantifier))
+                .list(bindings, Self::binding)
+                .expr(predicate),
+            ExprKind::Choose(binding, predicate) => {
+                self.word("choose").binding(binding).expr(predicate)
             }
-            ExprKind::Choose(binding, predicate) => self.word("choose").binding(binding).expr(predicate),
-            ExprKind::If(condition, then, otherwise) => self.word("if").expr(condition).expr(then).expr(otherwise),
+            ExprKind::If(condition, then, otherwise) => {
+                self.word("if").expr(condition).expr(then).expr(otherwise)
+            }
             ExprKind::Case(arms, other) => {
-                self.word("case").list(arms, |code, (guard, value)| code.expr(guard).expr(value));
+                self.word("case")
+                    .list(arms, |code, (guard, value)| code.expr(guard).expr(value));
                 self.list(other.as_slice(), |code, value| code.expr(value))
             }
             ExprKind::Let(definitions, body) => {
                 self.word("let");
-                self.list(definitions, |code, d| code.bound(&d.bound).list(&d.parameters, Self::bound).expr(&d.body));
+                self.list(definitions, |code, d| {
+                    code.bound(&d.bound)
+                        .list(&d.parameters, Self::bound)
+                        .expr(&d.body)
+                });
                 self.expr(body)
             }
-            ExprKind::Lambda(parameters, body) => self.word("lambda").list(parameters, Self::bound).expr(body),
+            ExprKind::Lambda(parameters, body) => {
+                self.word("lambda").list(parameters, Self::bound).expr(body)
+            }
             // An opaque expression cannot be evaluated, so its text does not affect behaviour.
             ExprKind::Opaque(..) => self.word("opaque"),
         }

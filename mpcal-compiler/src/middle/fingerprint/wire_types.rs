@@ -22,18 +22,29 @@ pub(super) struct WireTypes<'t> {
 
 impl<'t> WireTypes<'t> {
     pub(super) fn new(types: &'t Types) -> Self {
-        Self { types, records: HashMap::new() }
+        Self {
+            types,
+            records: HashMap::new(),
+        }
     }
 
     /// Returns a hash of the types that pass through a `ref` parameter: its index types, the type that a read returns,
     /// and the type that a write accepts.
     pub(super) fn of_parameter(&mut self, parameter: &RefType) -> u64 {
-        self.node("parameter", parameter.indices.iter().chain([&parameter.read, &parameter.write]))
+        self.node(
+            "parameter",
+            parameter
+                .indices
+                .iter()
+                .chain([&parameter.read, &parameter.write]),
+        )
     }
 
     fn node<'p>(&mut self, kind: &str, parts: impl IntoIterator<Item = &'p Type>) -> u64 {
         let parts: Vec<u64> = parts.into_iter().map(|part| self.of(part)).collect();
-        Hasher::new(kind).list(&parts, |hasher, part| hasher.number(*part)).0
+        Hasher::new(kind)
+            .list(&parts, |hasher, part| hasher.number(*part))
+            .0
     }
 
     /// Returns the hash of a type.
@@ -59,7 +70,9 @@ impl<'t> WireTypes<'t> {
 
     fn tags(&self, id: usize) -> Hasher {
         let mut hasher = Hasher::new("enum");
-        hasher.list(&self.types.enums[id].tags, |hasher, (value, _)| tag(hasher, value));
+        hasher.list(&self.types.enums[id].tags, |hasher, (value, _)| {
+            tag(hasher, value)
+        });
         hasher
     }
 
@@ -70,11 +83,19 @@ impl<'t> WireTypes<'t> {
         let record = &self.types.records[id];
         let mut hasher = Hasher::new("record");
         hasher.list(&record.shapes, |hasher, shape| {
-            hasher.list(&shape.fields, |hasher, name| hasher.word(name)).list(shape.tag.as_slice(), tag)
+            hasher
+                .list(&shape.fields, |hasher, name| hasher.word(name))
+                .list(shape.tag.as_slice(), tag)
         });
         self.records.insert(id, hasher.0);
-        for field in record.shapes.iter().flat_map(|shape| record.stored_fields(shape)) {
-            hasher.word(field).number(self.of(record.fields.get(field).unwrap_or(&Type::Value)));
+        for field in record
+            .shapes
+            .iter()
+            .flat_map(|shape| record.stored_fields(shape))
+        {
+            hasher
+                .word(field)
+                .number(self.of(record.fields.get(field).unwrap_or(&Type::Value)));
         }
         self.records.insert(id, hasher.0);
         hasher.0

@@ -14,7 +14,9 @@ use crate::base::operators::{Op, Operator};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Normal, Step};
-use crate::ir::resolved::{Argument, Binding, BoundId, Expr, ExprKind, Initial, Model, PathStep, VariableId};
+use crate::ir::resolved::{
+    Argument, Binding, BoundId, Expr, ExprKind, Initial, Model, PathStep, VariableId,
+};
 use crate::ir::types::{Tag, Type};
 
 /// A coarse category of values, such as integer or set. An expression always fails if an operand is certain to be in
@@ -51,11 +53,16 @@ impl CertainKind {
     fn fits(self, expected: CertainKind) -> bool {
         match expected {
             CertainKind::Seq => matches!(self, CertainKind::Seq | CertainKind::Function),
-            CertainKind::Function => matches!(self, CertainKind::Seq | CertainKind::Function | CertainKind::Record),
+            CertainKind::Function => matches!(
+                self,
+                CertainKind::Seq | CertainKind::Function | CertainKind::Record
+            ),
             CertainKind::Record => matches!(self, CertainKind::Function | CertainKind::Record),
-            CertainKind::Bool | CertainKind::Int | CertainKind::Str | CertainKind::Model | CertainKind::Set => {
-                self == expected
-            }
+            CertainKind::Bool
+            | CertainKind::Int
+            | CertainKind::Str
+            | CertainKind::Model
+            | CertainKind::Set => self == expected,
         }
     }
 }
@@ -114,9 +121,14 @@ impl<'m> FailureChecker<'m> {
     /// operands of each statement have a suitable type.
     fn visit_all(&mut self, normal: &'m Normal, f: &mut Visitor<'_, 'm>) {
         let (model, types) = (self.model, self.types);
-        let instantiated =
-            |n: usize| model.processes.is_empty() || model.processes.iter().any(|p| p.archetype.index() == n);
-        let archetypes = model.archetypes.iter().enumerate().filter(|(n, _)| instantiated(*n));
+        let instantiated = |n: usize| {
+            model.processes.is_empty() || model.processes.iter().any(|p| p.archetype.index() == n)
+        };
+        let archetypes = model
+            .archetypes
+            .iter()
+            .enumerate()
+            .filter(|(n, _)| instantiated(*n));
         let mut variables: Vec<VariableId> = model.globals.clone();
         let mut bodies: Vec<_> = normal.procedures.iter().collect();
         for (n, a) in archetypes {
@@ -132,7 +144,10 @@ impl<'m> FailureChecker<'m> {
         for o in model.operators.iter().filter(|o| !o.parts.is_empty()) {
             self.visit(&o.body, f);
         }
-        bodies.into_iter().flat_map(|b| &b.sections).for_each(|s| self.block(&s.block, f));
+        bodies
+            .into_iter()
+            .flat_map(|b| &b.sections)
+            .for_each(|s| self.block(&s.block, f));
         for m in &types.mappings {
             self.steps(&m.read, f);
             self.steps(&m.write, f);
@@ -166,7 +181,11 @@ impl<'m> FailureChecker<'m> {
             End::Call(_, arguments, _) => arguments.iter().for_each(|a| self.argument(a, f)),
             End::Goto(_) | End::Return | End::Either(_) => {}
         }
-        block.end.blocks().into_iter().for_each(|b| self.block(b, f));
+        block
+            .end
+            .blocks()
+            .into_iter()
+            .for_each(|b| self.block(b, f));
     }
 
     fn steps(&mut self, steps: &'m [Step], f: &mut Visitor<'_, 'm>) {
@@ -179,10 +198,18 @@ impl<'m> FailureChecker<'m> {
                         self.expect_kind(set, CertainKind::Set, "`\\in`");
                     }
                 }
-                Step::Read { bound, parameter, .. } => {
-                    self.sources.insert(*bound, ValueOrigin::Parameter(*parameter));
+                Step::Read {
+                    bound, parameter, ..
+                } => {
+                    self.sources
+                        .insert(*bound, ValueOrigin::Parameter(*parameter));
                 }
-                Step::Assign { variable, path, span, .. } => {
+                Step::Assign {
+                    variable,
+                    path,
+                    span,
+                    ..
+                } => {
                     let t = &self.types.variables[variable.index()];
                     self.path(t, path, *span);
                 }
@@ -192,7 +219,9 @@ impl<'m> FailureChecker<'m> {
                 Step::Write { .. } | Step::AssignMapped { .. } => {}
                 Step::Yield(_) | Step::Print(_) | Step::Either(_) => {}
             }
-            step.inner().into_iter().for_each(|inner| self.steps(inner, f));
+            step.inner()
+                .into_iter()
+                .for_each(|inner| self.steps(inner, f));
         }
     }
 
@@ -205,7 +234,9 @@ impl<'m> FailureChecker<'m> {
         }
         match &e.kind {
             ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => self.bind(b),
-            ExprKind::Map(_, list) | ExprKind::Function(list, _) | ExprKind::Quantified(_, list, _) => {
+            ExprKind::Map(_, list)
+            | ExprKind::Function(list, _)
+            | ExprKind::Quantified(_, list, _) => {
                 list.iter().for_each(|b| self.bind(b));
             }
             ExprKind::Let(definitions, _) => definitions.iter().for_each(|d| {
@@ -231,7 +262,10 @@ impl<'m> FailureChecker<'m> {
             Type::Atom | Type::Opaque(_) => Some(CertainKind::Model),
             Type::Enum(id) => {
                 let tags = &self.types.enums[*id].tags;
-                let strings = tags.iter().filter(|(tag, _)| matches!(tag, Tag::Str(_))).count();
+                let strings = tags
+                    .iter()
+                    .filter(|(tag, _)| matches!(tag, Tag::Str(_)))
+                    .count();
                 match strings {
                     0 => Some(CertainKind::Model),
                     n if n == tags.len() => Some(CertainKind::Str),
@@ -251,7 +285,10 @@ impl<'m> FailureChecker<'m> {
     /// Records the result of checking the expression at `at`. Earlier passes may have copied the expression, and a
     /// failure is reported only if the check fails in every copy.
     fn report(&mut self, at: Span, part: CheckKind, failure: Option<Diagnostic>) {
-        let known = self.results.entry((at, part)).or_insert_with(|| failure.clone());
+        let known = self
+            .results
+            .entry((at, part))
+            .or_insert_with(|| failure.clone());
         if failure.is_none() {
             *known = None;
         }
@@ -263,12 +300,20 @@ impl<'m> FailureChecker<'m> {
         // Skip `@`: its type may reflect only the new value that is written at that path.
         let is_old = matches!(e.kind, ExprKind::Bound(b) if &*self.model.bound(b).name == "@");
         let t = self.types.of(e.id);
-        let failure = self.kind(t).filter(|_| !is_old).filter(|kind| !kind.fits(expected)).map(|kind| {
-            let text = format!("this always fails: {by} needs {}, not {}", expected.description(), kind.description());
-            let failure =
-                Diagnostic::warning("always-fails", e.span, text).because(format!("this is {}", self.types.text(t)));
-            self.with_origin(failure, e)
-        });
+        let failure = self
+            .kind(t)
+            .filter(|_| !is_old)
+            .filter(|kind| !kind.fits(expected))
+            .map(|kind| {
+                let text = format!(
+                    "this always fails: {by} needs {}, not {}",
+                    expected.description(),
+                    kind.description()
+                );
+                let failure = Diagnostic::warning("always-fails", e.span, text)
+                    .because(format!("this is {}", self.types.text(t)));
+                self.with_origin(failure, e)
+            });
         self.report(e.span, CheckKind::Operand, failure);
     }
 
@@ -276,7 +321,9 @@ impl<'m> FailureChecker<'m> {
     /// `e`. Returns the warning unchanged if no such declaration is known.
     fn with_origin(&self, failure: Diagnostic, e: &'m Expr) -> Diagnostic {
         match self.origin(e, 0) {
-            Some((span, name)) if span != e.span => failure.and(span, format!("it comes from `{name}`")),
+            Some((span, name)) if span != e.span => {
+                failure.and(span, format!("it comes from `{name}`"))
+            }
             _ => failure,
         }
     }
@@ -291,7 +338,9 @@ impl<'m> FailureChecker<'m> {
             ExprKind::Variable(id) => variable(*id),
             ExprKind::Bound(id) => match self.sources.get(id) {
                 Some(ValueOrigin::Parameter(p)) => variable(*p),
-                Some(ValueOrigin::Value(v)) => self.origin(v, depth + 1).or(Some((v.span, model.bound(*id).name))),
+                Some(ValueOrigin::Value(v)) => self
+                    .origin(v, depth + 1)
+                    .or(Some((v.span, model.bound(*id).name))),
                 None => Some((model.bound(*id).span, model.bound(*id).name)),
             },
             ExprKind::Constant(id) => {
@@ -304,7 +353,9 @@ impl<'m> FailureChecker<'m> {
             }
             _ => {
                 let mut found = None;
-                e.each_child(&mut |child| found = found.take().or_else(|| self.origin(child, depth + 1)));
+                e.each_child(&mut |child| {
+                    found = found.take().or_else(|| self.origin(child, depth + 1))
+                });
                 found
             }
         }
@@ -370,7 +421,9 @@ impl<'m> FailureChecker<'m> {
                 Term::Bool => CertainKind::Bool,
                 Term::Int => CertainKind::Int,
                 Term::Set(_) => CertainKind::Set,
-                Term::Seq(_) if op.strings && self.kind(self.types.of(a.id)) == Some(CertainKind::Str) => {
+                Term::Seq(_)
+                    if op.strings && self.kind(self.types.of(a.id)) == Some(CertainKind::Str) =>
+                {
                     CertainKind::Str
                 }
                 Term::Seq(_) => CertainKind::Seq,
@@ -387,18 +440,21 @@ impl<'m> FailureChecker<'m> {
         let types = self.types;
         let (t, u) = (types.of(a.id), types.of(b.id));
         let optional = |t: &Type| matches!(t, Type::Optional(..));
-        let failure = match (self.kind(t), self.kind(u)) {
-            (Some(k), Some(l)) if !optional(t) && !optional(u) && incomparable(k, l) => {
-                let text = format!("this always fails: {} is compared with {}", k.description(), l.description());
-                let failure = Diagnostic::warning("always-fails", e.span, text).because(format!(
-                    "this compares {} with {}",
-                    types.text(t),
-                    types.text(u)
-                ));
-                Some(self.with_origin(self.with_origin(failure, a), b))
-            }
-            _ => None,
-        };
+        let failure =
+            match (self.kind(t), self.kind(u)) {
+                (Some(k), Some(l)) if !optional(t) && !optional(u) && incomparable(k, l) => {
+                    let text = format!(
+                        "this always fails: {} is compared with {}",
+                        k.description(),
+                        l.description()
+                    );
+                    let failure = Diagnostic::warning("always-fails", e.span, text).because(
+                        format!("this compares {} with {}", types.text(t), types.text(u)),
+                    );
+                    Some(self.with_origin(self.with_origin(failure, a), b))
+                }
+                _ => None,
+            };
         self.report(e.span, CheckKind::Comparison, failure);
     }
 
@@ -408,7 +464,9 @@ impl<'m> FailureChecker<'m> {
         match (strip_optional(t), &i.kind) {
             (Type::Record(_), ExprKind::Str(field)) => self.field(t, field, e.span, Some(f)),
             (Type::Record(_), _) => self.expect_kind(i, CertainKind::Str, "a record"),
-            (Type::Seq(_) | Type::Tuple(_), _) => self.expect_kind(i, CertainKind::Int, "a sequence"),
+            (Type::Seq(_) | Type::Tuple(_), _) => {
+                self.expect_kind(i, CertainKind::Int, "a sequence")
+            }
             _ => {}
         }
     }
@@ -418,7 +476,9 @@ impl<'m> FailureChecker<'m> {
     /// If the field is being read, `r` is the expression that it is read from. If the field is being updated, `r` is
     /// `None`.
     fn field(&mut self, t: &Type, field: &Symbol, at: Span, r: Option<&'m Expr>) {
-        let Type::Record(id) = strip_optional(t) else { return };
+        let Type::Record(id) = strip_optional(t) else {
+            return;
+        };
         let record = &self.types.records[*id];
         let failure = (!record.may_have_field(field)).then(|| {
             let text = match r {
@@ -467,7 +527,12 @@ fn strip_optional(t: &Type) -> &Type {
 
 /// Returns `true` if TLC raises an error when it compares values of the kinds `a` and `b`.
 fn incomparable(a: CertainKind, b: CertainKind) -> bool {
-    let functions = |k: CertainKind| matches!(k, CertainKind::Seq | CertainKind::Function | CertainKind::Record);
+    let functions = |k: CertainKind| {
+        matches!(
+            k,
+            CertainKind::Seq | CertainKind::Function | CertainKind::Record
+        )
+    };
     match (a, b) {
         (CertainKind::Model, _) | (_, CertainKind::Model) => false,
         (CertainKind::Str, k) | (k, CertainKind::Str) if functions(k) => false,

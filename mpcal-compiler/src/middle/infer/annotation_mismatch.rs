@@ -13,7 +13,9 @@ use crate::base::operators::Op;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Normal, Step};
-use crate::ir::resolved::{Argument, Expr, ExprKind, Initial, Literal, Model, PathStep, VariableId, VariableKind};
+use crate::ir::resolved::{
+    Argument, Expr, ExprKind, Initial, Literal, Model, PathStep, VariableId, VariableKind,
+};
 use crate::ir::types::{Tag, Type};
 
 /// The type in a `@type` annotation, with aliases expanded.
@@ -40,7 +42,9 @@ impl AnnotatedType {
         match solver.get(t) {
             Term::Bool => AnnotatedType::Bool,
             Term::Int => AnnotatedType::Int,
-            Term::Tags(row) if solver.tags[solver.find_tag_row(*row)].has_strings() => AnnotatedType::Str,
+            Term::Tags(row) if solver.tags[solver.find_tag_row(*row)].has_strings() => {
+                AnnotatedType::Str
+            }
             Term::Tags(_) | Term::Opaque(_) => AnnotatedType::Model,
             Term::Set(t) => AnnotatedType::Set(boxed(*t)),
             Term::Seq(t) => AnnotatedType::Seq(boxed(*t)),
@@ -60,7 +64,12 @@ impl AnnotatedType {
 }
 
 /// Reports the values that contradict a type annotation.
-pub(crate) fn check_annotations(model: &Model, normal: &Normal, types: &Types, out: &mut Diagnostics) {
+pub(crate) fn check_annotations(
+    model: &Model,
+    normal: &Normal,
+    types: &Types,
+    out: &mut Diagnostics,
+) {
     let mut cx = AnnotationChecker { model, types, out };
     if !model.annotations.types.is_empty() {
         cx.model(normal);
@@ -78,7 +87,12 @@ impl AnnotationChecker<'_, '_> {
     fn annotation(&self, span: Span) -> Option<AnnotatedType> {
         let annotations = &self.model.annotations;
         let mut solver = Solver::default();
-        let t = parse_type(annotations.types.get(&span)?, &annotations.aliases, &mut solver).ok()?;
+        let t = parse_type(
+            annotations.types.get(&span)?,
+            &annotations.aliases,
+            &mut solver,
+        )
+        .ok()?;
         Some(AnnotatedType::of(&solver, t))
     }
 
@@ -108,7 +122,9 @@ impl AnnotationChecker<'_, '_> {
         let model = self.model;
         for (n, v) in model.variables.iter().enumerate() {
             match (&v.initial, self.variable(VariableId(n as u32))) {
-                (Initial::Value(e), Some(annotated)) => self.check_value(e, &annotated, v.span, &v.name),
+                (Initial::Value(e), Some(annotated)) => {
+                    self.check_value(e, &annotated, v.span, &v.name)
+                }
                 (Initial::Element(e), Some(annotated)) => {
                     self.check_value(e, &AnnotatedType::Set(Box::new(annotated)), v.span, &v.name);
                 }
@@ -120,26 +136,41 @@ impl AnnotationChecker<'_, '_> {
         }
         for o in &model.operators {
             match self.annotation(o.span) {
-                Some(AnnotatedType::Operator(parameters, result)) if parameters.len() == o.parameters.len() => {
+                Some(AnnotatedType::Operator(parameters, result))
+                    if parameters.len() == o.parameters.len() =>
+                {
                     self.check_value(&o.body, &result, o.span, &o.name);
                 }
-                Some(AnnotatedType::Operator(..)) => self.report_wrong_arity(o.span, &o.name, o.parameters.len()),
-                Some(_) if !o.parameters.is_empty() => self.report_wrong_arity(o.span, &o.name, o.parameters.len()),
+                Some(AnnotatedType::Operator(..)) => {
+                    self.report_wrong_arity(o.span, &o.name, o.parameters.len())
+                }
+                Some(_) if !o.parameters.is_empty() => {
+                    self.report_wrong_arity(o.span, &o.name, o.parameters.len())
+                }
                 Some(annotated) => self.check_value(&o.body, &annotated, o.span, &o.name),
                 None => {}
             }
             self.check_calls(&o.body);
         }
         let bodies = normal.archetypes.iter().chain(&normal.procedures);
-        bodies.flat_map(|b| &b.sections).for_each(|s| self.block(&s.block));
+        bodies
+            .flat_map(|b| &b.sections)
+            .for_each(|s| self.block(&s.block));
         for p in &model.processes {
             let parameters = &model.archetypes[p.archetype.index()].parameters;
-            parameters.iter().zip(&p.arguments).for_each(|(parameter, a)| self.argument(*parameter, a));
+            parameters
+                .iter()
+                .zip(&p.arguments)
+                .for_each(|(parameter, a)| self.argument(*parameter, a));
         }
     }
 
     fn report_wrong_arity(&mut self, span: Span, name: &str, count: usize) {
-        let arguments = if count == 1 { "1 argument" } else { &format!("{count} arguments") };
+        let arguments = if count == 1 {
+            "1 argument"
+        } else {
+            &format!("{count} arguments")
+        };
         let shape = match count {
             0 => "`() => Int`, or the type of its value".to_owned(),
             n => format!("`({}) => Int`", vec!["Int"; n].join(", ")),
@@ -157,15 +188,25 @@ impl AnnotationChecker<'_, '_> {
 
     /// Returns the source text of the annotation on the declaration at `declared`.
     fn text(&self, declared: Span) -> Symbol {
-        self.model.annotations.types.get(&declared).copied().unwrap_or_default()
+        self.model
+            .annotations
+            .types
+            .get(&declared)
+            .copied()
+            .unwrap_or_default()
     }
 
     /// Checks the values that the TLC configuration assigns to annotated constants.
     fn constants(&mut self) {
         for c in &self.model.constants {
-            let (Some(annotated), Some(given)) = (self.annotation(c.span), &c.given) else { continue };
+            let (Some(annotated), Some(given)) = (self.annotation(c.span), &c.given) else {
+                continue;
+            };
             if !literal_fits(given, &annotated) {
-                let message = format!("the configured value of `{}` does not match its type", c.name);
+                let message = format!(
+                    "the configured value of `{}` does not match its type",
+                    c.name
+                );
                 self.out.push(
                     Diagnostic::error("annotation-mismatch", c.span, message)
                         .because(format!("its type is annotated as {}", self.text(c.span)))
@@ -186,12 +227,18 @@ impl AnnotationChecker<'_, '_> {
     }
 
     fn block(&mut self, block: &Block) {
-        block.steps.iter().for_each(|s| s.each(&mut |s| self.step(s)));
+        block
+            .steps
+            .iter()
+            .for_each(|s| s.each(&mut |s| self.step(s)));
         match &block.end {
             End::If(c, ..) => self.check_calls(c),
             End::Call(procedure, arguments, _) => {
                 let parameters = &self.model.procedures[procedure.index()].parameters;
-                parameters.iter().zip(arguments).for_each(|(parameter, a)| self.argument(*parameter, a));
+                parameters
+                    .iter()
+                    .zip(arguments)
+                    .for_each(|(parameter, a)| self.argument(*parameter, a));
             }
             End::Goto(_) | End::Return | End::Either(_) => {}
         }
@@ -201,13 +248,20 @@ impl AnnotationChecker<'_, '_> {
     fn step(&mut self, step: &Step) {
         step.each_expr(&mut |e| self.check_calls(e));
         match step {
-            Step::Assign { variable: id, path, value, .. } => {
+            Step::Assign {
+                variable: id,
+                path,
+                value,
+                ..
+            } => {
                 if let Some(part) = self.variable(*id).and_then(|w| type_at(w, path)) {
                     let variable = self.model.variable(*id);
                     self.check_value(value, &part, variable.span, &variable.name);
                 }
             }
-            Step::Write { parameter, value, .. } => {
+            Step::Write {
+                parameter, value, ..
+            } => {
                 if let Some(annotated) = self.variable(*parameter) {
                     let variable = self.model.variable(*parameter);
                     self.check_value(value, &annotated, variable.span, &variable.name);
@@ -241,10 +295,17 @@ impl AnnotationChecker<'_, '_> {
                 _ => format!("this is {}", self.types.text(self.types.of(wrong.id))),
             };
             self.out.push(
-                Diagnostic::error("annotation-mismatch", wrong.span, format!("`{name}` cannot hold this value"))
-                    .because(found)
-                    .and(declared, format!("its type is annotated as {}", self.text(declared)))
-                    .help("change this value, or the type in the comment above the declaration"),
+                Diagnostic::error(
+                    "annotation-mismatch",
+                    wrong.span,
+                    format!("`{name}` cannot hold this value"),
+                )
+                .because(found)
+                .and(
+                    declared,
+                    format!("its type is annotated as {}", self.text(declared)),
+                )
+                .help("change this value, or the type in the comment above the declaration"),
             );
         }
     }
@@ -252,36 +313,50 @@ impl AnnotationChecker<'_, '_> {
     /// Returns the first subexpression of `e` that contradicts the annotated type, or `None` if `e` may fit the type.
     /// For example, `<<1, "a">>` contradicts `Seq(Int)` at `"a"`.
     fn find_mismatch<'e>(&self, e: &'e Expr, annotated: &AnnotatedType) -> Option<&'e Expr> {
-        let all = |items: &'e [Expr], t: &AnnotatedType| items.iter().find_map(|e| self.find_mismatch(e, t));
+        let all = |items: &'e [Expr], t: &AnnotatedType| {
+            items.iter().find_map(|e| self.find_mismatch(e, t))
+        };
         match (&e.kind, annotated) {
             (_, AnnotatedType::Any) => None,
-            (ExprKind::If(_, a, b), _) => self.find_mismatch(a, annotated).or_else(|| self.find_mismatch(b, annotated)),
+            (ExprKind::If(_, a, b), _) => self
+                .find_mismatch(a, annotated)
+                .or_else(|| self.find_mismatch(b, annotated)),
             (ExprKind::Case(arms, other), _) => {
                 let mut values = arms.iter().map(|(_, e)| e).chain(other.as_deref());
                 values.find_map(|e| self.find_mismatch(e, annotated))
             }
             (ExprKind::Let(_, body), _) => self.find_mismatch(body, annotated),
             (ExprKind::Tuple(items), AnnotatedType::Seq(t)) => all(items, t),
-            (ExprKind::Tuple(items), AnnotatedType::Function(k, t)) if matches!(**k, AnnotatedType::Int) => {
+            (ExprKind::Tuple(items), AnnotatedType::Function(k, t))
+                if matches!(**k, AnnotatedType::Int) =>
+            {
                 all(items, t)
             }
             (ExprKind::Tuple(items), AnnotatedType::Tuple(types)) if items.len() == types.len() => {
-                items.iter().zip(types).find_map(|(e, t)| self.find_mismatch(e, t))
+                items
+                    .iter()
+                    .zip(types)
+                    .find_map(|(e, t)| self.find_mismatch(e, t))
             }
             (ExprKind::Tuple(_), AnnotatedType::Tuple(_)) => Some(e),
             (ExprKind::Set(items), AnnotatedType::Set(t)) => all(items, t),
             (ExprKind::Map(body, _), AnnotatedType::Set(t))
-            | (ExprKind::Function(_, body), AnnotatedType::Function(_, t)) => self.find_mismatch(body, t),
+            | (ExprKind::Function(_, body), AnnotatedType::Function(_, t)) => {
+                self.find_mismatch(body, t)
+            }
             (ExprKind::Record(fields), AnnotatedType::Record(types)) => {
-                let same = fields.len() == types.len() && fields.iter().all(|(name, _)| types.contains_key(name));
+                let same = fields.len() == types.len()
+                    && fields.iter().all(|(name, _)| types.contains_key(name));
                 match same {
                     false => Some(e),
-                    true => fields.iter().find_map(|(name, e)| self.find_mismatch(e, &types[name])),
+                    true => fields
+                        .iter()
+                        .find_map(|(name, e)| self.find_mismatch(e, &types[name])),
                 }
             }
-            (ExprKind::Builtin(op, args), AnnotatedType::Seq(t)) if op.id == Op::Append => {
-                self.find_mismatch(&args[0], annotated).or_else(|| self.find_mismatch(&args[1], t))
-            }
+            (ExprKind::Builtin(op, args), AnnotatedType::Seq(t)) if op.id == Op::Append => self
+                .find_mismatch(&args[0], annotated)
+                .or_else(|| self.find_mismatch(&args[1], t)),
             (ExprKind::Builtin(op, args), AnnotatedType::Seq(_) | AnnotatedType::Set(_))
                 if matches!(op.id, Op::Concat | Op::Union) =>
             {
@@ -296,9 +371,9 @@ impl AnnotationChecker<'_, '_> {
         match (t, annotated) {
             (Type::Value, _) | (_, AnnotatedType::Any) => true,
             (Type::Kinds(_, kinds), _) => kinds.iter().any(|t| self.overlaps(t, annotated)),
-            (Type::Bool, AnnotatedType::Bool) | (Type::Int, AnnotatedType::Int) | (Type::Str, AnnotatedType::Str) => {
-                true
-            }
+            (Type::Bool, AnnotatedType::Bool)
+            | (Type::Int, AnnotatedType::Int)
+            | (Type::Str, AnnotatedType::Str) => true,
             (Type::Atom | Type::Opaque(_), AnnotatedType::Model) => true,
             (Type::Enum(id), AnnotatedType::Str | AnnotatedType::Model) => {
                 self.types.enums[*id].tags.iter().any(|(tag, _)| {
@@ -312,23 +387,36 @@ impl AnnotationChecker<'_, '_> {
             (Type::Set(_), AnnotatedType::Set(_)) | (Type::Seq(_), AnnotatedType::Seq(_)) => true,
             (Type::Seq(_), AnnotatedType::Tuple(_))
             | (Type::Function(..), AnnotatedType::Seq(_) | AnnotatedType::Function(..)) => true,
-            (Type::Function(k, _), AnnotatedType::Tuple(_)) => self.overlaps(k, &AnnotatedType::Int),
-            (Type::Function(k, _), AnnotatedType::Record(_)) => self.overlaps(k, &AnnotatedType::Str),
-            (Type::Seq(_), AnnotatedType::Function(k, _)) => matches!(**k, AnnotatedType::Int | AnnotatedType::Any),
-            (Type::Tuple(items), AnnotatedType::Seq(w)) => items.iter().all(|t| self.overlaps(t, w)),
+            (Type::Function(k, _), AnnotatedType::Tuple(_)) => {
+                self.overlaps(k, &AnnotatedType::Int)
+            }
+            (Type::Function(k, _), AnnotatedType::Record(_)) => {
+                self.overlaps(k, &AnnotatedType::Str)
+            }
+            (Type::Seq(_), AnnotatedType::Function(k, _)) => {
+                matches!(**k, AnnotatedType::Int | AnnotatedType::Any)
+            }
+            (Type::Tuple(items), AnnotatedType::Seq(w)) => {
+                items.iter().all(|t| self.overlaps(t, w))
+            }
             (Type::Tuple(items), AnnotatedType::Function(k, w)) => {
-                matches!(**k, AnnotatedType::Int | AnnotatedType::Any) && items.iter().all(|t| self.overlaps(t, w))
+                matches!(**k, AnnotatedType::Int | AnnotatedType::Any)
+                    && items.iter().all(|t| self.overlaps(t, w))
             }
             (Type::Tuple(items), AnnotatedType::Tuple(types)) => {
-                items.len() == types.len() && items.iter().zip(types).all(|(t, w)| self.overlaps(t, w))
+                items.len() == types.len()
+                    && items.iter().zip(types).all(|(t, w)| self.overlaps(t, w))
             }
             (Type::Record(id), AnnotatedType::Record(types)) => {
                 let record = &self.types.records[*id];
                 record.shapes.iter().any(|s| {
                     s.fields.len() == types.len()
-                        && s.fields
-                            .iter()
-                            .all(|f| types.get(f).zip(record.fields.get(f)).is_some_and(|(w, t)| self.overlaps(t, w)))
+                        && s.fields.iter().all(|f| {
+                            types
+                                .get(f)
+                                .zip(record.fields.get(f))
+                                .is_some_and(|(w, t)| self.overlaps(t, w))
+                        })
                 })
             }
             _ => false,
@@ -351,10 +439,15 @@ fn literal_fits(value: &Literal, annotated: &AnnotatedType) -> bool {
 fn type_at(mut annotated: AnnotatedType, path: &[PathStep]) -> Option<AnnotatedType> {
     for step in path {
         annotated = match (annotated, step) {
-            (AnnotatedType::Seq(t), PathStep::Index(_)) | (AnnotatedType::Function(_, t), PathStep::Index(_)) => *t,
-            (AnnotatedType::Tuple(items), PathStep::Index(Expr { kind: ExprKind::Int(n), .. })) => {
-                items.get(usize::try_from(n - 1).ok()?)?.clone()
-            }
+            (AnnotatedType::Seq(t), PathStep::Index(_))
+            | (AnnotatedType::Function(_, t), PathStep::Index(_)) => *t,
+            (
+                AnnotatedType::Tuple(items),
+                PathStep::Index(Expr {
+                    kind: ExprKind::Int(n),
+                    ..
+                }),
+            ) => items.get(usize::try_from(n - 1).ok()?)?.clone(),
             (AnnotatedType::Record(fields), PathStep::Field(field)) => fields.get(field)?.clone(),
             _ => return None,
         };

@@ -20,14 +20,30 @@ use crate::middle::specialize::{is_bound_name, order_independent_choices};
 const MAX_DEPTH: usize = 8;
 
 /// Reports each `CHOOSE` over values that TLC orders differently from the generated code.
-pub(crate) fn warn_choose_order(model: &Model, normal: &Normal, types: &Types, out: &mut Diagnostics) {
-    let mut choices =
-        ChooseChecker { types, order_independent: order_independent_choices(model), seen: BTreeSet::new(), out };
+pub(crate) fn warn_choose_order(
+    model: &Model,
+    normal: &Normal,
+    types: &Types,
+    out: &mut Diagnostics,
+) {
+    let mut choices = ChooseChecker {
+        types,
+        order_independent: order_independent_choices(model),
+        seen: BTreeSet::new(),
+        out,
+    };
     // Skip higher-order operators: only their specialized copies are evaluated.
     let takes_operators = |p: &BoundId| model.bound(*p).arity > 0;
-    let evaluated = model.operators.iter().filter(|o| !o.parameters.iter().any(takes_operators));
+    let evaluated = model
+        .operators
+        .iter()
+        .filter(|o| !o.parameters.iter().any(takes_operators));
     evaluated.for_each(|o| choices.visit(&o.body));
-    let starts = model.variables.iter().map(|v| &v.initial).chain(model.processes.iter().map(|p| &p.selves));
+    let starts = model
+        .variables
+        .iter()
+        .map(|v| &v.initial)
+        .chain(model.processes.iter().map(|p| &p.selves));
     for initial in starts {
         if let Initial::Value(e) | Initial::Element(e) = initial {
             choices.visit(e);
@@ -39,9 +55,17 @@ pub(crate) fn warn_choose_order(model: &Model, normal: &Normal, types: &Types, o
         }
     }
     model.assumes.iter().for_each(|e| choices.visit(e));
-    let sections = normal.archetypes.iter().chain(&normal.procedures).flat_map(|b| &b.sections);
+    let sections = normal
+        .archetypes
+        .iter()
+        .chain(&normal.procedures)
+        .flat_map(|b| &b.sections);
     sections.for_each(|s| s.block.each_expr(&mut |e| choices.visit(e)));
-    for step in types.mappings.iter().flat_map(|m| m.read.iter().chain(&m.write)) {
+    for step in types
+        .mappings
+        .iter()
+        .flat_map(|m| m.read.iter().chain(&m.write))
+    {
         step.each(&mut |s| s.each_expr(&mut |e| choices.visit(e)));
     }
 }
@@ -60,7 +84,9 @@ struct ChooseChecker<'c> {
 impl ChooseChecker<'_> {
     fn visit(&mut self, e: &Expr) {
         match &e.kind {
-            ExprKind::Choose(b, p) if !self.order_independent.contains(&e.id) => self.choice(b, p, e.span),
+            ExprKind::Choose(b, p) if !self.order_independent.contains(&e.id) => {
+                self.choice(b, p, e.span)
+            }
             _ => {}
         }
         e.each_child(&mut |child| self.visit(child));
@@ -71,8 +97,13 @@ impl ChooseChecker<'_> {
             Type::Set(t) => t,
             _ => &Type::Value,
         };
-        let Some(what) = self.unstable_order(element, MAX_DEPTH) else { return };
-        if is_single(&b.set) || has_unique_solution(p, b) || !self.seen.insert((span.start, span.end)) {
+        let Some(what) = self.unstable_order(element, MAX_DEPTH) else {
+            return;
+        };
+        if is_single(&b.set)
+            || has_unique_solution(p, b)
+            || !self.seen.insert((span.start, span.end))
+        {
             return;
         }
         self.out.push(
@@ -117,7 +148,10 @@ impl ChooseChecker<'_> {
     fn tags(&self, id: usize) -> Option<&'static str> {
         use crate::ir::types::Tag;
         let tags = &self.types.enums[id].tags;
-        let strings = tags.iter().filter(|(t, _)| matches!(t, Tag::Str(_))).count();
+        let strings = tags
+            .iter()
+            .filter(|(t, _)| matches!(t, Tag::Str(_)))
+            .count();
         if strings > 1 {
             Some("strings")
         } else {
@@ -143,7 +177,9 @@ fn has_unique_solution(p: &Expr, b: &Binding) -> bool {
             given(&sides[0], &sides[1]) || given(&sides[1], &sides[0])
         }
         ExprKind::Builtin(op, sides) if op.id == Op::In => {
-            b.names.iter().all(|n| determines(&sides[0], *n)) && is_single(&sides[1]) && free(&sides[1])
+            b.names.iter().all(|n| determines(&sides[0], *n))
+                && is_single(&sides[1])
+                && free(&sides[1])
         }
         _ => false,
     }

@@ -12,12 +12,15 @@ pub(super) struct StepCopier<'m> {
 
 impl<'m> StepCopier<'m> {
     pub(super) fn new(model: &'m mut Model) -> Self {
-        Self { fresh: AlphaRenamer::new(model) }
+        Self {
+            fresh: AlphaRenamer::new(model),
+        }
     }
 
     pub(super) fn steps(&mut self, list: &[Step]) -> Vec<Step> {
         let mut copy = list.to_vec();
-        copy.iter_mut().for_each(|s| s.each_mut(&mut |s| self.rename_in_place(s)));
+        copy.iter_mut()
+            .for_each(|s| s.each_mut(&mut |s| self.rename_in_place(s)));
         copy
     }
 

@@ -68,7 +68,11 @@ impl Generator<'_> {
             ExprKind::MappedValue => self.mapped.map_or(self.self_type, |(_, v)| v),
             // An operator that is defined as a string or model value has the type of that tag.
             ExprKind::Call(id, _) if self.input.model.tag_of(*id).is_some() => {
-                let tag = self.input.model.tag_of(*id).unwrap_or_else(|| Tag::Str("".into()));
+                let tag = self
+                    .input
+                    .model
+                    .tag_of(*id)
+                    .unwrap_or_else(|| Tag::Str("".into()));
                 self.solver.tag(tag)
             }
             ExprKind::Call(id, args) => {
@@ -90,7 +94,10 @@ impl Generator<'_> {
                 let args: Vec<_> = args.iter().map(|a| self.expr(a)).collect();
                 match self.solver.get(self.constants[id.index()]).clone() {
                     Term::Operator(parameters, result) => {
-                        parameters.iter().zip(args).for_each(|(p, a)| self.solver.flow(*p, a));
+                        parameters
+                            .iter()
+                            .zip(args)
+                            .for_each(|(p, a)| self.solver.flow(*p, a));
                         result
                     }
                     _ => self.solver.fresh(),
@@ -108,7 +115,10 @@ impl Generator<'_> {
                 self.solver.term(Term::Operator(parameters, result))
             }
             ExprKind::And(list) | ExprKind::Or(list) => {
-                self.short_circuit(&list.iter().collect::<Vec<_>>(), matches!(e.kind, ExprKind::And(_)));
+                self.short_circuit(
+                    &list.iter().collect::<Vec<_>>(),
+                    matches!(e.kind, ExprKind::And(_)),
+                );
                 self.solver.term(Term::Bool)
             }
             ExprKind::Index(f, i) => {
@@ -118,7 +128,12 @@ impl Generator<'_> {
             ExprKind::Field(r, field) => {
                 let r = self.expr(r);
                 let out = self.solver.fresh();
-                self.solver.require(Constraint::Field { r, field: *field, out, written: false });
+                self.solver.require(Constraint::Field {
+                    r,
+                    field: *field,
+                    out,
+                    written: false,
+                });
                 out
             }
             ExprKind::Tuple(items) => {
@@ -157,7 +172,10 @@ impl Generator<'_> {
             ExprKind::FunctionSet(domain, range) => {
                 let (a, b) = (self.expr(domain), self.expr(range));
                 let (k, v) = (self.solver.fresh(), self.solver.fresh());
-                let (ks, vs) = (self.solver.term(Term::Set(k)), self.solver.term(Term::Set(v)));
+                let (ks, vs) = (
+                    self.solver.term(Term::Set(k)),
+                    self.solver.term(Term::Set(v)),
+                );
                 self.solver.operand(ks, a);
                 self.solver.operand(vs, b);
                 let function = self.function_over(domain, k, v);
@@ -224,7 +242,11 @@ impl Generator<'_> {
                     let t = match d.parameters.len() {
                         0 => t,
                         _ => {
-                            let parameters = d.parameters.iter().map(|p| self.bounds[p.index()]).collect();
+                            let parameters = d
+                                .parameters
+                                .iter()
+                                .map(|p| self.bounds[p.index()])
+                                .collect();
                             self.solver.term(Term::Operator(parameters, t))
                         }
                     };
@@ -242,10 +264,25 @@ impl Generator<'_> {
 
     /// Returns the type of `f[index]`, where `i` is the type of `index`. `written` is `true` for an assignment target.
     pub(super) fn indexed(&mut self, f: TypeId, index: &Expr, i: TypeId, written: bool) -> TypeId {
-        let literal = if let ExprKind::Int(n) = index.kind { Some(n) } else { None };
-        let text = if let ExprKind::Str(text) = &index.kind { Some(*text) } else { None };
+        let literal = if let ExprKind::Int(n) = index.kind {
+            Some(n)
+        } else {
+            None
+        };
+        let text = if let ExprKind::Str(text) = &index.kind {
+            Some(*text)
+        } else {
+            None
+        };
         let out = self.solver.fresh();
-        self.solver.require(Constraint::Index { f, i, literal, text, out, written });
+        self.solver.require(Constraint::Index {
+            f,
+            i,
+            literal,
+            text,
+            out,
+            written,
+        });
         out
     }
 
@@ -262,7 +299,11 @@ impl Generator<'_> {
         let shape: Vec<Symbol> = map.keys().copied().collect();
         let record = self.solver.record(map, true);
         if let Term::Record(row) = self.solver.get(record) {
-            self.literals.push(RecordLiteral { row: *row, shape, tags });
+            self.literals.push(RecordLiteral {
+                row: *row,
+                shape,
+                tags,
+            });
         }
         record
     }
@@ -285,7 +326,9 @@ impl Generator<'_> {
         };
         match &e.kind {
             ExprKind::If(_, a, b) => all(&mut [&**a, &**b].into_iter()),
-            ExprKind::Case(arms, other) => all(&mut arms.iter().map(|(_, value)| value).chain(other.as_deref())),
+            ExprKind::Case(arms, other) => {
+                all(&mut arms.iter().map(|(_, value)| value).chain(other.as_deref()))
+            }
             ExprKind::Bound(id) => self.hints.get(id).cloned(),
             ExprKind::CallBound(id, args) if args.is_empty() => self.hints.get(id).cloned(),
             _ => self.tag(e).map(|named| vec![named]),
@@ -296,8 +339,12 @@ impl Generator<'_> {
         let model = &self.input.model;
         match &e.kind {
             ExprKind::Str(s) => Some((*s, Some(Tag::Str(*s)))),
-            ExprKind::Call(id, args) if args.is_empty() => Some((model.operators[id.index()].name, model.tag_of(*id))),
-            ExprKind::Constant(id) => Some((model.constants[id.index()].name, model.constant_tag(*id))),
+            ExprKind::Call(id, args) if args.is_empty() => {
+                Some((model.operators[id.index()].name, model.tag_of(*id)))
+            }
+            ExprKind::Constant(id) => {
+                Some((model.constants[id.index()].name, model.constant_tag(*id)))
+            }
             _ => None,
         }
     }
@@ -325,13 +372,16 @@ impl Generator<'_> {
     /// form of `set` matters: a function over `1..n` may turn out to be a sequence.
     fn function_over(&mut self, set: &Expr, key: TypeId, value: TypeId) -> TypeId {
         match &set.kind {
-            ExprKind::Builtin(op, args) if op.id == Op::Range && matches!(args[0].kind, ExprKind::Int(1)) => {
+            ExprKind::Builtin(op, args)
+                if op.id == Op::Range && matches!(args[0].kind, ExprKind::Int(1)) =>
+            {
                 self.solver.term(Term::Range(value))
             }
             ExprKind::Builtin(op, args) if op.id == Op::Domain => {
                 let f = self.exprs.get(&args[0].id).copied().unwrap_or(key);
                 let out = self.solver.fresh();
-                self.solver.require(Constraint::OverDomain { f, key, value, out });
+                self.solver
+                    .require(Constraint::OverDomain { f, key, value, out });
                 out
             }
             _ => self.solver.term(Term::Function(key, value)),
@@ -346,7 +396,11 @@ impl Generator<'_> {
     fn note_comparison(&mut self, e: &Expr, t: TypeId) {
         let named = match &e.kind {
             ExprKind::Str(text) => !text.is_empty(),
-            ExprKind::Call(id, _) => self.input.model.tag_of(*id).is_some_and(|tag| !tag.text().is_empty()),
+            ExprKind::Call(id, _) => self
+                .input
+                .model
+                .tag_of(*id)
+                .is_some_and(|tag| !tag.text().is_empty()),
             _ => false,
         };
         if named {
@@ -424,7 +478,13 @@ impl Generator<'_> {
         let is_any = |p: TypeId| matches!(self.solver.get(p), Term::Free);
         parameters
             .into_iter()
-            .map(|p| if is_any(p) { BuiltinParameter::Any(p) } else { BuiltinParameter::OfKind(p) })
+            .map(|p| {
+                if is_any(p) {
+                    BuiltinParameter::Any(p)
+                } else {
+                    BuiltinParameter::OfKind(p)
+                }
+            })
             .collect()
     }
 
@@ -445,7 +505,12 @@ impl Generator<'_> {
             _ => result,
         };
         let out = self.solver.fresh();
-        self.solver.require(Constraint::Sequence { arguments, result, text, out });
+        self.solver.require(Constraint::Sequence {
+            arguments,
+            result,
+            text,
+            out,
+        });
         out
     }
 }

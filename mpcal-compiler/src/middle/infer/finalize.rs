@@ -19,9 +19,15 @@ impl Generator<'_> {
         let mut finalizer = Finalizer::new(&self);
         let count = self.input.model.expr_count as usize;
         let exprs = (0..count)
-            .map(|n| self.exprs.get(&ExprId(n as u32)).map_or(Type::Value, |t| finalizer.of(*t, 0)))
+            .map(|n| {
+                self.exprs
+                    .get(&ExprId(n as u32))
+                    .map_or(Type::Value, |t| finalizer.of(*t, 0))
+            })
             .collect();
-        let all = |list: &[TypeId], f: &mut Finalizer<'_, '_>| list.iter().map(|t| f.of(*t, 0)).collect::<Vec<_>>();
+        let all = |list: &[TypeId], f: &mut Finalizer<'_, '_>| {
+            list.iter().map(|t| f.of(*t, 0)).collect::<Vec<_>>()
+        };
         let variables = all(&self.variables, &mut finalizer);
         let bounds = all(&self.bounds, &mut finalizer);
         let constants = all(&self.constants, &mut finalizer);
@@ -29,14 +35,19 @@ impl Generator<'_> {
             .zip(&self.constants)
             .filter_map(|(n, t)| match self.solver.get(*t) {
                 Term::Operator(parameters, result) => {
-                    let (parameters, result) = (all(parameters, &mut finalizer), finalizer.of(*result, 0));
+                    let (parameters, result) =
+                        (all(parameters, &mut finalizer), finalizer.of(*result, 0));
                     Some((ConstantId(n), OperatorType { parameters, result }))
                 }
                 _ => None,
             })
             .collect();
         let selves = all(&self.selves, &mut finalizer);
-        let refs = self.refs.iter().map(|(v, r)| (*v, finalizer.ref_type(r))).collect();
+        let refs = self
+            .refs
+            .iter()
+            .map(|(v, r)| (*v, finalizer.ref_type(r)))
+            .collect();
         let mappings = self
             .uses
             .iter()
@@ -136,7 +147,9 @@ impl<'c, 'm> Finalizer<'c, 'm> {
             Term::Seq(a) => Type::Seq(boxed(self, a)),
             Term::Tuple(items) if items.is_empty() => Type::Seq(Box::new(Type::Value)),
             Term::Tuple(items) if items.len() > MAX_TUPLE => Type::Value,
-            Term::Tuple(items) => Type::Tuple(items.into_iter().map(|t| self.of(t, depth + 1)).collect()),
+            Term::Tuple(items) => {
+                Type::Tuple(items.into_iter().map(|t| self.of(t, depth + 1)).collect())
+            }
             Term::Function(k, v) => Type::Function(boxed(self, k), boxed(self, v)),
             Term::Range(v) => Type::Function(Box::new(Type::Int), boxed(self, v)),
             Term::Record(row) => {
@@ -157,11 +170,17 @@ impl<'c, 'm> Finalizer<'c, 'm> {
                     tag: None,
                 });
                 let source = self.cx.solver.rows[row].clone();
-                let fields = source.fields.iter().map(|(n, t)| (*n, self.of(*t, depth + 1))).collect();
+                let fields = source
+                    .fields
+                    .iter()
+                    .map(|(n, t)| (*n, self.of(*t, depth + 1)))
+                    .collect();
                 self.records[id].fields = fields;
                 let shapes: Vec<_> = source.shapes.iter().cloned().collect();
                 match self.find_discriminant(row, &self.records[id].fields) {
-                    Some((tag, shapes)) => (self.records[id].tag, self.records[id].shapes) = (Some(tag), shapes),
+                    Some((tag, shapes)) => {
+                        (self.records[id].tag, self.records[id].shapes) = (Some(tag), shapes)
+                    }
                     None => self.records[id].shapes = self.shapes(row, &shapes),
                 }
                 Type::Record(id)
@@ -183,7 +202,10 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         let may_be_record = |t: &Type| matches!(t, Type::Function(k, _) if may_be_text(k));
         let has_models = |t: &Type| match t {
             Type::Atom => true,
-            Type::Enum(id) => self.enums[*id].tags.iter().any(|(tag, _)| matches!(tag, Tag::Model(_))),
+            Type::Enum(id) => self.enums[*id]
+                .tags
+                .iter()
+                .any(|(tag, _)| matches!(tag, Tag::Model(_))),
             _ => false,
         };
         if !types.iter().all(Type::is_of_one_kind) || types.iter().any(has_models) {
@@ -225,17 +247,26 @@ impl<'c, 'm> Finalizer<'c, 'm> {
             _ => None,
         };
         let found = match (models, tags.has_strings(), payload) {
-            (false, true, _) if tags.any_string || !tags.compared || tags.names.len() < 2 => Type::Str,
+            (false, true, _) if tags.any_string || !tags.compared || tags.names.len() < 2 => {
+                Type::Str
+            }
             (true, false, None) if tags.any_model || tags.names.len() < 2 => Type::Atom,
             (_, _, Some(Type::Value)) => Type::Value,
             _ if tags.any_string || tags.any_model => Type::Value,
             (.., payload) => {
                 let names: Vec<_> = tags.names.into_iter().map(|t| (t, String::new())).collect();
                 // Equal sets of tags share one enum.
-                let known = self.enums.iter().position(|e| e.tags == names && e.payload == payload);
+                let known = self
+                    .enums
+                    .iter()
+                    .position(|e| e.tags == names && e.payload == payload);
                 let id = known.unwrap_or(self.enums.len());
                 if known.is_none() {
-                    self.enums.push(TagEnum { name: String::new(), tags: names, payload: payload.clone() });
+                    self.enums.push(TagEnum {
+                        name: String::new(),
+                        tags: names,
+                        payload: payload.clone(),
+                    });
                 }
                 match payload {
                     None => Type::Enum(id),
@@ -255,23 +286,42 @@ impl<'c, 'm> Finalizer<'c, 'm> {
     ///
     /// If the literals of a variant fix the field's value, the variant implies that value. Otherwise it stores the
     /// field.
-    fn find_discriminant(&self, row: usize, fields: &BTreeMap<Symbol, Type>) -> Option<(Symbol, Vec<Shape>)> {
+    fn find_discriminant(
+        &self,
+        row: usize,
+        fields: &BTreeMap<Symbol, Type>,
+    ) -> Option<(Symbol, Vec<Shape>)> {
         let source = &self.cx.solver.rows[row];
-        let literals: Vec<_> = self.cx.literals.iter().filter(|l| self.cx.solver.find_row(l.row) == row).collect();
+        let literals: Vec<_> = self
+            .cx
+            .literals
+            .iter()
+            .filter(|l| self.cx.solver.find_row(l.row) == row)
+            .collect();
         if source.foreign || source.shapes.len() < 2 {
             return None;
         }
-        fields.iter().filter(|(f, t)| matches!(t, Type::Enum(_)) && !source.written.contains(*f)).find_map(
-            |(field, _)| {
+        fields
+            .iter()
+            .filter(|(f, t)| matches!(t, Type::Enum(_)) && !source.written.contains(*f))
+            .find_map(|(field, _)| {
                 let mut shapes = Vec::new();
                 for fields in &source.shapes {
-                    let own: Vec<_> = literals.iter().filter(|l| l.shape == *fields).copied().collect();
+                    let own: Vec<_> = literals
+                        .iter()
+                        .filter(|l| l.shape == *fields)
+                        .copied()
+                        .collect();
                     shapes.extend(tagged_shapes(*field, fields, &own)?);
                 }
-                shapes.sort_by(|a, b| (a.fields.len(), &a.fields, &a.tag).cmp(&(b.fields.len(), &b.fields, &b.tag)));
-                shapes.iter().any(|s| s.tag.is_some()).then_some((*field, shapes))
-            },
-        )
+                shapes.sort_by(|a, b| {
+                    (a.fields.len(), &a.fields, &a.tag).cmp(&(b.fields.len(), &b.fields, &b.tag))
+                });
+                shapes
+                    .iter()
+                    .any(|s| s.tag.is_some())
+                    .then_some((*field, shapes))
+            })
     }
 
     /// Names the variants of a record type that has no discriminant field. Each element of `shapes` lists the fields of
@@ -280,13 +330,24 @@ impl<'c, 'm> Finalizer<'c, 'm> {
     /// If all variants have a field in common and its values differ between them, each variant is named after its
     /// values of that field. Otherwise a variant is named after the fields that no other variant has.
     fn shapes(&self, row: usize, shapes: &[Vec<Symbol>]) -> Vec<Shape> {
-        let common = shapes.first().into_iter().flatten().filter(|f| shapes.iter().all(|s| s.contains(f)));
-        let named = |tags: &[BTreeSet<Symbol>]| tags.iter().filter(|names| !names.is_empty()).count();
+        let common = shapes
+            .first()
+            .into_iter()
+            .flatten()
+            .filter(|f| shapes.iter().all(|s| s.contains(f)));
+        let named =
+            |tags: &[BTreeSet<Symbol>]| tags.iter().filter(|names| !names.is_empty()).count();
         // Choose the common field whose values distinguish the most shapes. The first such field wins a tie.
         let mut tags: Vec<BTreeSet<Symbol>> = vec![BTreeSet::new(); shapes.len()];
         for field in common {
-            let found: Vec<_> = shapes.iter().map(|s| self.field_value_names(row, s, field)).collect();
-            let distinct = found.iter().enumerate().all(|(n, names)| found[..n].iter().all(|o| o.is_disjoint(names)));
+            let found: Vec<_> = shapes
+                .iter()
+                .map(|s| self.field_value_names(row, s, field))
+                .collect();
+            let distinct = found
+                .iter()
+                .enumerate()
+                .all(|(n, names)| found[..n].iter().all(|o| o.is_disjoint(names)));
             if distinct && named(&found) > named(&tags) {
                 tags = found;
             }
@@ -294,18 +355,38 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         let name = |(n, fields): (usize, &Vec<Symbol>)| {
             let own: Vec<_> = match &tags[n] {
                 names if (1..=MAX_NAMES).contains(&names.len()) => {
-                    return names.iter().map(|t| t.to_string()).collect::<Vec<_>>().join("_or_");
+                    return names
+                        .iter()
+                        .map(|t| t.to_string())
+                        .collect::<Vec<_>>()
+                        .join("_or_");
                 }
-                _ => fields.iter().filter(|f| shapes.iter().filter(|s| s.contains(f)).count() == 1).collect(),
+                _ => fields
+                    .iter()
+                    .filter(|f| shapes.iter().filter(|s| s.contains(f)).count() == 1)
+                    .collect(),
             };
-            let fields = if own.is_empty() { fields.iter().collect() } else { own };
-            fields.iter().map(|f| f.to_string()).collect::<Vec<_>>().join("_")
+            let fields = if own.is_empty() {
+                fields.iter().collect()
+            } else {
+                own
+            };
+            fields
+                .iter()
+                .map(|f| f.to_string())
+                .collect::<Vec<_>>()
+                .join("_")
         };
         let names: Vec<String> = shapes.iter().enumerate().map(name).collect();
         shapes
             .iter()
             .zip(names)
-            .map(|(s, name)| Shape { name, fields: s.clone(), tag: None, possible: Vec::new() })
+            .map(|(s, name)| Shape {
+                name,
+                fields: s.clone(),
+                tag: None,
+                possible: Vec::new(),
+            })
             .collect()
     }
 
@@ -314,10 +395,24 @@ impl<'c, 'm> Finalizer<'c, 'm> {
     ///
     /// The values come from the variant's record literals. The result is empty if any literal's value is unknown.
     fn field_value_names(&self, row: usize, shape: &[Symbol], field: &Symbol) -> BTreeSet<Symbol> {
-        let literals = self.cx.literals.iter().filter(|l| l.shape == *shape && self.cx.solver.find_row(l.row) == row);
-        let names = literals.map(|l| l.tags.iter().find(|(f, _)| f == field).map(|(_, possible)| possible));
+        let literals = self
+            .cx
+            .literals
+            .iter()
+            .filter(|l| l.shape == *shape && self.cx.solver.find_row(l.row) == row);
+        let names = literals.map(|l| {
+            l.tags
+                .iter()
+                .find(|(f, _)| f == field)
+                .map(|(_, possible)| possible)
+        });
         let names: Option<Vec<_>> = names.collect();
-        names.into_iter().flatten().flatten().map(|(name, _)| *name).collect()
+        names
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|(name, _)| *name)
+            .collect()
     }
 
     /// Chooses a Rust name for each generated record type and enum. Returns the definitions of the records, of the
@@ -355,7 +450,9 @@ impl<'c, 'm> Finalizer<'c, 'm> {
         for record in &self.records {
             for (field, t) in &record.fields {
                 if let Some(id) = enum_in(t) {
-                    fields.entry(id).or_insert_with(|| format!("{}_{field}", record.name));
+                    fields
+                        .entry(id)
+                        .or_insert_with(|| format!("{}_{field}", record.name));
                 }
             }
         }
@@ -366,13 +463,21 @@ impl<'c, 'm> Finalizer<'c, 'm> {
             .collect();
         for (id, e) in self.enums.iter_mut().enumerate() {
             let name = names.enums.get(&id).filter(|(_, best)| *best);
-            let name = name.map(|(n, _)| n.clone()).or_else(|| fields.get(&id).cloned());
+            let name = name
+                .map(|(n, _)| n.clone())
+                .or_else(|| fields.get(&id).cloned());
             let name = name.or_else(|| names.enums.get(&id).map(|(n, _)| n.clone()));
             // An optional enum is named after its contents, like `IntOrNil`, in preference to a variable.
-            let either = e.payload.as_ref().and_then(|t| optional_name(t, &e.tags, &self.records));
+            let either = e
+                .payload
+                .as_ref()
+                .and_then(|t| optional_name(t, &e.tags, &self.records));
             e.name = either.or(name).unwrap_or_else(|| format!("tag{id}"));
             for (tag, variant) in &mut e.tags {
-                *variant = operator_names.get(tag).unwrap_or_else(|| tag.text()).to_string();
+                *variant = operator_names
+                    .get(tag)
+                    .unwrap_or_else(|| tag.text())
+                    .to_string();
             }
         }
         let kinds = (self.kinds.iter().enumerate())
@@ -387,37 +492,72 @@ impl<'c, 'm> Finalizer<'c, 'm> {
 /// `field` is the discriminant, such as `type` in `[type |-> "ack"]`. If every literal fixes its value, there is one
 /// variant per value. Otherwise there is a single variant, which stores the discriminant. Returns `None` if the records
 /// have no such field.
-fn tagged_shapes(field: Symbol, fields: &[Symbol], literals: &[&RecordLiteral]) -> Option<Vec<Shape>> {
-    let named = |l: &RecordLiteral| l.tags.iter().find(|(f, _)| *f == field).map(|(_, possible)| possible.clone());
+fn tagged_shapes(
+    field: Symbol,
+    fields: &[Symbol],
+    literals: &[&RecordLiteral],
+) -> Option<Vec<Shape>> {
+    let named = |l: &RecordLiteral| {
+        l.tags
+            .iter()
+            .find(|(f, _)| *f == field)
+            .map(|(_, possible)| possible.clone())
+    };
     let mut names: BTreeMap<Tag, Symbol> = BTreeMap::new();
     let (mut fixed, mut all_known) = (true, true);
     if !fields.contains(&field) {
         return None;
     }
     for possible in literals.iter().map(|l| named(l)) {
-        let known: Option<Vec<_>> =
-            possible.and_then(|p| p.into_iter().map(|(name, tag)| Some((name, tag?))).collect());
+        let known: Option<Vec<_>> = possible.and_then(|p| {
+            p.into_iter()
+                .map(|(name, tag)| Some((name, tag?)))
+                .collect()
+        });
         fixed &= known.as_ref().is_some_and(|k| k.len() == 1);
         all_known &= known.is_some();
         for (name, tag) in known.into_iter().flatten() {
             names.entry(tag).or_insert(name);
         }
     }
-    let shape =
-        |name: String, tag: Option<Tag>, possible: Vec<Tag>| Shape { name, fields: fields.to_vec(), tag, possible };
+    let shape = |name: String, tag: Option<Tag>, possible: Vec<Tag>| Shape {
+        name,
+        fields: fields.to_vec(),
+        tag,
+        possible,
+    };
     if fixed {
-        return Some(names.iter().map(|(t, name)| shape(name.to_string(), Some(t.clone()), vec![t.clone()])).collect());
+        return Some(
+            names
+                .iter()
+                .map(|(t, name)| shape(name.to_string(), Some(t.clone()), vec![t.clone()]))
+                .collect(),
+        );
     }
     if all_known && names.len() <= MAX_NAMES {
-        let name = names.values().map(|n| n.to_string()).collect::<Vec<_>>().join("_or_");
+        let name = names
+            .values()
+            .map(|n| n.to_string())
+            .collect::<Vec<_>>()
+            .join("_or_");
         return Some(vec![shape(name, None, names.into_keys().collect())]);
     }
-    let others = fields.iter().filter(|f| **f != field).map(|f| f.to_string());
+    let others = fields
+        .iter()
+        .filter(|f| **f != field)
+        .map(|f| f.to_string());
     let possible = names.into_keys().filter(|_| all_known).collect();
-    Some(vec![shape(others.collect::<Vec<_>>().join("_"), None, possible)])
+    Some(vec![shape(
+        others.collect::<Vec<_>>().join("_"),
+        None,
+        possible,
+    )])
 }
 
 /// Returns `true` if a value of type `t` may be a string.
 fn may_be_text(t: &Type) -> bool {
-    matches!(t, Type::Str | Type::Enum(_) | Type::Optional(..) | Type::Kinds(..) | Type::Value)
+    matches!(
+        t,
+        Type::Str | Type::Enum(_) | Type::Optional(..) | Type::Kinds(..) | Type::Value
+    )
 }

@@ -25,15 +25,24 @@ impl Solver {
             (_, Term::Free) => !self.occurs(b, a, 0),
             (Term::Bool, Term::Bool) | (Term::Int, Term::Int) => true,
             (Term::Opaque(x), Term::Opaque(y)) => x == y,
-            (Term::Kinds(x), Term::Kinds(y)) => x.iter().all(|(kind, t)| y.get(kind).is_none_or(|u| sub(*t, *u))),
+            (Term::Kinds(x), Term::Kinds(y)) => x
+                .iter()
+                .all(|(kind, t)| y.get(kind).is_none_or(|u| sub(*t, *u))),
             (Term::Kinds(x), other) => match other.kind().and_then(|kind| x.get(&kind)) {
                 Some(alike) => sub(*alike, b),
-                None => matches!(other, Term::Tags(r) if self.tags[self.find_tag_row(*r)].only_models()),
+                None => {
+                    matches!(other, Term::Tags(r) if self.tags[self.find_tag_row(*r)].only_models())
+                }
             },
             (_, Term::Kinds(_)) => sub(b, a),
             (Term::Tags(r), Term::Tags(s)) => {
-                let (r, s) = (&self.tags[self.find_tag_row(*r)], &self.tags[self.find_tag_row(*s)]);
-                r.can_merge(s) && r.payload.is_none_or(|p| s.payload.is_none_or(|q| sub(p, q)))
+                let (r, s) = (
+                    &self.tags[self.find_tag_row(*r)],
+                    &self.tags[self.find_tag_row(*s)],
+                );
+                r.can_merge(s)
+                    && r.payload
+                        .is_none_or(|p| s.payload.is_none_or(|q| sub(p, q)))
             }
             (Term::Tags(r), _) => {
                 let row = &self.tags[self.find_tag_row(*r)];
@@ -45,20 +54,23 @@ impl Solver {
             (Term::Range(x) | Term::Seq(x), Term::Function(k, v))
             | (Term::Function(k, v), Term::Range(x) | Term::Seq(x)) => sub(*x, *v) && integer(*k),
             (Term::Function(k, v), Term::Function(l, w)) => sub(*k, *l) && sub(*v, *w),
-            (Term::Tuple(xs), Term::Tuple(ys)) if xs.len() == ys.len() => xs.iter().zip(ys).all(|(x, y)| sub(*x, *y)),
+            (Term::Tuple(xs), Term::Tuple(ys)) if xs.len() == ys.len() => {
+                xs.iter().zip(ys).all(|(x, y)| sub(*x, *y))
+            }
             (Term::Tuple(xs), Term::Tuple(ys)) => {
                 let all: Vec<TypeId> = xs.iter().chain(ys).copied().collect();
                 all.windows(2).all(|w| sub(w[0], w[1]))
             }
-            (Term::Tuple(xs), Term::Seq(y) | Term::Range(y)) | (Term::Seq(y) | Term::Range(y), Term::Tuple(xs)) => {
-                xs.iter().all(|x| sub(*x, *y))
-            }
+            (Term::Tuple(xs), Term::Seq(y) | Term::Range(y))
+            | (Term::Seq(y) | Term::Range(y), Term::Tuple(xs)) => xs.iter().all(|x| sub(*x, *y)),
             (Term::Tuple(xs), Term::Function(k, v)) | (Term::Function(k, v), Term::Tuple(xs)) => {
                 xs.iter().all(|x| sub(*x, *v)) && integer(*k)
             }
             (Term::Record(r), Term::Record(s)) => {
                 let (r, s) = (&self.rows[self.find_row(*r)], &self.rows[self.find_row(*s)]);
-                r.fields.iter().all(|(name, t)| s.fields.get(name).is_none_or(|u| sub(*t, *u)))
+                r.fields
+                    .iter()
+                    .all(|(name, t)| s.fields.get(name).is_none_or(|u| sub(*t, *u)))
             }
             _ => false,
         }
@@ -79,7 +91,12 @@ impl Solver {
             Term::Range(a) => Term::Range(sub(self, a)),
             Term::Function(k, v) => Term::Function(sub(self, k), sub(self, v)),
             Term::Tuple(items) => Term::Tuple(items.into_iter().map(|t| sub(self, t)).collect()),
-            Term::Kinds(kinds) => Term::Kinds(kinds.into_iter().map(|(kind, t)| (kind, sub(self, t))).collect()),
+            Term::Kinds(kinds) => Term::Kinds(
+                kinds
+                    .into_iter()
+                    .map(|(kind, t)| (kind, sub(self, t)))
+                    .collect(),
+            ),
             same => same,
         };
         self.term(term)
@@ -118,7 +135,9 @@ impl Solver {
             (Term::Opaque(x), Term::Opaque(y)) if x == y => {}
             (Term::Tags(_), _) | (_, Term::Tags(_)) => self.flow_tags(a, b),
             (Term::Kinds(_), _) | (_, Term::Kinds(_)) => self.flow_into_kinds(a, b),
-            (Term::Set(x), Term::Set(y)) | (Term::Seq(x), Term::Seq(y)) | (Term::Range(x), Term::Range(y)) => {
+            (Term::Set(x), Term::Set(y))
+            | (Term::Seq(x), Term::Seq(y))
+            | (Term::Range(x), Term::Range(y)) => {
                 self.flow_into(x, y);
             }
             // When a `1..n` function meets a sequence, both become sequences.
@@ -151,12 +170,16 @@ impl Solver {
             }
             (Term::Seq(x), Term::Function(..)) if self.is_free(x) => self.become_function(a, x, b),
             // Every sequence is a function on integers, but not conversely, so the location is a function.
-            (Term::Function(k, v), Term::Seq(y)) if matches!(self.get(k), Term::Int | Term::Free) => {
+            (Term::Function(k, v), Term::Seq(y))
+                if matches!(self.get(k), Term::Int | Term::Free) =>
+            {
                 let int = self.term(Term::Int);
                 self.flow_into(k, int);
                 self.flow_into(v, y);
             }
-            (Term::Seq(x), Term::Function(l, w)) if matches!(self.get(l), Term::Int | Term::Free) => {
+            (Term::Seq(x), Term::Function(l, w))
+                if matches!(self.get(l), Term::Int | Term::Free) =>
+            {
                 let int = self.term(Term::Int);
                 self.set(a, Term::Function(int, x));
                 self.flow_into(int, l);
@@ -167,9 +190,14 @@ impl Solver {
                 self.flow_into(v, w);
             }
             (Term::Tuple(xs), Term::Tuple(ys)) if xs.len() == ys.len() => {
-                xs.into_iter().zip(ys).for_each(|(x, y)| self.flow_into(x, y));
+                xs.into_iter()
+                    .zip(ys)
+                    .for_each(|(x, y)| self.flow_into(x, y));
             }
-            (Term::Tuple(xs), Term::Tuple(_) | Term::Seq(_) | Term::Range(_) | Term::Function(..)) => {
+            (
+                Term::Tuple(xs),
+                Term::Tuple(_) | Term::Seq(_) | Term::Range(_) | Term::Function(..),
+            ) => {
                 let element = self.common_supertype(&xs);
                 self.set(a, Term::Seq(element));
                 self.flow_into(a, b);
@@ -214,12 +242,24 @@ impl Solver {
         let old = std::mem::replace(&mut self.terms[root.0], Term::Dynamic);
         self.changed = true;
         match old {
-            Term::Set(_) | Term::Seq(_) | Term::Range(_) | Term::Function(..) | Term::Tuple(_) | Term::Kinds(_) => {
-                self.children(&old).into_iter().for_each(|part| self.widen(part));
+            Term::Set(_)
+            | Term::Seq(_)
+            | Term::Range(_)
+            | Term::Function(..)
+            | Term::Tuple(_)
+            | Term::Kinds(_) => {
+                self.children(&old)
+                    .into_iter()
+                    .for_each(|part| self.widen(part));
             }
             // Rows are shared with other locations, so their components are not widened.
             Term::Record(_) | Term::Tags(_) | Term::Operator(..) => {}
-            Term::Free | Term::Link(_) | Term::Bool | Term::Int | Term::Opaque(_) | Term::Dynamic => {}
+            Term::Free
+            | Term::Link(_)
+            | Term::Bool
+            | Term::Int
+            | Term::Opaque(_)
+            | Term::Dynamic => {}
         }
     }
 
@@ -334,7 +374,13 @@ impl Solver {
         if r == s {
             return;
         }
-        let other = std::mem::replace(&mut self.tags[s], TagRow { link: Some(r), ..TagRow::default() });
+        let other = std::mem::replace(
+            &mut self.tags[s],
+            TagRow {
+                link: Some(r),
+                ..TagRow::default()
+            },
+        );
         self.changed |= !self.tags[r].same_names(&other);
         let payload = other.payload;
         self.tags[r].absorb(other);
@@ -356,7 +402,13 @@ impl Solver {
         if r == s {
             return;
         }
-        let other = std::mem::replace(&mut self.rows[s], RecordRow { link: Some(r), ..RecordRow::default() });
+        let other = std::mem::replace(
+            &mut self.rows[s],
+            RecordRow {
+                link: Some(r),
+                ..RecordRow::default()
+            },
+        );
         self.changed = true;
         self.rows[r].shapes.extend(other.shapes);
         self.rows[r].written.extend(other.written);
@@ -415,10 +467,14 @@ impl Solver {
         self.flow_into(b, a);
         let (x, y) = (self.get(a).clone(), self.get(b).clone());
         let (inner, outer) = (self.children(&x), self.children(&y));
-        let same = std::mem::discriminant(&x) == std::mem::discriminant(&y) && inner.len() == outer.len();
+        let same =
+            std::mem::discriminant(&x) == std::mem::discriminant(&y) && inner.len() == outer.len();
         self.link(b, a);
         if same && !matches!(x, Term::Record(_) | Term::Tags(_)) {
-            inner.into_iter().zip(outer).for_each(|(x, y)| self.unify(x, y));
+            inner
+                .into_iter()
+                .zip(outer)
+                .for_each(|(x, y)| self.unify(x, y));
         }
     }
 
@@ -432,7 +488,9 @@ impl Solver {
         match (self.terms[a.0].clone(), self.terms[b.0].clone()) {
             (Term::Dynamic, _) | (_, Term::Dynamic) => {}
             (Term::Kinds(x), Term::Kinds(y)) => {
-                x.iter().filter_map(|(kind, t)| Some((*t, *y.get(kind)?))).for_each(|(t, u)| self.compare(t, u));
+                x.iter()
+                    .filter_map(|(kind, t)| Some((*t, *y.get(kind)?)))
+                    .for_each(|(t, u)| self.compare(t, u));
             }
             (Term::Kinds(x), other) => {
                 if let Some(alike) = other.kind().and_then(|kind| x.get(&kind)) {

@@ -15,8 +15,8 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, MappingBody, Normal, Step};
 use crate::ir::resolved::{
-    Argument, BoundId, ConstantId, Expr, ExprId, ExprKind, Initial, MappingMacroId, Model, PathStep, Standard,
-    VariableId, VariableKind,
+    Argument, BoundId, ConstantId, Expr, ExprId, ExprKind, Initial, MappingMacroId, Model,
+    PathStep, Standard, VariableId, VariableKind,
 };
 use crate::syntax::ast::RESTART;
 
@@ -97,9 +97,19 @@ pub(super) struct Generator<'m> {
 /// Runs type inference once. The declarations in `untyped` are given the dynamic type beforehand.
 ///
 /// Returns the inferred types, and the declarations whose types turned out to be recursive.
-pub(super) fn infer_with(model: &mut Model, normal: &Normal, untyped: &DynamicLocations) -> (Types, DynamicLocations) {
+pub(super) fn infer_with(
+    model: &mut Model,
+    normal: &Normal,
+    untyped: &DynamicLocations,
+) -> (Types, DynamicLocations) {
     let mut solver = Solver::default();
-    solver.opaque.extend(model.annotations.opaque.iter().map(|opaque| (opaque.notation, opaque.name)));
+    solver.opaque.extend(
+        model
+            .annotations
+            .opaque
+            .iter()
+            .map(|opaque| (opaque.notation, opaque.name)),
+    );
     let many = |n: usize, s: &mut Solver| (0..n).map(|_| s.fresh()).collect::<Vec<_>>();
     let variables = many(model.variables.len(), &mut solver);
     let bounds = many(model.bounds.len(), &mut solver);
@@ -139,7 +149,12 @@ pub(super) fn infer_with(model: &mut Model, normal: &Normal, untyped: &DynamicLo
     cx.widen_procedure_selves();
     // A parameter that is only read or only written gets the same type in both directions.
     let calls = call_parameters(cx.input.model);
-    for (_, r) in cx.refs.clone().into_iter().filter(|(parameter, _)| !calls.contains(parameter)) {
+    for (_, r) in cx
+        .refs
+        .clone()
+        .into_iter()
+        .filter(|(parameter, _)| !calls.contains(parameter))
+    {
         cx.solver.try_unify(r.read, r.write);
     }
     // The program that runs the system can supply any string in a constant.
@@ -152,10 +167,17 @@ pub(super) fn infer_with(model: &mut Model, normal: &Normal, untyped: &DynamicLo
 
 /// Returns the parameters that are mapped via `Call`, whose argument and result are unrelated.
 fn call_parameters(model: &Model) -> Vec<VariableId> {
-    let is_call = |id: MappingMacroId| model.mapping_macros[id.index()].standard == Some(Standard::Call);
-    let all =
-        model.processes.iter().flat_map(|p| model.archetypes[p.archetype.index()].parameters.iter().zip(&p.mappings));
-    all.filter(|(_, mapping)| mapping.is_some_and(is_call)).map(|(parameter, _)| *parameter).collect()
+    let is_call =
+        |id: MappingMacroId| model.mapping_macros[id.index()].standard == Some(Standard::Call);
+    let all = model.processes.iter().flat_map(|p| {
+        model.archetypes[p.archetype.index()]
+            .parameters
+            .iter()
+            .zip(&p.mappings)
+    });
+    all.filter(|(_, mapping)| mapping.is_some_and(is_call))
+        .map(|(parameter, _)| *parameter)
+        .collect()
 }
 
 impl Generator<'_> {
@@ -180,7 +202,11 @@ impl Generator<'_> {
                         self.solver.fresh()
                     }
                 };
-                let r = RefTypeVars { indices, read: side(), write: side() };
+                let r = RefTypeVars {
+                    indices,
+                    read: side(),
+                    write: side(),
+                };
                 self.solver.require_same(self.variables[n], r.read);
                 self.apply_ref_annotation(v.span, &r);
                 self.refs.insert(id, r);
@@ -234,7 +260,9 @@ impl Generator<'_> {
             }
         }
         for (n, o) in model.operators.iter().enumerate() {
-            let Some(t) = self.annotation(o.span) else { continue };
+            let Some(t) = self.annotation(o.span) else {
+                continue;
+            };
             match self.solver.get(t).clone() {
                 Term::Operator(parameters, result) if parameters.len() == o.parameters.len() => {
                     for (p, t) in o.parameters.iter().zip(parameters) {
@@ -254,7 +282,12 @@ impl Generator<'_> {
     /// is no valid annotation. The type is marked as fixed, so that inference never widens it.
     fn annotation(&mut self, span: Span) -> Option<TypeId> {
         let annotations = &self.input.model.annotations;
-        let t = parse_type(annotations.types.get(&span)?, &annotations.aliases, &mut self.solver).ok()?;
+        let t = parse_type(
+            annotations.types.get(&span)?,
+            &annotations.aliases,
+            &mut self.solver,
+        )
+        .ok()?;
         self.solver.pin(t, 0);
         Some(t)
     }
@@ -270,7 +303,9 @@ impl Generator<'_> {
     /// For an indexed parameter such as `ref net[_]`, the annotation may give the whole function type, `Int -> T`, or
     /// only the element type `T`.
     fn apply_ref_annotation(&mut self, span: Span, r: &RefTypeVars) {
-        let Some(annotation) = self.annotation(span) else { return };
+        let Some(annotation) = self.annotation(span) else {
+            return;
+        };
         let (mut value, mut keys) = (annotation, Vec::new());
         for _ in &r.indices {
             if let Term::Function(k, v) = *self.solver.get(value) {
@@ -318,7 +353,8 @@ impl Generator<'_> {
             }
         }
         let parameters = model.archetypes[p.archetype.index()].parameters.clone();
-        for ((parameter, argument), mapping) in parameters.iter().zip(&p.arguments).zip(&p.mappings) {
+        for ((parameter, argument), mapping) in parameters.iter().zip(&p.arguments).zip(&p.mappings)
+        {
             let by_ref = self.refs.get(parameter).cloned();
             match (argument, by_ref) {
                 (Argument::Value(e), None) => {
@@ -357,9 +393,15 @@ impl Generator<'_> {
         let is_expansion = declaration(mapping) != mapping;
         let mut alike = self.uses.iter().filter(|u| {
             let same = u.types.indices.len() == r.indices.len();
-            declaration(u.mapping) == declaration(mapping) && u.variable == variable && u.global == global && same
+            declaration(u.mapping) == declaration(mapping)
+                && u.variable == variable
+                && u.global == global
+                && same
         });
-        let self_type = alike.clone().find(|u| u.mapping == mapping).map(|u| u.self_type);
+        let self_type = alike
+            .clone()
+            .find(|u| u.mapping == mapping)
+            .map(|u| u.self_type);
         if let Some(types) = alike.next().map(|u| u.types.clone()) {
             for (a, b) in types.indices.iter().zip(&r.indices) {
                 self.solver.require_same(*a, *b);
@@ -373,7 +415,8 @@ impl Generator<'_> {
             (Some(shared), _) if self.share_self(mapping, shared) => return,
             (Some(shared), _) => {
                 let key = (mapping, variable, r.indices.len());
-                self.uses.retain(|u| (u.mapping, u.variable, u.types.indices.len()) != key);
+                self.uses
+                    .retain(|u| (u.mapping, u.variable, u.types.indices.len()) != key);
                 self.self_type = self.solver.fresh_supertype(shared);
                 self.solver.flow(self.self_type, own_type);
             }
@@ -390,7 +433,10 @@ impl Generator<'_> {
                 }
             }
             Some(id) => {
-                let MappingBody { read: r_body, write: w_body } = self.input.normal.mapping_macros[id.index()].clone();
+                let MappingBody {
+                    read: r_body,
+                    write: w_body,
+                } = self.input.normal.mapping_macros[id.index()].clone();
                 let mut copier = StepCopier::new(self.input.model);
                 read = copier.steps(&r_body);
                 write = copier.steps(&w_body);
@@ -406,7 +452,16 @@ impl Generator<'_> {
             }
         }
         let self_type = std::mem::replace(&mut self.self_type, own_type);
-        self.uses.push(MappingVars { mapping, variable, global, stored, self_type, types: r, read, write });
+        self.uses.push(MappingVars {
+            mapping,
+            variable,
+            global,
+            stored,
+            self_type,
+            types: r,
+            read,
+            write,
+        });
     }
 
     /// Returns the type of the element that an indexed `ref` parameter accesses. For `ref net[_]`, that is the type of
@@ -416,7 +471,14 @@ impl Generator<'_> {
         for i in &r.indices {
             let out = self.solver.fresh();
             let written = true;
-            self.solver.require(Constraint::Index { f: stored, i: *i, literal: None, text: None, out, written });
+            self.solver.require(Constraint::Index {
+                f: stored,
+                i: *i,
+                literal: None,
+                text: None,
+                out,
+                written,
+            });
             stored = out;
         }
         stored
@@ -438,8 +500,13 @@ impl Generator<'_> {
                     let stored = self.mapped.map(|(s, _)| s).unwrap_or(yielded);
                     self.assign(stored, path, value);
                 }
-                Step::Read { bound, parameter: global, .. } => {
-                    self.solver.require_same(self.bounds[bound.index()], self.variables[global.index()]);
+                Step::Read {
+                    bound,
+                    parameter: global,
+                    ..
+                } => {
+                    self.solver
+                        .require_same(self.bounds[bound.index()], self.variables[global.index()]);
                 }
                 Step::If(c, a, b) => {
                     self.expr(c);
@@ -465,7 +532,9 @@ impl Generator<'_> {
                 }
             }
             crate::ir::normal::End::Call(procedure, arguments, _) => {
-                let parameters = self.input.model.procedures[procedure.index()].parameters.clone();
+                let parameters = self.input.model.procedures[procedure.index()]
+                    .parameters
+                    .clone();
                 for (argument, parameter) in arguments.iter().zip(parameters) {
                     self.call_argument(argument, parameter);
                 }
@@ -535,7 +604,12 @@ impl Generator<'_> {
             }
             PathStep::Field(field) => {
                 let out = self.solver.fresh();
-                self.solver.require(Constraint::Field { r: place, field: *field, out, written: true });
+                self.solver.require(Constraint::Field {
+                    r: place,
+                    field: *field,
+                    out,
+                    written: true,
+                });
                 out
             }
         }
@@ -553,7 +627,12 @@ impl Generator<'_> {
                 let expected = self.solver.term(Term::Set(self.bounds[bound.index()]));
                 self.solver.operand(expected, t);
             }
-            Step::Read { bound, parameter, indices, .. } => {
+            Step::Read {
+                bound,
+                parameter,
+                indices,
+                ..
+            } => {
                 self.indices(*parameter, indices);
                 self.note_read(*bound, *parameter);
                 if let Some(r) = self.refs.get(parameter) {
@@ -561,7 +640,12 @@ impl Generator<'_> {
                     self.solver.flow(self.bounds[bound.index()], read);
                 }
             }
-            Step::Write { parameter, indices, value, .. } => {
+            Step::Write {
+                parameter,
+                indices,
+                value,
+                ..
+            } => {
                 self.indices(*parameter, indices);
                 let t = self.expr(value);
                 if let Some(r) = self.refs.get(parameter) {
@@ -570,12 +654,25 @@ impl Generator<'_> {
                 }
             }
             // `restart()` makes a variable unassigned again, which does not affect its type.
-            Step::Assign { path, value: value @ Expr { kind: ExprKind::DefaultInit, .. }, .. }
-                if path.is_empty() && self.input.model.imports.iter().any(|name| *name == RESTART) =>
+            Step::Assign {
+                path,
+                value:
+                    value @ Expr {
+                        kind: ExprKind::DefaultInit,
+                        ..
+                    },
+                ..
+            } if path.is_empty()
+                && self.input.model.imports.iter().any(|name| *name == RESTART) =>
             {
                 self.expr(value);
             }
-            Step::Assign { variable, path, value, .. } => {
+            Step::Assign {
+                variable,
+                path,
+                value,
+                ..
+            } => {
                 let place = self.variables[variable.index()];
                 self.assign(place, path, value);
             }
@@ -589,12 +686,18 @@ impl Generator<'_> {
                     self.with_facts(facts, |cx| cx.steps(branch));
                 }
             }
-            Step::Either(arms) => arms.iter().for_each(|a| self.with_facts(Vec::new(), |cx| cx.steps(a))),
+            Step::Either(arms) => arms
+                .iter()
+                .for_each(|a| self.with_facts(Vec::new(), |cx| cx.steps(a))),
         }
     }
 
     fn indices(&mut self, parameter: VariableId, indices: &[Expr]) {
-        let expected = self.refs.get(&parameter).map(|r| r.indices.clone()).unwrap_or_default();
+        let expected = self
+            .refs
+            .get(&parameter)
+            .map(|r| r.indices.clone())
+            .unwrap_or_default();
         for (t, e) in expected.into_iter().zip(indices) {
             let i = self.expr(e);
             self.solver.require(Constraint::Indexed { key: t, i });

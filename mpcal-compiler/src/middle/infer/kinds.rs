@@ -37,9 +37,13 @@ impl Term {
             Term::Opaque(_) => Some(ValueKind::Opaque),
             Term::Tags(_) => Some(ValueKind::Tags),
             Term::Set(_) => Some(ValueKind::Set),
-            Term::Seq(_) | Term::Tuple(_) | Term::Range(_) | Term::Function(..) => Some(ValueKind::Function),
+            Term::Seq(_) | Term::Tuple(_) | Term::Range(_) | Term::Function(..) => {
+                Some(ValueKind::Function)
+            }
             Term::Record(_) => Some(ValueKind::Record),
-            Term::Free | Term::Link(_) | Term::Kinds(_) | Term::Operator(..) | Term::Dynamic => None,
+            Term::Free | Term::Link(_) | Term::Kinds(_) | Term::Operator(..) | Term::Dynamic => {
+                None
+            }
         }
     }
 }
@@ -53,7 +57,9 @@ impl Solver {
         if self.is_pinned(place) {
             return;
         }
-        let Some(mut kinds) = self.kinds_of(place) else { return self.widen(place) };
+        let Some(mut kinds) = self.kinds_of(place) else {
+            return self.widen(place);
+        };
         let old_count = kinds.len();
         let others = match self.get(from) {
             Term::Kinds(others) => others.values().copied().collect(),
@@ -96,7 +102,8 @@ impl Solver {
     /// instead of an enum.
     fn is_ambiguous(&self, kinds: &KindMap) -> bool {
         let dynamic = |t: &TypeId| matches!(self.get(*t), Term::Dynamic);
-        let has_text = |t: TypeId| matches!(self.get(t), Term::Tags(_) | Term::Dynamic | Term::Kinds(_));
+        let has_text =
+            |t: TypeId| matches!(self.get(t), Term::Tags(_) | Term::Dynamic | Term::Kinds(_));
         let by_text = |t: &TypeId| matches!(self.get(*t), Term::Function(k, _) if has_text(*k));
         // Model values belong in an optional type around the union, so that each value has one representation.
         let has_models = |t: &TypeId| match self.get(*t) {
@@ -104,20 +111,29 @@ impl Solver {
             _ => false,
         };
         kinds.values().any(|t| dynamic(t) || has_models(t))
-            || kinds.contains_key(&ValueKind::Record) && kinds.get(&ValueKind::Function).is_some_and(by_text)
+            || kinds.contains_key(&ValueKind::Record)
+                && kinds.get(&ValueKind::Function).is_some_and(by_text)
     }
 
     /// Selects one member type of the union `t`. `candidates` lists the acceptable kinds of value in order of
     /// preference. Returns `t` itself if it is not a union, or has no member of an acceptable kind.
     pub(super) fn first_kind(&self, t: TypeId, candidates: &[ValueKind]) -> TypeId {
-        let Term::Kinds(kinds) = self.get(t) else { return t };
-        candidates.iter().find_map(|kind| kinds.get(kind)).copied().unwrap_or(t)
+        let Term::Kinds(kinds) = self.get(t) else {
+            return t;
+        };
+        candidates
+            .iter()
+            .find_map(|kind| kinds.get(kind))
+            .copied()
+            .unwrap_or(t)
     }
 
     /// Selects the only member type of the union `t` whose kind is listed in `candidates`. Returns `t` itself if it is
     /// not a union, or if no member or several members match.
     pub(super) fn only_kind(&self, t: TypeId, candidates: &[ValueKind]) -> TypeId {
-        let Term::Kinds(kinds) = self.get(t) else { return t };
+        let Term::Kinds(kinds) = self.get(t) else {
+            return t;
+        };
         let mut found = candidates.iter().filter_map(|kind| kinds.get(kind));
         match (found.next(), found.next()) {
             (Some(only), None) => *only,

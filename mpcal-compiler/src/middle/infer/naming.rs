@@ -17,14 +17,28 @@ const MAX_MODEL_VALUES_IN_NAME: usize = 2;
 ///
 /// A union with few members is named after them, like `IntOrMessage`. A larger union takes the name `holder`, which is
 /// the name of a variable or operator that has the union type.
-pub(super) fn kind_enum(types: &[Type], holder: Option<&String>, records: &[Record], enums: &[TagEnum]) -> KindEnum {
+pub(super) fn kind_enum(
+    types: &[Type],
+    holder: Option<&String>,
+    records: &[Record],
+    enums: &[TagEnum],
+) -> KindEnum {
     let variants: Vec<String> = types.iter().map(|t| variant_name(t, records)).collect();
     let holder = holder.filter(|_| variants.len() > MAX_NAMES);
     // If the holder can also hold a model value, its name is taken by the enclosing optional enum.
     let taken = |name: &String| enums.iter().any(|e| e.name == *name);
-    let holder = holder.map(|name| if taken(name) { format!("{name}_value") } else { name.clone() });
+    let holder = holder.map(|name| {
+        if taken(name) {
+            format!("{name}_value")
+        } else {
+            name.clone()
+        }
+    });
     let name = holder.unwrap_or_else(|| variants.join("Or"));
-    KindEnum { name, kinds: types.iter().cloned().zip(variants).collect() }
+    KindEnum {
+        name,
+        kinds: types.iter().cloned().zip(variants).collect(),
+    }
 }
 
 /// Returns the name of the Rust enum variant that represents `t` as one alternative of a union type. For example, the
@@ -47,8 +61,15 @@ fn variant_name(t: &Type, records: &[Record]) -> String {
 
 /// Names an `Option`-like enum, which holds either a value of type `t` or one of the model values in `tags`. An example
 /// is `IntOrNil`. Returns `None` if `t` has no short name, or if there are too many model values to list.
-pub(super) fn optional_name(t: &Type, tags: &[(Tag, String)], records: &[Record]) -> Option<String> {
-    let others: Vec<_> = tags.iter().map(|(tag, _)| capitalized(tag.text())).collect();
+pub(super) fn optional_name(
+    t: &Type,
+    tags: &[(Tag, String)],
+    records: &[Record],
+) -> Option<String> {
+    let others: Vec<_> = tags
+        .iter()
+        .map(|(tag, _)| capitalized(tag.text()))
+        .collect();
     let value = short_name(t, records)?;
     (others.len() <= MAX_MODEL_VALUES_IN_NAME).then(|| format!("{value}Or{}", others.join("Or")))
 }
@@ -71,7 +92,10 @@ fn short_name(t: &Type, records: &[Record]) -> Option<String> {
 
 fn capitalized(name: &str) -> String {
     let mut chars = name.chars();
-    chars.next().map(|c| c.to_uppercase().chain(chars).collect()).unwrap_or_default()
+    chars
+        .next()
+        .map(|c| c.to_uppercase().chain(chars).collect())
+        .unwrap_or_default()
 }
 
 /// The possible Rust names for the generated records and enums. They come from the model: for example, a record type
@@ -115,7 +139,10 @@ impl NameCandidates {
         if let Some(id) = enum_in(t) {
             // The name of a collection is a poor name for its elements.
             let best = !matches!(t, Type::Set(_) | Type::Seq(_) | Type::Kinds(..));
-            let known = self.enums.entry(id).or_insert_with(|| (name.to_string(), best));
+            let known = self
+                .enums
+                .entry(id)
+                .or_insert_with(|| (name.to_string(), best));
             if best && !known.1 {
                 *known = (name.to_string(), true);
             }
@@ -129,7 +156,9 @@ impl NameCandidates {
             self.direct.entry(*id).or_insert_with(|| name.to_string());
         }
         if let Some(id) = enum_in(t) {
-            self.enums.entry(id).or_insert_with(|| (name.to_string(), false));
+            self.enums
+                .entry(id)
+                .or_insert_with(|| (name.to_string(), false));
         }
     }
 
@@ -137,12 +166,18 @@ impl NameCandidates {
     /// `net`, the proposal is `netWrite`. It is used only if no variable gives the record type a name.
     pub(super) fn add_written(&mut self, name: &Symbol, t: &Type) {
         if let Type::Record(id) = record_member(element_type(t)) {
-            self.records.entry(*id).or_insert_with(|| format!("{name}Write"));
+            self.records
+                .entry(*id)
+                .or_insert_with(|| format!("{name}Write"));
         }
     }
 
     pub(super) fn of_record(&self, id: usize) -> String {
-        let name = self.pinned.get(&id).or_else(|| self.direct.get(&id)).or_else(|| self.records.get(&id));
+        let name = self
+            .pinned
+            .get(&id)
+            .or_else(|| self.direct.get(&id))
+            .or_else(|| self.records.get(&id));
         name.cloned().unwrap_or_else(|| format!("record{id}"))
     }
 }
@@ -160,7 +195,10 @@ fn payload_of(t: &Type) -> &Type {
 fn record_member(t: &Type) -> &Type {
     match t {
         Type::Optional(_, t) => record_member(t),
-        Type::Kinds(_, kinds) => kinds.iter().find(|t| matches!(t, Type::Record(_))).unwrap_or(t),
+        Type::Kinds(_, kinds) => kinds
+            .iter()
+            .find(|t| matches!(t, Type::Record(_)))
+            .unwrap_or(t),
         _ => t,
     }
 }

@@ -10,7 +10,9 @@ use super::solve::{Constraint, TypeId};
 use super::tags::Tag;
 use crate::base::operators::Op;
 use crate::ir::normal::Step;
-use crate::ir::resolved::{ArchetypeId, Argument, BoundId, Expr, ExprKind, VariableId, VariableKind};
+use crate::ir::resolved::{
+    ArchetypeId, Argument, BoundId, Expr, ExprKind, VariableId, VariableKind,
+};
 
 /// A name whose optional type a guard can narrow, such as the `x` in `x # Nil`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,18 +41,25 @@ impl Generator<'_> {
     /// Returns the inequalities with model values that are known if the condition `e` evaluates to `truth`. For
     /// example, if `x = Nil` is false, then `x # Nil` is known.
     pub(super) fn facts_of(&self, e: &Expr, truth: bool) -> Vec<Fact> {
-        let all = |list: &[Expr], truth: bool| list.iter().flat_map(|e| self.facts_of(e, truth)).collect();
+        let all = |list: &[Expr], truth: bool| {
+            list.iter().flat_map(|e| self.facts_of(e, truth)).collect()
+        };
         match &e.kind {
             ExprKind::And(list) if truth => all(list, true),
             ExprKind::Or(list) if !truth => all(list, false),
             ExprKind::Builtin(op, args) => match (op.id, truth) {
                 (Op::Not, _) => self.facts_of(&args[0], !truth),
-                (Op::Implies, false) => {
-                    self.facts_of(&args[0], true).into_iter().chain(self.facts_of(&args[1], false)).collect()
-                }
+                (Op::Implies, false) => self
+                    .facts_of(&args[0], true)
+                    .into_iter()
+                    .chain(self.facts_of(&args[1], false))
+                    .collect(),
                 (Op::NotEqual, true) | (Op::Equal, false) => {
                     let one = |a: &Expr, b: &Expr| Some((self.subject(a)?, self.model_value(b)?));
-                    one(&args[0], &args[1]).or_else(|| one(&args[1], &args[0])).into_iter().collect()
+                    one(&args[0], &args[1])
+                        .or_else(|| one(&args[1], &args[0]))
+                        .into_iter()
+                        .collect()
                 }
                 _ => Vec::new(),
             },
@@ -75,9 +84,11 @@ impl Generator<'_> {
     fn subject(&self, e: &Expr) -> Option<NarrowingSubject> {
         match e.kind {
             ExprKind::Variable(id) => Some(NarrowingSubject::Variable(id)),
-            ExprKind::Bound(id) => {
-                Some(self.reads.get(&id).map_or(NarrowingSubject::Bound(id), |p| NarrowingSubject::Read(*p)))
-            }
+            ExprKind::Bound(id) => Some(
+                self.reads
+                    .get(&id)
+                    .map_or(NarrowingSubject::Bound(id), |p| NarrowingSubject::Read(*p)),
+            ),
             _ => None,
         }
     }
@@ -96,13 +107,21 @@ impl Generator<'_> {
     /// Returns the type of `e` after narrowing by the guards in effect. `t` is its type without narrowing. For example,
     /// after `x # Nil`, the type "`Nil` or an integer" becomes an integer.
     pub(super) fn narrowed(&mut self, e: &Expr, t: TypeId) -> TypeId {
-        let Some(subject) = self.subject(e) else { return t };
-        let not: BTreeSet<Tag> = self.facts.iter().filter(|(s, _)| *s == subject).map(|(_, tag)| tag.clone()).collect();
+        let Some(subject) = self.subject(e) else {
+            return t;
+        };
+        let not: BTreeSet<Tag> = self
+            .facts
+            .iter()
+            .filter(|(s, _)| *s == subject)
+            .map(|(_, tag)| tag.clone())
+            .collect();
         if not.is_empty() {
             return t;
         }
         let out = self.solver.fresh();
-        self.solver.require(Constraint::Narrowed { of: t, not, out });
+        self.solver
+            .require(Constraint::Narrowed { of: t, not, out });
         out
     }
 
@@ -112,7 +131,9 @@ impl Generator<'_> {
     /// Does nothing if the parameter has indices or a mapping macro, because two reads may then return different
     /// values.
     pub(super) fn note_read(&mut self, bound: BoundId, parameter: VariableId) {
-        if self.input.model.variable(parameter).kind == VariableKind::Ref(0) && self.is_plain(parameter) {
+        if self.input.model.variable(parameter).kind == VariableKind::Ref(0)
+            && self.is_plain(parameter)
+        {
             self.reads.insert(bound, parameter);
         }
     }
@@ -123,14 +144,26 @@ impl Generator<'_> {
         (0u32..)
             .map(ArchetypeId)
             .zip(&self.input.model.archetypes)
-            .find_map(|(id, a)| a.parameters.iter().position(|p| *p == parameter).map(|n| (id, n)))
+            .find_map(|(id, a)| {
+                a.parameters
+                    .iter()
+                    .position(|p| *p == parameter)
+                    .map(|n| (id, n))
+            })
     }
 
     /// Returns `true` if the archetype parameter `parameter` always accesses a variable directly. That is, every
     /// instance of the archetype passes it a `ref` argument and applies no mapping macro.
     fn is_plain(&self, parameter: VariableId) -> bool {
-        let Some((archetype, n)) = self.parameter_of(parameter) else { return false };
-        let mut uses = self.input.model.processes.iter().filter(|p| p.archetype == archetype);
+        let Some((archetype, n)) = self.parameter_of(parameter) else {
+            return false;
+        };
+        let mut uses = self
+            .input
+            .model
+            .processes
+            .iter()
+            .filter(|p| p.archetype == archetype);
         let is_direct = |a: &Argument| matches!(a, Argument::Ref(g, ..) if !self.input.model.is_assigned_by_macro(*g));
         uses.all(|p| p.mappings[n].is_none() && is_direct(&p.arguments[n]))
     }
@@ -140,7 +173,12 @@ impl Generator<'_> {
     fn may_alias(&self, a: VariableId, b: VariableId) -> bool {
         match (self.parameter_of(a), self.parameter_of(b)) {
             (Some((archetype, m)), Some((other, n))) if archetype == other && m != n => {
-                let mut uses = self.input.model.processes.iter().filter(|p| p.archetype == archetype);
+                let mut uses = self
+                    .input
+                    .model
+                    .processes
+                    .iter()
+                    .filter(|p| p.archetype == archetype);
                 uses.any(|p| match (&p.arguments[m], &p.arguments[n]) {
                     (Argument::Ref(v, ..), Argument::Ref(w, ..)) => v == w,
                     _ => false,
@@ -154,11 +192,20 @@ impl Generator<'_> {
     /// it.
     pub(super) fn invalidate_facts(&mut self, step: &Step) {
         step.each(&mut |s| match s {
-            Step::Assign { variable, .. } => self.facts.retain(|(s, _)| *s != NarrowingSubject::Variable(*variable)),
+            Step::Assign { variable, .. } => self
+                .facts
+                .retain(|(s, _)| *s != NarrowingSubject::Variable(*variable)),
             // After a write, the names from earlier reads hold stale values.
             Step::Write { parameter, .. } => {
-                let written: Vec<_> = self.reads.values().copied().filter(|p| self.may_alias(*parameter, *p)).collect();
-                self.facts.retain(|(s, _)| !matches!(s, NarrowingSubject::Read(p) if written.contains(p)));
+                let written: Vec<_> = self
+                    .reads
+                    .values()
+                    .copied()
+                    .filter(|p| self.may_alias(*parameter, *p))
+                    .collect();
+                self.facts.retain(
+                    |(s, _)| !matches!(s, NarrowingSubject::Read(p) if written.contains(p)),
+                );
                 self.reads.retain(|_, p| !written.contains(p));
             }
             _ => {}

@@ -22,7 +22,14 @@ impl Types {
             Type::Set(t) => format!("Set({})", self.text(t)),
             Type::Seq(t) => format!("Seq({})", self.text(t)),
             Type::Tuple(items) => {
-                format!("<<{}>>", items.iter().map(|t| self.text(t)).collect::<Vec<_>>().join(", "))
+                format!(
+                    "<<{}>>",
+                    items
+                        .iter()
+                        .map(|t| self.text(t))
+                        .collect::<Vec<_>>()
+                        .join(", ")
+                )
             }
             Type::Function(k, v) => match **k {
                 Type::Function(..) => format!("({}) -> {}", self.text(k), self.text(v)),

@@ -19,7 +19,9 @@ impl Generator<'_> {
 
         let is_unifiable = self.solver.unifiable(shared, self.self_type, 0);
         self.solver.try_unify(shared, self.self_type);
-        is_unifiable || mapping.is_none_or(|id| !mentions_self(&self.input.normal.mapping_macros[id.index()]))
+        is_unifiable
+            || mapping
+                .is_none_or(|id| !mentions_self(&self.input.normal.mapping_macros[id.index()]))
     }
 
     /// Widens `self` in each procedure whose uses imply a type that the ids of a caller do not have, and solves again.
@@ -31,7 +33,9 @@ impl Generator<'_> {
             let mut pending: Vec<_> = body.sections.iter().collect();
             while let Some(section) = pending.pop() {
                 section.block.each(&mut |block| {
-                    let End::Call(callee, ..) = block.end else { return };
+                    let End::Call(callee, ..) = block.end else {
+                        return;
+                    };
                     if callees.insert(callee) {
                         pending.extend(&normal.procedures[callee.index()].sections);
                     }
@@ -56,16 +60,24 @@ impl Generator<'_> {
     pub(super) fn mirror_constraints(&mut self, model: &Model) {
         for mirror in &model.observed.mirrors {
             let id = self.solver.fresh();
-            for (_, process) in model.processes.iter().enumerate().filter(|(position, _)| mirror.covers(*position)) {
+            for (_, process) in model
+                .processes
+                .iter()
+                .enumerate()
+                .filter(|(position, _)| mirror.covers(*position))
+            {
                 self.solver.flow(id, self.selves[process.archetype.index()]);
             }
 
             let value = match mirror.local {
-                Some((_, variable)) => self.solver.fresh_supertype(self.variables[variable.index()]),
+                Some((_, variable)) => self
+                    .solver
+                    .fresh_supertype(self.variables[variable.index()]),
                 None => self.solver.string(),
             };
             let function = self.solver.term(Term::Function(id, value));
-            self.solver.require_same(self.variables[mirror.global.index()], function);
+            self.solver
+                .require_same(self.variables[mirror.global.index()], function);
         }
     }
 }
@@ -73,7 +85,9 @@ impl Generator<'_> {
 fn mentions_self(body: &MappingBody) -> bool {
     let mut is_found = false;
     for step in body.read.iter().chain(&body.write) {
-        step.each(&mut |step| step.each_expr(&mut |e| is_found |= e.any(&mut |e| matches!(e.kind, ExprKind::SelfId))));
+        step.each(&mut |step| {
+            step.each_expr(&mut |e| is_found |= e.any(&mut |e| matches!(e.kind, ExprKind::SelfId)))
+        });
     }
     is_found
 }

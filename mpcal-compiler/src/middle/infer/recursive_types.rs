@@ -37,9 +37,15 @@ impl Generator<'_> {
     /// `t := {t}`. A type that is nested deeper than `MAX_NESTED` also counts as recursive.
     pub(super) fn recursive_locations(&self) -> DynamicLocations {
         let mut depths = HashMap::new();
-        let variables = (0..).map(|n| TypedLocation::Variable(VariableId(n))).zip(&self.variables);
-        let bounds = (0..).map(|n| TypedLocation::Bound(BoundId(n))).zip(&self.bounds);
-        let results = (0..).map(|n| TypedLocation::Result(OperatorId(n))).zip(&self.results);
+        let variables = (0..)
+            .map(|n| TypedLocation::Variable(VariableId(n)))
+            .zip(&self.variables);
+        let bounds = (0..)
+            .map(|n| TypedLocation::Bound(BoundId(n)))
+            .zip(&self.bounds);
+        let results = (0..)
+            .map(|n| TypedLocation::Result(OperatorId(n)))
+            .zip(&self.results);
         let all = variables.chain(bounds).chain(results);
         all.filter(|(_, t)| self.depth(**t, &mut depths).is_none_or(|d| d > MAX_NESTED))
             .map(|(place, _)| place)
@@ -55,7 +61,9 @@ impl Generator<'_> {
         // Mark the type as in progress: reaching it again before it is finished means a cycle.
         depths.insert(root, None);
         let parts = self.solver.children(self.solver.get(root));
-        let inner = parts.into_iter().try_fold(0, |deepest, part| Some(deepest.max(self.depth(part, depths)?)));
+        let inner = parts.into_iter().try_fold(0, |deepest, part| {
+            Some(deepest.max(self.depth(part, depths)?))
+        });
         let depth = inner.map(|d| d + 1);
         depths.insert(root, depth);
         depth
@@ -78,7 +86,10 @@ pub(super) fn break_cycles(
             let mut tried = chosen.clone();
             tried.insert(place);
             let rest = remaining(&tried);
-            if best.as_ref().is_none_or(|(_, known)| rest.len() < known.len()) {
+            if best
+                .as_ref()
+                .is_none_or(|(_, known)| rest.len() < known.len())
+            {
                 best = Some((place, rest));
             }
         }

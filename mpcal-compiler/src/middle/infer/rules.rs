@@ -53,7 +53,9 @@ impl Solver {
     /// type `t` unchanged.
     pub(super) fn strip_optional(&self, t: TypeId) -> TypeId {
         match self.get(t) {
-            Term::Tags(row) => self.tags[self.find_tag_row(*row)].payload.map_or(t, |p| self.strip_optional(p)),
+            Term::Tags(row) => self.tags[self.find_tag_row(*row)]
+                .payload
+                .map_or(t, |p| self.strip_optional(p)),
             _ => t,
         }
     }
@@ -64,8 +66,11 @@ impl Solver {
     /// A union may have both a function and a record alternative. A field access (`is_field`) then selects the record,
     /// and an index selects the function.
     fn indexable_member(&self, t: TypeId, is_field: bool) -> TypeId {
-        let kinds =
-            if is_field { [ValueKind::Record, ValueKind::Function] } else { [ValueKind::Function, ValueKind::Record] };
+        let kinds = if is_field {
+            [ValueKind::Record, ValueKind::Function]
+        } else {
+            [ValueKind::Function, ValueKind::Record]
+        };
         self.first_kind(self.strip_optional(t), &kinds)
     }
 
@@ -84,7 +89,10 @@ impl Solver {
     pub(super) fn apply(&mut self, c: &Constraint) -> bool {
         match c {
             Constraint::Flow { place, from } => self.flow_into(*place, *from),
-            Constraint::Operand { parameter, argument } => {
+            Constraint::Operand {
+                parameter,
+                argument,
+            } => {
                 let argument = match self.get(*parameter).kind() {
                     Some(kind) => self.first_kind(self.strip_optional_union(*argument), &[kind]),
                     None => *argument,
@@ -95,7 +103,14 @@ impl Solver {
             Constraint::Narrowed { of, not, out } => self.narrow(*of, not, *out),
             Constraint::Same(a, b) => self.unify(*a, *b),
             Constraint::Compared(a, b) => self.compare(*a, *b),
-            Constraint::Index { f, i, literal, text, out, written } => {
+            Constraint::Index {
+                f,
+                i,
+                literal,
+                text,
+                out,
+                written,
+            } => {
                 let f = self.indexable_member(*f, text.is_some());
                 match self.get(f).clone() {
                     Term::Free => return false,
@@ -109,14 +124,16 @@ impl Solver {
                         }
                         self.project(*out, v, *written);
                     }
-                    Term::Tuple(items) => match literal.and_then(|n| items.get((n - 1).max(0) as usize)) {
-                        Some(item) => self.project(*out, *item, *written),
-                        None => {
-                            let element = self.common_supertype(&items);
-                            self.set(f, Term::Seq(element));
-                            self.project(*out, element, *written);
+                    Term::Tuple(items) => {
+                        match literal.and_then(|n| items.get((n - 1).max(0) as usize)) {
+                            Some(item) => self.project(*out, *item, *written),
+                            None => {
+                                let element = self.common_supertype(&items);
+                                self.set(f, Term::Seq(element));
+                                self.project(*out, element, *written);
+                            }
                         }
-                    },
+                    }
                     Term::Dynamic | Term::Kinds(_) => self.widen(*out),
                     Term::Record(row) => match text {
                         Some(field) => self.field(row, field, *out, *written),
@@ -129,21 +146,38 @@ impl Solver {
                     Term::Operator(..) | Term::Link(_) => {}
                 }
             }
-            Constraint::Field { r, field, out, written } => match self.get(self.indexable_member(*r, true)).clone() {
+            Constraint::Field {
+                r,
+                field,
+                out,
+                written,
+            } => match self.get(self.indexable_member(*r, true)).clone() {
                 Term::Free => return false,
                 Term::Record(row) => self.field(row, field, *out, *written),
                 Term::Function(_, v) => self.project(*out, v, *written),
                 Term::Dynamic | Term::Kinds(_) => self.widen(*out),
                 // No other type has fields.
                 Term::Bool | Term::Int | Term::Opaque(_) | Term::Tags(_) | Term::Set(_) => {}
-                Term::Seq(_) | Term::Range(_) | Term::Tuple(_) | Term::Operator(..) | Term::Link(_) => {}
+                Term::Seq(_)
+                | Term::Range(_)
+                | Term::Tuple(_)
+                | Term::Operator(..)
+                | Term::Link(_) => {}
             },
-            Constraint::Sequence { arguments, result, text, out } => {
+            Constraint::Sequence {
+                arguments,
+                result,
+                text,
+                out,
+            } => {
                 return self.apply_sequence_operator(arguments, *result, *text, *out);
             }
             Constraint::Domain { f, out, text } => {
                 let keys = match self
-                    .get(self.only_kind(self.strip_optional(*f), &[ValueKind::Function, ValueKind::Record]))
+                    .get(self.only_kind(
+                        self.strip_optional(*f),
+                        &[ValueKind::Function, ValueKind::Record],
+                    ))
                     .clone()
                 {
                     Term::Free => return false,
@@ -152,7 +186,9 @@ impl Solver {
                     Term::Record(_) => *text,
                     Term::Dynamic | Term::Kinds(_) => self.term(Term::Dynamic),
                     // No other type has a domain.
-                    Term::Bool | Term::Int | Term::Opaque(_) | Term::Tags(_) | Term::Set(_) => return true,
+                    Term::Bool | Term::Int | Term::Opaque(_) | Term::Tags(_) | Term::Set(_) => {
+                        return true
+                    }
                     Term::Operator(..) | Term::Link(_) => return true,
                 };
                 let set = self.term(Term::Set(keys));
@@ -160,9 +196,10 @@ impl Solver {
             }
             Constraint::OverDomain { f, key, value, out } => {
                 // A function over the domain of a sequence is itself a sequence.
-                let over = match self
-                    .get(self.only_kind(self.strip_optional(*f), &[ValueKind::Function, ValueKind::Record]))
-                {
+                let over = match self.get(self.only_kind(
+                    self.strip_optional(*f),
+                    &[ValueKind::Function, ValueKind::Record],
+                )) {
                     Term::Free => return false,
                     Term::Seq(_) | Term::Tuple(_) => Term::Seq(*value),
                     Term::Range(_) => Term::Range(*value),
@@ -184,7 +221,8 @@ impl Solver {
         let from = match self.get(of) {
             Term::Tags(row) => {
                 let row = &self.tags[self.find_tag_row(*row)];
-                let others = row.any_string || row.any_model || row.names.iter().any(|n| !not.contains(n));
+                let others =
+                    row.any_string || row.any_model || row.names.iter().any(|n| !not.contains(n));
                 match row.payload {
                     Some(payload) if !others => payload,
                     // Defer: `of` may still get a payload type.
@@ -208,17 +246,26 @@ impl Solver {
         text: TypeId,
         out: TypeId,
     ) -> bool {
-        let sequences = arguments.iter().filter(|(p, _)| !matches!(self.get(*p), Term::Int));
-        let known = sequences.map(|(_, t)| self.get(self.strip_optional(*t))).find(|t| !matches!(t, Term::Free));
+        let sequences = arguments
+            .iter()
+            .filter(|(p, _)| !matches!(self.get(*p), Term::Int));
+        let known = sequences
+            .map(|(_, t)| self.get(self.strip_optional(*t)))
+            .find(|t| !matches!(t, Term::Free));
         match known {
             None if !self.backwards => return false,
             Some(Term::Tags(_)) => self.flow_into(out, text),
             Some(Term::Dynamic) if text != result => self.widen(out),
             // The operand may be a sequence or a string, which is known only at run time.
-            Some(Term::Kinds(kinds)) if text != result && kinds.contains_key(&ValueKind::Tags) => self.widen(out),
+            Some(Term::Kinds(kinds)) if text != result && kinds.contains_key(&ValueKind::Tags) => {
+                self.widen(out)
+            }
             _ => {
                 arguments.iter().for_each(|(p, t)| {
-                    self.apply(&Constraint::Operand { parameter: *p, argument: *t });
+                    self.apply(&Constraint::Operand {
+                        parameter: *p,
+                        argument: *t,
+                    });
                 });
                 self.flow_into(out, result);
             }
@@ -261,11 +308,18 @@ impl Solver {
                 let set = self.term(Term::Set(k));
                 self.flow_into(*out, set);
             }
-            Constraint::Sequence { arguments, result, out, .. } => {
+            Constraint::Sequence {
+                arguments,
+                result,
+                out,
+                ..
+            } => {
                 arguments.iter().for_each(|(p, t)| self.flow_into(*p, *t));
                 self.flow_into(*out, *result);
             }
-            Constraint::OverDomain { key, value, out, .. } => {
+            Constraint::OverDomain {
+                key, value, out, ..
+            } => {
                 let function = self.term(Term::Function(*key, *value));
                 self.flow_into(*out, function);
             }

@@ -7,7 +7,9 @@ use super::Types;
 use crate::base::source::{Source, Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::ir::normal::Normal;
-use crate::ir::resolved::{Argument, Bound, ConstantId, Expr, ExprKind, Initial, Model, OperatorId, VariableId};
+use crate::ir::resolved::{
+    Argument, Bound, ConstantId, Expr, ExprKind, Initial, Model, OperatorId, VariableId,
+};
 use crate::ir::types::{Tag, Type};
 
 /// Returns the operators that the model calls, directly or indirectly. The search starts from archetypes, procedures,
@@ -16,8 +18,13 @@ fn reachable_operators(model: &Model, normal: &Normal, types: &Types) -> BTreeSe
     let mut found = BTreeSet::new();
     let mut visit = |e: &Expr| calls(e, model, &mut found);
     let bodies = normal.archetypes.iter().chain(&normal.procedures);
-    bodies.flat_map(|b| &b.sections).for_each(|s| s.block.each_expr(&mut visit));
-    let steps = types.mappings.iter().flat_map(|m| m.read.iter().chain(&m.write));
+    bodies
+        .flat_map(|b| &b.sections)
+        .for_each(|s| s.block.each_expr(&mut visit));
+    let steps = types
+        .mappings
+        .iter()
+        .flat_map(|m| m.read.iter().chain(&m.write));
     steps.for_each(|s| s.each(&mut |s| s.each_expr(&mut visit)));
     let selves = model.processes.iter().map(|p| &p.selves);
     for initial in model.variables.iter().map(|v| &v.initial).chain(selves) {
@@ -69,10 +76,21 @@ fn declarations(
         let text = match types.refs.get(id) {
             None => print(&types.variables[id.index()]),
             Some(r) => {
-                let indices: Vec<_> = r.indices.iter().map(|t| format!("[{}]", print(t))).collect();
+                let indices: Vec<_> = r
+                    .indices
+                    .iter()
+                    .map(|t| format!("[{}]", print(t)))
+                    .collect();
                 let (read, write) = (print(&r.read), print(&r.write));
-                let both = if read == write { read } else { format!("{read} read, {write} written") };
-                format!("ref {}{both}", indices.iter().map(|i| format!("{i} ")).collect::<String>())
+                let both = if read == write {
+                    read
+                } else {
+                    format!("{read} read, {write} written")
+                };
+                format!(
+                    "ref {}{both}",
+                    indices.iter().map(|i| format!("{i} ")).collect::<String>()
+                )
             }
         };
         (v.span, v.name, text)
@@ -81,8 +99,14 @@ fn declarations(
         let (span, name, text) = of(g);
         lines.push((span, name.to_string(), text));
     }
-    let archetypes = model.archetypes.iter().map(|a| (&a.name, &a.parameters, &a.locals));
-    let procedures = model.procedures.iter().map(|p| (&p.name, &p.parameters, &p.locals));
+    let archetypes = model
+        .archetypes
+        .iter()
+        .map(|a| (&a.name, &a.parameters, &a.locals));
+    let procedures = model
+        .procedures
+        .iter()
+        .map(|p| (&p.name, &p.parameters, &p.locals));
     for (owner, parameters, locals) in archetypes.chain(procedures) {
         for id in parameters.iter().chain(locals) {
             let (span, name, text) = of(id);
@@ -90,10 +114,21 @@ fn declarations(
         }
     }
     // A higher-order operator is unreachable after specialization, so its copies are listed instead.
-    for o in reachable_operators(model, normal, types).into_iter().map(|id| &model.operators[id.index()]) {
+    for o in reachable_operators(model, normal, types)
+        .into_iter()
+        .map(|id| &model.operators[id.index()])
+    {
         let result = print(types.of(o.body.id));
-        let parameters: Vec<_> = o.parameters.iter().map(|p| print(&types.bounds[p.index()])).collect();
-        let text = if parameters.is_empty() { result } else { format!("({}) => {result}", parameters.join(", ")) };
+        let parameters: Vec<_> = o
+            .parameters
+            .iter()
+            .map(|p| print(&types.bounds[p.index()]))
+            .collect();
+        let text = if parameters.is_empty() {
+            result
+        } else {
+            format!("({}) => {result}", parameters.join(", "))
+        };
         lines.push((o.span, o.name.to_string(), text));
     }
     lines
@@ -107,9 +142,19 @@ pub(crate) fn declared_types(
     print: &dyn Fn(&Type) -> String,
 ) -> Vec<(Span, String)> {
     let is_value = |b: &&Bound| b.arity == 0 && &*b.name != "@";
-    let bounds = model.bounds.iter().zip(&types.bounds).filter(|(b, _)| is_value(b));
+    let bounds = model
+        .bounds
+        .iter()
+        .zip(&types.bounds)
+        .filter(|(b, _)| is_value(b));
     let bounds = bounds.map(|(b, t)| (b.span, print(t)));
-    bounds.chain(declarations(model, normal, types, print).into_iter().map(|(span, _, text)| (span, text))).collect()
+    bounds
+        .chain(
+            declarations(model, normal, types, print)
+                .into_iter()
+                .map(|(span, _, text)| (span, text)),
+        )
+        .collect()
 }
 
 /// Formats the type of each declaration, one per line in source order, followed by the record and enum definitions.
@@ -121,23 +166,54 @@ pub(crate) fn show(sources: &Sources, model: &Model, normal: &Normal, types: &Ty
         let file: &Source = sources.file(span);
         format!("{}:{}", file.path, file.line(span.start))
     };
-    let rows: Vec<_> = lines.into_iter().map(|(span, name, text)| (location(span), name, text)).collect();
-    let width = |f: &dyn Fn(&(String, String, String)) -> usize| rows.iter().map(f).max().unwrap_or(0);
-    let (locations, names) = (width(&|r| r.0.chars().count()), width(&|r| r.1.chars().count()));
-    let mut out: String =
-        rows.iter().map(|(location, name, text)| format!("{location:locations$}  {name:names$}  {text}\n")).collect();
+    let rows: Vec<_> = lines
+        .into_iter()
+        .map(|(span, name, text)| (location(span), name, text))
+        .collect();
+    let width =
+        |f: &dyn Fn(&(String, String, String)) -> usize| rows.iter().map(f).max().unwrap_or(0);
+    let (locations, names) = (
+        width(&|r| r.0.chars().count()),
+        width(&|r| r.1.chars().count()),
+    );
+    let mut out: String = rows
+        .iter()
+        .map(|(location, name, text)| format!("{location:locations$}  {name:names$}  {text}\n"))
+        .collect();
     for opaque in &types.opaque {
-        let _ = write!(out, "\n{} = Rust type {}", opaque.notation, opaque.rust_text());
+        let _ = write!(
+            out,
+            "\n{} = Rust type {}",
+            opaque.notation,
+            opaque.rust_text()
+        );
     }
     for record in &types.records {
         for shape in &record.shapes {
             let fields: Vec<_> = shape
                 .fields
                 .iter()
-                .map(|f| format!("{f}: {}", record.fields.get(f).map_or("Value".to_owned(), |t| types.text(t))))
+                .map(|f| {
+                    format!(
+                        "{f}: {}",
+                        record
+                            .fields
+                            .get(f)
+                            .map_or("Value".to_owned(), |t| types.text(t))
+                    )
+                })
                 .collect();
-            let variant = if record.shapes.len() > 1 { format!("::{}", shape.name) } else { String::new() };
-            let _ = write!(out, "\n${}{variant} = {{ {} }}", record.name, fields.join(", "));
+            let variant = if record.shapes.len() > 1 {
+                format!("::{}", shape.name)
+            } else {
+                String::new()
+            };
+            let _ = write!(
+                out,
+                "\n${}{variant} = {{ {} }}",
+                record.name,
+                fields.join(", ")
+            );
         }
     }
     for e in &types.enums {
@@ -145,14 +221,23 @@ pub(crate) fn show(sources: &Sources, model: &Model, normal: &Normal, types: &Ty
             Tag::Str(text) => format!("{text:?}"),
             Tag::Model(name) => name.to_string(),
         });
-        let all: Vec<_> = e.payload.iter().map(|t| types.text(t)).chain(tags).collect();
+        let all: Vec<_> = e
+            .payload
+            .iter()
+            .map(|t| types.text(t))
+            .chain(tags)
+            .collect();
         let _ = write!(out, "\n${} = {}", e.name, all.join(" | "));
     }
     for e in &types.kinds {
         let all: Vec<_> = e.kinds.iter().map(|(t, _)| types.text(t)).collect();
         let _ = write!(out, "\n${} = {}", e.name, all.join(" | "));
     }
-    if !(types.opaque.is_empty() && types.records.is_empty() && types.enums.is_empty() && types.kinds.is_empty()) {
+    if !(types.opaque.is_empty()
+        && types.records.is_empty()
+        && types.enums.is_empty()
+        && types.kinds.is_empty())
+    {
         out.push('\n');
     }
     out

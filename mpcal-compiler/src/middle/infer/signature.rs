@@ -15,7 +15,8 @@ const MAX_DEPTH: usize = 32;
 ///
 /// Returns the parameter types and the result type. A signature without `=>` has only a result.
 pub(super) fn instantiate(signature: &str, solver: &mut Solver) -> (Vec<TypeId>, TypeId) {
-    let t = parse_type(signature, &Aliases::new(), solver).unwrap_or_else(|_| solver.term(Term::Dynamic));
+    let t = parse_type(signature, &Aliases::new(), solver)
+        .unwrap_or_else(|_| solver.term(Term::Dynamic));
     match solver.get(t).clone() {
         Term::Operator(arguments, result) => (arguments, result),
         _ => (Vec::new(), t),
@@ -24,8 +25,18 @@ pub(super) fn instantiate(signature: &str, solver: &mut Solver) -> (Vec<TypeId>,
 
 /// Parses a type such as `Seq(a)` from `text`, and adds the type to `solver`. A single letter such as `a` is a type
 /// variable, for which a fresh inference variable is created.
-pub(super) fn parse_type(text: &str, aliases: &Aliases, solver: &mut Solver) -> Result<TypeId, String> {
-    let mut parser = TypeSchemeParser { rest: text, names: HashMap::new(), aliases, solver, depth: 0 };
+pub(super) fn parse_type(
+    text: &str,
+    aliases: &Aliases,
+    solver: &mut Solver,
+) -> Result<TypeId, String> {
+    let mut parser = TypeSchemeParser {
+        rest: text,
+        names: HashMap::new(),
+        aliases,
+        solver,
+        depth: 0,
+    };
     let t = parser.parse()?;
     match parser.rest.trim() {
         "" => Ok(t),
@@ -68,7 +79,10 @@ impl<'s> TypeSchemeParser<'s> {
 
     fn word(&mut self) -> &'s str {
         self.rest = self.rest.trim_start();
-        let end = self.rest.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(self.rest.len());
+        let end = self
+            .rest
+            .find(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+            .unwrap_or(self.rest.len());
         let (word, rest) = self.rest.split_at(end);
         self.rest = rest;
         word
@@ -77,7 +91,9 @@ impl<'s> TypeSchemeParser<'s> {
     fn parse(&mut self) -> Result<TypeId, String> {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            return Err(format!("the type is nested more than {MAX_DEPTH} levels deep"));
+            return Err(format!(
+                "the type is nested more than {MAX_DEPTH} levels deep"
+            ));
         }
         let from = self.atom()?;
         let t = if self.eat("->") {
@@ -157,7 +173,10 @@ impl<'s> TypeSchemeParser<'s> {
         }
         if self.eat("$") {
             let name = self.word();
-            let text = self.aliases.get(name).ok_or_else(|| format!("there is no alias `{name}`"))?;
+            let text = self
+                .aliases
+                .get(name)
+                .ok_or_else(|| format!("there is no alias `{name}`"))?;
             let mut inner = TypeSchemeParser {
                 rest: text,
                 names: HashMap::new(),
@@ -182,16 +201,24 @@ impl<'s> TypeSchemeParser<'s> {
                 Ok(self.solver.term(Term::Seq(element)))
             }
             "" => Err("expected a type".to_owned()),
-            name if let Some(set) = self.solver.opaque.get(name).copied() => Ok(self.solver.term(Term::Opaque(set))),
+            name if let Some(set) = self.solver.opaque.get(name).copied() => {
+                Ok(self.solver.term(Term::Opaque(set)))
+            }
             // An upper-case name is an uninterpreted type, whose values are model values.
-            name if name.len() > 1 && name.chars().all(|c| !c.is_lowercase()) => Ok(self.solver.atom()),
-            name if name.chars().next().is_some_and(char::is_uppercase) => Err(format!("there is no type `{name}`")),
+            name if name.len() > 1 && name.chars().all(|c| !c.is_lowercase()) => {
+                Ok(self.solver.atom())
+            }
+            name if name.chars().next().is_some_and(char::is_uppercase) => {
+                Err(format!("there is no type `{name}`"))
+            }
             // Type variables are single letters, so a longer name is probably a misspelled type.
             name if name.len() > 1 => {
                 let near = ["Int", "Bool", "Str", "Set", "Seq"]
                     .into_iter()
                     .find(|t| name.to_lowercase().starts_with(&t.to_lowercase()));
-                let hint = near.map(|t| format!(", perhaps `{t}` is meant")).unwrap_or_default();
+                let hint = near
+                    .map(|t| format!(", perhaps `{t}` is meant"))
+                    .unwrap_or_default();
                 Err(format!("there is no type `{name}`{hint}"))
             }
             name => match self.names.get(name) {

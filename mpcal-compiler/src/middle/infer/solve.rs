@@ -89,7 +89,11 @@ pub(super) enum Constraint {
     Indexed { key: TypeId, i: TypeId },
     /// The narrowing of a value's type after a guard such as `x # Nil`. The field `of` is the value's full type, and
     /// `not` lists the model values that the guard excludes. `out` is the type that remains.
-    Narrowed { of: TypeId, not: BTreeSet<Tag>, out: TypeId },
+    Narrowed {
+        of: TypeId,
+        not: BTreeSet<Tag>,
+        out: TypeId,
+    },
     /// An equality constraint: the two type variables must have the same type.
     Same(TypeId, TypeId),
     /// The types of two values that the model compares, as in `a = b`. The solver makes the types agree where it can do
@@ -99,23 +103,49 @@ pub(super) enum Constraint {
     ///
     /// `literal` is the index if it is an integer literal, and `text` is the index if it is a string literal. `written`
     /// is `true` if `f[i]` is an assignment target. The type `out` then also constrains the values of `f`.
-    Index { f: TypeId, i: TypeId, literal: Option<i64>, text: Option<Symbol>, out: TypeId, written: bool },
+    Index {
+        f: TypeId,
+        i: TypeId,
+        literal: Option<i64>,
+        text: Option<Symbol>,
+        out: TypeId,
+        written: bool,
+    },
     /// The constraint for an expression `r.field`. `r` is the type of the record, and `out` is the type of the
     /// expression. `written` is `true` if the expression is an assignment target.
-    Field { r: TypeId, field: Symbol, out: TypeId, written: bool },
+    Field {
+        r: TypeId,
+        field: Symbol,
+        out: TypeId,
+        written: bool,
+    },
     /// A call of an operator that accepts both sequences and strings, such as `\o`.
     ///
     /// `arguments` pairs each parameter type with its argument type. `out` is the type of the call. It gets the type
     /// `result` if the operands are sequences, and the type `text` if they are strings.
-    Sequence { arguments: Vec<(TypeId, TypeId)>, result: TypeId, text: TypeId, out: TypeId },
+    Sequence {
+        arguments: Vec<(TypeId, TypeId)>,
+        result: TypeId,
+        text: TypeId,
+        out: TypeId,
+    },
     /// The constraint for an expression `DOMAIN f`. The field `f` is the type of the operand, and `out` is the type of
     /// the result.
     ///
     /// `text` is the string type. It is needed if the operand is a record, whose domain is the set of its field names.
-    Domain { f: TypeId, out: TypeId, text: TypeId },
+    Domain {
+        f: TypeId,
+        out: TypeId,
+        text: TypeId,
+    },
     /// The constraint for a function constructor of the form `[x \in DOMAIN g |-> e]`. `f` is the type of `g`, `key` is
     /// the type of `x`, and `value` is the type of `e`. `out` is the type of the constructed function.
-    OverDomain { f: TypeId, key: TypeId, value: TypeId, out: TypeId },
+    OverDomain {
+        f: TypeId,
+        key: TypeId,
+        value: TypeId,
+        out: TypeId,
+    },
 }
 
 /// The maximum number of passes that the solver makes over the type constraints. After the last pass, two types that a
@@ -157,17 +187,26 @@ impl Solver {
 
     /// Returns a new type variable whose type allows any string.
     pub(super) fn string(&mut self) -> TypeId {
-        self.tag_row(TagRow { any_string: true, ..TagRow::default() })
+        self.tag_row(TagRow {
+            any_string: true,
+            ..TagRow::default()
+        })
     }
 
     /// Returns a new type variable whose type allows any model value.
     pub(super) fn atom(&mut self) -> TypeId {
-        self.tag_row(TagRow { any_model: true, ..TagRow::default() })
+        self.tag_row(TagRow {
+            any_model: true,
+            ..TagRow::default()
+        })
     }
 
     /// Returns a new type variable whose type has a single value: the string or model value `tag`.
     pub(super) fn tag(&mut self, tag: Tag) -> TypeId {
-        self.tag_row(TagRow { names: BTreeSet::from([tag]), ..TagRow::default() })
+        self.tag_row(TagRow {
+            names: BTreeSet::from([tag]),
+            ..TagRow::default()
+        })
     }
 
     fn tag_row(&mut self, row: TagRow) -> TypeId {
@@ -180,8 +219,16 @@ impl Solver {
     /// Pass `true` for `closed` if `fields` lists every field of the record, as for a record literal. Pass `false` if
     /// the record may have more fields, as when only an access `r.f` is known.
     pub(super) fn record(&mut self, fields: BTreeMap<Symbol, TypeId>, closed: bool) -> TypeId {
-        let shapes = if closed { BTreeSet::from([fields.keys().copied().collect()]) } else { BTreeSet::new() };
-        self.rows.push(RecordRow { fields, shapes, ..RecordRow::default() });
+        let shapes = if closed {
+            BTreeSet::from([fields.keys().copied().collect()])
+        } else {
+            BTreeSet::new()
+        };
+        self.rows.push(RecordRow {
+            fields,
+            shapes,
+            ..RecordRow::default()
+        });
         self.term(Term::Record(self.rows.len() - 1))
     }
 
@@ -200,7 +247,9 @@ impl Solver {
         let root = self.find(t);
         let term = self.terms[root.0].clone();
         if depth < MAX_DEPTH && !matches!(term, Term::Free) && self.pinned.insert(root) {
-            self.children(&term).into_iter().for_each(|c| self.pin(c, depth + 1));
+            self.children(&term)
+                .into_iter()
+                .for_each(|c| self.pin(c, depth + 1));
         }
     }
 
@@ -280,10 +329,22 @@ impl Solver {
             Term::Function(a, b) => vec![*a, *b],
             Term::Tuple(list) => list.clone(),
             Term::Operator(list, r) => list.iter().copied().chain([*r]).collect(),
-            Term::Record(row) => self.rows[self.find_row(*row)].fields.values().copied().collect(),
-            Term::Tags(row) => self.tags[self.find_tag_row(*row)].payload.into_iter().collect(),
+            Term::Record(row) => self.rows[self.find_row(*row)]
+                .fields
+                .values()
+                .copied()
+                .collect(),
+            Term::Tags(row) => self.tags[self.find_tag_row(*row)]
+                .payload
+                .into_iter()
+                .collect(),
             Term::Kinds(kinds) => kinds.values().copied().collect(),
-            Term::Free | Term::Link(_) | Term::Bool | Term::Int | Term::Opaque(_) | Term::Dynamic => vec![],
+            Term::Free
+            | Term::Link(_)
+            | Term::Bool
+            | Term::Int
+            | Term::Opaque(_)
+            | Term::Dynamic => vec![],
         }
     }
 
@@ -293,13 +354,18 @@ impl Solver {
         if outer == inner || depth > 2 * MAX_DEPTH {
             return true;
         }
-        self.children(&self.terms[outer.0]).into_iter().any(|c| self.occurs(inner, c, depth + 1))
+        self.children(&self.terms[outer.0])
+            .into_iter()
+            .any(|c| self.occurs(inner, c, depth + 1))
     }
 
     /// Returns a new type that can hold a value of any of the types `items`. If two of those types cannot be unified,
     /// the result is the dynamic type, which holds any TLA+ value. The types in `items` do not change.
     pub(super) fn common_supertype(&mut self, items: &[TypeId]) -> TypeId {
-        let agree = items.iter().enumerate().all(|(n, a)| items[n + 1..].iter().all(|b| self.unifiable(*a, *b, 0)));
+        let agree = items
+            .iter()
+            .enumerate()
+            .all(|(n, a)| items[n + 1..].iter().all(|b| self.unifiable(*a, *b, 0)));
         let common = self.term(if agree { Term::Free } else { Term::Dynamic });
         for item in items {
             self.flow(common, *item);
@@ -315,7 +381,10 @@ impl Solver {
     /// Adds the constraint for one argument in a call of a built-in operator: a value of type `argument` must be
     /// acceptable for a parameter of type `parameter`.
     pub(super) fn operand(&mut self, parameter: TypeId, argument: TypeId) {
-        self.require(Constraint::Operand { parameter, argument });
+        self.require(Constraint::Operand {
+            parameter,
+            argument,
+        });
     }
 
     /// Returns a new type variable that is constrained to be a supertype of `from`. The new type can later be widened
@@ -356,7 +425,9 @@ impl Solver {
             let row = self.find_tag_row(row);
             self.tags[row].any_string |= self.tags[row].has_strings();
         }
-        self.children(&term).into_iter().for_each(|c| self.generalize_strings(c, depth + 1));
+        self.children(&term)
+            .into_iter()
+            .for_each(|c| self.generalize_strings(c, depth + 1));
     }
 
     /// Records that the model compares values of type `t` with a fixed string or model value. If `t` is a set type,
@@ -384,7 +455,9 @@ impl Solver {
             let mut blocked = None;
             for c in &constraints {
                 if !self.apply(c) && (blocked.is_none() || matches!(c, Constraint::Field { .. })) {
-                    blocked = blocked.filter(|w| matches!(w, Constraint::Field { .. })).or(Some(c.clone()));
+                    blocked = blocked
+                        .filter(|w| matches!(w, Constraint::Field { .. }))
+                        .or(Some(c.clone()));
                 }
             }
             // Applying a constraint may have added constraints on component types.

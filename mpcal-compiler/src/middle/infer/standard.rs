@@ -13,19 +13,32 @@ impl Generator<'_> {
     pub(super) fn standard_constraints(&mut self, model: &Model) {
         for process in &model.processes {
             let parameters = &model.archetypes[process.archetype.index()].parameters;
-            for ((parameter, argument), mapping) in parameters.iter().zip(&process.arguments).zip(&process.mappings) {
+            for ((parameter, argument), mapping) in parameters
+                .iter()
+                .zip(&process.arguments)
+                .zip(&process.mappings)
+            {
                 let standard = mapping.and_then(|id| model.mapping_macros[id.index()].standard);
                 if let (Some(standard), Argument::Ref(global, ..), Some(types)) =
                     (standard, argument, self.refs.get(parameter).cloned())
                 {
-                    self.constrain_contents(requirements(standard).contents, self.variables[global.index()], &types);
+                    self.constrain_contents(
+                        requirements(standard).contents,
+                        self.variables[global.index()],
+                        &types,
+                    );
                 }
             }
         }
     }
 
     /// Constrains `variable`, the type of a global variable, and `parameter`, the types with which it is accessed.
-    fn constrain_contents(&mut self, contents: Contents, variable: TypeId, parameter: &RefTypeVars) {
+    fn constrain_contents(
+        &mut self,
+        contents: Contents,
+        variable: TypeId,
+        parameter: &RefTypeVars,
+    ) {
         let [process, receiver, value] = [(); 3].map(|()| self.solver.fresh());
         let mut stored = match contents {
             Contents::Bool | Contents::Int | Contents::Set => value,

@@ -47,7 +47,12 @@ impl TagRow {
     /// other values (`payload`) is in neither result.
     pub(super) fn split(&self) -> (Self, Self) {
         let of = |strings: bool| Self {
-            names: self.names.iter().filter(|t| matches!(t, Tag::Str(_)) == strings).cloned().collect(),
+            names: self
+                .names
+                .iter()
+                .filter(|t| matches!(t, Tag::Str(_)) == strings)
+                .cloned()
+                .collect(),
             any_string: strings && self.any_string,
             any_model: !strings && self.any_model,
             compared: self.compared,
@@ -65,12 +70,15 @@ impl TagRow {
     /// Returns `true` if this type and `other` can be merged into one type. An optional type, such as "`Nil` or an
     /// integer", cannot be merged with a type that allows strings.
     pub(super) fn can_merge(&self, other: &Self) -> bool {
-        !(self.has_strings() && other.payload.is_some() || other.has_strings() && self.payload.is_some())
+        !(self.has_strings() && other.payload.is_some()
+            || other.has_strings() && self.payload.is_some())
     }
 
     /// Returns `true` if this type and `other` allow exactly the same strings and model values.
     pub(super) fn same_names(&self, other: &Self) -> bool {
-        self.names == other.names && self.any_string == other.any_string && self.any_model == other.any_model
+        self.names == other.names
+            && self.any_string == other.any_string
+            && self.any_model == other.any_model
     }
 
     /// Extends this type with the strings and model values that `other` allows. The field `other.payload` is not

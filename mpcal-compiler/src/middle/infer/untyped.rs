@@ -12,7 +12,8 @@ use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::normal::{Block, End, Normal, Step};
 use crate::ir::resolved::{
-    Argument, BoundId, Expr, ExprKind, Initial, MappingMacroId, Model, OperatorId, PathStep, VariableId,
+    Argument, BoundId, Expr, ExprKind, Initial, MappingMacroId, Model, OperatorId, PathStep,
+    VariableId,
 };
 use crate::ir::types::Type;
 
@@ -46,7 +47,11 @@ enum ValuePart {
 /// Warns about variables and other locations for which inference found no static type, so that they fall back to the
 /// dynamic `Value` type. Where possible, a warning points to two uses whose types conflict.
 pub(crate) fn warn_untyped(model: &Model, normal: &Normal, types: &Types, out: &mut Diagnostics) {
-    let mut cx = ConflictCollector { model, types, found: BTreeMap::new() };
+    let mut cx = ConflictCollector {
+        model,
+        types,
+        found: BTreeMap::new(),
+    };
     cx.model(normal);
     let mut shown = BTreeSet::new();
     for place in &types.endless {
@@ -57,10 +62,19 @@ pub(crate) fn warn_untyped(model: &Model, normal: &Normal, types: &Types, out: &
         }
     }
     for (target, values) in &cx.found {
-        let Some((first, second)) = find_conflict(types, values) else { continue };
+        let Some((first, second)) = find_conflict(types, values) else {
+            continue;
+        };
         // A conflict on a `ref` parameter also shows on the variable bound to it, so skip spans already reported.
-        let place = if let FlowTarget::Variable(id, _) = target { model.variable(*id).span } else { first.span };
-        if ![place, first.span, second.span].iter().any(|span| shown.contains(span)) {
+        let place = if let FlowTarget::Variable(id, _) = target {
+            model.variable(*id).span
+        } else {
+            first.span
+        };
+        if ![place, first.span, second.span]
+            .iter()
+            .any(|span| shown.contains(span))
+        {
             shown.extend([place, first.span, second.span]);
             out.push(cx.conflict_warning(target, first, second));
         }
@@ -74,7 +88,11 @@ pub(crate) fn warn_untyped(model: &Model, normal: &Normal, types: &Types, out: &
 /// preferred to a pair that differs only in a component, such as two sets with different element types.
 fn find_conflict<'m>(types: &Types, values: &[&'m Expr]) -> Option<(&'m Expr, &'m Expr)> {
     let of = |e: &Expr| types.of(e.id);
-    let known: Vec<_> = values.iter().copied().filter(|e| *of(e) != Type::Value).collect();
+    let known: Vec<_> = values
+        .iter()
+        .copied()
+        .filter(|e| *of(e) != Type::Value)
+        .collect();
     let first = *known.first()?;
     let other = |differ: &dyn Fn(&Expr) -> bool| known.iter().copied().find(|e| differ(e));
     let kind = kind(of(first));
@@ -135,14 +153,23 @@ impl<'m> ConflictCollector<'m> {
             }
         }
         for (n, o) in self.model.operators.iter().enumerate() {
-            self.value(FlowTarget::Result(OperatorId(n as u32)), &o.body, &mut Vec::new(), self.types.of(o.body.id));
+            self.value(
+                FlowTarget::Result(OperatorId(n as u32)),
+                &o.body,
+                &mut Vec::new(),
+                self.types.of(o.body.id),
+            );
             self.visit_expr(&o.body);
         }
         let bodies = normal.archetypes.iter().chain(&normal.procedures);
-        bodies.flat_map(|b| &b.sections).for_each(|s| self.block(&s.block));
+        bodies
+            .flat_map(|b| &b.sections)
+            .for_each(|s| self.block(&s.block));
         for p in &self.model.processes {
             let parameters = &self.model.archetypes[p.archetype.index()].parameters;
-            for ((parameter, argument), mapping) in parameters.iter().zip(&p.arguments).zip(&p.mappings) {
+            for ((parameter, argument), mapping) in
+                parameters.iter().zip(&p.arguments).zip(&p.mappings)
+            {
                 self.argument(*parameter, argument, *mapping);
             }
         }
@@ -152,8 +179,15 @@ impl<'m> ConflictCollector<'m> {
         block.each_step(&mut |step| {
             step.each_expr(&mut |e| self.visit_expr(e));
             match step {
-                Step::Assign { variable, path, value, .. } => self.variable(*variable, path, value),
-                Step::Write { parameter, value, .. } => self.variable(*parameter, &[], value),
+                Step::Assign {
+                    variable,
+                    path,
+                    value,
+                    ..
+                } => self.variable(*variable, path, value),
+                Step::Write {
+                    parameter, value, ..
+                } => self.variable(*parameter, &[], value),
                 _ => {}
             }
         });
@@ -174,7 +208,12 @@ impl<'m> ConflictCollector<'m> {
     ///
     /// A value argument is stored in the parameter. For an argument `ref x`, the values written to the parameter are
     /// stored in `x`.
-    fn argument(&mut self, parameter: VariableId, argument: &'m Argument, mapping: Option<MappingMacroId>) {
+    fn argument(
+        &mut self,
+        parameter: VariableId,
+        argument: &'m Argument,
+        mapping: Option<MappingMacroId>,
+    ) {
         match argument {
             Argument::Value(e) => {
                 self.variable(parameter, &[], e);
@@ -186,7 +225,11 @@ impl<'m> ConflictCollector<'m> {
                 for (target, values) in &self.found {
                     match target {
                         FlowTarget::Variable(v, parts) if *v == parameter => {
-                            let parts = if whole { parts.clone() } else { vec![ValuePart::Written] };
+                            let parts = if whole {
+                                parts.clone()
+                            } else {
+                                vec![ValuePart::Written]
+                            };
                             through.push((FlowTarget::Variable(*variable, parts), values.clone()));
                         }
                         _ => {}
@@ -212,7 +255,13 @@ impl<'m> ConflictCollector<'m> {
             let next = match (t, step) {
                 (Type::Seq(e), PathStep::Index(_)) => (&**e, ValuePart::Element),
                 (Type::Function(_, v), PathStep::Index(_)) => (&**v, ValuePart::Value),
-                (Type::Tuple(items), PathStep::Index(Expr { kind: ExprKind::Int(n), .. })) => {
+                (
+                    Type::Tuple(items),
+                    PathStep::Index(Expr {
+                        kind: ExprKind::Int(n),
+                        ..
+                    }),
+                ) => {
                     let at = usize::try_from(n - 1).unwrap_or(usize::MAX);
                     let Some(item) = items.get(at) else { return };
                     (item, ValuePart::Item(at))
@@ -231,7 +280,10 @@ impl<'m> ConflictCollector<'m> {
 
     fn field(&mut self, id: usize, field: &Symbol, value: &'m Expr) {
         if self.types.records[id].fields.get(field) == Some(&Type::Value) {
-            self.found.entry(FlowTarget::Field(id, *field)).or_default().push(value);
+            self.found
+                .entry(FlowTarget::Field(id, *field))
+                .or_default()
+                .push(value);
         }
     }
 
@@ -254,22 +306,34 @@ impl<'m> ConflictCollector<'m> {
             (_, Type::Value) => {
                 let to = match to {
                     FlowTarget::Variable(id, _) => FlowTarget::Variable(id, parts.clone()),
-                    FlowTarget::Field(..) | FlowTarget::Parameter(_) | FlowTarget::Result(_) if parts.is_empty() => to,
-                    FlowTarget::Field(..) | FlowTarget::Parameter(_) | FlowTarget::Result(_) => return,
+                    FlowTarget::Field(..) | FlowTarget::Parameter(_) | FlowTarget::Result(_)
+                        if parts.is_empty() =>
+                    {
+                        to
+                    }
+                    FlowTarget::Field(..) | FlowTarget::Parameter(_) | FlowTarget::Result(_) => {
+                        return
+                    }
                 };
                 self.found.entry(to).or_default().push(e);
             }
             (ExprKind::Tuple(items), Type::Seq(t)) => {
-                items.iter().for_each(|e| part(self, e, ValuePart::Element, t));
+                items
+                    .iter()
+                    .for_each(|e| part(self, e, ValuePart::Element, t));
             }
             (ExprKind::Tuple(items), Type::Tuple(types)) if items.len() == types.len() => {
                 for (n, (e, t)) in items.iter().zip(types).enumerate() {
                     part(self, e, ValuePart::Item(n), t);
                 }
             }
-            (ExprKind::Set(items), Type::Set(t)) => items.iter().for_each(|e| part(self, e, ValuePart::Element, t)),
+            (ExprKind::Set(items), Type::Set(t)) => items
+                .iter()
+                .for_each(|e| part(self, e, ValuePart::Element, t)),
             (ExprKind::Map(body, _), Type::Set(t)) => part(self, body, ValuePart::Element, t),
-            (ExprKind::Function(_, body), Type::Function(_, t)) => part(self, body, ValuePart::Value, t),
+            (ExprKind::Function(_, body), Type::Function(_, t)) => {
+                part(self, body, ValuePart::Value, t)
+            }
             (ExprKind::Function(_, body), Type::Seq(t)) => part(self, body, ValuePart::Element, t),
             (ExprKind::Builtin(op, args), _) => match (op.id, t) {
                 (Op::Append, Type::Seq(element)) => {
@@ -291,12 +355,18 @@ impl<'m> ConflictCollector<'m> {
     fn visit_expr(&mut self, e: &'m Expr) {
         match (&e.kind, self.types.of(e.id)) {
             (ExprKind::Record(list), Type::Record(id)) => {
-                list.iter().for_each(|(field, value)| self.field(*id, field, value));
+                list.iter()
+                    .for_each(|(field, value)| self.field(*id, field, value));
             }
             (ExprKind::Call(id, args), _) => {
-                for (parameter, value) in self.model.operators[id.index()].parameters.iter().zip(args) {
+                for (parameter, value) in
+                    self.model.operators[id.index()].parameters.iter().zip(args)
+                {
                     if self.types.bounds[parameter.index()] == Type::Value {
-                        self.found.entry(FlowTarget::Parameter(*parameter)).or_default().push(value);
+                        self.found
+                            .entry(FlowTarget::Parameter(*parameter))
+                            .or_default()
+                            .push(value);
                     }
                 }
             }
@@ -309,7 +379,9 @@ impl<'m> ConflictCollector<'m> {
     fn declaration(&self, place: TypedLocation) -> Option<(Span, Symbol)> {
         let model = self.model;
         match place {
-            TypedLocation::Variable(id) => model.variables.get(id.index()).map(|v| (v.span, v.name)),
+            TypedLocation::Variable(id) => {
+                model.variables.get(id.index()).map(|v| (v.span, v.name))
+            }
             TypedLocation::Bound(id) => model.bounds.get(id.index()).map(|b| (b.span, b.name)),
             TypedLocation::Result(id) => model.operators.get(id.index()).map(|o| (o.span, o.name)),
         }
@@ -317,12 +389,21 @@ impl<'m> ConflictCollector<'m> {
 
     fn conflict_warning(&self, target: &FlowTarget, first: &Expr, second: &Expr) -> Diagnostic {
         let types = self.types;
-        let (one, other) = (types.text(types.of(first.id)), types.text(types.of(second.id)));
+        let (one, other) = (
+            types.text(types.of(first.id)),
+            types.text(types.of(second.id)),
+        );
         if let FlowTarget::Variable(id, parts) = target {
             let variable = self.model.variable(*id);
             let (what, because) = match parts[..] {
-                [] => (String::new(), "its uses disagree: it is a dynamic `Value` in Rust"),
-                _ => ("a part of ".to_owned(), "its uses disagree: it holds dynamic `Value`s in Rust"),
+                [] => (
+                    String::new(),
+                    "its uses disagree: it is a dynamic `Value` in Rust",
+                ),
+                _ => (
+                    "a part of ".to_owned(),
+                    "its uses disagree: it holds dynamic `Value`s in Rust",
+                ),
             };
             return Diagnostic::warning(
                 "untyped",
@@ -335,7 +416,9 @@ impl<'m> ConflictCollector<'m> {
             .help("use two variables, or records with a field that tells the cases apart");
         }
         let what = match target {
-            FlowTarget::Field(id, field) => format!("the field `{field}` of `{}`", types.records[*id].name),
+            FlowTarget::Field(id, field) => {
+                format!("the field `{field}` of `{}`", types.records[*id].name)
+            }
             FlowTarget::Parameter(id) => format!("the parameter `{}`", self.model.bound(*id).name),
             FlowTarget::Result(id) => format!("`{}`", self.model.operators[id.index()].name),
             FlowTarget::Variable(id, _) => format!("`{}`", self.model.variable(*id).name),

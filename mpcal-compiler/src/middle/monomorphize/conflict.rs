@@ -25,13 +25,23 @@ pub(super) struct Conflicts<'t> {
 impl<'t> Conflicts<'t> {
     pub(super) fn new(types: &'t Types) -> Self {
         let written = types.refs.values().map(|parameter| &parameter.write);
-        let declarations = types.variables.iter().chain(&types.constants).chain(written).collect();
-        Self { records: &types.records, declared: nominal_types(&types.records, declarations) }
+        let declarations = types
+            .variables
+            .iter()
+            .chain(&types.constants)
+            .chain(written)
+            .collect();
+        Self {
+            records: &types.records,
+            declared: nominal_types(&types.records, declarations),
+        }
     }
 
     /// Returns the number of declared records and enums in `types`.
     pub(super) fn declared_count(&self, types: &[&Type]) -> usize {
-        nominal_types(self.records, types.to_vec()).intersection(&self.declared).count()
+        nominal_types(self.records, types.to_vec())
+            .intersection(&self.declared)
+            .count()
     }
 
     /// Returns `true` if a location that holds both types would merge two declared types, or add a variant to a record.
@@ -45,7 +55,11 @@ impl<'t> Conflicts<'t> {
         }
 
         let is_same_kind = matches!(a, Type::Record(_)) == matches!(b, Type::Record(_));
-        if is_same_kind && nominal_type(a) != nominal_type(b) && self.is_declared(a) && self.is_declared(b) {
+        if is_same_kind
+            && nominal_type(a) != nominal_type(b)
+            && self.is_declared(a)
+            && self.is_declared(b)
+        {
             return true;
         }
 
@@ -53,9 +67,12 @@ impl<'t> Conflicts<'t> {
         match (a, b) {
             (Type::Record(left), Type::Record(right)) => {
                 let [left, right] = [left, right].map(|id| &self.records[*id]);
-                let fits =
-                    (covers(left, right) && !self.is_declared(b)) || (covers(right, left) && !self.is_declared(a));
-                let mut common = left.fields.iter().filter_map(|(name, t)| Some((t, right.fields.get(name)?)));
+                let fits = (covers(left, right) && !self.is_declared(b))
+                    || (covers(right, left) && !self.is_declared(a));
+                let mut common = left
+                    .fields
+                    .iter()
+                    .filter_map(|(name, t)| Some((t, right.fields.get(name)?)));
                 !fits || common.any(|(a, b)| self.within(a, b, depth - 1))
             }
             (union @ (Type::Optional(..) | Type::Kinds(..)), other)
@@ -66,8 +83,12 @@ impl<'t> Conflicts<'t> {
             (Type::Tuple(left), Type::Tuple(right)) if left.len() == right.len() => {
                 left.iter().zip(right).any(|(a, b)| conflict(a, b))
             }
-            (Type::Str, tags @ Type::Enum(_)) | (tags @ Type::Enum(_), Type::Str) => self.is_declared(tags),
-            _ => elements(a).iter().any(|a| elements(b).iter().any(|b| conflict(a, b))),
+            (Type::Str, tags @ Type::Enum(_)) | (tags @ Type::Enum(_), Type::Str) => {
+                self.is_declared(tags)
+            }
+            _ => elements(a)
+                .iter()
+                .any(|a| elements(b).iter().any(|b| conflict(a, b))),
         }
     }
 
@@ -78,7 +99,10 @@ impl<'t> Conflicts<'t> {
 
 /// Returns `true` if `record` has a variant with the fields of each variant of `other`.
 fn covers(record: &Record, other: &Record) -> bool {
-    other.shapes.iter().all(|shape| record.shapes.iter().any(|own| own.fields == shape.fields))
+    other
+        .shapes
+        .iter()
+        .all(|shape| record.shapes.iter().any(|own| own.fields == shape.fields))
 }
 
 fn nominal_type(t: &Type) -> Option<NominalType> {
@@ -93,7 +117,9 @@ fn nominal_type(t: &Type) -> Option<NominalType> {
 /// Returns the types of a collection's values, or of a union's members.
 fn elements(t: &Type) -> &[Type] {
     match t {
-        Type::Set(t) | Type::Seq(t) | Type::Optional(_, t) | Type::Function(_, t) => std::slice::from_ref(t),
+        Type::Set(t) | Type::Seq(t) | Type::Optional(_, t) | Type::Function(_, t) => {
+            std::slice::from_ref(t)
+        }
         Type::Tuple(items) | Type::Kinds(_, items) => items,
         Type::Bool | Type::Int | Type::Str | Type::Atom | Type::Opaque(_) | Type::Value => &[],
         Type::Enum(_) | Type::Record(_) => &[],

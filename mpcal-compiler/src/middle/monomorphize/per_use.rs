@@ -38,19 +38,31 @@ pub(super) fn specialize(model: &mut Model, normal: &mut Normal) {
     let mut split_model = model.clone();
     let mut split_normal = normal.clone();
     let mut roots = Vec::new();
-    each_expr(&mut split_model, &mut split_normal, &mut |model, owner, e| {
-        let is_template =
-            |id: OperatorId| splitter.copies.contains_key(&id) || is_higher_order(model, &model.operators[id.index()]);
-        if !owner.is_some_and(is_template) {
-            splitter.below_use.clear();
-            splitter.split(model, e);
-            roots.extend(callee(e).copied());
-        }
-    });
+    each_expr(
+        &mut split_model,
+        &mut split_normal,
+        &mut |model, owner, e| {
+            let is_template = |id: OperatorId| {
+                splitter.copies.contains_key(&id)
+                    || is_higher_order(model, &model.operators[id.index()])
+            };
+            if !owner.is_some_and(is_template) {
+                splitter.below_use.clear();
+                splitter.split(model, e);
+                roots.extend(callee(e).copied());
+            }
+        },
+    );
 
     let types = infer(&mut split_model.clone(), &split_normal);
     let representatives = representatives(&split_model, &splitter.copies, &types);
-    let is_split = |copies: &Vec<OperatorId>| copies.iter().filter(|id| representatives[*id] == **id).count() > 1;
+    let is_split = |copies: &Vec<OperatorId>| {
+        copies
+            .iter()
+            .filter(|id| representatives[*id] == **id)
+            .count()
+            > 1
+    };
     if !splitter.copies.values().any(is_split) {
         return;
     }
@@ -58,7 +70,10 @@ pub(super) fn specialize(model: &mut Model, normal: &mut Normal) {
     *model = split_model;
     *normal = split_normal;
     redirect(model, normal, &representatives);
-    let roots = roots.iter().map(|id| *representatives.get(id).unwrap_or(id)).collect();
+    let roots = roots
+        .iter()
+        .map(|id| *representatives.get(id).unwrap_or(id))
+        .collect();
     keep_reachable(model, normal, &splitter.copies, roots);
 }
 
@@ -74,16 +89,24 @@ fn may_merge_types(model: &Model, definition: &Definition, types: &Types) -> boo
 
 /// Returns `true` for an operator that is no longer called, because first-order copies have replaced it.
 fn is_higher_order(model: &Model, definition: &Definition) -> bool {
-    definition.parameters.iter().any(|parameter| model.bound(*parameter).arity > 0)
+    definition
+        .parameters
+        .iter()
+        .any(|parameter| model.bound(*parameter).arity > 0)
 }
 
 fn signature<'t>(definition: &Definition, types: &'t Types) -> Vec<&'t Type> {
-    let parameters = definition.parameters.iter().map(|parameter| &types.bounds[parameter.index()]);
+    let parameters = definition
+        .parameters
+        .iter()
+        .map(|parameter| &types.bounds[parameter.index()]);
     parameters.chain([types.of(definition.body.id)]).collect()
 }
 
 fn callee(e: &mut Expr) -> Option<&mut OperatorId> {
-    let (ExprKind::Call(id, _) | ExprKind::OperatorRef(id)) = &mut e.kind else { return None };
+    let (ExprKind::Call(id, _) | ExprKind::OperatorRef(id)) = &mut e.kind else {
+        return None;
+    };
     Some(id)
 }
 
@@ -104,10 +127,16 @@ impl Splitter {
     fn split(&mut self, model: &mut Model, e: &mut Expr) {
         let Some(callee) = callee(e) else { return };
         let original = *callee;
-        let Some(copies) = self.copies.get_mut(&original) else { return };
+        let Some(copies) = self.copies.get_mut(&original) else {
+            return;
+        };
 
         let below_use = self.below_use.entry(original).or_default();
-        if let Some(known) = self.callers.get(&original).or(below_use.get(MAX_COPIES_PER_USE - 1)) {
+        if let Some(known) = self
+            .callers
+            .get(&original)
+            .or(below_use.get(MAX_COPIES_PER_USE - 1))
+        {
             *callee = *known;
             return;
         }
@@ -121,29 +150,45 @@ impl Splitter {
 
         self.callers.insert(original, *callee);
         let mut body = model.operators[callee.index()].body.clone();
-        visit(model, None, &mut body, &mut |model, _, e| self.split(model, e));
+        visit(model, None, &mut body, &mut |model, _, e| {
+            self.split(model, e)
+        });
         model.operators[callee.index()].body = body;
         self.callers.remove(&original);
     }
 }
 
 /// Groups the copies of each operator so that no two in a group conflict. Maps each copy to the first of its group.
-fn representatives(model: &Model, copies: &Copies, types: &Types) -> HashMap<OperatorId, OperatorId> {
+fn representatives(
+    model: &Model,
+    copies: &Copies,
+    types: &Types,
+) -> HashMap<OperatorId, OperatorId> {
     let conflicts = Conflicts::new(types);
     let mut representatives = HashMap::new();
     for copies in copies.values() {
         // The most specific copy must stand for its group, because only its callees are in the right groups too.
-        let mut copies: Vec<_> =
-            copies.iter().map(|id| (*id, signature(&model.operators[id.index()], types))).collect();
+        let mut copies: Vec<_> = copies
+            .iter()
+            .map(|id| (*id, signature(&model.operators[id.index()], types)))
+            .collect();
         copies.sort_by_cached_key(|(_, signature)| Reverse(conflicts.declared_count(signature)));
 
         let mut groups: Vec<(OperatorId, Vec<Vec<&Type>>)> = Vec::new();
         for (id, signature) in copies {
-            let fits = |other: &Vec<&Type>| !other.iter().zip(&signature).any(|(a, b)| conflicts.between(a, b));
-            let position = groups.iter().position(|(_, members)| members.iter().all(fits)).unwrap_or_else(|| {
-                groups.push((id, Vec::new()));
-                groups.len() - 1
-            });
+            let fits = |other: &Vec<&Type>| {
+                !other
+                    .iter()
+                    .zip(&signature)
+                    .any(|(a, b)| conflicts.between(a, b))
+            };
+            let position = groups
+                .iter()
+                .position(|(_, members)| members.iter().all(fits))
+                .unwrap_or_else(|| {
+                    groups.push((id, Vec::new()));
+                    groups.len() - 1
+                });
 
             let (representative, members) = &mut groups[position];
             representatives.insert(id, *representative);
@@ -157,7 +202,12 @@ fn representatives(model: &Model, copies: &Copies, types: &Types) -> HashMap<Ope
 
 /// Retires the copies that `pending` do not reach. The first remaining copy replaces its original, and the others get
 /// numbered names.
-fn keep_reachable(model: &mut Model, normal: &mut Normal, copies: &Copies, mut pending: Vec<OperatorId>) {
+fn keep_reachable(
+    model: &mut Model,
+    normal: &mut Normal,
+    copies: &Copies,
+    mut pending: Vec<OperatorId>,
+) {
     let mut reachable = BTreeSet::new();
     while let Some(id) = pending.pop() {
         if reachable.insert(id) {
@@ -175,15 +225,25 @@ fn keep_reachable(model: &mut Model, normal: &mut Normal, copies: &Copies, mut p
                 moved.insert(*id, *original);
                 retire(model, *id);
             } else {
-                let is_free = |name: &str| model.operators.iter().all(|operator| *operator.name != *name);
-                model.operators[id.index()].name = fresh_name(&model.operators[id.index()].name, is_free).into();
+                let is_free = |name: &str| {
+                    model
+                        .operators
+                        .iter()
+                        .all(|operator| *operator.name != *name)
+                };
+                model.operators[id.index()].name =
+                    fresh_name(&model.operators[id.index()].name, is_free).into();
             }
         }
     }
     redirect(model, normal, &moved);
 }
 
-fn redirect(model: &mut Model, normal: &mut Normal, replacements: &HashMap<OperatorId, OperatorId>) {
+fn redirect(
+    model: &mut Model,
+    normal: &mut Normal,
+    replacements: &HashMap<OperatorId, OperatorId>,
+) {
     each_expr(model, normal, &mut |_, _, e| {
         if let Some(id) = callee(e) {
             *id = replacements.get(id).copied().unwrap_or(*id);

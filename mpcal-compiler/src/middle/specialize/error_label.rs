@@ -27,8 +27,18 @@ pub(super) fn add_error_sections(normal: &mut Normal) {
             });
         }
         if let Some(span) = caller {
-            let block = Block { steps: Vec::new(), end: End::Goto(Jump::Error) };
-            body.sections.push(Section { label, modifier: None, span, is_loop: false, inside: None, block });
+            let block = Block {
+                steps: Vec::new(),
+                end: End::Goto(Jump::Error),
+            };
+            body.sections.push(Section {
+                label,
+                modifier: None,
+                span,
+                is_loop: false,
+                inside: None,
+                block,
+            });
         }
     }
 }

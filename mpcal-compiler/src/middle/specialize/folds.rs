@@ -21,16 +21,25 @@ const MAX_CALLS: usize = 8;
 /// Returns the `CHOOSE` expressions for which any choice gives the same final result. Each picks the next element in an
 /// order-independent fold over a set, such as a recursive sum.
 pub(crate) fn order_independent_choices(model: &Model) -> HashSet<ExprId> {
-    (0..).take(model.operators.len()).filter_map(|n| choice_of_fold(model, OperatorId(n))).collect()
+    (0..)
+        .take(model.operators.len())
+        .filter_map(|n| choice_of_fold(model, OperatorId(n)))
+        .collect()
 }
 
 fn choice_of_fold(model: &Model, id: OperatorId) -> Option<ExprId> {
     let definition = &model.operators[id.index()];
-    let ExprKind::If(test, then, otherwise) = &definition.body.kind else { return None };
+    let ExprKind::If(test, then, otherwise) = &definition.body.kind else {
+        return None;
+    };
     let (set, is_empty) = emptiness_test(test)?;
-    let ExprKind::Let(definitions, body) = &if is_empty { otherwise } else { then }.kind else { return None };
+    let ExprKind::Let(definitions, body) = &if is_empty { otherwise } else { then }.kind else {
+        return None;
+    };
     let (element, others) = definitions.split_first()?;
-    let ExprKind::Choose(binding, predicate) = &element.body.kind else { return None };
+    let ExprKind::Choose(binding, predicate) = &element.body.kind else {
+        return None;
+    };
     if !matches!(predicate.kind, ExprKind::Bool(true)) || collection(&binding.set) != Some(set) {
         return None;
     }
@@ -40,14 +49,30 @@ fn choice_of_fold(model: &Model, id: OperatorId) -> Option<ExprId> {
         _ => body,
     };
     let is_recursion = |e: &Expr| matches!(e.kind, ExprKind::Call(callee, _) if callee == id);
-    let [Expr { kind: ExprKind::Call(_, arguments), .. }] = find(body, &is_recursion)[..] else { return None };
-    let changed = definition.parameters.iter().zip(arguments).filter(|(parameter, e)| !is_bound_name(e, **parameter));
-    let (rest, accumulators): (Vec<_>, Vec<_>) = changed.partition(|(parameter, _)| **parameter == set);
-    let depends_on_progress =
-        |e: &Expr| is_recursion(e) || is_bound_name(e, set) || accumulators.iter().any(|a| is_bound_name(e, *a.0));
+    let [Expr {
+        kind: ExprKind::Call(_, arguments),
+        ..
+    }] = find(body, &is_recursion)[..]
+    else {
+        return None;
+    };
+    let changed = definition
+        .parameters
+        .iter()
+        .zip(arguments)
+        .filter(|(parameter, e)| !is_bound_name(e, **parameter));
+    let (rest, accumulators): (Vec<_>, Vec<_>) =
+        changed.partition(|(parameter, _)| **parameter == set);
+    let depends_on_progress = |e: &Expr| {
+        is_recursion(e)
+            || is_bound_name(e, set)
+            || accumulators.iter().any(|a| is_bound_name(e, *a.0))
+    };
     let is_fold = matches!(rest[..], [(_, e)] if removes(model, e, set, element.bound))
         && find(body, &|e| is_bound_name(e, set)).len() == 1
-        && others.iter().all(|other| !other.body.any(&mut |e| depends_on_progress(e)));
+        && others
+            .iter()
+            .all(|other| !other.body.any(&mut |e| depends_on_progress(e)));
     let combiner = match accumulators[..] {
         [] => combiner(model, body, &is_recursion, MAX_CALLS),
         [(accumulator, next)] if is_recursion(body) => {
@@ -61,8 +86,12 @@ fn choice_of_fold(model: &Model, id: OperatorId) -> Option<ExprId> {
 /// Recognizes an emptiness test: `S = {}`, `S # {}` or `Cardinality(S) = 0`. Returns `S` and a flag. The flag is `true`
 /// for a test that `S` is empty, and `false` for a test that it is not.
 fn emptiness_test(test: &Expr) -> Option<(BoundId, bool)> {
-    let ExprKind::Builtin(op, sides) = &test.kind else { return None };
-    let [left, right] = &sides[..] else { return None };
+    let ExprKind::Builtin(op, sides) = &test.kind else {
+        return None;
+    };
+    let [left, right] = &sides[..] else {
+        return None;
+    };
     let set = match (&left.kind, &right.kind) {
         (_, ExprKind::Set(elements)) if elements.is_empty() => left,
         (ExprKind::Builtin(size, set), ExprKind::Int(0)) if size.id == Op::Cardinality => &set[0],
@@ -124,7 +153,12 @@ impl Combiner {
 /// `None` if `e` mixes operators, or uses one that is not associative and commutative.
 ///
 /// `is_result` recognizes the partial result. `calls` is the number of nested calls that may still be followed.
-fn combiner(model: &Model, e: &Expr, is_result: &dyn Fn(&Expr) -> bool, calls: usize) -> Option<Combiner> {
+fn combiner(
+    model: &Model,
+    e: &Expr,
+    is_result: &dyn Fn(&Expr) -> bool,
+    calls: usize,
+) -> Option<Combiner> {
     if is_result(e) {
         return Some(Combiner::Identity);
     }
@@ -134,25 +168,37 @@ fn combiner(model: &Model, e: &Expr, is_result: &dyn Fn(&Expr) -> bool, calls: u
         let mut found = (0..operands.len()).filter(|n| has_result(&operands[*n]));
         found.next().filter(|_| found.next().is_none())
     };
-    let applied = |op: Op, operands: &[Expr]| inner(&operands[position(operands)?])?.and(Combiner::Operator(op));
+    let applied = |op: Op, operands: &[Expr]| {
+        inner(&operands[position(operands)?])?.and(Combiner::Operator(op))
+    };
     match &e.kind {
         ExprKind::Builtin(op, operands) if commutes(op.id) => applied(op.id, operands),
         ExprKind::And(operands) => applied(Op::And, operands),
         ExprKind::Or(operands) => applied(Op::Or, operands),
         ExprKind::If(condition, a, b) if !has_result(condition) => inner(a)?.and(inner(b)?),
-        ExprKind::Let(definitions, body) if !definitions.iter().any(|d| has_result(&d.body)) => inner(body),
+        ExprKind::Let(definitions, body) if !definitions.iter().any(|d| has_result(&d.body)) => {
+            inner(body)
+        }
         ExprKind::Call(id, arguments) => {
             let (callee, at) = (&model.operators[id.index()], position(arguments)?);
             let parameter = *callee.parameters.get(at)?;
-            combiner(model, &callee.body, &|e| is_bound_name(e, parameter), calls.checked_sub(1)?)?
-                .and(inner(&arguments[at])?)
+            combiner(
+                model,
+                &callee.body,
+                &|e| is_bound_name(e, parameter),
+                calls.checked_sub(1)?,
+            )?
+            .and(inner(&arguments[at])?)
         }
         _ => None,
     }
 }
 
 fn commutes(op: Op) -> bool {
-    matches!(op, Op::Plus | Op::Times | Op::Union | Op::Intersection | Op::BagPlus)
+    matches!(
+        op,
+        Op::Plus | Op::Times | Op::Union | Op::Intersection | Op::BagPlus
+    )
 }
 
 fn find<'e>(e: &'e Expr, test: &dyn Fn(&Expr) -> bool) -> Vec<&'e Expr> {

@@ -20,7 +20,8 @@ use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::normal::{Block, End, MappingBody, Normal, Step};
 use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::{
-    Argument, BoundId, Expr, ExprKind, Initial, Model, OperatorId, ProcedureId, Variable, VariableId, VariableKind,
+    Argument, BoundId, Expr, ExprKind, Initial, Model, OperatorId, ProcedureId, Variable,
+    VariableId, VariableKind,
 };
 
 /// Rewrites the model's operators so that they receive global variables as arguments instead of reading them directly.
@@ -29,21 +30,42 @@ use crate::ir::resolved::{
 pub(super) fn pass_globals(model: &mut Model, normal: &mut Normal) {
     let mut needs = model.globals_of_operators();
     if let Some(questions) = &model.questions {
-        needs.iter_mut().skip(questions.own.index()).for_each(Vec::clear);
+        needs
+            .iter_mut()
+            .skip(questions.own.index())
+            .for_each(Vec::clear);
     }
     let arities = model.operators.iter().map(|o| o.parameters.len()).collect();
-    let mut cx = GlobalPasser { model, needs, arities, entries: Vec::new(), hidden_parameters: HashMap::new() };
+    let mut cx = GlobalPasser {
+        model,
+        needs,
+        arities,
+        entries: Vec::new(),
+        hidden_parameters: HashMap::new(),
+    };
     (0..cx.needs.len()).for_each(|n| cx.operator(OperatorId(n as u32)));
     cx.properties();
     cx.procedure_entries();
     cx.initials();
     for n in 0..cx.model.archetypes.len() {
         let parameters = cx.model.archetypes[n].parameters.clone();
-        cx.body(&parameters, normal.archetypes[n].sections.iter_mut().map(|s| &mut s.block));
+        cx.body(
+            &parameters,
+            normal.archetypes[n]
+                .sections
+                .iter_mut()
+                .map(|s| &mut s.block),
+        );
     }
     for n in 0..cx.model.procedures.len() {
         let parameters = cx.model.procedures[n].parameters.clone();
-        cx.body(&parameters, normal.procedures[n].sections.iter_mut().map(|s| &mut s.block));
+        cx.body(
+            &parameters,
+            normal.procedures[n]
+                .sections
+                .iter_mut()
+                .map(|s| &mut s.block),
+        );
     }
     cx.hidden_parameters.clear();
     for MappingBody { read, write } in &mut normal.mapping_macros {
@@ -106,7 +128,9 @@ impl GlobalPasser<'_> {
     ///
     /// A property is evaluated on a whole state, so these calls refer to the variables directly and need no read steps.
     fn properties(&mut self) {
-        let Some(mut properties) = self.model.questions.take() else { return };
+        let Some(mut properties) = self.model.questions.take() else {
+            return;
+        };
         for n in properties.own.index()..self.needs.len() {
             let mut body = self.model.operators[n].body.clone();
             self.pass(&mut body, &GlobalBindings::new());
@@ -124,21 +148,34 @@ impl GlobalPasser<'_> {
     /// variable itself.
     fn pass(&mut self, e: &mut Expr, bindings: &GlobalBindings) {
         e.each_child_mut(&mut |child| self.pass(child, bindings));
-        let (ExprKind::Call(id, _) | ExprKind::OperatorRef(id)) = e.kind else { return };
+        let (ExprKind::Call(id, _) | ExprKind::OperatorRef(id)) = e.kind else {
+            return;
+        };
         let needs = self.needs[id.index()].clone();
         if needs.is_empty() {
             return;
         }
         let span = e.span;
-        let value = |v: &VariableId| bindings.get(v).map_or(ExprKind::Variable(*v), |b| ExprKind::Bound(*b));
-        let mut passed: Vec<_> = needs.iter().map(|v| self.model.expr(value(v), span)).collect();
+        let value = |v: &VariableId| {
+            bindings
+                .get(v)
+                .map_or(ExprKind::Variable(*v), |b| ExprKind::Bound(*b))
+        };
+        let mut passed: Vec<_> = needs
+            .iter()
+            .map(|v| self.model.expr(value(v), span))
+            .collect();
         match &mut e.kind {
             ExprKind::Call(_, args) => {
                 args.splice(0..0, passed);
             }
             _ => {
                 let names = self.names(id, span);
-                passed.extend(names.iter().map(|n| self.model.expr(ExprKind::Bound(*n), span)));
+                passed.extend(
+                    names
+                        .iter()
+                        .map(|n| self.model.expr(ExprKind::Bound(*n), span)),
+                );
                 let call = self.model.expr(ExprKind::Call(id, passed), span);
                 e.kind = ExprKind::Lambda(names, Box::new(call));
             }
@@ -148,20 +185,35 @@ impl GlobalPasser<'_> {
     /// Creates the parameters for a `LAMBDA` that wraps a call of the operator `id`. There is one name for each
     /// parameter that the operator had before global variables were added.
     fn names(&mut self, id: OperatorId, span: Span) -> Vec<BoundId> {
-        (1..=self.arities[id.index()]).map(|n| self.model.new_bound(format!("item{n}"), span, 0)).collect()
+        (1..=self.arities[id.index()])
+            .map(|n| self.model.new_bound(format!("item{n}"), span, 0))
+            .collect()
     }
 
     fn read(&mut self, global: VariableId, span: Span) -> (BoundId, Step) {
         let parameter = self.hidden_parameters[&global];
         let name = format!("{}Read", self.model.variable(global).name);
         let bound = self.model.new_bound(name, span, 0);
-        (bound, Step::Read { bound, parameter, indices: Vec::new(), span })
+        (
+            bound,
+            Step::Read {
+                bound,
+                parameter,
+                indices: Vec::new(),
+                span,
+            },
+        )
     }
 
     /// Passes global variables to the operators that are called in variable initializers, process identifiers and
     /// process arguments. The local variables of procedures are left to `procedure_entries`.
     fn initials(&mut self) {
-        let of_procedures: HashSet<_> = self.model.procedures.iter().flat_map(|p| p.locals.clone()).collect();
+        let of_procedures: HashSet<_> = self
+            .model
+            .procedures
+            .iter()
+            .flat_map(|p| p.locals.clone())
+            .collect();
         let all = (0..self.model.variables.len()).map(|v| VariableId(v as u32));
         for v in all.filter(|v| !of_procedures.contains(v)) {
             self.initial(v);
@@ -181,7 +233,8 @@ impl GlobalPasser<'_> {
     }
 
     fn initial(&mut self, v: VariableId) {
-        let mut initial = std::mem::replace(&mut self.model.variables[v.index()].initial, Initial::None);
+        let mut initial =
+            std::mem::replace(&mut self.model.variables[v.index()].initial, Initial::None);
         if let Initial::Value(e) | Initial::Element(e) = &mut initial {
             self.pass(e, &GlobalBindings::new());
         }
@@ -220,7 +273,9 @@ impl GlobalPasser<'_> {
         if let ExprKind::Read(parameter, indices) = &e.kind {
             if indices.is_empty() {
                 let name = format!("{}Read", self.model.variable(*parameter).name);
-                let bound = *read.entry(*parameter).or_insert_with(|| self.model.new_bound(name, e.span, 0));
+                let bound = *read
+                    .entry(*parameter)
+                    .or_insert_with(|| self.model.new_bound(name, e.span, 0));
                 e.kind = ExprKind::Bound(bound);
             }
         }
@@ -229,7 +284,11 @@ impl GlobalPasser<'_> {
     /// Returns the global variables that `e` reads indirectly, through the operators that it uses. The result is sorted
     /// and has no duplicates.
     fn needed_globals(&self, e: &Expr) -> Vec<VariableId> {
-        let mut found: Vec<_> = referenced_operators(e).iter().flat_map(|o| &self.needs[o.index()]).copied().collect();
+        let mut found: Vec<_> = referenced_operators(e)
+            .iter()
+            .flat_map(|o| &self.needs[o.index()])
+            .copied()
+            .collect();
         found.sort_unstable();
         found.dedup();
         found
@@ -260,7 +319,11 @@ impl GlobalPasser<'_> {
                 mentioned.extend(self.entries[callee.index()].globals.keys());
             }
         });
-        let is_old = |g: &VariableId| self.hidden_parameters.get(g).is_some_and(|p| written.contains(p));
+        let is_old = |g: &VariableId| {
+            self.hidden_parameters
+                .get(g)
+                .is_some_and(|p| written.contains(p))
+        };
         let mut old: Vec<_> = mentioned.into_iter().filter(is_old).collect();
         old.sort_unstable();
         let (mut bindings, mut first) = (GlobalBindings::new(), Vec::new());
@@ -275,7 +338,13 @@ impl GlobalPasser<'_> {
     ///
     /// Does nothing if `global` is already in `bindings`. Also does nothing if the current body has no implicit `ref`
     /// parameter through which to read `global`.
-    fn ensure_read(&mut self, global: VariableId, span: Span, bindings: &mut GlobalBindings, before: &mut Vec<Step>) {
+    fn ensure_read(
+        &mut self,
+        global: VariableId,
+        span: Span,
+        bindings: &mut GlobalBindings,
+        before: &mut Vec<Step>,
+    ) {
         if self.hidden_parameters.contains_key(&global) && !bindings.contains_key(&global) {
             let (bound, step) = self.read(global, span);
             bindings.insert(global, bound);
@@ -301,7 +370,9 @@ impl GlobalPasser<'_> {
                 self.block(a, bindings.clone());
                 self.block(b, bindings);
             }
-            End::Either(arms) => arms.iter_mut().for_each(|a| self.block(a, bindings.clone())),
+            End::Either(arms) => arms
+                .iter_mut()
+                .for_each(|a| self.block(a, bindings.clone())),
         }
     }
 
@@ -309,7 +380,9 @@ impl GlobalPasser<'_> {
         let mut all = Vec::with_capacity(list.len());
         for mut step in std::mem::take(list) {
             step.each_expr_mut(&mut |e| self.read_and_pass(e, bindings, &mut all));
-            step.inner_mut().into_iter().for_each(|list| self.steps(list, &mut bindings.clone()));
+            step.inner_mut()
+                .into_iter()
+                .for_each(|list| self.steps(list, &mut bindings.clone()));
             all.push(step);
         }
         *list = all;
@@ -319,7 +392,12 @@ impl GlobalPasser<'_> {
     ///
     /// `bindings` maps the global variables that were already read to the temporaries that hold their values. For any
     /// other variable, an IR statement that reads it is appended to `before`, which runs before `e`.
-    fn read_and_pass(&mut self, e: &mut Expr, bindings: &mut GlobalBindings, before: &mut Vec<Step>) {
+    fn read_and_pass(
+        &mut self,
+        e: &mut Expr,
+        bindings: &mut GlobalBindings,
+        before: &mut Vec<Step>,
+    ) {
         for global in self.needed_globals(e) {
             self.ensure_read(global, e.span, bindings, before);
         }
@@ -339,17 +417,32 @@ impl GlobalPasser<'_> {
     ) {
         let parameters = self.model.procedures[callee.index()].parameters.clone();
         for (parameter, argument) in parameters.iter().zip(arguments) {
-            let Argument::Ref(passed, _, span) = argument else { continue };
+            let Argument::Ref(passed, _, span) = argument else {
+                continue;
+            };
             if let Some(bound) = self.entries[callee.index()].read.get(parameter).copied() {
-                before.push(Step::Read { bound, parameter: *passed, indices: Vec::new(), span: *span });
+                before.push(Step::Read {
+                    bound,
+                    parameter: *passed,
+                    indices: Vec::new(),
+                    span: *span,
+                });
             }
         }
-        let globals: Vec<_> = self.entries[callee.index()].globals.clone().into_iter().collect();
+        let globals: Vec<_> = self.entries[callee.index()]
+            .globals
+            .clone()
+            .into_iter()
+            .collect();
         for (global, bound) in globals {
             self.ensure_read(global, Span::default(), bindings, before);
             if let Some(value) = bindings.get(&global) {
                 let value = self.model.expr(ExprKind::Bound(*value), Span::default());
-                before.push(Step::Let { bound, value, author: false });
+                before.push(Step::Let {
+                    bound,
+                    value,
+                    author: false,
+                });
             }
         }
     }
@@ -388,12 +481,19 @@ pub(crate) fn pass_initials(model: &mut Model) {
 /// variable to its parameter. A variable without an entry gets a new parameter.
 fn take_globals(e: &mut Expr, model: &mut Model, values: &mut HashMap<VariableId, VariableId>) {
     e.each_child_mut(&mut |child| take_globals(child, model, values));
-    let ExprKind::Variable(id) = e.kind else { return };
+    let ExprKind::Variable(id) = e.kind else {
+        return;
+    };
     if model.variable(id).kind == VariableKind::Global {
         let parameter = values.entry(id).or_insert_with(|| {
             let global = model.variable(id).clone();
             let name = Symbol::from(format!("{}Start", global.name));
-            model.variables.push(Variable { name, kind: VariableKind::Value, initial: Initial::None, ..global });
+            model.variables.push(Variable {
+                name,
+                kind: VariableKind::Value,
+                initial: Initial::None,
+                ..global
+            });
             VariableId(model.variables.len() as u32 - 1)
         });
         e.kind = ExprKind::Variable(*parameter);

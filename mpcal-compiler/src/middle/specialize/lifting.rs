@@ -19,7 +19,9 @@ pub(super) fn must_lift(model: &Model, e: &Expr) -> bool {
 ///
 /// `memo` caches the answer for each `LET` already examined, so that nested `LET`s do not take exponential time.
 fn decide(model: &Model, e: &Expr, memo: &mut HashMap<ExprId, bool>) -> bool {
-    let ExprKind::Let(definitions, _) = &e.kind else { return false };
+    let ExprKind::Let(definitions, _) = &e.kind else {
+        return false;
+    };
     if let Some(answer) = memo.get(&e.id) {
         return *answer;
     }
@@ -28,22 +30,27 @@ fn decide(model: &Model, e: &Expr, memo: &mut HashMap<ExprId, bool>) -> bool {
         let later = definitions[n..].iter().map(|d| d.bound).collect();
         mentions(&d.body, &later) || d.parameters.iter().any(|p| model.bound(*p).arity > 0)
     });
-    let operators: HashSet<_> = definitions.iter().filter(|d| !d.parameters.is_empty()).map(|d| d.bound).collect();
+    let operators: HashSet<_> = definitions
+        .iter()
+        .filter(|d| !d.parameters.is_empty())
+        .map(|d| d.bound)
+        .collect();
     let is_operator = |argument: &Expr| match &argument.kind {
         ExprKind::Lambda(_, body) => mentions(body, &operators),
         ExprKind::CallBound(id, arguments) => arguments.is_empty() && operators.contains(id),
         _ => false,
     };
     let mut captures = |inner: &Expr| match &inner.kind {
-        ExprKind::Call(_, arguments) | ExprKind::CallBound(_, arguments) | ExprKind::CallConstant(_, arguments) => {
-            arguments.iter().any(is_operator)
-        }
+        ExprKind::Call(_, arguments)
+        | ExprKind::CallBound(_, arguments)
+        | ExprKind::CallConstant(_, arguments) => arguments.iter().any(is_operator),
         ExprKind::Let(definitions, _) if inner.id != e.id => {
             definitions.iter().any(|d| mentions(&d.body, &operators)) && decide(model, inner, memo)
         }
         _ => false,
     };
-    let is_specialized = model.specializes_operators && definitions.iter().all(|d| is_called_twice(e, d.bound));
+    let is_specialized =
+        model.specializes_operators && definitions.iter().all(|d| is_called_twice(e, d.bound));
     let answer = stands_alone || is_specialized || !operators.is_empty() && e.any(&mut captures);
     memo.insert(e.id, answer);
     answer
@@ -52,7 +59,8 @@ fn decide(model: &Model, e: &Expr, memo: &mut HashMap<ExprId, bool>) -> bool {
 fn is_called_twice(e: &Expr, name: BoundId) -> bool {
     let mut call_count = 0;
     e.any(&mut |e| {
-        call_count += usize::from(matches!(e.kind, ExprKind::CallBound(callee, _) if callee == name));
+        call_count +=
+            usize::from(matches!(e.kind, ExprKind::CallBound(callee, _) if callee == name));
         call_count > 1
     })
 }

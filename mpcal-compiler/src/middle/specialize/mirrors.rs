@@ -13,7 +13,12 @@ use crate::ir::resolved::dependencies::referenced_operators;
 use crate::ir::resolved::{Expr, ExprKind, Initial, Model, Variable, VariableId, VariableKind};
 
 pub(super) fn add_mirrors(model: &mut Model, normal: &mut Normal) {
-    if model.processes.iter().flat_map(|process| &process.mappings).all(Option::is_none) {
+    if model
+        .processes
+        .iter()
+        .flat_map(|process| &process.mappings)
+        .all(Option::is_none)
+    {
         return;
     }
 
@@ -25,7 +30,11 @@ pub(super) fn add_mirrors(model: &mut Model, normal: &mut Normal) {
 
 /// Calls `visit` on each outermost expression of the mapping macros.
 pub(super) fn each_macro_expr(normal: &mut Normal, visit: &mut dyn FnMut(&mut Expr)) {
-    for step in normal.mapping_macros.iter_mut().flat_map(|body| body.read.iter_mut().chain(&mut body.write)) {
+    for step in normal
+        .mapping_macros
+        .iter_mut()
+        .flat_map(|body| body.read.iter_mut().chain(&mut body.write))
+    {
         step.each_mut(&mut |step| step.each_expr_mut(visit));
     }
 }
@@ -48,7 +57,8 @@ fn mirror_pc(model: &mut Model, normal: &mut Normal) {
     let Some(span) = mention else { return };
 
     let global = declare(model, "pc", span, None);
-    let mut replace = |e: &mut Expr| e.rewrite(&mut |e| e.is_pc().then_some(ExprKind::Variable(global)));
+    let mut replace =
+        |e: &mut Expr| e.rewrite(&mut |e| e.is_pc().then_some(ExprKind::Variable(global)));
     each_macro_expr(normal, &mut replace);
     for id in operators {
         replace(&mut model.operators[id.index()].body);
@@ -64,19 +74,40 @@ fn mirror_local(model: &mut Model, normal: &mut Normal, local: ObservedLocal) {
     let mut read = |span| match &process.selves {
         Initial::Value(id) => {
             let mirror = model.expr(ExprKind::Variable(global), span);
-            ExprKind::Index(Box::new(mirror), Box::new(AlphaRenamer::new(model).copy(id)))
+            ExprKind::Index(
+                Box::new(mirror),
+                Box::new(AlphaRenamer::new(model).copy(id)),
+            )
         }
         Initial::Element(_) | Initial::None => ExprKind::Variable(global),
     };
-    each_macro_expr(normal, &mut |e| e.rewrite(&mut |e| local.is_placeholder(e).then(|| read(e.span))));
+    each_macro_expr(normal, &mut |e| {
+        e.rewrite(&mut |e| local.is_placeholder(e).then(|| read(e.span)))
+    });
 }
 
-fn declare(model: &mut Model, name: &str, span: Span, local: Option<(usize, VariableId)>) -> VariableId {
-    let name = fresh_name(name, |name| model.globals.iter().all(|global| *model.variable(*global).name != *name));
+fn declare(
+    model: &mut Model,
+    name: &str,
+    span: Span,
+    local: Option<(usize, VariableId)>,
+) -> VariableId {
+    let name = fresh_name(name, |name| {
+        model
+            .globals
+            .iter()
+            .all(|global| *model.variable(*global).name != *name)
+    });
     let initial = Initial::Value(model.expr(ExprKind::Tuple(Vec::new()), span));
 
     let global = VariableId(model.variables.len() as u32);
-    model.variables.push(Variable { name: name.into(), span, kind: VariableKind::Global, initial, is_durable: false });
+    model.variables.push(Variable {
+        name: name.into(),
+        span,
+        kind: VariableKind::Global,
+        initial,
+        is_durable: false,
+    });
     model.globals.push(global);
     model.observed.mirrors.push(Mirror { global, local });
     global

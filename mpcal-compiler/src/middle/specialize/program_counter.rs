@@ -15,14 +15,17 @@ use crate::base::symbol::Symbol;
 use crate::ir::alpha_rename::AlphaRenamer;
 use crate::ir::normal::{Block, Body, End, Jump, Normal, Step};
 use crate::ir::resolved::{
-    Argument, Binding, Definition, Expr, ExprKind, Initial, Model, OperatorId, PathStep, Update, Variable, VariableId,
-    VariableKind,
+    Argument, Binding, Definition, Expr, ExprKind, Initial, Model, OperatorId, PathStep, Update,
+    Variable, VariableId, VariableKind,
 };
 
 /// Lets a model use `ProcSet` and `pc`, which normally exist only in its TLA+ translation. If the model mentions either
 /// name, adds a definition for it where possible, and makes the mentions refer to that definition.
 pub(super) fn program_counter(model: &mut Model, normal: &mut Normal) {
-    let multiprocess = model.processes.iter().all(|p| !matches!(p.selves, Initial::None));
+    let multiprocess = model
+        .processes
+        .iter()
+        .all(|p| !matches!(p.selves, Initial::None));
     if multiprocess && mentions(model, normal, "ProcSet") {
         if let Some(set) = identifiers(model) {
             let operator = define(model, "ProcSet", set);
@@ -40,8 +43,10 @@ fn is_named(e: &Expr, name: &str) -> bool {
 
 fn mentions(model: &Model, normal: &mut Normal, name: &str) -> bool {
     let inside = |e: &Expr| e.any(&mut |e| is_named(e, name));
-    let starts = |v: &Variable| matches!(&v.initial, Initial::Value(e) | Initial::Element(e) if inside(e));
-    let mut found = model.operators.iter().any(|o| inside(&o.body)) || model.variables.iter().any(starts);
+    let starts =
+        |v: &Variable| matches!(&v.initial, Initial::Value(e) | Initial::Element(e) if inside(e));
+    let mut found =
+        model.operators.iter().any(|o| inside(&o.body)) || model.variables.iter().any(starts);
     for section in normal.archetypes.iter().flat_map(|b| &b.sections) {
         section.block.each_expr(&mut |e| found |= inside(e));
     }
@@ -51,7 +56,9 @@ fn mentions(model: &Model, normal: &mut Normal, name: &str) -> bool {
 
 /// Returns `true` if the model has only plain PlusCal processes: no archetype instances and no procedures.
 fn all_plain(model: &Model) -> bool {
-    let hidden = |a: &crate::ir::resolved::Archetype| a.parameters.iter().all(|p| model.hidden.contains_key(p));
+    let hidden = |a: &crate::ir::resolved::Archetype| {
+        a.parameters.iter().all(|p| model.hidden.contains_key(p))
+    };
     model.procedures.is_empty()
         && model.archetypes.len() == model.processes.len()
         && model.archetypes.iter().all(hidden)
@@ -60,7 +67,12 @@ fn all_plain(model: &Model) -> bool {
 /// Returns the set of all process identifiers, such as `{a} \cup S`, or `None` for a uniprocess algorithm.
 fn identifiers(model: &mut Model) -> Option<Expr> {
     let mut all: Option<Expr> = None;
-    for selves in model.processes.iter().map(|p| p.selves.clone()).collect::<Vec<_>>() {
+    for selves in model
+        .processes
+        .iter()
+        .map(|p| p.selves.clone())
+        .collect::<Vec<_>>()
+    {
         let set = match selves {
             Initial::Element(set) => AlphaRenamer::new(model).copy(&set),
             Initial::Value(id) => {
@@ -82,7 +94,14 @@ fn identifiers(model: &mut Model) -> Option<Expr> {
 fn define(model: &mut Model, name: &str, body: Expr) -> OperatorId {
     let span = body.span;
     let name = Symbol::from(name);
-    model.operators.push(Definition { name, parts: vec![0], parameters: Vec::new(), body, recursive: false, span });
+    model.operators.push(Definition {
+        name,
+        parts: vec![0],
+        parameters: Vec::new(),
+        body,
+        recursive: false,
+        span,
+    });
     OperatorId(model.operators.len() as u32 - 1)
 }
 
@@ -113,11 +132,19 @@ fn call(e: &mut Expr, name: &str, by: OperatorId) {
 /// Adds the program counter `pc` to the model as a global variable. Each critical section then ends by storing the next
 /// label of its process in `pc`.
 fn add(model: &mut Model, normal: &mut Normal, multiprocess: bool) {
-    let Some(initial) = initial(model, normal, multiprocess) else { return };
+    let Some(initial) = initial(model, normal, multiprocess) else {
+        return;
+    };
     let span = initial.span;
     let name: Symbol = Symbol::from("pc");
     let variable = |model: &mut Model, kind, initial| {
-        model.variables.push(Variable { name, span, kind, initial, is_durable: false });
+        model.variables.push(Variable {
+            name,
+            span,
+            kind,
+            initial,
+            is_durable: false,
+        });
         VariableId(model.variables.len() as u32 - 1)
     };
     let pc = variable(model, VariableKind::Global, Initial::Value(initial));
@@ -129,21 +156,34 @@ fn add(model: &mut Model, normal: &mut Normal, multiprocess: bool) {
         let parameter = variable(model, VariableKind::Ref(0), Initial::None);
         model.hidden.insert(parameter, Some(pc));
         model.archetypes[n].parameters.push(parameter);
-        for process in model.processes.iter_mut().filter(|p| p.archetype.index() == n) {
+        for process in model
+            .processes
+            .iter_mut()
+            .filter(|p| p.archetype.index() == n)
+        {
             process.arguments.push(Argument::Ref(pc, 0, span));
             process.mappings.push(None);
         }
         for section in &mut body.sections {
-            section.block.each_mut(&mut |block| write(model, block, parameter, multiprocess));
+            section
+                .block
+                .each_mut(&mut |block| write(model, block, parameter, multiprocess));
         }
     }
 }
 
 /// Returns the initial value of `pc`, each process's first label: `[p \in ProcSet |-> CASE p \in S -> "first" …]`.
 fn initial(model: &mut Model, normal: &Normal, multiprocess: bool) -> Option<Expr> {
-    let first = |body: &Body| body.sections.first().map_or(Symbol::from("Done"), |s| s.label);
+    let first = |body: &Body| {
+        body.sections
+            .first()
+            .map_or(Symbol::from("Done"), |s| s.label)
+    };
     if !multiprocess {
-        return Some(model.expr(ExprKind::Str(first(normal.archetypes.first()?)), model.processes.first()?.span));
+        return Some(model.expr(
+            ExprKind::Str(first(normal.archetypes.first()?)),
+            model.processes.first()?.span,
+        ));
     }
     let all = identifiers(model)?;
     let span = all.span;
@@ -152,15 +192,24 @@ fn initial(model: &mut Model, normal: &Normal, multiprocess: bool) -> Option<Exp
     for p in model.processes.clone() {
         let own = model.expr(ExprKind::Bound(process), span);
         let test = match p.selves {
-            Initial::Element(set) => ExprKind::Builtin(Op::In.row(), vec![own, AlphaRenamer::new(model).copy(&set)]),
-            Initial::Value(id) => ExprKind::Builtin(Op::Equal.row(), vec![own, AlphaRenamer::new(model).copy(&id)]),
+            Initial::Element(set) => {
+                ExprKind::Builtin(Op::In.row(), vec![own, AlphaRenamer::new(model).copy(&set)])
+            }
+            Initial::Value(id) => ExprKind::Builtin(
+                Op::Equal.row(),
+                vec![own, AlphaRenamer::new(model).copy(&id)],
+            ),
             Initial::None => return None,
         };
         let label = ExprKind::Str(first(&normal.archetypes[p.archetype.index()]));
         arms.push((model.expr(test, span), model.expr(label, span)));
     }
     let case = model.expr(ExprKind::Case(arms, None), span);
-    let binding = Binding { names: vec![process], tuple: false, set: Box::new(all) };
+    let binding = Binding {
+        names: vec![process],
+        tuple: false,
+        set: Box::new(all),
+    };
     Some(model.expr(ExprKind::Function(vec![binding], Box::new(case)), span))
 }
 
@@ -177,13 +226,34 @@ fn write(model: &mut Model, block: &mut Block, parameter: VariableId, multiproce
     let label = model.expr(ExprKind::Str(label), span);
     let value = if multiprocess {
         let bound = model.new_bound("pcRead", span, 0);
-        block.steps.push(Step::Read { bound, parameter, indices: Vec::new(), span });
+        block.steps.push(Step::Read {
+            bound,
+            parameter,
+            indices: Vec::new(),
+            span,
+        });
         let base = Box::new(model.expr(ExprKind::Bound(bound), span));
         let own = PathStep::Index(model.expr(ExprKind::SelfId, span));
         let at = model.new_bound("@", span, 0);
-        model.expr(ExprKind::Except(base, vec![Update { path: vec![own], at, value: label }]), span)
+        model.expr(
+            ExprKind::Except(
+                base,
+                vec![Update {
+                    path: vec![own],
+                    at,
+                    value: label,
+                }],
+            ),
+            span,
+        )
     } else {
         label
     };
-    block.steps.push(Step::Write { parameter, indices: Vec::new(), value, group: None, span });
+    block.steps.push(Step::Write {
+        parameter,
+        indices: Vec::new(),
+        value,
+        group: None,
+        span,
+    });
 }

@@ -26,15 +26,28 @@ pub(super) fn hoist_from_step(model: &mut Model, step: &mut Step, before: &mut V
     if !matches!(step, Step::Let { .. }) {
         // Normalization has moved each read out of its expression, which may not use the value.
         let is_lazy = matches!(step, Step::Read { .. });
-        let mut hoister = RandomHoister { model, before, guards: Vec::new() };
+        let mut hoister = RandomHoister {
+            model,
+            before,
+            guards: Vec::new(),
+        };
         step.each_expr_mut(&mut |e| hoister.hoist(e, is_lazy));
     }
 }
 
 /// Moves each call of `RandomElement` out of `condition`, into a separate step that picks the element. The new steps
 /// are appended to `before`.
-pub(super) fn hoist_from_condition(model: &mut Model, condition: &mut Expr, before: &mut Vec<Step>) {
-    RandomHoister { model, before, guards: Vec::new() }.hoist(condition, false);
+pub(super) fn hoist_from_condition(
+    model: &mut Model,
+    condition: &mut Expr,
+    before: &mut Vec<Step>,
+) {
+    RandomHoister {
+        model,
+        before,
+        guards: Vec::new(),
+    }
+    .hoist(condition, false);
 }
 
 struct RandomHoister<'a> {
@@ -56,22 +69,33 @@ impl RandomHoister<'_> {
         }
         let depth = self.guards.len();
         match &mut e.kind {
-            ExprKind::And(items) => items.iter_mut().for_each(|item| self.assume(item, true, is_lazy)),
-            ExprKind::Or(items) => items.iter_mut().for_each(|item| self.assume(item, false, is_lazy)),
+            ExprKind::And(items) => items
+                .iter_mut()
+                .for_each(|item| self.assume(item, true, is_lazy)),
+            ExprKind::Or(items) => items
+                .iter_mut()
+                .for_each(|item| self.assume(item, false, is_lazy)),
             ExprKind::Builtin(op, args) if op.id == Op::Implies => {
-                args.iter_mut().for_each(|item| self.assume(item, true, is_lazy));
+                args.iter_mut()
+                    .for_each(|item| self.assume(item, true, is_lazy));
             }
             ExprKind::If(condition, then, otherwise) => {
                 self.arm(condition, then, is_lazy);
                 self.hoist(otherwise, is_lazy);
             }
             ExprKind::Case(arms, other) => {
-                arms.iter_mut().for_each(|(condition, value)| self.arm(condition, value, is_lazy));
-                other.iter_mut().for_each(|value| self.hoist(value, is_lazy));
+                arms.iter_mut()
+                    .for_each(|(condition, value)| self.arm(condition, value, is_lazy));
+                other
+                    .iter_mut()
+                    .for_each(|value| self.hoist(value, is_lazy));
             }
             // An operator evaluates an argument only if it uses the parameter.
-            ExprKind::Call(_, args) | ExprKind::CallBound(_, args) | ExprKind::CallConstant(_, args) => {
-                args.iter_mut().for_each(|argument| self.hoist(argument, true));
+            ExprKind::Call(_, args)
+            | ExprKind::CallBound(_, args)
+            | ExprKind::CallConstant(_, args) => {
+                args.iter_mut()
+                    .for_each(|argument| self.hoist(argument, true));
             }
             _ => e.each_child_mut(&mut |child| self.hoist(child, is_lazy)),
         }
@@ -80,7 +104,11 @@ impl RandomHoister<'_> {
             if op.id == Op::RandomElement {
                 let Some(set) = args.pop() else { return };
                 let is_always_evaluated = !is_lazy && self.guards.is_empty();
-                e.kind = if is_always_evaluated { self.pick(set, e.span) } else { self.pick_optional(set, e.span) };
+                e.kind = if is_always_evaluated {
+                    self.pick(set, e.span)
+                } else {
+                    self.pick_optional(set, e.span)
+                };
             }
         }
     }
@@ -108,7 +136,8 @@ impl RandomHoister<'_> {
         let is_nonempty = self.is_nonempty(&set, span);
         let check = self.assertion(is_nonempty, span);
         let bound = self.model.new_bound("element", span, 0);
-        self.before.extend([Step::Await(check), Step::Pick { bound, set }]);
+        self.before
+            .extend([Step::Await(check), Step::Pick { bound, set }]);
         ExprKind::Bound(bound)
     }
 
@@ -121,20 +150,38 @@ impl RandomHoister<'_> {
         for (guard, holds) in &self.guards {
             let guard = AlphaRenamer::new(self.model).copy(guard);
             let negated = |guard| ExprKind::Builtin(Op::Not.row(), vec![guard]);
-            conditions.push(if *holds { guard } else { self.model.expr(negated(guard), span) });
+            conditions.push(if *holds {
+                guard
+            } else {
+                self.model.expr(negated(guard), span)
+            });
         }
         conditions.push(self.is_nonempty(&set, span));
-        let (item, bound) = (self.model.new_bound("item", span, 0), self.model.new_bound("element", span, 0));
+        let (item, bound) = (
+            self.model.new_bound("item", span, 0),
+            self.model.new_bound("element", span, 0),
+        );
         let mut node = |kind| self.model.expr(kind, span);
 
         let present = ExprKind::Tuple(vec![node(ExprKind::Bound(item))]);
-        let binding = Binding { names: vec![item], tuple: false, set: Box::new(set) };
+        let binding = Binding {
+            names: vec![item],
+            tuple: false,
+            set: Box::new(set),
+        };
         let present = ExprKind::Map(Box::new(node(present)), vec![binding]);
         let absent = ExprKind::Set(vec![node(ExprKind::Tuple(Vec::new()))]);
-        let [condition, present, absent] = [ExprKind::And(conditions), present, absent].map(|k| Box::new(node(k)));
-        self.before.push(Step::Pick { bound, set: node(ExprKind::If(condition, present, absent)) });
+        let [condition, present, absent] =
+            [ExprKind::And(conditions), present, absent].map(|k| Box::new(node(k)));
+        self.before.push(Step::Pick {
+            bound,
+            set: node(ExprKind::If(condition, present, absent)),
+        });
 
-        let operands = vec![node(ExprKind::Bound(bound)), node(ExprKind::Tuple(Vec::new()))];
+        let operands = vec![
+            node(ExprKind::Bound(bound)),
+            node(ExprKind::Tuple(Vec::new())),
+        ];
         let is_present = node(ExprKind::Builtin(Op::NotEqual.row(), operands));
         let element = ExprKind::Builtin(Op::Head.row(), vec![node(ExprKind::Bound(bound))]);
         let element = node(element);
@@ -143,14 +190,24 @@ impl RandomHoister<'_> {
 
     /// Returns `set # {}`.
     fn is_nonempty(&mut self, set: &Expr, span: Span) -> Expr {
-        let operands = vec![AlphaRenamer::new(self.model).copy(set), self.model.expr(ExprKind::Set(Vec::new()), span)];
-        self.model.expr(ExprKind::Builtin(Op::NotEqual.row(), operands), span)
+        let operands = vec![
+            AlphaRenamer::new(self.model).copy(set),
+            self.model.expr(ExprKind::Set(Vec::new()), span),
+        ];
+        self.model
+            .expr(ExprKind::Builtin(Op::NotEqual.row(), operands), span)
     }
 
     /// Builds the check that `RandomElement` is not applied to the empty set: `Assert(has_element, "…")`.
     fn assertion(&mut self, has_element: Expr, span: Span) -> Expr {
-        let message = self.model.expr(ExprKind::Str("RandomElement is applied to the empty set".into()), span);
-        self.model.expr(ExprKind::Builtin(Op::Assert.row(), vec![has_element, message]), span)
+        let message = self.model.expr(
+            ExprKind::Str("RandomElement is applied to the empty set".into()),
+            span,
+        );
+        self.model.expr(
+            ExprKind::Builtin(Op::Assert.row(), vec![has_element, message]),
+            span,
+        )
     }
 }
 

@@ -16,9 +16,14 @@ use crate::ir::resolved::{Argument, BoundId, Expr, ExprKind, Model, VariableId};
 /// Removes repeated reads of a variable within each critical section. The code uses the value from the first read
 /// instead, unless a write intervenes or the read goes through a mapping macro.
 pub(crate) fn share_reads(model: &Model, normal: &mut Normal) {
-    let cx = ReadEliminator { plain: plain_parameters(model), model };
+    let cx = ReadEliminator {
+        plain: plain_parameters(model),
+        model,
+    };
     let bodies = normal.archetypes.iter_mut().chain(&mut normal.procedures);
-    bodies.flat_map(|b| &mut b.sections).for_each(|s| cx.block(&mut s.block, AvailableReads::default()));
+    bodies
+        .flat_map(|b| &mut b.sections)
+        .for_each(|s| cx.block(&mut s.block, AvailableReads::default()));
 }
 
 /// Returns the `ref` parameters that always access their variable directly, without a mapping macro.
@@ -29,14 +34,28 @@ pub(crate) fn plain_parameters(model: &Model) -> HashSet<VariableId> {
     let mut mapped = HashSet::new();
     for process in &model.processes {
         let parameters = &model.archetypes[process.archetype.index()].parameters;
-        let of_process = parameters.iter().zip(&process.mappings).filter(|(_, m)| m.is_some());
+        let of_process = parameters
+            .iter()
+            .zip(&process.mappings)
+            .filter(|(_, m)| m.is_some());
         mapped.extend(of_process.map(|(p, _)| *p));
         // An access to another parameter may change such a variable.
         let is_shared = |a: &Argument| matches!(a, Argument::Ref(global, ..) if model.is_assigned_by_macro(*global));
-        mapped.extend(parameters.iter().zip(&process.arguments).filter(|(_, a)| is_shared(a)).map(|(p, _)| *p));
+        mapped.extend(
+            parameters
+                .iter()
+                .zip(&process.arguments)
+                .filter(|(_, a)| is_shared(a))
+                .map(|(p, _)| *p),
+        );
     }
-    let used = model.processes.iter().map(|p| &model.archetypes[p.archetype.index()]);
-    let of_archetypes = used.flat_map(|a| a.parameters.iter().copied()).filter(|p| !mapped.contains(p));
+    let used = model
+        .processes
+        .iter()
+        .map(|p| &model.archetypes[p.archetype.index()]);
+    let of_archetypes = used
+        .flat_map(|a| a.parameters.iter().copied())
+        .filter(|p| !mapped.contains(p));
     of_archetypes.chain(model.hidden.keys().copied()).collect()
 }
 
@@ -71,8 +90,10 @@ impl Site {
 impl AvailableReads {
     fn value(&self, parameter: VariableId, indices: &[Expr], site: &Site) -> Option<BoundId> {
         let equal = |others: &[Expr]| others.iter().zip(indices).all(|(a, b)| is_same(a, b));
-        let found =
-            self.values.iter().find(|(p, others, _, at)| *p == parameter && site.may_reuse(at) && equal(others));
+        let found = self
+            .values
+            .iter()
+            .find(|(p, others, _, at)| *p == parameter && site.may_reuse(at) && equal(others));
         found.map(|(_, _, bound, _)| *bound)
     }
 
@@ -93,7 +114,11 @@ impl ReadEliminator<'_> {
     fn block(&self, block: &mut Block, mut available: AvailableReads) {
         self.steps(&mut block.steps, &mut available);
         block.end.each_expr_mut(&mut |e| available.rename(e));
-        block.end.blocks_mut().into_iter().for_each(|b| self.block(b, available.clone()));
+        block
+            .end
+            .blocks_mut()
+            .into_iter()
+            .for_each(|b| self.block(b, available.clone()));
     }
 
     fn steps(&self, list: &mut Vec<Step>, available: &mut AvailableReads) {
@@ -102,14 +127,22 @@ impl ReadEliminator<'_> {
             for inner in step.inner_mut() {
                 self.steps(inner, &mut available.clone());
             }
-            if let Step::Read { bound, parameter, indices, span } = &*step {
+            if let Step::Read {
+                bound,
+                parameter,
+                indices,
+                span,
+            } = &*step
+            {
                 if self.plain.contains(parameter) {
                     let site = self.site(step, *span);
                     if let Some(earlier) = available.value(*parameter, indices, &site) {
                         available.renamed.insert(*bound, earlier);
                         return false;
                     }
-                    available.values.push((*parameter, indices.clone(), *bound, site));
+                    available
+                        .values
+                        .push((*parameter, indices.clone(), *bound, site));
                 }
             }
             step.each(&mut |s| self.invalidate(s, available));
@@ -120,10 +153,19 @@ impl ReadEliminator<'_> {
     /// Returns the site of `read`, whose text is at `span`.
     fn site(&self, read: &Step, span: Span) -> Site {
         let regions = &self.model.regions;
-        let calls = regions.of_step(read).map(|id| regions.calls(id)).unwrap_or_default();
-        let contains_read = |argument: &Span| argument.start <= span.start && span.end <= argument.end;
-        let depth = calls.iter().position(|(_, call)| call.arguments.iter().any(|(_, at)| contains_read(at)));
-        Site { depth: depth.unwrap_or(calls.len()), calls: calls.into_iter().map(|(id, _)| id).collect() }
+        let calls = regions
+            .of_step(read)
+            .map(|id| regions.calls(id))
+            .unwrap_or_default();
+        let contains_read =
+            |argument: &Span| argument.start <= span.start && span.end <= argument.end;
+        let depth = calls
+            .iter()
+            .position(|(_, call)| call.arguments.iter().any(|(_, at)| contains_read(at)));
+        Site {
+            depth: depth.unwrap_or(calls.len()),
+            calls: calls.into_iter().map(|(id, _)| id).collect(),
+        }
     }
 
     /// Forgets the earlier reads whose values may be stale after the statement `step`. `available` holds the reads
@@ -133,11 +175,17 @@ impl ReadEliminator<'_> {
             Step::Write { parameter, .. } => {
                 // Two declared parameters of an archetype may alias the same variable, or the same resource.
                 let is_hidden = |p: &VariableId| self.model.hidden.contains_key(p);
-                available.values.retain(|(p, ..)| p != parameter && (is_hidden(p) || is_hidden(parameter)));
+                available
+                    .values
+                    .retain(|(p, ..)| p != parameter && (is_hidden(p) || is_hidden(parameter)));
             }
             Step::Assign { variable, .. } => {
-                let mentions = |e: &Expr| e.any(&mut |e| matches!(e.kind, ExprKind::Variable(v) if v == *variable));
-                available.values.retain(|(_, indices, ..)| !indices.iter().any(mentions));
+                let mentions = |e: &Expr| {
+                    e.any(&mut |e| matches!(e.kind, ExprKind::Variable(v) if v == *variable))
+                };
+                available
+                    .values
+                    .retain(|(_, indices, ..)| !indices.iter().any(mentions));
             }
             _ => {}
         }

@@ -3,7 +3,9 @@
 use super::canonical::{Effect, Spelling, EITHER};
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
-use crate::syntax::ast::{Argument, Block, Expr, ExprKind, Initial, Name, ProcessKind, Stmt, StmtKind};
+use crate::syntax::ast::{
+    Argument, Block, Expr, ExprKind, Initial, Name, ProcessKind, Stmt, StmtKind,
+};
 use crate::syntax::label::labels;
 
 /// The code from one label to the next.
@@ -20,14 +22,23 @@ pub(super) struct Step<'b> {
 
 /// Returns the steps of an algorithm whose macros are expanded and whose labels are complete.
 pub(super) fn steps<'b>(block: &'b Block, spelling: &Spelling<'_>) -> Vec<Step<'b>> {
-    let procedures = block.procedures.iter().map(|p| (p.name.text, None, &p.body, "Error"));
+    let procedures = block
+        .procedures
+        .iter()
+        .map(|p| (p.name.text, None, &p.body, "Error"));
     let processes = block.processes.iter().filter_map(|p| match &p.kind {
         ProcessKind::Plain(_, body) => Some((p.name.text, Some(&p.selves), body, "Done")),
         ProcessKind::Instance(_) => None,
     });
     let mut steps = Vec::new();
     for (owner, selves, body, end) in procedures.chain(processes) {
-        let mut cx = Divider { block, spelling: spelling.within(selves), owner, selves, steps: &mut steps };
+        let mut cx = Divider {
+            block,
+            spelling: spelling.within(selves),
+            owner,
+            selves,
+            steps: &mut steps,
+        };
         cx.list(body, Some(end));
     }
     steps
@@ -61,16 +72,32 @@ impl<'b> Divider<'b, '_> {
     fn list(&mut self, list: &'b [Stmt], next: Option<&str>) -> Vec<Effect> {
         let mut all = Vec::new();
         flatten(list, None, &mut all);
-        let mut starts = all.iter().enumerate().filter_map(|(at, (label, _))| Some((at, (*label)?))).peekable();
-        let end = |start: Option<&(usize, &'b Name)>| start.map_or((all.len(), next), |(at, l)| (*at, Some(&*l.text)));
+        let mut starts = all
+            .iter()
+            .enumerate()
+            .filter_map(|(at, (label, _))| Some((at, (*label)?)))
+            .peekable();
+        let end = |start: Option<&(usize, &'b Name)>| {
+            start.map_or((all.len(), next), |(at, l)| (*at, Some(&*l.text)))
+        };
         let (first, after) = end(starts.peek());
         let before = self.sequence(&all[..first], after);
         while let Some((at, label)) = starts.next() {
             let (last, after) = end(starts.peek());
             let effects = self.sequence(&all[at..last], after);
             let effects = self.spelling.settle(effects);
-            let span = if label.span.start == label.span.end { all[at].1.span } else { label.span };
-            self.steps.push(Step { label, span, owner: self.owner, selves: self.selves, effects });
+            let span = if label.span.start == label.span.end {
+                all[at].1.span
+            } else {
+                label.span
+            };
+            self.steps.push(Step {
+                label,
+                span,
+                owner: self.owner,
+                selves: self.selves,
+                effects,
+            });
         }
         before
     }
@@ -88,20 +115,37 @@ impl<'b> Divider<'b, '_> {
             let (own, is_end) = match &s.kind {
                 StmtKind::If(condition, then, otherwise) => {
                     let then = self.branch(then, after);
-                    let otherwise = self.list(otherwise.as_deref().map_or(&[][..], std::slice::from_ref), after);
-                    (Effect::conditional(&self.spelling.text(condition), then, otherwise), rest.is_empty())
+                    let otherwise = self.list(
+                        otherwise.as_deref().map_or(&[][..], std::slice::from_ref),
+                        after,
+                    );
+                    (
+                        Effect::conditional(&self.spelling.text(condition), then, otherwise),
+                        rest.is_empty(),
+                    )
                 }
                 StmtKind::Either(arms) => {
                     let arms = arms.iter().map(|arm| self.branch(arm, after)).collect();
-                    (vec![Effect::Branch(EITHER.to_owned(), arms)], rest.is_empty())
+                    (
+                        vec![Effect::Branch(EITHER.to_owned(), arms)],
+                        rest.is_empty(),
+                    )
                 }
                 StmtKind::With(bindings, body) => {
                     let body = self.branch(body, after);
-                    let nested = bindings.iter().rev().fold(body, |body, binding| match &binding.initial {
-                        Initial::Value(e) => vec![self.spelling.with(&binding.name.text, "=", e, body)],
-                        Initial::Element(e) => vec![self.spelling.with(&binding.name.text, "\\in", e, body)],
-                        Initial::None => body,
-                    });
+                    let nested =
+                        bindings
+                            .iter()
+                            .rev()
+                            .fold(body, |body, binding| match &binding.initial {
+                                Initial::Value(e) => {
+                                    vec![self.spelling.with(&binding.name.text, "=", e, body)]
+                                }
+                                Initial::Element(e) => {
+                                    vec![self.spelling.with(&binding.name.text, "\\in", e, body)]
+                                }
+                                Initial::None => body,
+                            });
                     (nested, rest.is_empty())
                 }
                 // A loop without a label is an error, which the compiler reports.
@@ -109,13 +153,20 @@ impl<'b> Divider<'b, '_> {
                 StmtKind::While(condition, body) => {
                     let body = self.branch(body, label.map(|label| &*label.text));
                     let exit = self.sequence(rest, next);
-                    (Effect::conditional(&self.spelling.text(condition), body, exit), true)
+                    (
+                        Effect::conditional(&self.spelling.text(condition), body, exit),
+                        true,
+                    )
                 }
                 StmtKind::Assign(assignments) => {
                     let mut sorted: Vec<_> = assignments.iter().collect();
                     sorted.sort_by(|(a, _), (b, _)| str::cmp(&a.name.text, &b.name.text));
                     let each = sorted.into_iter().flat_map(|(target, value)| {
-                        self.spelling.assign(self.spelling.name(&target.name.text), &target.path, value)
+                        self.spelling.assign(
+                            self.spelling.name(&target.name.text),
+                            &target.path,
+                            value,
+                        )
                     });
                     (each.collect(), false)
                 }
@@ -131,7 +182,9 @@ impl<'b> Divider<'b, '_> {
                     };
                     (self.call(callee, arguments, back), true)
                 }
-                StmtKind::Skip | StmtKind::Macro(..) | StmtKind::Yield(_) | StmtKind::Block(_) => (Vec::new(), false),
+                StmtKind::Skip | StmtKind::Macro(..) | StmtKind::Yield(_) | StmtKind::Block(_) => {
+                    (Vec::new(), false)
+                }
             };
             effects.extend(own);
             if is_end {
@@ -144,24 +197,39 @@ impl<'b> Divider<'b, '_> {
 
     /// Returns the effects of a call that returns to the label `back`, or of a tail call if `back` is `None`.
     fn call(&self, callee: &Name, arguments: &[Argument], back: Option<&str>) -> Vec<Effect> {
-        let Some(procedure) = self.block.procedures.iter().find(|p| p.name.text == callee.text) else {
+        let Some(procedure) = self
+            .block
+            .procedures
+            .iter()
+            .find(|p| p.name.text == callee.text)
+        else {
             return Vec::new();
         };
-        let assign = |name: &Name, value: &Expr| self.spelling.assign(self.spelling.name(&name.text), &[], value);
+        let assign = |name: &Name, value: &Expr| {
+            self.spelling
+                .assign(self.spelling.name(&name.text), &[], value)
+        };
         let mut effects: Vec<_> = back.iter().map(|label| self.spelling.push(label)).collect();
         for (parameter, argument) in procedure.parameters.iter().zip(arguments) {
             if let Argument::Value(e) = argument {
                 effects.extend(assign(&parameter.name, e));
             }
         }
-        let default = Expr { kind: ExprKind::Name("defaultInitValue".into()), span: callee.span };
+        let default = Expr {
+            kind: ExprKind::Name("defaultInitValue".into()),
+            span: callee.span,
+        };
         for variable in &procedure.variables {
             effects.extend(match &variable.initial {
                 Initial::None => assign(&variable.name, &default),
                 Initial::Value(e) | Initial::Element(e) => assign(&variable.name, e),
             });
         }
-        effects.extend(labels(&procedure.body).first().map(|entry| self.spelling.jump(&entry.name.text)));
+        effects.extend(
+            labels(&procedure.body)
+                .first()
+                .map(|entry| self.spelling.jump(&entry.name.text)),
+        );
         effects
     }
 }

@@ -30,20 +30,47 @@ pub fn behaviour(output: &str) -> Behaviour {
     let output = tool_mode::plain(output);
     let cause = evaluation::cause(&output);
     let errors = output.lines().filter_map(error_message);
-    let errors = errors.filter(|error| !is_preamble(error) && (cause.is_none() || !is_exception(error)));
-    let errors = errors.map(str::to_owned).chain(cause.iter().map(ToString::to_string)).collect();
+    let errors =
+        errors.filter(|error| !is_preamble(error) && (cause.is_none() || !is_exception(error)));
+    let errors = errors
+        .map(str::to_owned)
+        .chain(cause.iter().map(ToString::to_string))
+        .collect();
     // TLC prints no header for a violation in an initial state.
-    let output = output.replace("by the initial state:\n", "\nState 1: <Initial predicate>\n");
+    let output = output.replace(
+        "by the initial state:\n",
+        "\nState 1: <Initial predicate>\n",
+    );
     let (states, end) = parse_states(&output);
-    let mut states: Vec<_> =
-        states.into_iter().map(|state| PrintedState { action: state.action, values: state.values }).collect();
-    let number = end.as_ref().and_then(|end| end.rsplit(' ').next()?.parse::<usize>().ok());
-    let back_to = number.and_then(|number| number.checked_sub(1)).filter(|index| *index < states.len());
+    let mut states: Vec<_> = states
+        .into_iter()
+        .map(|state| PrintedState {
+            action: state.action,
+            values: state.values,
+        })
+        .collect();
+    let number = end
+        .as_ref()
+        .and_then(|end| end.rsplit(' ').next()?.parse::<usize>().ok());
+    let back_to = number
+        .and_then(|number| number.checked_sub(1))
+        .filter(|index| *index < states.len());
     if let Some(index) = back_to {
-        let line = output.lines().find(|line| line.starts_with("Back to state"));
-        let action = line.and_then(|line| line.split_once('<')?.1.trim_end().strip_suffix('>')).unwrap_or_default();
-        states.push(PrintedState { action: action.to_owned(), values: states[index].values.clone() });
+        let line = output
+            .lines()
+            .find(|line| line.starts_with("Back to state"));
+        let action = line
+            .and_then(|line| line.split_once('<')?.1.trim_end().strip_suffix('>'))
+            .unwrap_or_default();
+        states.push(PrintedState {
+            action: action.to_owned(),
+            values: states[index].values.clone(),
+        });
     }
     let cycle = back_to.or(end.and(states.len().checked_sub(1)));
-    Behaviour { errors, states, cycle }
+    Behaviour {
+        errors,
+        states,
+        cycle,
+    }
 }

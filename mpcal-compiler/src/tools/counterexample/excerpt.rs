@@ -36,10 +36,19 @@ pub(super) fn excerpt<'s>(
     next: Option<&str>,
 ) -> (Vec<ExcerptLine<'s>>, bool) {
     let all = section_lines(origin, origins, source);
-    let chosen = if all.len() <= MAX_LINES { vec![true; all.len()] } else { relevant_lines(&all, changed, next) };
+    let chosen = if all.len() <= MAX_LINES {
+        vec![true; all.len()]
+    } else {
+        relevant_lines(&all, changed, next)
+    };
     let has_match = chosen.iter().filter(|c| **c).count() > 1;
-    let is_unambiguous = all.len() <= MAX_LINES || has_match && !spans_several_branches(&all, &chosen);
-    let chosen = if has_match { chosen } else { (0..all.len()).map(|n| n < MAX_LINES).collect() };
+    let is_unambiguous =
+        all.len() <= MAX_LINES || has_match && !spans_several_branches(&all, &chosen);
+    let chosen = if has_match {
+        chosen
+    } else {
+        (0..all.len()).map(|n| n < MAX_LINES).collect()
+    };
     let mut lines = Vec::new();
     for ((number, text), shown) in all.into_iter().zip(chosen) {
         match (shown, lines.last_mut()) {
@@ -53,14 +62,30 @@ pub(super) fn excerpt<'s>(
 
 /// Returns the source lines of the critical section whose label is `origin`, each with its line number. The section
 /// ends at the next label or at the end of the enclosing body.
-fn section_lines<'s>(origin: &LabelOrigin, origins: &Origins, source: &'s Source) -> Vec<(usize, &'s str)> {
+fn section_lines<'s>(
+    origin: &LabelOrigin,
+    origins: &Origins,
+    source: &'s Source,
+) -> Vec<(usize, &'s str)> {
     let first = source.line(origin.span.start);
-    let next = origins.labels.values().map(|o| source.line(o.span.start)).filter(|l| *l > first).min();
+    let next = origins
+        .labels
+        .values()
+        .map(|o| source.line(o.span.start))
+        .filter(|l| *l > first)
+        .min();
     let count = next.map_or(usize::MAX, |next| next - first);
-    let mut all: Vec<_> = (first..).zip(source.text.lines().skip(first - 1)).take(count).collect();
+    let mut all: Vec<_> = (first..)
+        .zip(source.text.lines().skip(first - 1))
+        .take(count)
+        .collect();
     // A line that is indented less than the label closes the enclosing body, which also ends the section.
     let label = all.first().map_or(0, |(_, text)| indent(text));
-    if let Some(end) = all.iter().skip(1).position(|(_, text)| !text.trim().is_empty() && indent(text) < label) {
+    if let Some(end) = all
+        .iter()
+        .skip(1)
+        .position(|(_, text)| !text.trim().is_empty() && indent(text) < label)
+    {
         all.truncate(end + 1);
     }
     while all.last().is_some_and(|(_, text)| text.trim().is_empty()) {
@@ -79,11 +104,18 @@ fn indent(text: &str) -> usize {
 /// * the line with the section's label;
 /// * the assignments to a variable in `changed`, and the jumps to the label `next`;
 /// * the first line of each statement that encloses such an assignment or jump.
-fn relevant_lines(all: &[(usize, &str)], changed: &[(&str, &str)], next: Option<&str>) -> Vec<bool> {
+fn relevant_lines(
+    all: &[(usize, &str)],
+    changed: &[(&str, &str)],
+    next: Option<&str>,
+) -> Vec<bool> {
     let mut chosen = vec![false; all.len()];
     chosen[0] = true;
     let jumps_to_next = |text: &str| {
-        let target = text.split("goto ").nth(1).map(|t| t.split(|c: char| !c.is_alphanumeric() && c != '_'));
+        let target = text
+            .split("goto ")
+            .nth(1)
+            .map(|t| t.split(|c: char| !c.is_alphanumeric() && c != '_'));
         next.is_some() && target.and_then(|mut t| t.next()) == next
     };
     for n in 0..all.len() {
@@ -110,14 +142,22 @@ fn relevant_lines(all: &[(usize, &str)], changed: &[(&str, &str)], next: Option<
 fn spans_several_branches(all: &[(usize, &str)], chosen: &[bool]) -> bool {
     let is_arm = |text: &str| {
         let text = text.trim_start().trim_start_matches('}').trim_start();
-        ["else", "or"].iter().any(|w| text.strip_prefix(w).is_some_and(|rest| !rest.starts_with(is_name_char)))
+        ["else", "or"].iter().any(|w| {
+            text.strip_prefix(w)
+                .is_some_and(|rest| !rest.starts_with(is_name_char))
+        })
     };
     let lines = || all.iter().zip(chosen);
     lines().enumerate().any(|(n, ((_, arm), shown))| {
-        let earlier =
-            || lines().take(n).filter(|((_, text), _)| indent(text) == indent(arm) && !text.trim().is_empty());
+        let earlier = || {
+            lines()
+                .take(n)
+                .filter(|((_, text), _)| indent(text) == indent(arm) && !text.trim().is_empty())
+        };
         // The statement starts at the closest earlier line with this indentation that is not an `else` or `or`.
-        let from = earlier().rfind(|((_, text), _)| !is_arm(text)).map_or(0, |((number, _), _)| *number);
+        let from = earlier()
+            .rfind(|((_, text), _)| !is_arm(text))
+            .map_or(0, |((number, _), _)| *number);
         *shown && is_arm(arm) && earlier().any(|((number, _), shown)| *shown && *number >= from)
     })
 }
@@ -128,11 +168,24 @@ fn spans_several_branches(all: &[(usize, &str)], chosen: &[bool]) -> bool {
 /// sequence or record, any literal matches, because the line may have assigned just one component.
 fn assigns(line: &str, name: &str, new: &str) -> bool {
     line.match_indices(":=").any(|(at, _)| {
-        let target = line[..at].rsplit([';', '{', '}', '|', ':']).next().unwrap_or("").trim();
-        let value = line[at + 2..].split([';', '}', '|']).next().unwrap_or("").trim();
+        let target = line[..at]
+            .rsplit([';', '{', '}', '|', ':'])
+            .next()
+            .unwrap_or("")
+            .trim();
+        let value = line[at + 2..]
+            .split([';', '}', '|'])
+            .next()
+            .unwrap_or("")
+            .trim();
         let is_literal = value.starts_with('"') || value.bytes().all(|b| b.is_ascii_digit());
-        let may_match =
-            !is_literal || value.is_empty() || value == new || matches!(new.as_bytes().first(), Some(b'<' | b'['));
-        may_match && target.strip_prefix(name).is_some_and(|rest| !rest.starts_with(is_name_char))
+        let may_match = !is_literal
+            || value.is_empty()
+            || value == new
+            || matches!(new.as_bytes().first(), Some(b'<' | b'['));
+        may_match
+            && target
+                .strip_prefix(name)
+                .is_some_and(|rest| !rest.starts_with(is_name_char))
     })
 }

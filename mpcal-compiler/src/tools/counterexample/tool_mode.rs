@@ -26,7 +26,10 @@ pub(super) fn plain(output: &str) -> Cow<'_, str> {
                 text.push_str("Error: TLC reported an error without a message\n");
             }
         } else if !line.is_empty() || prefix.is_empty() {
-            match line.split_once(": Back to state").filter(|_| prefix == "State ") {
+            match line
+                .split_once(": Back to state")
+                .filter(|_| prefix == "State ")
+            {
                 Some((number, action)) => text.extend(["Back to state ", number, action]),
                 None => text.extend([prefix, line]),
             }

@@ -5,9 +5,21 @@ use crate::syntax::ast::{Block, ProcessKind, Stmt, StmtKind};
 use crate::tools::format::span_insensitive::without_spans;
 
 /// Returns `true` if two blocks have the same syntax tree and the same comments, ignoring white space.
-pub(crate) fn is_equivalent(one: (&Source, &Block, &[Span]), other: (&Source, &Block, &[Span])) -> bool {
+pub(crate) fn is_equivalent(
+    one: (&Source, &Block, &[Span]),
+    other: (&Source, &Block, &[Span]),
+) -> bool {
     let comments = |(source, _, comments): (&Source, &Block, &[Span])| -> Vec<String> {
-        comments.iter().map(|c| source.slice(*c).split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+        comments
+            .iter()
+            .map(|c| {
+                source
+                    .slice(*c)
+                    .split_whitespace()
+                    .collect::<Vec<_>>()
+                    .join(" ")
+            })
+            .collect()
     };
     comments(one) == comments(other) && canonical_text(one.1) == canonical_text(other.1)
 }
@@ -18,11 +30,19 @@ fn canonical_text(block: &Block) -> String {
     let bodies = block.macros.iter_mut().map(|m| &mut m.body);
     let bodies = bodies.chain(block.procedures.iter_mut().map(|p| &mut p.body));
     let bodies = bodies.chain(block.archetypes.iter_mut().map(|a| &mut a.body));
-    let bodies = bodies.chain(block.mapping_macros.iter_mut().flat_map(|m| [&mut m.read, &mut m.write]));
-    let plain = block.processes.iter_mut().filter_map(|p| match &mut p.kind {
-        ProcessKind::Plain(_, body) => Some(body),
-        ProcessKind::Instance(_) => None,
-    });
+    let bodies = bodies.chain(
+        block
+            .mapping_macros
+            .iter_mut()
+            .flat_map(|m| [&mut m.read, &mut m.write]),
+    );
+    let plain = block
+        .processes
+        .iter_mut()
+        .filter_map(|p| match &mut p.kind {
+            ProcessKind::Plain(_, body) => Some(body),
+            ProcessKind::Instance(_) => None,
+        });
     bodies.chain(plain).flatten().for_each(add_braces);
     without_spans(&block)
 }
@@ -37,8 +57,16 @@ fn add_braces(s: &mut Stmt) {
         }
         StmtKind::If(_, then, otherwise) => std::iter::once(then).chain(otherwise).collect(),
         StmtKind::While(_, body) | StmtKind::With(_, body) => vec![body],
-        StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => return,
-        StmtKind::Return | StmtKind::Goto(_) | StmtKind::Call(..) | StmtKind::Macro(..) | StmtKind::Yield(_) => return,
+        StmtKind::Assign(_)
+        | StmtKind::Await(_)
+        | StmtKind::Print(_)
+        | StmtKind::Assert(_)
+        | StmtKind::Skip => return,
+        StmtKind::Return
+        | StmtKind::Goto(_)
+        | StmtKind::Call(..)
+        | StmtKind::Macro(..)
+        | StmtKind::Yield(_) => return,
     };
     bodies.into_iter().for_each(|b| brace_body(b));
 }
@@ -46,7 +74,10 @@ fn add_braces(s: &mut Stmt) {
 fn brace_body(body: &mut Stmt) {
     let braced = matches!(body.kind, StmtKind::Block(_)) && body.label.is_none();
     if !braced {
-        let inner = Stmt { label: body.label.take(), ..body.clone() };
+        let inner = Stmt {
+            label: body.label.take(),
+            ..body.clone()
+        };
         body.kind = StmtKind::Block(vec![inner]);
     }
     add_braces(body);

@@ -49,24 +49,40 @@ enum BlankLineRule {
 impl Gap {
     /// Returns a line break without a blank line before it.
     pub(super) fn line(depth: usize) -> Self {
-        Gap::Line(LineBreak { depth, comment_depth: depth, blank: BlankLineRule::AfterComment })
+        Gap::Line(LineBreak {
+            depth,
+            comment_depth: depth,
+            blank: BlankLineRule::AfterComment,
+        })
     }
 
     /// Returns the line break to print between two statements. If the source has a blank line there, the output keeps
     /// it.
     pub(super) fn between_statements(depth: usize) -> Self {
-        Gap::Line(LineBreak { depth, comment_depth: depth, blank: BlankLineRule::Preserve })
+        Gap::Line(LineBreak {
+            depth,
+            comment_depth: depth,
+            blank: BlankLineRule::Preserve,
+        })
     }
 
     /// Returns the line break to print between two top-level declarations. It always leaves a blank line between them.
     pub(super) fn between_items(depth: usize) -> Self {
-        Gap::Line(LineBreak { depth, comment_depth: depth, blank: BlankLineRule::Always })
+        Gap::Line(LineBreak {
+            depth,
+            comment_depth: depth,
+            blank: BlankLineRule::Always,
+        })
     }
 
     /// Returns the line break to print before a closing bracket. The bracket is indented by `depth` levels. Comments
     /// just before the bracket belong to the bracketed contents, so they are indented by `comment_depth` levels.
     pub(super) fn closing(depth: usize, comment_depth: usize) -> Self {
-        Gap::Line(LineBreak { depth, comment_depth, blank: BlankLineRule::AfterComment })
+        Gap::Line(LineBreak {
+            depth,
+            comment_depth,
+            blank: BlankLineRule::AfterComment,
+        })
     }
 }
 
@@ -109,8 +125,20 @@ pub(super) struct Printer<'s> {
 impl<'s> Printer<'s> {
     pub(super) fn new(source: &'s Source, lexed: &'s LexerOutput) -> Self {
         let start = lexed.tokens.first().map_or(0, |t| t.span.start);
-        let position = PrinterPosition { token: 0, comment: 0, end: start, depth: 0 };
-        Self { source, tokens: &lexed.tokens, comments: &lexed.comments, position, one_line: false, out: String::new() }
+        let position = PrinterPosition {
+            token: 0,
+            comment: 0,
+            end: start,
+            depth: 0,
+        };
+        Self {
+            source,
+            tokens: &lexed.tokens,
+            comments: &lexed.comments,
+            position,
+            one_line: false,
+            out: String::new(),
+        }
     }
 
     pub(super) fn finish(self) -> String {
@@ -123,11 +151,13 @@ impl<'s> Printer<'s> {
     }
 
     pub(super) fn is_symbol(&self, symbol: &str) -> bool {
-        self.peek().is_some_and(|t| matches!(t.kind, TokenKind::Symbol(s) if s == symbol))
+        self.peek()
+            .is_some_and(|t| matches!(t.kind, TokenKind::Symbol(s) if s == symbol))
     }
 
     pub(super) fn is_word(&self, word: &str) -> bool {
-        self.peek().is_some_and(|t| t.kind == TokenKind::Word && self.source.slice(t.span) == word)
+        self.peek()
+            .is_some_and(|t| t.kind == TokenKind::Word && self.source.slice(t.span) == word)
     }
 
     /// Prints the white space and comments before the next token, but not the token.
@@ -145,7 +175,11 @@ impl<'s> Printer<'s> {
     /// Consumes the next source token, but prints `text` instead of it. `gap` is the white space to print first.
     pub(super) fn take_as(&mut self, gap: Gap, text: &str) {
         let Some(token) = self.peek() else { return };
-        self.gap(gap, token.span.start, matches!(text, ";" | "," | ")" | "]" | ":"));
+        self.gap(
+            gap,
+            token.span.start,
+            matches!(text, ";" | "," | ")" | "]" | ":"),
+        );
         self.out.push_str(text);
         self.position.end = token.span.end;
         self.skip();
@@ -194,13 +228,22 @@ impl<'s> Printer<'s> {
     /// When the tokens cover several lines, a line is hanging if it starts to the left of the very first token. Such
     /// lines are indented by `outdent` fewer levels than usual.
     pub(super) fn verbatim_outdented(&mut self, gap: Gap, end: u32, outdent: usize) {
-        let Some(first) = self.peek().filter(|t| t.span.start < end) else { return };
+        let Some(first) = self.peek().filter(|t| t.span.start < end) else {
+            return;
+        };
         self.gap(gap, first.span.start, false);
-        let count = self.tokens[self.position.token..].iter().take_while(|t| t.span.start < end).count();
+        let count = self.tokens[self.position.token..]
+            .iter()
+            .take_while(|t| t.span.start < end)
+            .count();
         let tokens = &self.tokens[self.position.token..self.position.token + count];
         let line = self.out.rfind('\n').map_or(0, |n| n + 1);
-        let shifted =
-            shift::expression(self.source, tokens, width(&self.out[line..]), (self.position.depth - outdent) * 2);
+        let shifted = shift::expression(
+            self.source,
+            tokens,
+            width(&self.out[line..]),
+            (self.position.depth - outdent) * 2,
+        );
         if shifted.new_line {
             self.out.truncate(self.out.trim_end().len());
             self.out.push('\n');
@@ -216,18 +259,24 @@ impl<'s> Printer<'s> {
 
     /// Returns the next unprinted comment if it starts before the source position `before`.
     fn pending_comment(&self, before: u32) -> Option<Span> {
-        self.comments.get(self.position.comment).copied().filter(|c| c.start < before)
+        self.comments
+            .get(self.position.comment)
+            .copied()
+            .filter(|c| c.start < before)
     }
 
     /// Returns `true` if there is a comment between the next token and the source position `end`.
     pub(super) fn has_comment_until(&self, end: u32) -> bool {
         let from = self.peek().map_or(end, |t| t.span.start);
-        self.comments[self.position.comment..].iter().any(|c| c.start > from && c.start < end)
+        self.comments[self.position.comment..]
+            .iter()
+            .any(|c| c.start > from && c.start < end)
     }
 
     /// Returns `true` if an unprinted comment precedes the next token.
     pub(super) fn comment_is_next(&self) -> bool {
-        self.peek().is_some_and(|t| self.pending_comment(t.span.start).is_some())
+        self.peek()
+            .is_some_and(|t| self.pending_comment(t.span.start).is_some())
     }
 
     /// Prints the white space `gap` and any comments that precede a token. `before` is the source position of that
@@ -266,7 +315,11 @@ impl<'s> Printer<'s> {
             if last != LastInGap::EndsLine && self.is_trailing(comment) {
                 self.print_trailing(comment);
                 let ends_line = self.source.slice(comment).starts_with("\\*");
-                last = if ends_line { LastInGap::EndsLine } else { LastInGap::Comment };
+                last = if ends_line {
+                    LastInGap::EndsLine
+                } else {
+                    LastInGap::Comment
+                };
             } else {
                 self.new_line(depth, blank, comment.start);
                 let shifted = shift::comment(self.source, comment, depth * 2);
@@ -280,7 +333,10 @@ impl<'s> Printer<'s> {
 
     /// Returns `true` if `comment` starts and ends on the source line of the last printed token or comment.
     fn is_trailing(&self, comment: Span) -> bool {
-        let between = self.source.slice(Span { start: self.position.end, end: comment.end });
+        let between = self.source.slice(Span {
+            start: self.position.end,
+            end: comment.end,
+        });
         !between.trim_end().contains('\n')
     }
 
@@ -299,7 +355,10 @@ impl<'s> Printer<'s> {
     /// `position` is the source offset of the next token or comment, which is needed to detect a blank line in the
     /// source.
     fn new_line(&mut self, depth: usize, blank: &mut BlankLineRule, position: u32) {
-        let between = self.source.slice(Span { start: self.position.end, end: position });
+        let between = self.source.slice(Span {
+            start: self.position.end,
+            end: position,
+        });
         let is_blank = match *blank {
             BlankLineRule::Never | BlankLineRule::AfterComment => false,
             BlankLineRule::Preserve => between.matches('\n').count() > 1,
@@ -332,7 +391,11 @@ impl<'s> Printer<'s> {
     /// prints nothing if `span` covers several source lines or contains a comment, or if the result is too wide.
     pub(super) fn try_single_line(&mut self, span: Span, print: impl FnOnce(&mut Self)) -> bool {
         let text = self.source.slice(span);
-        if self.one_line || text.contains('\n') || text.len() > 2 * WIDTH || self.has_comment_until(span.end) {
+        if self.one_line
+            || text.contains('\n')
+            || text.len() > 2 * WIDTH
+            || self.has_comment_until(span.end)
+        {
             return false;
         }
         self.one_line = true;

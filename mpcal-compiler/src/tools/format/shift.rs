@@ -27,26 +27,55 @@ pub(super) struct ShiftedText {
 /// The lines of a multi-line expression normally move together. A line may also start to the left of the expression's
 /// first token. Such a hanging line is indented relative to the enclosing statement, which starts at the column
 /// `indent`.
-pub(super) fn expression(source: &Source, tokens: &[Token], column: usize, indent: usize) -> ShiftedText {
+pub(super) fn expression(
+    source: &Source,
+    tokens: &[Token],
+    column: usize,
+    indent: usize,
+) -> ShiftedText {
     let (Some(first), Some(last)) = (tokens.first(), tokens.last()) else {
-        return ShiftedText { text: String::new(), new_line: false };
+        return ShiftedText {
+            text: String::new(),
+            new_line: false,
+        };
     };
-    let strings: Vec<Span> = tokens.iter().filter(|t| t.kind == TokenKind::String).map(|t| t.span).collect();
+    let strings: Vec<Span> = tokens
+        .iter()
+        .filter(|t| t.kind == TokenKind::String)
+        .map(|t| t.span)
+        .collect();
     let lines = lines(source, first.span.to(last.span), &strings);
     let old = lines[0].column;
     let Some(left) = leftmost(&lines).filter(|l| l.column < old) else {
-        return ShiftedText { text: shifted(&lines, old, column), new_line: false };
+        return ShiftedText {
+            text: shifted(&lines, old, column),
+            new_line: false,
+        };
     };
     if starts_list(source, tokens) {
         // The lines must stay aligned. If shifting them would put a line to the left of the statement, the whole
         // expression moves to a new line instead.
         let hangs = left.column + column < old + indent;
-        let column = if hangs { old - left.column + indent + 2 } else { column };
+        let column = if hangs {
+            old - left.column + indent + 2
+        } else {
+            column
+        };
         let text = shifted(&lines, old, column);
-        let text = if hangs { format!("{}{text}", " ".repeat(column)) } else { text };
-        return ShiftedText { text, new_line: hangs };
+        let text = if hangs {
+            format!("{}{text}", " ".repeat(column))
+        } else {
+            text
+        };
+        return ShiftedText {
+            text,
+            new_line: hangs,
+        };
     }
-    ShiftedText { text: shifted(&lines, left.column, hanging_column(left, indent)), new_line: false }
+    ShiftedText {
+        text: shifted(&lines, left.column, hanging_column(left, indent)),
+        new_line: false,
+    }
 }
 
 /// Re-indents a comment so that it starts at `column`.
@@ -72,13 +101,18 @@ fn hanging_column(left: &TrimmedLine, indent: usize) -> usize {
 /// whose meaning depends on the alignment of the later lines.
 fn starts_list(source: &Source, tokens: &[Token]) -> bool {
     let line = tokens.first().map_or(0, |t| source.line(t.span.start));
-    let mut first_line = tokens.iter().take_while(|t| source.line(t.span.start) == line);
+    let mut first_line = tokens
+        .iter()
+        .take_while(|t| source.line(t.span.start) == line);
     first_line.any(|t| matches!(t.kind, TokenKind::Symbol("/\\" | "\\/")))
 }
 
 /// Returns the line with the least indentation, ignoring the first line and all empty lines.
 fn leftmost(lines: &[TrimmedLine]) -> Option<&TrimmedLine> {
-    lines[1..].iter().filter(|l| !l.text.is_empty()).min_by_key(|l| l.column)
+    lines[1..]
+        .iter()
+        .filter(|l| !l.text.is_empty())
+        .min_by_key(|l| l.column)
 }
 
 /// Returns the text of `lines` after moving it from the column `from` to the column `to`. The first line gets no
@@ -108,7 +142,11 @@ fn lines(source: &Source, span: Span, strings: &[Span]) -> Vec<TrimmedLine> {
         for (n, c) in piece.char_indices() {
             let next = advance_column(column, c);
             let position = source.span(at + n..at + n).start;
-            if c == '\t' && !strings.iter().any(|s| s.start < position && position < s.end) {
+            if c == '\t'
+                && !strings
+                    .iter()
+                    .any(|s| s.start < position && position < s.end)
+            {
                 text.push_str(&" ".repeat(next - column));
             } else {
                 text.push(c);
@@ -116,7 +154,10 @@ fn lines(source: &Source, span: Span, strings: &[Span]) -> Vec<TrimmedLine> {
             column = next;
         }
         let indent = text.chars().take_while(|c| c.is_whitespace()).count();
-        lines.push(TrimmedLine { column: before + indent, text: text.trim().to_owned() });
+        lines.push(TrimmedLine {
+            column: before + indent,
+            text: text.trim().to_owned(),
+        });
         at += piece.len() + 1;
         column = 0;
     }

@@ -11,8 +11,16 @@ impl Printer<'_> {
         let mut labelled = 0;
         for (n, s) in list.iter().enumerate() {
             self.skip_semicolons();
-            let base = if s.label.is_some() { depth } else { depth + labelled };
-            let mut gap = if n == 0 { Gap::line(base) } else { Gap::between_statements(base) };
+            let base = if s.label.is_some() {
+                depth
+            } else {
+                depth + labelled
+            };
+            let mut gap = if n == 0 {
+                Gap::line(base)
+            } else {
+                Gap::between_statements(base)
+            };
             if let Some(label) = &s.label {
                 self.take(gap);
                 self.take_adjacent(1 + usize::from(label.modifier.is_some()));
@@ -47,14 +55,20 @@ impl Printer<'_> {
     /// fits.
     fn statement(&mut self, s: &Stmt, gap: Gap, depth: usize) {
         let nests = match &s.kind {
-            StmtKind::If(..) | StmtKind::Either(_) | StmtKind::With(..) | StmtKind::Block(_) => true,
+            StmtKind::If(..) | StmtKind::Either(_) | StmtKind::With(..) | StmtKind::Block(_) => {
+                true
+            }
             StmtKind::While(..) => false,
-            StmtKind::Assign(_) | StmtKind::Await(_) | StmtKind::Print(_) | StmtKind::Assert(_) | StmtKind::Skip => {
-                false
-            }
-            StmtKind::Return | StmtKind::Goto(_) | StmtKind::Call(..) | StmtKind::Macro(..) | StmtKind::Yield(_) => {
-                false
-            }
+            StmtKind::Assign(_)
+            | StmtKind::Await(_)
+            | StmtKind::Print(_)
+            | StmtKind::Assert(_)
+            | StmtKind::Skip => false,
+            StmtKind::Return
+            | StmtKind::Goto(_)
+            | StmtKind::Call(..)
+            | StmtKind::Macro(..)
+            | StmtKind::Yield(_) => false,
         };
         self.start(gap);
         if !(nests && self.try_single_line(s.span, |p| p.statement_tokens(s, depth))) {
@@ -102,7 +116,11 @@ impl Printer<'_> {
                     if n > 0 {
                         self.skip_semicolons();
                     }
-                    self.take(if n == 0 { Gap::None } else { Gap::SpaceSameIndent });
+                    self.take(if n == 0 {
+                        Gap::None
+                    } else {
+                        Gap::SpaceSameIndent
+                    });
                     self.nested_body(arm, depth);
                 }
             }
@@ -137,7 +155,9 @@ impl Printer<'_> {
     }
 
     fn if_chain(&mut self, s: &Stmt, gap: Gap, depth: usize) {
-        let StmtKind::If(c, then, otherwise) = &s.kind else { return };
+        let StmtKind::If(c, then, otherwise) = &s.kind else {
+            return;
+        };
         self.condition(gap, c.span.end);
         self.nested_body(then, depth);
         let Some(other) = otherwise else { return };
@@ -168,7 +188,14 @@ impl Printer<'_> {
         // Reserve two columns for the ` {` that follows.
         if !self.try_within(WIDTH - 2, |p| print(p, Gap::Space)) {
             // Three levels are the width of `with (`, so the later bindings align with the first.
-            print(self, if bindings.len() == 1 { Gap::Space } else { Gap::line(depth + 3) });
+            print(
+                self,
+                if bindings.len() == 1 {
+                    Gap::Space
+                } else {
+                    Gap::line(depth + 3)
+                },
+            );
         }
         self.set_depth(depth);
     }

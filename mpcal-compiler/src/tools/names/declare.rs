@@ -6,8 +6,8 @@ use super::{Declaration, DeclarationId, Kind, Names};
 use crate::base::source::{Sources, Span};
 use crate::base::symbol::Symbol;
 use crate::syntax::ast::{
-    is_standard_statement, Binding, Block, Definition, Expr, ExprKind, Initial, Module, Name, Parameter, Process,
-    ProcessKind, Stmt, StmtKind, Unit, Variable,
+    is_standard_statement, Binding, Block, Definition, Expr, ExprKind, Initial, Module, Name,
+    Parameter, Process, ProcessKind, Stmt, StmtKind, Unit, Variable,
 };
 use crate::syntax::expand::children;
 
@@ -19,9 +19,16 @@ pub(super) fn collect_declarations(
     block: Option<&Block>,
     modules: &[Module],
 ) {
-    let mut cx = DeclarationCollector { names, scope: Span::default(), within: None, extends: HashMap::new() };
+    let mut cx = DeclarationCollector {
+        names,
+        scope: Span::default(),
+        within: None,
+        extends: HashMap::new(),
+    };
     let model = sources.model();
-    cx.module(own, model.span(0..model.text.len()), |cx| block.into_iter().for_each(|block| cx.block(block)));
+    cx.module(own, model.span(0..model.text.len()), |cx| {
+        block.into_iter().for_each(|block| cx.block(block))
+    });
     for module in modules {
         if let Some(name) = &module.name {
             let file = sources.file(name.span);
@@ -46,14 +53,30 @@ struct DeclarationCollector<'n> {
 impl DeclarationCollector<'_> {
     fn add(&mut self, name: &Name, kind: Kind, whole: Span) -> DeclarationId {
         let (scope, within) = (self.scope, self.within);
-        self.names.add(Declaration { name: name.text, kind, span: name.span, whole, scope, within })
+        self.names.add(Declaration {
+            name: name.text,
+            kind,
+            span: name.span,
+            whole,
+            scope,
+            within,
+        })
     }
 
     /// Declares `name`, then runs `inside` to collect the declarations nested in it. `whole` is the span of the outer
     /// declaration, and becomes the scope of the nested ones.
-    fn item(&mut self, name: &Name, kind: Kind, whole: Span, inside: impl FnOnce(&mut Self, DeclarationId)) {
+    fn item(
+        &mut self,
+        name: &Name,
+        kind: Kind,
+        whole: Span,
+        inside: impl FnOnce(&mut Self, DeclarationId),
+    ) {
         let id = self.add(name, kind, whole);
-        let outside = (std::mem::replace(&mut self.scope, whole), self.within.replace(id));
+        let outside = (
+            std::mem::replace(&mut self.scope, whole),
+            self.within.replace(id),
+        );
         inside(self, id);
         (self.scope, self.within) = outside;
     }
@@ -70,10 +93,17 @@ impl DeclarationCollector<'_> {
 
     fn module(&mut self, module: &Module, whole: Span, block: impl FnOnce(&mut Self)) {
         // A file without a module header is treated as a module with an empty name.
-        let nameless = Name { text: Symbol::default(), span: Span { start: whole.start, end: whole.start } };
+        let nameless = Name {
+            text: Symbol::default(),
+            span: Span {
+                start: whole.start,
+                end: whole.start,
+            },
+        };
         let name = module.name.as_ref().unwrap_or(&nameless);
         self.item(name, Kind::Module, whole, |cx, id| {
-            cx.extends.insert(id, module.extends.iter().map(|n| n.text).collect());
+            cx.extends
+                .insert(id, module.extends.iter().map(|n| n.text).collect());
             module.units.iter().for_each(|unit| cx.unit(unit));
             block(cx);
         });
@@ -91,7 +121,10 @@ impl DeclarationCollector<'_> {
             Unit::Definition(d) => self.definition(d),
             Unit::Assume(e) => self.expr(&mut e.clone()),
             Unit::Instance(instance) => {
-                instance.with.iter().for_each(|(_, e)| self.expr(&mut e.clone()));
+                instance
+                    .with
+                    .iter()
+                    .for_each(|(_, e)| self.expr(&mut e.clone()));
                 match (&instance.name, self.within) {
                     (Some(name), _) => {
                         let whole = name.span.to(instance.module.span);
@@ -99,12 +132,20 @@ impl DeclarationCollector<'_> {
                         self.names.instances.insert(id, instance.module.text);
                         self.bind(instance.parameters.iter().map(|(n, _)| n), whole);
                     }
-                    (None, Some(module)) => self.extends.entry(module).or_default().push(instance.module.text),
+                    (None, Some(module)) => self
+                        .extends
+                        .entry(module)
+                        .or_default()
+                        .push(instance.module.text),
                     (None, None) => {}
                 }
             }
             Unit::Module(module) => {
-                let spans = module.units.iter().filter_map(unit_span).chain(module.name.iter().map(|n| n.span));
+                let spans = module
+                    .units
+                    .iter()
+                    .filter_map(unit_span)
+                    .chain(module.name.iter().map(|n| n.span));
                 let whole = spans.reduce(Span::to).unwrap_or_default();
                 // The name of a nested module is declared in the enclosing scope.
                 self.module(module, whole, |_| {});
@@ -131,7 +172,9 @@ impl DeclarationCollector<'_> {
     fn expr(&mut self, e: &mut Expr) {
         match &e.kind {
             ExprKind::Filter(b, _) | ExprKind::Choose(b, _) => self.binding(b, e.span),
-            ExprKind::Map(_, list) | ExprKind::Function(list, _) | ExprKind::Quantified(_, list, _) => {
+            ExprKind::Map(_, list)
+            | ExprKind::Function(list, _)
+            | ExprKind::Quantified(_, list, _) => {
                 list.iter().for_each(|b| self.binding(b, e.span));
             }
             ExprKind::Lambda(names, _) => self.bind(names, e.span),
@@ -144,7 +187,9 @@ impl DeclarationCollector<'_> {
             }
             _ => {}
         }
-        children(&mut e.kind).into_iter().for_each(|child| self.expr(child));
+        children(&mut e.kind)
+            .into_iter()
+            .for_each(|child| self.expr(child));
     }
 
     fn initial(&mut self, initial: &Initial) {
@@ -158,12 +203,23 @@ impl DeclarationCollector<'_> {
         block.definitions.iter().for_each(|unit| self.unit(unit));
         // The translation declares the global variables as TLA+ variables, so they are visible in the rest of the
         // module.
-        let rest = Span { start: block.span.start, end: self.scope.end };
+        let rest = Span {
+            start: block.span.start,
+            end: self.scope.end,
+        };
         let outside = std::mem::replace(&mut self.scope, rest);
         self.variables(&block.variables, Kind::Global);
         self.scope = block.span;
         for name in block.imports.iter().flat_map(|import| &import.names) {
-            self.add(name, if is_standard_statement(&name.text) { Kind::Macro } else { Kind::MappingMacro }, name.span);
+            self.add(
+                name,
+                if is_standard_statement(&name.text) {
+                    Kind::Macro
+                } else {
+                    Kind::MappingMacro
+                },
+                name.span,
+            );
             self.names.imports.push(name.span);
         }
         for m in &block.macros {
@@ -180,10 +236,14 @@ impl DeclarationCollector<'_> {
             });
         }
         for p in &block.procedures {
-            self.item(&p.name, Kind::Procedure, p.whole, |cx, _| cx.body(&p.parameters, &p.variables, &p.body));
+            self.item(&p.name, Kind::Procedure, p.whole, |cx, _| {
+                cx.body(&p.parameters, &p.variables, &p.body)
+            });
         }
         for a in &block.archetypes {
-            self.item(&a.name, Kind::Archetype, a.whole, |cx, _| cx.body(&a.parameters, &a.variables, &a.body));
+            self.item(&a.name, Kind::Archetype, a.whole, |cx, _| {
+                cx.body(&a.parameters, &a.variables, &a.body)
+            });
         }
         block.processes.iter().for_each(|p| self.process(p));
         for s in &block.seams {
@@ -198,7 +258,11 @@ impl DeclarationCollector<'_> {
         self.item(&p.name, Kind::Process, p.whole, |cx, _| match &p.kind {
             ProcessKind::Plain(variables, body) => cx.body(&[], variables, body),
             ProcessKind::Instance(instance) => {
-                for argument in instance.arguments.iter().chain(instance.mappings.iter().flat_map(|m| &m.arguments)) {
+                for argument in instance
+                    .arguments
+                    .iter()
+                    .chain(instance.mappings.iter().flat_map(|m| &m.arguments))
+                {
                     if let crate::syntax::ast::Argument::Value(e) = argument {
                         cx.expr(&mut e.clone());
                     }
@@ -209,7 +273,15 @@ impl DeclarationCollector<'_> {
 
     fn body(&mut self, parameters: &[Parameter], variables: &[Variable], body: &[Stmt]) {
         for p in parameters {
-            self.add(&p.name, if p.by_ref.is_some() { Kind::Ref } else { Kind::Value }, p.name.span);
+            self.add(
+                &p.name,
+                if p.by_ref.is_some() {
+                    Kind::Ref
+                } else {
+                    Kind::Value
+                },
+                p.name.span,
+            );
         }
         self.variables(variables, Kind::Local);
         self.stmts(body);
@@ -233,7 +305,9 @@ impl DeclarationCollector<'_> {
         match &s.kind {
             StmtKind::If(c, then, otherwise) => {
                 self.expr(&mut c.clone());
-                std::iter::once(then).chain(otherwise).for_each(|s| self.stmt(s));
+                std::iter::once(then)
+                    .chain(otherwise)
+                    .for_each(|s| self.stmt(s));
             }
             StmtKind::While(e, body) => {
                 self.expr(&mut e.clone());
@@ -257,13 +331,26 @@ impl DeclarationCollector<'_> {
     /// Computes `Names::visible`, the transitive closure of each module's imports.
     fn find_visible(self) {
         let is_module = |id: &DeclarationId| self.names.declarations[*id].kind == Kind::Module;
-        let named = |name: &Symbol| self.names.by_name.get(name)?.iter().copied().find(is_module);
+        let named = |name: &Symbol| {
+            self.names
+                .by_name
+                .get(name)?
+                .iter()
+                .copied()
+                .find(is_module)
+        };
         let mut visible = HashMap::new();
         for start in self.extends.keys() {
             let mut found: Vec<DeclarationId> = Vec::new();
             let mut todo = vec![*start];
             while let Some(id) = todo.pop() {
-                for next in self.extends.get(&id).into_iter().flatten().filter_map(named) {
+                for next in self
+                    .extends
+                    .get(&id)
+                    .into_iter()
+                    .flatten()
+                    .filter_map(named)
+                {
                     if !found.contains(&next) {
                         found.push(next);
                         todo.push(next);
@@ -280,7 +367,9 @@ impl DeclarationCollector<'_> {
 /// some of them: for `CONSTANT A, B`, the result covers only the names.
 fn unit_span(unit: &Unit) -> Option<Span> {
     match unit {
-        Unit::Constants(list) | Unit::Recursive(list) => list.iter().map(|(n, _)| n.span).reduce(Span::to),
+        Unit::Constants(list) | Unit::Recursive(list) => {
+            list.iter().map(|(n, _)| n.span).reduce(Span::to)
+        }
         Unit::Variables(list) => list.iter().map(|n| n.span).reduce(Span::to),
         Unit::Definition(d) => Some(d.span),
         Unit::Assume(e) => Some(e.span),

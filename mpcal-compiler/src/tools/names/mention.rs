@@ -19,8 +19,12 @@ const MAX_EXTENDED_MODULES: usize = 256;
 /// Finds each occurrence of a name in `sources`, and looks up the declaration or built-in operator that it refers to.
 /// Stores the results in `names.mentions`.
 pub(super) fn collect_mentions(names: &mut Names, sources: &Sources) {
-    let declared: HashMap<Span, DeclarationId> =
-        names.declarations.iter().enumerate().map(|(id, d)| (d.span, id)).collect();
+    let declared: HashMap<Span, DeclarationId> = names
+        .declarations
+        .iter()
+        .enumerate()
+        .map(|(id, d)| (d.span, id))
+        .collect();
     let bodies = Bodies::of(names);
     let (mut found, mut deferred) = (Vec::new(), Vec::new());
     for file in sources.files() {
@@ -34,11 +38,22 @@ pub(super) fn collect_mentions(names: &mut Names, sources: &Sources) {
                 _ => {}
             }
             if let Some(id) = declared.get(&span) {
-                found.push(Mention { span, meaning: Meaning::Declared(*id) });
+                found.push(Mention {
+                    span,
+                    meaning: Meaning::Declared(*id),
+                });
                 continue;
             }
-            let context = TokenContext { names, file, tokens: &tokens, at, module: names.module_at(span.start) };
-            let Some(space) = context.category(brackets.last().copied()) else { continue };
+            let context = TokenContext {
+                names,
+                file,
+                tokens: &tokens,
+                at,
+                module: names.module_at(span.start),
+            };
+            let Some(space) = context.category(brackets.last().copied()) else {
+                continue;
+            };
             let meaning = context.meaning(space);
             let may_be_callers = match meaning {
                 None => true,
@@ -46,7 +61,9 @@ pub(super) fn collect_mentions(names: &mut Names, sources: &Sources) {
                 Some(Meaning::Standard(_)) => false,
             };
             match bodies.containing(span.start) {
-                Some(body) if may_be_callers && names.is_callable(body) => deferred.push((body, span, meaning)),
+                Some(body) if may_be_callers && names.is_callable(body) => {
+                    deferred.push((body, span, meaning))
+                }
                 _ => found.extend(meaning.map(|meaning| Mention { span, meaning })),
             }
         }
@@ -57,12 +74,22 @@ pub(super) fn collect_mentions(names: &mut Names, sources: &Sources) {
     for (body, span, meaning) in deferred {
         let belongs_to_caller = |id: &DeclarationId| {
             let d = &names.declarations[*id];
-            d.kind.is_variable() && d.within.is_some_and(|user| users.get(&body).is_some_and(|all| all.contains(&user)))
+            d.kind.is_variable()
+                && d.within
+                    .is_some_and(|user| users.get(&body).is_some_and(|all| all.contains(&user)))
         };
-        let caller_variables =
-            names.by_name.get(sources.slice(span)).into_iter().flatten().copied().filter(belongs_to_caller);
+        let caller_variables = names
+            .by_name
+            .get(sources.slice(span))
+            .into_iter()
+            .flatten()
+            .copied()
+            .filter(belongs_to_caller);
         let before = found.len();
-        found.extend(caller_variables.map(|id| Mention { span, meaning: Meaning::Declared(id) }));
+        found.extend(caller_variables.map(|id| Mention {
+            span,
+            meaning: Meaning::Declared(id),
+        }));
         if found.len() == before {
             found.extend(meaning.map(|meaning| Mention { span, meaning }));
         }
@@ -85,8 +112,17 @@ struct Bodies(Vec<(Span, DeclarationId)>);
 
 impl Bodies {
     fn of(names: &Names) -> Self {
-        let has_body = |k: Kind| matches!(k, Kind::Macro | Kind::Procedure | Kind::Archetype | Kind::Process);
-        let all = names.declarations.iter().enumerate().filter(|(_, d)| has_body(d.kind));
+        let has_body = |k: Kind| {
+            matches!(
+                k,
+                Kind::Macro | Kind::Procedure | Kind::Archetype | Kind::Process
+            )
+        };
+        let all = names
+            .declarations
+            .iter()
+            .enumerate()
+            .filter(|(_, d)| has_body(d.kind));
         let mut bodies: Vec<_> = all.map(|(id, d)| (d.whole, id)).collect();
         bodies.sort();
         Self(bodies)
@@ -118,7 +154,14 @@ fn transitive_callers(
     let all = |start: &DeclarationId| {
         let (mut found, mut todo) = (HashSet::new(), vec![*start]);
         while let Some(id) = todo.pop() {
-            todo.extend(direct.get(&id).into_iter().flatten().copied().filter(|user| found.insert(*user)));
+            todo.extend(
+                direct
+                    .get(&id)
+                    .into_iter()
+                    .flatten()
+                    .copied()
+                    .filter(|user| found.insert(*user)),
+            );
         }
         found
     };
@@ -153,7 +196,10 @@ impl<'a> TokenContext<'a> {
     ///
     /// Returns `None` if the token is a record field or cannot be a name.
     fn category(&self, bracket: Option<&str>) -> Option<NameCategory> {
-        if !matches!(self.tokens[self.at].kind, TokenKind::Word | TokenKind::Symbol(_)) {
+        if !matches!(
+            self.tokens[self.at].kind,
+            TokenKind::Word | TokenKind::Symbol(_)
+        ) {
             return None;
         }
         let (before, after) = (self.before(1), self.text(self.at + 1));
@@ -184,7 +230,10 @@ impl<'a> TokenContext<'a> {
             return self.qualified(text);
         }
         let position = self.tokens[self.at].span.start;
-        let declared = self.names.look_up(text, category, position, self.module).map(Meaning::Declared);
+        let declared = self
+            .names
+            .look_up(text, category, position, self.module)
+            .map(Meaning::Declared);
         declared.or_else(|| standard(text).filter(|_| category == NameCategory::Other))
     }
 
@@ -202,20 +251,43 @@ impl<'a> TokenContext<'a> {
             at = at.checked_sub(1)?;
         }
         let position = self.tokens[at].span.start;
-        let instance = self.names.look_up(self.text(at), NameCategory::Other, position, self.module)?;
+        let instance =
+            self.names
+                .look_up(self.text(at), NameCategory::Other, position, self.module)?;
         let module = self.names.instances.get(&instance)?;
         let is_module = |id: &&DeclarationId| self.names.declarations[**id].kind == Kind::Module;
-        let Some(module) = self.names.by_name.get(module)?.iter().find(is_module) else { return standard(text) };
-        let modules = self.names.visible.get(module).into_iter().flatten().chain([module]);
+        let Some(module) = self.names.by_name.get(module)?.iter().find(is_module) else {
+            return standard(text);
+        };
+        let modules = self
+            .names
+            .visible
+            .get(module)
+            .into_iter()
+            .flatten()
+            .chain([module]);
         let modules: Vec<_> = modules.copied().collect();
-        let is_in_modules =
-            |id: &DeclarationId| self.names.declarations[*id].within.is_some_and(|m| modules.contains(&m));
-        self.names.by_name.get(text)?.iter().copied().find(is_in_modules).map(Meaning::Declared)
+        let is_in_modules = |id: &DeclarationId| {
+            self.names.declarations[*id]
+                .within
+                .is_some_and(|m| modules.contains(&m))
+        };
+        self.names
+            .by_name
+            .get(text)?
+            .iter()
+            .copied()
+            .find(is_in_modules)
+            .map(Meaning::Declared)
     }
 }
 
 /// Looks up `text` among the built-in operators of TLA+ and its standard modules.
 fn standard(text: &str) -> Option<Meaning> {
-    let row = operators::call(text).or_else(|| operators::infix(text)).or_else(|| operators::prefix(text));
-    row.or_else(|| operators::postfix(text)).filter(|o| o.id != Op::User).map(Meaning::Standard)
+    let row = operators::call(text)
+        .or_else(|| operators::infix(text))
+        .or_else(|| operators::prefix(text));
+    row.or_else(|| operators::postfix(text))
+        .filter(|o| o.id != Op::User)
+        .map(Meaning::Standard)
 }

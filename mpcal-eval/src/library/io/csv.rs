@@ -23,8 +23,8 @@ pub(super) fn read_rows(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval 
     let columns = strings(m, a[0])?;
     let pattern = m.as_string(a[1])?;
     let path = m.as_string(a[2])?;
-    let delimiter =
-        literal(&pattern).ok_or_else(|| m.mismatch("a delimiter that is not a regular expression", a[1]))?;
+    let delimiter = literal(&pattern)
+        .ok_or_else(|| m.mismatch("a delimiter that is not a regular expression", a[1]))?;
 
     let start = m.stack.len();
     for (number, line) in (1..).zip(table(m, a[2])?.lines()) {
@@ -32,7 +32,11 @@ pub(super) fn read_rows(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval 
         let cells = split(line, &delimiter, columns.len())
             .map_err(|cause| m.fail(format!("cannot read the CSV at {path}:{number}: {cause}")))?;
 
-        let fields: Vec<_> = columns.iter().zip(cells).map(|(name, cell)| (&**name, m.store.string(cell))).collect();
+        let fields: Vec<_> = columns
+            .iter()
+            .zip(cells)
+            .map(|(name, cell)| (&**name, m.store.string(cell)))
+            .collect();
         let row = record(m, &fields);
         m.stack.push(row);
     }
@@ -66,8 +70,11 @@ fn split<'l>(line: &'l str, delimiter: &str, count: usize) -> Result<Vec<&'l str
     let cells: Vec<_> = line.split(delimiter).take(count).collect();
 
     // Splitting inside quotes would silently move text into another column or row.
-    let is_unclosed =
-        |cell: &&&str| cell.trim_start().strip_prefix('"').is_some_and(|rest| !rest.replace("\"\"", "").contains('"'));
+    let is_unclosed = |cell: &&&str| {
+        cell.trim_start()
+            .strip_prefix('"')
+            .is_some_and(|rest| !rest.replace("\"\"", "").contains('"'))
+    };
     if let Some(cell) = cells.iter().find(is_unclosed) {
         return Err(format!(
             "the quote in `{cell}` is not closed; a cell cannot contain {delimiter:?} or a line break"
@@ -79,6 +86,8 @@ fn split<'l>(line: &'l str, delimiter: &str, count: usize) -> Result<Vec<&'l str
     } else if line.trim().is_empty() {
         Err("the line is blank; remove it".to_owned())
     } else {
-        Err(format!("the row {line:?} has fewer than {count} cells that {delimiter:?} separates"))
+        Err(format!(
+            "the row {line:?} has fewer than {count} cells that {delimiter:?} separates"
+        ))
     }
 }

@@ -6,7 +6,9 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 pub(super) fn decode_lines(bytes: Vec<u8>) -> Result<String, String> {
     // Without a byte order mark, ASCII text in a wide encoding is valid UTF-8.
     if bytes.contains(&0) {
-        return Err("the file is binary, or encoded in UTF-16 or UTF-32; save it as UTF-8 text".to_owned());
+        return Err(
+            "the file is binary, or encoded in UTF-16 or UTF-32; save it as UTF-8 text".to_owned(),
+        );
     }
 
     let text = with_line_feeds(decode(bytes)?);
@@ -15,7 +17,10 @@ pub(super) fn decode_lines(bytes: Vec<u8>) -> Result<String, String> {
     }
 
     // Concatenated files can have a mark at the start of any line.
-    Ok(text.split_inclusive('\n').map(|line| line.trim_start_matches(BYTE_ORDER_MARK)).collect())
+    Ok(text
+        .split_inclusive('\n')
+        .map(|line| line.trim_start_matches(BYTE_ORDER_MARK))
+        .collect())
 }
 
 /// Decodes UTF-8, and changes no character.

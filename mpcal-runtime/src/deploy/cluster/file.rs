@@ -91,7 +91,11 @@ struct ResourceTable {
     max_message: Option<usize>,
 }
 
-fn error_at(source: &ConfigSource<'_>, span: Option<Range<usize>>, message: impl ToString) -> Error {
+fn error_at(
+    source: &ConfigSource<'_>,
+    span: Option<Range<usize>>,
+    message: impl ToString,
+) -> Error {
     Error::new(source.error(span, message.to_string()).to_string())
 }
 
@@ -107,10 +111,19 @@ impl ConstantSource for GivenConstants<'_> {
     fn value<T: Data>(&mut self, name: &'static str, base: Option<&T>) -> Result<T> {
         self.known.push(name);
         match self.values.get(name) {
-            Some(given) => json::read(given.get_ref())
-                .map_err(|error| error_at(self.source, Some(given.span()), error.about(format!("`{name}`")))),
+            Some(given) => json::read(given.get_ref()).map_err(|error| {
+                error_at(
+                    self.source,
+                    Some(given.span()),
+                    error.about(format!("`{name}`")),
+                )
+            }),
             None => base.cloned().ok_or_else(|| {
-                error_at(self.source, None, format!("the constant `{name}` has no value: add it to `[constants]`"))
+                error_at(
+                    self.source,
+                    None,
+                    format!("the constant `{name}` has no value: add it to `[constants]`"),
+                )
             }),
         }
     }
@@ -124,7 +137,10 @@ impl<M: Wiring> Deployment<M> {
     pub fn load(&self, path: impl AsRef<Path>) -> Result<Cluster<M::Constants>> {
         let path = path.as_ref();
         let text = host::read_to_string(&*host::disk(), path);
-        self.parse(&text.map_err(|error| Error::from(error).about(path.display()))?, path)
+        self.parse(
+            &text.map_err(|error| Error::from(error).about(path.display()))?,
+            path,
+        )
     }
 
     /// Parses the `text` of a cluster file. `path` names the file in errors, and is the base of relative paths.
@@ -132,16 +148,30 @@ impl<M: Wiring> Deployment<M> {
     /// # Errors
     /// Fails in the same cases as [`load`](Self::load).
     pub fn parse(&self, text: &str, path: impl AsRef<Path>) -> Result<Cluster<M::Constants>> {
-        let source = &ConfigSource { file: path.as_ref(), text };
+        let source = &ConfigSource {
+            file: path.as_ref(),
+            text,
+        };
         let mut document = Document::parse(source)?;
-        let mut given = GivenConstants { source, values: &document.constants, known: Vec::new() };
+        let mut given = GivenConstants {
+            source,
+            values: &document.constants,
+            known: Vec::new(),
+        };
         let constants = Arc::new(self.read_constants(&mut given)?);
         document.check_constants(source, &given.known)?;
-        let first_constant = document.constants.keys().map(Spanned::span).min_by_key(|span| span.start);
-        let (plan, _) = self.survey(&constants).map_err(|error| error_at(source, first_constant, error))?;
+        let first_constant = document
+            .constants
+            .keys()
+            .map(Spanned::span)
+            .min_by_key(|span| span.start);
+        let (plan, _) = self
+            .survey(&constants)
+            .map_err(|error| error_at(source, first_constant, error))?;
         let mut cluster = Cluster::new(constants, document.nodes(source)?);
         cluster.settings = document.settings(source)?;
-        plan.place(&cluster.nodes, &cluster.settings).map_err(|fault| document.locate(source, fault))?;
+        plan.place(&cluster.nodes, &cluster.settings)
+            .map_err(|fault| document.locate(source, fault))?;
         Ok(cluster)
     }
 }
@@ -153,10 +183,18 @@ impl Document {
 
     /// Fails if the file sets a constant that is not among `known`.
     fn check_constants(&self, source: &ConfigSource<'_>, known: &[&str]) -> Result<()> {
-        let Some(name) = self.constants.keys().find(|name| !known.contains(&name.get_ref().as_str())) else {
+        let Some(name) = self
+            .constants
+            .keys()
+            .find(|name| !known.contains(&name.get_ref().as_str()))
+        else {
             return Ok(());
         };
-        let message = format!("`{}` is not a constant that production uses; those are {}", name.get_ref(), list(known));
+        let message = format!(
+            "`{}` is not a constant that production uses; those are {}",
+            name.get_ref(),
+            list(known)
+        );
         Err(error_at(source, Some(name.span()), message))
     }
 
@@ -168,9 +206,14 @@ impl Document {
                 "there is no `[[node]]`: `--print-cluster` prints a file to start from",
             ));
         }
-        let id =
-            |id: &Spanned<Json>| json::read::<Value>(id.get_ref()).map_err(|e| error_at(source, Some(id.span()), e));
-        let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let id = |id: &Spanned<Json>| {
+            json::read::<Value>(id.get_ref()).map_err(|e| error_at(source, Some(id.span()), e))
+        };
+        let text = |value: &Json| {
+            value
+                .as_str()
+                .map_or_else(|| value.to_string(), str::to_owned)
+        };
         let node = |table: &NodeTable| {
             Ok(NodeSpec {
                 name: table.name.get_ref().clone(),
@@ -179,7 +222,11 @@ impl Document {
                 processes: table.processes.iter().map(id).collect::<Result<_>>()?,
                 data: table.data.as_ref().map(|data| source.path(data)),
                 metrics: table.metrics,
-                settings: table.settings.iter().map(|(key, value)| (key.clone(), text(value))).collect(),
+                settings: table
+                    .settings
+                    .iter()
+                    .map(|(key, value)| (key.clone(), text(value)))
+                    .collect(),
             })
         };
         self.node.iter().map(node).collect()
@@ -193,25 +240,51 @@ impl Document {
         settings.accept_other_versions = self.accept_other_versions;
         if let Some(table) = self.mailboxes.take() {
             if table.get_ref().delivery.is_some() {
-                let message = "the model's mapping macros determine the delivery: remove `delivery`";
+                let message =
+                    "the model's mapping macros determine the delivery: remove `delivery`";
                 return Err(error_at(source, Some(table.span()), message));
             }
-            settings.mailboxes = table.into_inner().apply(source).map_err(|error| Error::new(error.to_string()))?;
+            settings.mailboxes = table
+                .into_inner()
+                .apply(source)
+                .map_err(|error| Error::new(error.to_string()))?;
         }
         for hash in &self.compatible {
-            let parsed = u64::from_str_radix(&hash.get_ref().trim_start_matches("0x").replace('_', ""), 16);
-            let malformed = |_| error_at(source, Some(hash.span()), "expected a model's hash in hexadecimal");
-            settings.mailboxes.compatible.push(parsed.map_err(malformed)?);
+            let parsed = u64::from_str_radix(
+                &hash.get_ref().trim_start_matches("0x").replace('_', ""),
+                16,
+            );
+            let malformed = |_| {
+                error_at(
+                    source,
+                    Some(hash.span()),
+                    "expected a model's hash in hexadecimal",
+                )
+            };
+            settings
+                .mailboxes
+                .compatible
+                .push(parsed.map_err(malformed)?);
         }
         settings.log.compact_at = self.log.compact_at.unwrap_or(settings.log.compact_at);
         settings.log.max_waiting = self.log.max_waiting.unwrap_or(settings.log.max_waiting);
-        let (DetectorTable { interval, timeout }, detector) = (&self.failure_detector, &mut settings.failure_detector);
-        detector.interval = interval.as_ref().map_or(detector.interval, |given| **given.get_ref());
-        detector.timeout = timeout.as_ref().map_or(detector.timeout, |given| **given.get_ref());
+        let (DetectorTable { interval, timeout }, detector) =
+            (&self.failure_detector, &mut settings.failure_detector);
+        detector.interval = interval
+            .as_ref()
+            .map_or(detector.interval, |given| **given.get_ref());
+        detector.timeout = timeout
+            .as_ref()
+            .map_or(detector.timeout, |given| **given.get_ref());
         if detector.interval.is_zero() || detector.timeout <= detector.interval {
-            let (span, interval, timeout) =
-                (interval.as_ref().or(timeout.as_ref()).map(Spanned::span), detector.interval, detector.timeout);
-            let message = format!("the `interval` ({interval:?}) must lie between 0 and the `timeout` ({timeout:?})");
+            let (span, interval, timeout) = (
+                interval.as_ref().or(timeout.as_ref()).map(Spanned::span),
+                detector.interval,
+                detector.timeout,
+            );
+            let message = format!(
+                "the `interval` ({interval:?}) must lie between 0 and the `timeout` ({timeout:?})"
+            );
             return Err(error_at(source, span, message));
         }
         for (name, table) in &self.resources {
@@ -245,7 +318,10 @@ impl Document {
             Site::Name { node } => Some(self.node[node].name.span()),
             Site::Address { node } => Some(self.node[node].address.span()),
             Site::Process { node, item } => Some(self.node[node].processes[item].span()),
-            Site::Resource(name) => self.resources.get_key_value(name.as_str()).map(|(key, _)| key.span()),
+            Site::Resource(name) => self
+                .resources
+                .get_key_value(name.as_str())
+                .map(|(key, _)| key.span()),
         };
         error_at(source, span, message)
     }
@@ -270,15 +346,26 @@ impl ConstantSource for PrintedConstants {
 pub(in crate::deploy) fn print<M: Wiring>(cluster: &Cluster<M::Constants>) -> Result<String> {
     let mut constants = PrintedConstants(String::new());
     M::constants(&mut constants, Some(&cluster.constants))?;
-    let mut text =
-        format!("# A cluster of `{}`. All nodes read the same file.\n\n[constants]\n{}", M::NAME, constants.0);
-    for NodeSpec { name, address, processes, .. } in &cluster.nodes {
+    let mut text = format!(
+        "# A cluster of `{}`. All nodes read the same file.\n\n[constants]\n{}",
+        M::NAME,
+        constants.0
+    );
+    for NodeSpec {
+        name,
+        address,
+        processes,
+        ..
+    } in &cluster.nodes
+    {
         let id = |id: &Value| match id {
             Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => json::write(id),
             Value::Set(_) | Value::Seq(_) | Value::Function(_) => id.to_string().into(),
         };
         let processes = toml_text(&processes.iter().map(id).collect());
-        text.push_str(&format!("\n[[node]]\nname = \"{name}\"\naddress = \"{address}\"\nprocesses = {processes}\n"));
+        text.push_str(&format!(
+            "\n[[node]]\nname = \"{name}\"\naddress = \"{address}\"\nprocesses = {processes}\n"
+        ));
     }
     Ok(text)
 }
@@ -286,13 +373,22 @@ pub(in crate::deploy) fn print<M: Wiring>(cluster: &Cluster<M::Constants>) -> Re
 /// Formats `json` as an inline TOML value.
 fn toml_text(json: &Json) -> String {
     match json {
-        Json::Array(items) => format!("[{}]", items.iter().map(toml_text).collect::<Vec<_>>().join(", ")),
+        Json::Array(items) => format!(
+            "[{}]",
+            items.iter().map(toml_text).collect::<Vec<_>>().join(", ")
+        ),
         Json::Object(entries) => {
-            let entry =
-                |(key, value): (&String, _)| format!("{} = {}", toml_text(&key.as_str().into()), toml_text(value));
-            format!("{{ {} }}", entries.iter().map(entry).collect::<Vec<_>>().join(", "))
+            let entry = |(key, value): (&String, _)| {
+                format!("{} = {}", toml_text(&key.as_str().into()), toml_text(value))
+            };
+            format!(
+                "{{ {} }}",
+                entries.iter().map(entry).collect::<Vec<_>>().join(", ")
+            )
         }
         // JSON's escapes are also TOML's, but TOML has one more character that needs one.
-        Json::Null | Json::Bool(_) | Json::Number(_) | Json::String(_) => json.to_string().replace('\x7f', "\\u007f"),
+        Json::Null | Json::Bool(_) | Json::Number(_) | Json::String(_) => {
+            json.to_string().replace('\x7f', "\\u007f")
+        }
     }
 }

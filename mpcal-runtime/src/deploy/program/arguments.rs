@@ -25,9 +25,19 @@ const BASE_PORT: u16 = 7000;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Command {
     Help,
-    All { data: Option<PathBuf>, set_aside: Vec<String> },
-    PrintCluster { base_port: u16 },
-    Node { cluster: PathBuf, node: Option<String>, data: Option<PathBuf>, set_aside: Vec<String> },
+    All {
+        data: Option<PathBuf>,
+        set_aside: Vec<String>,
+    },
+    PrintCluster {
+        base_port: u16,
+    },
+    Node {
+        cluster: PathBuf,
+        node: Option<String>,
+        data: Option<PathBuf>,
+        set_aside: Vec<String>,
+    },
 }
 
 impl Command {
@@ -44,7 +54,9 @@ impl Command {
                 "-h" | "--help" => return Ok(Self::Help),
                 "--print-cluster" if attached.is_none() => OsString::new(),
                 "--cluster" | "--node" | "--data" | "--base-port" | "--set-aside" => {
-                    let value = attached.or_else(|| arguments.next()).filter(|value| !value.is_empty());
+                    let value = attached
+                        .or_else(|| arguments.next())
+                        .filter(|value| !value.is_empty());
                     value.ok_or_else(|| wrong(format!("`{flag}` needs a value")))?
                 }
                 _ => return Err(wrong(format!("unexpected argument {argument:?}"))),
@@ -55,18 +67,37 @@ impl Command {
         }
         let (command, context) = if given.remove("--print-cluster").is_some() {
             let base_port = given.remove("--base-port").map_or(Ok(BASE_PORT), |text| {
-                let port = text.to_str().and_then(|text| text.parse().ok()).filter(|port| *port > 0);
+                let port = text
+                    .to_str()
+                    .and_then(|text| text.parse().ok())
+                    .filter(|port| *port > 0);
                 port.ok_or_else(|| wrong(format!("{text:?} is not a port from 1 to 65535")))
             })?;
             (Self::PrintCluster { base_port }, "with `--print-cluster`")
         } else if let Some(cluster) = given.remove("--cluster") {
-            let node = given.remove("--node").map(|name| name.to_string_lossy().into_owned());
+            let node = given
+                .remove("--node")
+                .map(|name| name.to_string_lossy().into_owned());
             let data = given.remove("--data").map(PathBuf::from);
             let set_aside = message_ids(given.remove("--set-aside")).map_err(wrong)?;
-            (Self::Node { cluster: cluster.into(), node, data, set_aside }, "with `--cluster`")
+            (
+                Self::Node {
+                    cluster: cluster.into(),
+                    node,
+                    data,
+                    set_aside,
+                },
+                "with `--cluster`",
+            )
         } else {
             let set_aside = message_ids(given.remove("--set-aside")).map_err(wrong)?;
-            (Self::All { data: given.remove("--data").map(PathBuf::from), set_aside }, "on its own")
+            (
+                Self::All {
+                    data: given.remove("--data").map(PathBuf::from),
+                    set_aside,
+                },
+                "on its own",
+            )
         };
         match given.keys().next() {
             Some(flag) => Err(wrong(format!("`{flag}` cannot be used {context}"))),
@@ -77,10 +108,15 @@ impl Command {
 
 /// Parses the value of `--set-aside`.
 fn message_ids(list: Option<OsString>) -> Result<Vec<String>, String> {
-    let Some(list) = list else { return Ok(Vec::new()) };
-    let parse = |id: &str| match id.len() == 16 && id.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+    let Some(list) = list else {
+        return Ok(Vec::new());
+    };
+    let parse = |id: &str| match id.len() == 16 && id.bytes().all(|digit| digit.is_ascii_hexdigit())
+    {
         true => Ok(id.to_ascii_lowercase()),
-        false => Err(format!("{id:?} is not a message id: copy the 16 hexadecimal digits from the node's error")),
+        false => Err(format!(
+            "{id:?} is not a message id: copy the 16 hexadecimal digits from the node's error"
+        )),
     };
     list.to_string_lossy().split(',').map(parse).collect()
 }
@@ -96,8 +132,17 @@ mod tests {
 
     #[test]
     fn each_form_is_accepted() {
-        assert_eq!(parse(""), Ok(Command::All { data: None, set_aside: Vec::new() }));
-        assert_eq!(parse("--print-cluster --base-port=9000"), Ok(Command::PrintCluster { base_port: 9000 }));
+        assert_eq!(
+            parse(""),
+            Ok(Command::All {
+                data: None,
+                set_aside: Vec::new()
+            })
+        );
+        assert_eq!(
+            parse("--print-cluster --base-port=9000"),
+            Ok(Command::PrintCluster { base_port: 9000 })
+        );
         let node = Command::Node {
             cluster: "c.toml".into(),
             node: Some("a".to_owned()),
@@ -113,7 +158,10 @@ mod tests {
             ("--node a", "`--node` cannot be used on its own"),
             ("--cluster", "`--cluster` needs a value"),
             ("--data a --data b", "`--data` is given twice"),
-            ("--print-cluster --base-port 70000", "\"70000\" is not a port from 1 to 65535"),
+            (
+                "--print-cluster --base-port 70000",
+                "\"70000\" is not a port from 1 to 65535",
+            ),
             ("run", "unexpected argument \"run\""),
         ] {
             assert_eq!(parse(line), Err(message.to_owned()));

@@ -25,7 +25,11 @@ pub(super) async fn attach<T>(console: Console, running: impl Future<Output = T>
     let ports = &console.0.into_inner();
     let replies: Vec<_> = ports.iter().filter_map(Port::replies).collect();
     let show = |id: &Value, reply: &Value| {
-        let prefix = if replies.len() > 1 { format!("{} ", json::key_text(id)) } else { String::new() };
+        let prefix = if replies.len() > 1 {
+            format!("{} ", json::key_text(id))
+        } else {
+            String::new()
+        };
         // The node keeps running if nothing reads its output.
         let _ = writeln!(io::stdout(), "{prefix}{}", json::write(reply));
     };
@@ -79,7 +83,10 @@ fn read_lines() -> Receiver<String> {
 
 /// Parses a line, and returns the future that submits its request.
 fn parse(ports: &[Port], line: &str) -> Result<Boxed<()>> {
-    let (target, request) = match (serde_json::from_str(line), line.split_once(char::is_whitespace)) {
+    let (target, request) = match (
+        serde_json::from_str(line),
+        line.split_once(char::is_whitespace),
+    ) {
         (Err(_), Some((target, rest))) if !line.starts_with(['{', '[', '"']) => {
             (Some(target), serde_json::from_str(rest))
         }
@@ -88,7 +95,14 @@ fn parse(ports: &[Port], line: &str) -> Result<Boxed<()>> {
     let request = request.map_err(|error| Error::new(format!("it is not JSON: {error}")))?;
     let mut known = Vec::new();
     for port in ports {
-        let Port::Requests { id, parameter, queue } = port else { continue };
+        let Port::Requests {
+            id,
+            parameter,
+            queue,
+        } = port
+        else {
+            continue;
+        };
         let id = json::key_text(id);
         let both = format!("{id}.{parameter}");
         if target.is_none_or(|target| [id.as_str(), *parameter, both.as_str()].contains(&target)) {
@@ -96,5 +110,8 @@ fn parse(ports: &[Port], line: &str) -> Result<Boxed<()>> {
         }
         known.push(both);
     }
-    Err(Error::new(format!("there is no such process or parameter here; the queues are {}", list(known))))
+    Err(Error::new(format!(
+        "there is no such process or parameter here; the queues are {}",
+        list(known)
+    )))
 }

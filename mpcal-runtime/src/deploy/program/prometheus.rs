@@ -23,9 +23,14 @@ const MAX_REQUEST: u64 = 16 << 10;
 
 /// Installs the process's metrics recorder, and serves its metrics on `address` until the runtime stops.
 pub(super) async fn serve(address: SocketAddr) -> Result<()> {
-    let failed = |reason: String| Error::new(format!("cannot serve metrics on {address}: {reason}"));
-    let listener = Listener::bind(address).await.map_err(|error| failed(error.to_string()))?;
-    let metrics = PrometheusBuilder::new().install_recorder().map_err(|error| failed(error.to_string()))?;
+    let failed =
+        |reason: String| Error::new(format!("cannot serve metrics on {address}: {reason}"));
+    let listener = Listener::bind(address)
+        .await
+        .map_err(|error| failed(error.to_string()))?;
+    let metrics = PrometheusBuilder::new()
+        .install_recorder()
+        .map_err(|error| failed(error.to_string()))?;
     let maintained = metrics.clone();
     host::spawn(async move {
         loop {
@@ -39,8 +44,9 @@ pub(super) async fn serve(address: SocketAddr) -> Result<()> {
             match listener.accept().await {
                 Ok((stream, _)) => {
                     let metrics = metrics.clone();
-                    connections
-                        .spawn(host::task(async move { host::timeout(TIMEOUT, respond(stream, metrics)).await }));
+                    connections.spawn(host::task(async move {
+                        host::timeout(TIMEOUT, respond(stream, metrics)).await
+                    }));
                 }
                 Err(_) => host::sleep(Duration::from_millis(100)).await,
             }
@@ -54,9 +60,15 @@ pub(super) async fn serve(address: SocketAddr) -> Result<()> {
 
 async fn respond(mut stream: Stream, metrics: PrometheusHandle) -> io::Result<()> {
     let mut request = BufReader::new((&mut stream).take(MAX_REQUEST)).lines();
-    while request.next_line().await?.is_some_and(|line| !line.is_empty()) {}
+    while request
+        .next_line()
+        .await?
+        .is_some_and(|line| !line.is_empty())
+    {}
     let body = metrics.render();
     let head = "HTTP/1.1 200 OK\r\nContent-Type: text/plain; version=0.0.4\r\nConnection: close";
-    stream.write_all(format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).as_bytes()).await?;
+    stream
+        .write_all(format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).as_bytes())
+        .await?;
     stream.shutdown().await
 }

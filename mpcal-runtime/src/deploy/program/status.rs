@@ -25,7 +25,12 @@ pub(super) async fn serve<C>(mut requests: Signals, nodes: Vec<NodeHandle<C>>) -
 
         let mut report = String::new();
         for node in &nodes {
-            report.extend(node.status().await.iter().map(|process| format!("{process}\n")));
+            report.extend(
+                node.status()
+                    .await
+                    .iter()
+                    .map(|process| format!("{process}\n")),
+            );
         }
         print(report);
     }

@@ -11,7 +11,12 @@ use crate::value::{Data, Eval, Slot, Value};
 
 /// Erases the type of `resource`. It is wrapped only if its types differ from those of the parameter.
 pub(super) fn adapt<I: Data, R: Data, W: Data>(resource: impl MappingMacro) -> Erased<I, R, W> {
-    cast(Erased::new(resource)).unwrap_or_else(|inner| Erased::new(Converted { inner, types: PhantomData }))
+    cast(Erased::new(resource)).unwrap_or_else(|inner| {
+        Erased::new(Converted {
+            inner,
+            types: PhantomData,
+        })
+    })
 }
 
 /// Converts between two representations of a value. An unassigned variable gives the error that its read gives.
@@ -36,11 +41,14 @@ impl<T: MappingMacro, I: Data, R: Data, W: Data> MappingMacro for Converted<T, I
     type Write = W;
 
     fn read(&mut self, section: &mut Section, index: &I) -> StepResult<R> {
-        Ok(convert(self.inner.read(section, &convert(index.clone())?)?)?)
+        Ok(convert(
+            self.inner.read(section, &convert(index.clone())?)?,
+        )?)
     }
 
     fn write(&mut self, section: &mut Section, index: &I, value: W) -> StepResult<()> {
-        self.inner.write(section, &convert(index.clone())?, convert(value)?)
+        self.inner
+            .write(section, &convert(index.clone())?, convert(value)?)
     }
 
     fn class(&self) -> Durability {

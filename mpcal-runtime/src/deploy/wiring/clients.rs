@@ -21,11 +21,17 @@ const CLIENT: &str = "client handle";
 
 /// The requests and replies that no Rust code serves, and that `main` connects to standard input and output.
 #[derive(Default)]
-#[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only `main` has a console"))]
+#[cfg_attr(
+    not(feature = "deploy"),
+    allow(dead_code, reason = "only `main` has a console")
+)]
 pub(in crate::deploy) struct Console(pub(in crate::deploy) Mutex<Vec<Port>>);
 
 /// One end of a queue on the console.
-#[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only `main` has a console"))]
+#[cfg_attr(
+    not(feature = "deploy"),
+    allow(dead_code, reason = "only `main` has a console")
+)]
 pub(in crate::deploy) enum Port {
     Requests {
         /// The id of the process that reads the requests.
@@ -59,7 +65,10 @@ pub(in crate::deploy) trait RequestPort: Send + Sync {
 }
 
 /// A queue of replies without its type.
-#[cfg_attr(not(feature = "deploy"), allow(dead_code, reason = "only `main` has a console"))]
+#[cfg_attr(
+    not(feature = "deploy"),
+    allow(dead_code, reason = "only `main` has a console")
+)]
 pub(in crate::deploy) trait ReplyPort: Send + Sync {
     /// Waits for the next reply, whose opaque values are in their readable form.
     fn receive(&self) -> Boxed<Value>;
@@ -71,7 +80,9 @@ impl<T: Data> RequestPort for (InputSender<T>, Option<RequestFilter<T>>) {
         let (queue, filter) = self.clone();
         let request = crate::deploy::json::read(request)?;
         if let Some(filter) = filter {
-            filter.check(&request).map_err(|refusal| Error::new(refusal.to_string()))?;
+            filter
+                .check(&request)
+                .map_err(|refusal| Error::new(refusal.to_string()))?;
         }
 
         Ok(Box::pin(async move { queue.send(request).await }))
@@ -100,11 +111,17 @@ impl Usage {
     }
 
     fn console<'a>(&self, start: &Start<'a>) -> Option<&'a Console> {
-        start.console.filter(|(_, served)| !served.contains(&self.name)).map(|(console, _)| console)
+        start
+            .console
+            .filter(|(_, served)| !served.contains(&self.name))
+            .map(|(console, _)| console)
     }
 
     fn capacity(&self, start: &Start<'_>) -> usize {
-        self.target.settings(start.core).capacity.unwrap_or(CAPACITY)
+        self.target
+            .settings(start.core)
+            .capacity
+            .unwrap_or(CAPACITY)
     }
 }
 
@@ -130,7 +147,10 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
         is_declared: bool,
         contains: impl Fn(&R) -> Eval<bool> + Send + Sync + 'static,
     ) -> Self {
-        self.filter = Some(RequestFilter { text, contains: Arc::new(contains) });
+        self.filter = Some(RequestFilter {
+            text,
+            contains: Arc::new(contains),
+        });
         self.is_declared = is_declared;
         self
     }
@@ -164,55 +184,87 @@ impl<I: Data, R: Data, W: Data> RequestParameter<'_, '_, I, R, W> {
         }
 
         // Processes share a handle only within a declaration, because others may reply with another type.
-        let name = format!("the client {} of {}", self.queue_name(), self.parameter.usage.name);
+        let name = format!(
+            "the client {} of {}",
+            self.queue_name(),
+            self.parameter.usage.name
+        );
         let survey = |usage: &Usage, plan: &mut Plan| {
             usage.configurable(plan, &["capacity"]);
-            plan.durable.extend((self.overlap == Some(true)).then(|| usage.own_pattern()));
+            plan.durable
+                .extend((self.overlap == Some(true)).then(|| usage.own_pattern()));
         };
-        self.parameter.bind(survey, |usage @ Usage { target, .. }, start @ Start { core, .. }| {
-            let client = core.shared(&name, || Ok::<_, Error>(ClientHandle::<R, A>::new(usage.capacity(start))))?;
-            if let Some(is_durable) = self.overlap {
-                let open_count = is_durable.then(|| {
-                    let stored = core.stored_name(&usage.own_pattern(), Some(&usage.id))?;
-                    Ok::<_, Error>(Durable::new(&core.wal()?, &stored, 0)?)
-                });
-                client.expect_overlap(usage.id.clone(), open_count.transpose()?);
-            }
+        self.parameter.bind(
+            survey,
+            |usage @ Usage { target, .. }, start @ Start { core, .. }| {
+                let client = core.shared(&name, || {
+                    Ok::<_, Error>(ClientHandle::<R, A>::new(usage.capacity(start)))
+                })?;
+                if let Some(is_durable) = self.overlap {
+                    let open_count = is_durable.then(|| {
+                        let stored = core.stored_name(&usage.own_pattern(), Some(&usage.id))?;
+                        Ok::<_, Error>(Durable::new(&core.wal()?, &stored, 0)?)
+                    });
+                    client.expect_overlap(usage.id.clone(), open_count.transpose()?);
+                }
 
-            let queue = client.requests();
-            core.provide(target.process, CLIENT, client.clone());
-            match self.filter.filter(|_| self.is_declared) {
-                Some(filter) => core.provide(target.process, target.parameter, CheckedClient { client, filter }),
-                None => core.provide(target.process, target.parameter, client),
-            }
-            Ok(adapt(AnyIndex::<_, I>::new(queue)))
-        })
+                let queue = client.requests();
+                core.provide(target.process, CLIENT, client.clone());
+                match self.filter.filter(|_| self.is_declared) {
+                    Some(filter) => core.provide(
+                        target.process,
+                        target.parameter,
+                        CheckedClient { client, filter },
+                    ),
+                    None => core.provide(target.process, target.parameter, client),
+                }
+                Ok(adapt(AnyIndex::<_, I>::new(queue)))
+            },
+        )
     }
 
     /// Binds `Requests` to a queue.
     pub fn requests(self) -> Result<Erased<I, R, W>> {
         let name = format!("the requests {}", self.queue_name());
         let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["capacity"]);
-        self.parameter.bind(survey, |usage @ Usage { target, .. }, start @ Start { core, .. }| {
-            let (sender, queue) = core.shared(&name, || Ok::<_, Error>(input::<R>(usage.capacity(start))))?;
-            if let Some(Console(ports)) = usage.console(start) {
-                let queue = Box::new((sender.clone(), self.filter.clone()));
-                ports.lock().push(Port::Requests { id: usage.id.clone(), parameter: target.parameter, queue });
-            }
+        self.parameter.bind(
+            survey,
+            |usage @ Usage { target, .. }, start @ Start { core, .. }| {
+                let (sender, queue) =
+                    core.shared(&name, || Ok::<_, Error>(input::<R>(usage.capacity(start))))?;
+                if let Some(Console(ports)) = usage.console(start) {
+                    let queue = Box::new((sender.clone(), self.filter.clone()));
+                    ports.lock().push(Port::Requests {
+                        id: usage.id.clone(),
+                        parameter: target.parameter,
+                        queue,
+                    });
+                }
 
-            match self.filter.filter(|_| self.is_declared) {
-                Some(filter) => core.provide(target.process, target.parameter, CheckedSender { sender, filter }),
-                None => core.provide(target.process, target.parameter, sender),
-            }
-            Ok(adapt(AnyIndex::<_, I>::new(queue)))
-        })
+                match self.filter.filter(|_| self.is_declared) {
+                    Some(filter) => core.provide(
+                        target.process,
+                        target.parameter,
+                        CheckedSender { sender, filter },
+                    ),
+                    None => core.provide(target.process, target.parameter, sender),
+                }
+                Ok(adapt(AnyIndex::<_, I>::new(queue)))
+            },
+        )
     }
 }
 
 impl<'p, 'a, I: Data, R: Data, W: Data> Parameter<'p, 'a, I, R, W> {
     /// Continues the description of a parameter that is mapped via `Requests`.
     pub fn for_requests(self) -> RequestParameter<'p, 'a, I, R, W> {
-        RequestParameter { parameter: self, filter: None, is_declared: false, is_private: false, overlap: None }
+        RequestParameter {
+            parameter: self,
+            filter: None,
+            is_declared: false,
+            is_private: false,
+            overlap: None,
+        }
     }
 }
 
@@ -229,8 +281,14 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             return self.replies();
         }
         let open = |usage: &Usage, start: &Start<'_>| {
-            let client = start.core.provided::<ClientHandle<Q, W>>(usage.target.process, CLIENT);
-            Ok(adapt(AnyIndex::<_, I>::new(client.expect("the requests are bound before their replies").replies())))
+            let client = start
+                .core
+                .provided::<ClientHandle<Q, W>>(usage.target.process, CLIENT);
+            Ok(adapt(AnyIndex::<_, I>::new(
+                client
+                    .expect("the requests are bound before their replies")
+                    .replies(),
+            )))
         };
         self.bind(|_, _| {}, open)
     }
@@ -238,8 +296,11 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Returns `true` if the parameter cannot share a client handle with the binding `partner`.
     fn is_alone(&self, partner: &str) -> bool {
         let is_on_console = matches!(&self.node.mode, super::Mode::Start(start) if self.usage.console(start).is_some());
-        let Bindings { binders, unpaired, .. } = self.node.bindings;
-        let is_unpaired = unpaired.contains(partner) || unpaired.contains(self.usage.target.binding);
+        let Bindings {
+            binders, unpaired, ..
+        } = self.node.bindings;
+        let is_unpaired =
+            unpaired.contains(partner) || unpaired.contains(self.usage.target.binding);
         is_on_console || is_unpaired || binders.contains_key(partner)
     }
 
@@ -256,14 +317,23 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                 let name = format!("the replies of `{}`", usage.own_name());
                 let (queue, receiver) = Backlog::<W>::open(name, usage.capacity(start));
                 if let Some(Console(ports)) = usage.console(start) {
-                    ports.lock().push(Port::Replies { id: usage.id.clone(), queue: Box::new(receiver.clone()) });
+                    ports.lock().push(Port::Replies {
+                        id: usage.id.clone(),
+                        queue: Box::new(receiver.clone()),
+                    });
                 }
                 (queue, receiver)
             };
 
-            let kind = format!("replies of the type {} at {:?} in", type_name::<W>(), usage.keys);
+            let kind = format!(
+                "replies of the type {} at {:?} in",
+                type_name::<W>(),
+                usage.keys
+            );
             let (queue, receiver) = usage.per_process(start.core, &kind, open)?;
-            start.core.provide(target.process, target.parameter, receiver);
+            start
+                .core
+                .provide(target.process, target.parameter, receiver);
             Ok(adapt(AnyIndex::<_, I>::new(queue)))
         })
     }

@@ -28,7 +28,8 @@ impl<K: Data, M: Data> MappingMacro for LinkEnd<K, M> {
     }
 
     fn write(&mut self, section: &mut Section, index: &K, message: M) -> StepResult<()> {
-        self.mailboxes.write_own(section, index, message, self.bound)
+        self.mailboxes
+            .write_own(section, index, message, self.bound)
     }
 
     fn class(&self) -> Durability {
@@ -53,8 +54,16 @@ impl Usage {
         self.configurable(plan, &["capacity", "max_frame", "max_message"]);
         plan.members.entry(channel).or_default().insert(process);
         for key in inboxes {
-            plan.inboxes.entry(channel).or_default().entry(key.clone()).or_insert(process);
-            plan.claims.entry(channel).or_default().push(Claim { process, key: Some(key), is_written: true });
+            plan.inboxes
+                .entry(channel)
+                .or_default()
+                .entry(key.clone())
+                .or_insert(process);
+            plan.claims.entry(channel).or_default().push(Claim {
+                process,
+                key: Some(key),
+                is_written: true,
+            });
         }
     }
 
@@ -64,7 +73,13 @@ impl Usage {
             Value::Seq(parts) if parts.iter().next() == Some(&self.id) => true,
             key => **key == self.id,
         };
-        link.indices.as_ref().unwrap_or(&self.domain).iter().filter(is_own).cloned().collect()
+        link.indices
+            .as_ref()
+            .unwrap_or(&self.domain)
+            .iter()
+            .filter(is_own)
+            .cloned()
+            .collect()
     }
 
     fn open_link<K: Data, M: Data>(
@@ -73,8 +88,15 @@ impl Usage {
         delivery: Delivery,
         bound: Option<usize>,
     ) -> Result<LinkEnd<K, M>> {
-        let mailboxes = start.core.mailboxes(self.target.channel(), delivery, &self.target.settings(start.core))?;
-        Ok(LinkEnd { mailboxes, bound: bound.unwrap_or(usize::MAX) })
+        let mailboxes = start.core.mailboxes(
+            self.target.channel(),
+            delivery,
+            &self.target.settings(start.core),
+        )?;
+        Ok(LinkEnd {
+            mailboxes,
+            bound: bound.unwrap_or(usize::MAX),
+        })
     }
 }
 
@@ -114,13 +136,22 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     }
 
     /// Binds a reliable [link](Self::link) on which the process has at most `capacity` messages in transit to an inbox.
-    pub fn bounded_link<K: Data, M: Data>(self, capacity: impl FnOnce() -> Eval<i64>) -> Result<Erased<I, R, W>> {
+    pub fn bounded_link<K: Data, M: Data>(
+        self,
+        capacity: impl FnOnce() -> Eval<i64>,
+    ) -> Result<Erased<I, R, W>> {
         // The capacity may have no value for a process that never sends.
-        let bound = capacity().ok().map(|capacity| usize::try_from(capacity.max(0)).unwrap_or(usize::MAX));
+        let bound = capacity()
+            .ok()
+            .map(|capacity| usize::try_from(capacity.max(0)).unwrap_or(usize::MAX));
         self.bind_link::<K, M>(Delivery::Reliable, bound)
     }
 
-    fn bind_link<K: Data, M: Data>(mut self, delivery: Delivery, bound: Option<usize>) -> Result<Erased<I, R, W>> {
+    fn bind_link<K: Data, M: Data>(
+        mut self,
+        delivery: Delivery,
+        bound: Option<usize>,
+    ) -> Result<Erased<I, R, W>> {
         self.usage.target.is_joint = true;
         if let Some(link) = self.link_plan() {
             link.bounds.extend(bound);
@@ -128,11 +159,17 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
 
         let survey = |usage: &Usage, plan: &mut Plan| {
             let channel = usage.target.channel();
-            plan.durable.extend((delivery == Delivery::Durable).then(|| channel.to_owned()));
-            let inboxes = usage.keys.clone().unwrap_or_else(|| usage.own_inboxes(&plan.links[channel]));
+            plan.durable
+                .extend((delivery == Delivery::Durable).then(|| channel.to_owned()));
+            let inboxes = usage
+                .keys
+                .clone()
+                .unwrap_or_else(|| usage.own_inboxes(&plan.links[channel]));
             usage.join_link(plan, inboxes);
         };
-        self.bind(survey, |usage, start| Ok(adapt(usage.open_link::<K, M>(start, delivery, bound)?)))
+        self.bind(survey, |usage, start| {
+            Ok(adapt(usage.open_link::<K, M>(start, delivery, bound)?))
+        })
     }
 
     /// Binds a write to several receivers of a link.
@@ -142,6 +179,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             plan.links.entry(usage.target.channel()).or_default();
             usage.join_link(plan, Vec::new());
         };
-        self.bind(survey, |usage, start| Ok(adapt(Each(usage.open_link::<K, M>(start, delivery, None)?))))
+        self.bind(survey, |usage, start| {
+            Ok(adapt(Each(usage.open_link::<K, M>(start, delivery, None)?)))
+        })
     }
 }

@@ -49,7 +49,10 @@ impl<S, T: Data> Local<S> for Field<S, T> {
 impl<A: Archetype> DurableLocals<A> {
     /// Wraps an archetype that is in its initial state.
     pub fn new(archetype: A) -> Self {
-        Self { archetype, locals: Vec::new() }
+        Self {
+            archetype,
+            locals: Vec::new(),
+        }
     }
 
     /// Makes the local variable `name` durable, and recovers its value. `of` finds the variable in the state.
@@ -59,7 +62,9 @@ impl<A: Archetype> DurableLocals<A> {
         name: &'static str,
         of: fn(&mut A::State) -> &mut T,
     ) -> Result<Self> {
-        if let Some((core, stored_name)) = process.storage(format!("{}(_).{name}", self.archetype.name()))? {
+        if let Some((core, stored_name)) =
+            process.storage(format!("{}(_).{name}", self.archetype.name()))?
+        {
             let value = of(self.archetype.state_mut());
             let stored = Durable::new(&core.wal()?, &stored_name, value.clone())?;
             *value = stored.load();
@@ -124,8 +129,12 @@ impl<A: Archetype> Archetype for DurableLocals<A> {
     }
 
     fn step(&mut self, section: &mut Section) -> StepResult<()> {
-        self.locals.iter_mut().try_for_each(|local| local.load(self.archetype.state_mut(), section))?;
+        self.locals
+            .iter_mut()
+            .try_for_each(|local| local.load(self.archetype.state_mut(), section))?;
         self.archetype.step(section)?;
-        self.locals.iter_mut().try_for_each(|local| local.store(self.archetype.state_mut(), section))
+        self.locals
+            .iter_mut()
+            .try_for_each(|local| local.store(self.archetype.state_mut(), section))
     }
 }

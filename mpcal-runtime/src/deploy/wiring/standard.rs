@@ -53,9 +53,17 @@ impl Usage {
             (None, _) | (_, None) => true,
         };
 
-        let aliases = self.target.variable.and_then(|variable| core.plan.aliases.get(variable));
-        let of_process = aliases.into_iter().flatten().filter(|alias| alias.process == self.name);
-        of_process.filter(|alias| alias.parameter != self.target.parameter).filter(overlaps)
+        let aliases = self
+            .target
+            .variable
+            .and_then(|variable| core.plan.aliases.get(variable));
+        let of_process = aliases
+            .into_iter()
+            .flatten()
+            .filter(|alias| alias.process == self.name);
+        of_process
+            .filter(|alias| alias.parameter != self.target.parameter)
+            .filter(overlaps)
     }
 
     /// Returns the resource of one `kind` that the process has for the variable. The first parameter creates it.
@@ -65,11 +73,19 @@ impl Usage {
         kind: &str,
         make: impl FnOnce() -> T,
     ) -> Result<T> {
-        if self.siblings(core).any(|sibling| sibling.provider == Provider::Program) {
+        if self
+            .siblings(core)
+            .any(|sibling| sibling.provider == Provider::Program)
+        {
             self.warn_of_split("a binding");
         }
 
-        let name = format!("the {kind} {} of {}({})", self.storage_name(), self.name, self.id);
+        let name = format!(
+            "the {kind} {} of {}({})",
+            self.storage_name(),
+            self.name,
+            self.id
+        );
         core.shared(&name, || Ok(make()))
     }
 
@@ -89,11 +105,22 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     pub fn failure_detector(self) -> Result<Erased<I, R, W>> {
         let open = |usage: &Usage, start: &Start<'_>| {
             if TypeId::of::<I>() == TypeId::of::<()>() {
-                return Err(Error::new("a failure detector needs the id of a process: pass its variable with `[_]`"));
+                return Err(Error::new(
+                    "a failure detector needs the id of a process: pass its variable with `[_]`",
+                ));
             }
 
-            let detector = start.core.detector(&usage.storage_name(), indices::<I>(&usage.domain))?;
-            let is_deployed = |id: &I| start.core.plan.processes.iter().any(|process| process.id == id.to_value());
+            let detector = start
+                .core
+                .detector(&usage.storage_name(), indices::<I>(&usage.domain))?;
+            let is_deployed = |id: &I| {
+                start
+                    .core
+                    .plan
+                    .processes
+                    .iter()
+                    .any(|process| process.id == id.to_value())
+            };
             let (deployed, modelled) = indices::<I>(&usage.domain).partition(is_deployed);
 
             let watcher = Watcher {
@@ -129,15 +156,19 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         }
         let survey = |usage: &Usage, plan: &mut Plan| {
             usage.configurable(plan, &["timeout", "concurrency"]);
-            plan.durable.extend((is_durable && factory.is_some()).then(|| usage.own_pattern()));
+            plan.durable
+                .extend((is_durable && factory.is_some()).then(|| usage.own_pattern()));
             if factory.is_none() {
                 usage.require(plan, bindings, "Call", "call");
             }
         };
         self.bind(survey, |usage, Start { core, .. }| {
-            let Some(factory) = factory else { return Ok(usage.in_memory("Call", in_memory)) };
-            let factory =
-                factory.downcast_ref::<ServiceFactory<W>>().expect("a `call_` method has its parameter's type");
+            let Some(factory) = factory else {
+                return Ok(usage.in_memory("Call", in_memory));
+            };
+            let factory = factory
+                .downcast_ref::<ServiceFactory<W>>()
+                .expect("a `call_` method has its parameter's type");
             let service = core.shared(&format!("the service {}", usage.target.binding), || {
                 let (settings, default) = (usage.target.settings(core), CallConfig::default());
                 let service = factory(&CallConfig {
@@ -154,7 +185,10 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
 
             let table = usage.per_process(core, "calls", CallTable::new)?;
             if is_durable {
-                table.log_in(&core.wal()?, &core.stored_name(&usage.own_pattern(), Some(&usage.id))?)?;
+                table.log_in(
+                    &core.wal()?,
+                    &core.stored_name(&usage.own_pattern(), Some(&usage.id))?,
+                )?;
             }
             Ok(Erased::new(service.queueing_caller(table)))
         })

@@ -28,7 +28,11 @@ impl Usage {
     fn durations(&self, core: &NodeCore) -> Range<Duration> {
         let own = configured_durations(&self.target, core);
         let inherited = self.siblings(core).find_map(|sibling| {
-            let target = Target { parameter: sibling.parameter, binding: sibling.binding, ..self.target };
+            let target = Target {
+                parameter: sibling.parameter,
+                binding: sibling.binding,
+                ..self.target
+            };
             configured_durations(&target, core)
         });
 
@@ -42,11 +46,14 @@ impl Usage {
 impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     /// Binds a `Timer` or a `Timeout`.
     pub fn timer(self) -> Result<Erased<I, R, W>> {
-        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["duration", "jitter"]);
+        let survey =
+            |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["duration", "jitter"]);
         self.bind(survey, |usage, Start { core, .. }| {
             let durations = usage.durations(core);
             let kind = format!("timers of {durations:?}");
-            usage.per_process(core, &kind, || TimerTable::<Value>::countdowns(durations)).map(adapt)
+            usage
+                .per_process(core, &kind, || TimerTable::<Value>::countdowns(durations))
+                .map(adapt)
         })
     }
 
@@ -60,11 +67,17 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         self.lease_timer("grants", TimerTable::grantors)
     }
 
-    fn lease_timer(mut self, kind: &str, make: fn(&LeaseConfig) -> TimerTable<Value>) -> Result<Erased<I, R, W>> {
+    fn lease_timer(
+        mut self,
+        kind: &str,
+        make: fn(&LeaseConfig) -> TimerTable<Value>,
+    ) -> Result<Erased<I, R, W>> {
         // A lease is safe only if both ends agree on its duration.
         self.usage.target.is_joint = true;
 
-        let survey = |usage: &Usage, plan: &mut Plan| usage.configurable(plan, &["duration", "drift_percent"]);
+        let survey = |usage: &Usage, plan: &mut Plan| {
+            usage.configurable(plan, &["duration", "drift_percent"])
+        };
         self.bind(survey, |usage, Start { core, .. }| {
             let settings = usage.target.settings(core);
             let default = LeaseConfig::default();

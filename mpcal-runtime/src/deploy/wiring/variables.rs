@@ -67,20 +67,31 @@ impl<T: Data> Variable<T> {
 }
 
 /// A cell that holds a variable or one of its entries.
-trait Store: MappingMacro<Index = (), Read = Self::Stored, Write = Self::Stored> + Clone + Sync {
+trait Store:
+    MappingMacro<Index = (), Read = Self::Stored, Write = Self::Stored> + Clone + Sync
+{
     type Stored: Data;
 
     const IS_DURABLE: bool;
 
     /// Opens the cell of the variable `name`, or of its entry at `index`. `initial` is in the node's memory, where an
     /// in-memory mapping macro may also use it.
-    fn open(core: &NodeCore, name: &str, index: Option<&Value>, initial: &Shared<Self::Stored>) -> Result<Self>;
+    fn open(
+        core: &NodeCore,
+        name: &str,
+        index: Option<&Value>,
+        initial: &Shared<Self::Stored>,
+    ) -> Result<Self>;
 
     fn committed(&self) -> Self::Stored;
 
     fn next_version(self, seen: u64) -> Boxed<u64>;
 
-    fn change(&mut self, section: &mut Section, change: impl FnOnce(&mut Self::Stored) -> Eval<()>) -> StepResult<()>;
+    fn change(
+        &mut self,
+        section: &mut Section,
+        change: impl FnOnce(&mut Self::Stored) -> Eval<()>,
+    ) -> StepResult<()>;
 }
 
 impl<T: Data> Store for Shared<T> {
@@ -89,7 +100,10 @@ impl<T: Data> Store for Shared<T> {
     const IS_DURABLE: bool = false;
 
     fn open(core: &NodeCore, name: &str, index: Option<&Value>, initial: &Self) -> Result<Self> {
-        core.shared(&format!("the variable {}", fill(&pattern(name, index), index)), || Ok(initial.clone()))
+        core.shared(
+            &format!("the variable {}", fill(&pattern(name, index), index)),
+            || Ok(initial.clone()),
+        )
     }
 
     fn committed(&self) -> T {
@@ -100,7 +114,11 @@ impl<T: Data> Store for Shared<T> {
         Box::pin(async move { self.changed(seen).await })
     }
 
-    fn change(&mut self, section: &mut Section, change: impl FnOnce(&mut T) -> Eval<()>) -> StepResult<()> {
+    fn change(
+        &mut self,
+        section: &mut Section,
+        change: impl FnOnce(&mut T) -> Eval<()>,
+    ) -> StepResult<()> {
         Ok(change(self.get_mut(section))?)
     }
 }
@@ -110,10 +128,19 @@ impl<T: Data> Store for Durable<T> {
 
     const IS_DURABLE: bool = true;
 
-    fn open(core: &NodeCore, name: &str, index: Option<&Value>, initial: &Shared<T>) -> Result<Self> {
-        let (wal, name) = (core.wal()?, &core.stored_name(&pattern(name, index), index)?);
+    fn open(
+        core: &NodeCore,
+        name: &str,
+        index: Option<&Value>,
+        initial: &Shared<T>,
+    ) -> Result<Self> {
+        let (wal, name) = (
+            core.wal()?,
+            &core.stored_name(&pattern(name, index), index)?,
+        );
         // Starting from the initial value would silently drop the stored one.
-        let is_other_layout = |stored: &String| is_entry_of(stored, name) || is_entry_of(name, stored);
+        let is_other_layout =
+            |stored: &String| is_entry_of(stored, name) || is_entry_of(name, stored);
         if let Some(stored) = wal.unclaimed().into_iter().find(is_other_layout) {
             return Err(Error::new(format!(
                 "the log stores `{stored}`, but the model now needs `{name}`: a variable is stored by entry only while \
@@ -132,7 +159,11 @@ impl<T: Data> Store for Durable<T> {
         Box::pin(async move { self.changed(seen).await })
     }
 
-    fn change(&mut self, section: &mut Section, change: impl FnOnce(&mut T) -> Eval<()>) -> StepResult<()> {
+    fn change(
+        &mut self,
+        section: &mut Section,
+        change: impl FnOnce(&mut T) -> Eval<()>,
+    ) -> StepResult<()> {
         let mut value = self.read(section, &())?;
         change(&mut value)?;
         self.write(section, &(), value)
@@ -144,15 +175,19 @@ fn pattern(variable: &str, index: Option<&Value>) -> String {
 }
 
 fn is_entry_of(entry: &str, variable: &str) -> bool {
-    entry.strip_prefix(variable).is_some_and(|rest| rest.starts_with('['))
+    entry
+        .strip_prefix(variable)
+        .is_some_and(|rest| rest.starts_with('['))
 }
 
 impl Usage {
     /// Records that the process uses a plain variable. `is_whole` is `true` if it needs the variable in one cell.
     fn claim_plain(&self, plan: &mut Plan, is_whole: bool, is_durable: bool) {
         self.claim(plan);
-        plan.undivided.extend(self.target.variable.filter(|_| is_whole));
-        plan.durable_variables.extend(self.target.variable.filter(|_| is_durable));
+        plan.undivided
+            .extend(self.target.variable.filter(|_| is_whole));
+        plan.durable_variables
+            .extend(self.target.variable.filter(|_| is_durable));
     }
 }
 
@@ -174,12 +209,20 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
     }
 
     /// Binds a volatile variable that is passed with `arity` indices, and whose entries have the type `E`.
-    pub fn entries<E: Data, T: Data>(self, initial: &Shared<T>, arity: usize) -> Result<Erased<I, R, W>> {
+    pub fn entries<E: Data, T: Data>(
+        self,
+        initial: &Shared<T>,
+        arity: usize,
+    ) -> Result<Erased<I, R, W>> {
         self.indexed::<Shared<E>, Shared<T>>(initial, arity)
     }
 
     /// Binds a durable variable that is passed with `arity` indices, and whose entries have the type `E`.
-    pub fn durable_entries<E: Data, T: Data>(self, initial: &Shared<T>, arity: usize) -> Result<Erased<I, R, W>> {
+    pub fn durable_entries<E: Data, T: Data>(
+        self,
+        initial: &Shared<T>,
+        arity: usize,
+    ) -> Result<Erased<I, R, W>> {
         self.indexed::<Durable<E>, Durable<T>>(initial, arity)
     }
 
@@ -190,7 +233,9 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         get: Get<T, I, E>,
         get_mut: GetMut<T, I, E>,
     ) -> Result<Erased<I, R, W>> {
-        self.whole_with(initial, |cell: Shared<T>| adapt(NestedEntries { cell, get, get_mut }))
+        self.whole_with(initial, |cell: Shared<T>| {
+            adapt(NestedEntries { cell, get, get_mut })
+        })
     }
 
     /// Binds a durable variable that is passed with several indices, each of which has a static type.
@@ -200,7 +245,9 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         get: Get<T, I, E>,
         get_mut: GetMut<T, I, E>,
     ) -> Result<Erased<I, R, W>> {
-        self.whole_with(initial, |cell: Durable<T>| adapt(NestedEntries { cell, get, get_mut }))
+        self.whole_with(initial, |cell: Durable<T>| {
+            adapt(NestedEntries { cell, get, get_mut })
+        })
     }
 
     fn whole<C: Store>(self, initial: &Shared<C::Stored>) -> Result<Erased<I, R, W>> {
@@ -217,13 +264,21 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
         let survey = |usage: &Usage, plan: &mut Plan| usage.claim_plain(plan, true, C::IS_DURABLE);
         self.bind(survey, |usage, Start { core, .. }| {
             let cell = C::open(core, &usage.storage_name(), None, initial)?;
-            core.provide(usage.target.process, usage.target.parameter, Variable::new(&cell, |value| value));
+            core.provide(
+                usage.target.process,
+                usage.target.parameter,
+                Variable::new(&cell, |value| value),
+            );
             Ok(view(cell))
         })
     }
 
     /// Binds a variable with indices to cells of the type `E` for its entries, or to one cell of the type `C`.
-    fn indexed<E: Store, C: Store>(mut self, initial: &Shared<C::Stored>, arity: usize) -> Result<Erased<I, R, W>> {
+    fn indexed<E: Store, C: Store>(
+        mut self,
+        initial: &Shared<C::Stored>,
+        arity: usize,
+    ) -> Result<Erased<I, R, W>> {
         self.usage.provider = Provider::Variable;
         let survey = |usage: &Usage, plan: &mut Plan| {
             usage.claim_plain(plan, arity > 1 || usage.keys.is_none(), C::IS_DURABLE);
@@ -238,16 +293,23 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                 Some((index, entry))
             };
             let keys = usage.keys.as_ref().filter(|_| arity == 1);
-            let entries: Option<Vec<_>> = keys.map(|keys| keys.iter().filter_map(entry_at).collect());
-            let is_divided = usage.target.variable.is_none_or(|variable| !core.plan.undivided.contains(variable));
+            let entries: Option<Vec<_>> =
+                keys.map(|keys| keys.iter().filter_map(entry_at).collect());
+            let is_divided = usage
+                .target
+                .variable
+                .is_none_or(|variable| !core.plan.undivided.contains(variable));
             match entries {
                 Some(entries) if is_divided => {
                     let open = |(index, entry): (I, E::Stored)| {
-                        let cell = E::open(core, &name, Some(&index.to_value()), &Shared::new(entry))?;
+                        let cell =
+                            E::open(core, &name, Some(&index.to_value()), &Shared::new(entry))?;
                         Ok((index, cell))
                     };
                     let cells: Vec<_> = entries.into_iter().map(open).collect::<Result<_>>()?;
-                    let [(index, cell)] = &cells[..] else { return Ok(adapt(Family::from_iter(cells))) };
+                    let [(index, cell)] = &cells[..] else {
+                        return Ok(adapt(Family::from_iter(cells)));
+                    };
                     core.provide(process, parameter, Variable::new(cell, |value| value));
                     Ok(adapt(Own::new(index.clone(), cell.clone())))
                 }
@@ -256,12 +318,18 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                     match entries.as_deref() {
                         Some([(index, first)]) => {
                             let (index, first) = (index.clone(), first.clone());
-                            let load = move |whole| entry(&whole, &index, 1).unwrap_or_else(|_| first.clone());
+                            let load = move |whole| {
+                                entry(&whole, &index, 1).unwrap_or_else(|_| first.clone())
+                            };
                             core.provide(process, parameter, Variable::new(&cell, load));
                         }
                         _ => core.provide(process, parameter, Variable::new(&cell, |value| value)),
                     }
-                    Ok(adapt(Entries::<C, I, E::Stored> { cell, arity, types: PhantomData }))
+                    Ok(adapt(Entries::<C, I, E::Stored> {
+                        cell,
+                        arity,
+                        types: PhantomData,
+                    }))
                 }
             }
         })
@@ -287,7 +355,8 @@ impl<C: Store, I: Data, E: Data> MappingMacro for Entries<C, I, E> {
 
     fn write(&mut self, section: &mut Section, index: &I, value: E) -> StepResult<()> {
         let arity = self.arity;
-        self.cell.change(section, |whole| set_entry(whole, index, arity, value))
+        self.cell
+            .change(section, |whole| set_entry(whole, index, arity, value))
     }
 
     fn class(&self) -> Durability {
@@ -318,7 +387,9 @@ impl<C: Store, I: Data, E: Data> MappingMacro for NestedEntries<C, I, E> {
 
     fn write(&mut self, section: &mut Section, index: &I, value: E) -> StepResult<()> {
         let get_mut = self.get_mut;
-        self.cell.change(section, |whole| get_mut(whole, index).map(|entry| *entry = value))
+        self.cell.change(section, |whole| {
+            get_mut(whole, index).map(|entry| *entry = value)
+        })
     }
 
     fn class(&self) -> Durability {
@@ -347,19 +418,34 @@ fn entry<T: Data, I: Data, E: Data>(whole: &T, index: &I, arity: usize) -> Eval<
     if let (Some(sequence), Some(position)) = (any.downcast_ref::<Seq<E>>(), position) {
         return sequence.at(*position).cloned();
     }
-    convert(path(index, arity).iter().try_fold(&whole.to_value(), value_at)?.clone())
+    convert(
+        path(index, arity)
+            .iter()
+            .try_fold(&whole.to_value(), value_at)?
+            .clone(),
+    )
 }
 
 /// Replaces the entry of `whole` at `index`.
-fn set_entry<T: Data, I: Data, E: Data>(whole: &mut T, index: &I, arity: usize, value: E) -> Eval<()> {
-    let (any, position) = (&mut *whole as &mut dyn Any, (index as &dyn Any).downcast_ref::<i64>());
+fn set_entry<T: Data, I: Data, E: Data>(
+    whole: &mut T,
+    index: &I,
+    arity: usize,
+    value: E,
+) -> Eval<()> {
+    let (any, position) = (
+        &mut *whole as &mut dyn Any,
+        (index as &dyn Any).downcast_ref::<i64>(),
+    );
     if let (Some(function), 1) = (any.downcast_mut::<Function<I, E>>(), arity) {
         *function.at_mut(index)? = value;
     } else if let (Some(sequence), Some(position)) = (any.downcast_mut::<Seq<E>>(), position) {
         *sequence.at_mut(*position)? = value;
     } else {
         let mut dynamic = whole.to_value();
-        *path(index, arity).iter().try_fold(&mut dynamic, value_index_mut)? = value.to_value();
+        *path(index, arity)
+            .iter()
+            .try_fold(&mut dynamic, value_index_mut)? = value.to_value();
         *whole = T::from_value(&dynamic)?;
     }
     Ok(())

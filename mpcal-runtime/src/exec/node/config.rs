@@ -35,7 +35,9 @@ use toml::Spanned;
 
 use crate::base::identity::Identity;
 use crate::host::{Address, Listener};
-use crate::resource::{Delivery, MailboxConfig, Mailboxes, MailboxesBuilder, Message, Peers, Secret};
+use crate::resource::{
+    Delivery, MailboxConfig, Mailboxes, MailboxesBuilder, Message, Peers, Secret,
+};
 use crate::value::Data;
 use crate::wal::{Wal, WalConfig};
 
@@ -162,11 +164,28 @@ pub(crate) struct ConfigSource<'t> {
 }
 
 impl ConfigSource<'_> {
-    pub(crate) fn error(&self, span: Option<Range<usize>>, message: impl Into<String>) -> ConfigError {
+    pub(crate) fn error(
+        &self,
+        span: Option<Range<usize>>,
+        message: impl Into<String>,
+    ) -> ConfigError {
         let at = span.map(|span| self.text.get(..span.start).unwrap_or(self.text));
         let line = at.map_or(0, |before| before.matches('\n').count() + 1);
-        let column = at.map_or(0, |before| before.rsplit('\n').next().unwrap_or_default().chars().count() + 1);
-        ConfigError { file: self.file.display().to_string(), line, column, message: message.into() }
+        let column = at.map_or(0, |before| {
+            before
+                .rsplit('\n')
+                .next()
+                .unwrap_or_default()
+                .chars()
+                .count()
+                + 1
+        });
+        ConfigError {
+            file: self.file.display().to_string(),
+            line,
+            column,
+            message: message.into(),
+        }
     }
 
     /// Resolves `path` relative to the configuration file's directory.
@@ -184,7 +203,11 @@ impl<K: Data> NodeConfig<K> {
         let path = path.as_ref();
         match fs::read_to_string(path) {
             Ok(text) => Self::parse(&text, path),
-            Err(error) => Err(ConfigSource { file: path, text: "" }.error(None, error.to_string())),
+            Err(error) => Err(ConfigSource {
+                file: path,
+                text: "",
+            }
+            .error(None, error.to_string())),
         }
     }
 
@@ -193,15 +216,26 @@ impl<K: Data> NodeConfig<K> {
     /// # Errors
     /// Fails in the same cases as [`load`](Self::load).
     pub fn parse(text: &str, path: impl AsRef<Path>) -> Result<Self, ConfigError> {
-        let source = ConfigSource { file: path.as_ref(), text };
-        let document: Document<K> = toml::from_str(text).map_err(|e| source.error(e.span(), e.message()))?;
+        let source = ConfigSource {
+            file: path.as_ref(),
+            text,
+        };
+        let document: Document<K> =
+            toml::from_str(text).map_err(|e| source.error(e.span(), e.message()))?;
         let listen = document.listen.as_ref();
-        let written = document.mailbox.iter().map(|mailbox| &mailbox.address).chain(listen.map(Spanned::get_ref));
+        let written = document
+            .mailbox
+            .iter()
+            .map(|mailbox| &mailbox.address)
+            .chain(listen.map(Spanned::get_ref));
         let sockets = names::resolve_now(written.collect());
         let mut addresses = BTreeMap::new();
         for Mailbox { index, address } in &document.mailbox {
             let (span, id) = (index.span(), index.get_ref().to_value());
-            if addresses.insert(index.get_ref().clone(), sockets[address]).is_some() {
+            if addresses
+                .insert(index.get_ref().clone(), sockets[address])
+                .is_some()
+            {
                 return Err(source.error(Some(span), format!("mailbox {id} is defined twice")));
             }
         }
@@ -210,10 +244,14 @@ impl<K: Data> NodeConfig<K> {
         for index in document.local {
             let (span, id) = (index.span(), index.get_ref().to_value());
             let Some(address) = addresses.get(index.get_ref()) else {
-                return Err(source.error(Some(span), format!("mailbox {id} has no `[[mailbox]]` entry")));
+                return Err(source.error(
+                    Some(span),
+                    format!("mailbox {id} has no `[[mailbox]]` entry"),
+                ));
             };
             if *here.get_or_insert(*address) != *address {
-                let message = format!("mailbox {id} must have the same address as the other local mailboxes");
+                let message =
+                    format!("mailbox {id} must have the same address as the other local mailboxes");
                 return Err(source.error(Some(span), message));
             }
             local.insert(index.into_inner());
@@ -221,19 +259,33 @@ impl<K: Data> NodeConfig<K> {
         if let Some(listen) = listen {
             let socket = sockets[listen.get_ref()];
             if names::is_placeholder(socket) {
-                let message =
-                    format!("cannot resolve `{}`: listen on an IP address, such as 0.0.0.0", listen.get_ref());
+                let message = format!(
+                    "cannot resolve `{}`: listen on an IP address, such as 0.0.0.0",
+                    listen.get_ref()
+                );
                 return Err(source.error(Some(listen.span()), message));
             }
             addresses.extend(local.iter().map(|index| (index.clone(), socket)));
         }
         for Mailbox { index, address } in &document.mailbox {
-            let address = if local.contains(index.get_ref()) { address } else { names::canonical(address, &sockets) };
+            let address = if local.contains(index.get_ref()) {
+                address
+            } else {
+                names::canonical(address, &sockets)
+            };
             names::remember(index.get_ref(), addresses[index.get_ref()], address);
         }
         let mailboxes = document.mailboxes.apply(&source)?;
-        let compact_at = document.compact_at.unwrap_or(WalConfig::default().compact_at);
-        Ok(Self { addresses, local, log: document.log.map(|log| source.path(&log)), compact_at, mailboxes })
+        let compact_at = document
+            .compact_at
+            .unwrap_or(WalConfig::default().compact_at);
+        Ok(Self {
+            addresses,
+            local,
+            log: document.log.map(|log| source.path(&log)),
+            compact_at,
+            mailboxes,
+        })
     }
 
     /// Returns a new address book with the mailboxes' addresses as the file gives them, including their host names.
@@ -241,7 +293,10 @@ impl<K: Data> NodeConfig<K> {
     /// Remote mailboxes whose addresses resolved to the same socket address all get the same one of those addresses.
     #[must_use]
     pub fn peers(&self) -> Peers<K> {
-        self.addresses.iter().map(|(index, socket)| (index.clone(), names::recall(index, *socket))).collect()
+        self.addresses
+            .iter()
+            .map(|(index, socket)| (index.clone(), names::recall(index, *socket)))
+            .collect()
     }
 
     /// Starts to listen, and returns a builder with the configured settings, local mailboxes and peers.
@@ -251,8 +306,14 @@ impl<K: Data> NodeConfig<K> {
     /// # Errors
     /// Fails if the node cannot listen on its address.
     pub async fn builder<M: Message>(&self, model: Identity) -> io::Result<MailboxesBuilder<K, M>> {
-        let builder = Mailboxes::builder(&MailboxConfig { model, ..self.mailboxes.clone() });
-        Ok(builder.optional_listener(self.listen().await?).local(self.local.iter().cloned()).peers(&self.peers()))
+        let builder = Mailboxes::builder(&MailboxConfig {
+            model,
+            ..self.mailboxes.clone()
+        });
+        Ok(builder
+            .optional_listener(self.listen().await?)
+            .local(self.local.iter().cloned())
+            .peers(&self.peers()))
     }
 
     /// Opens the configured mailboxes without a log.
@@ -278,9 +339,14 @@ impl<K: Data> NodeConfig<K> {
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
-    pub async fn durable<M: Message>(&self, model: Identity, wal: &Wal) -> io::Result<Mailboxes<K, M>> {
+    pub async fn durable<M: Message>(
+        &self,
+        model: Identity,
+        wal: &Wal,
+    ) -> io::Result<Mailboxes<K, M>> {
         if self.mailboxes.delivery != Delivery::Durable {
-            let message = "the mailboxes are not durable: add `delivery = \"durable\"` to `[mailboxes]`";
+            let message =
+                "the mailboxes are not durable: add `delivery = \"durable\"` to `[mailboxes]`";
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
         self.builder(model).await?.durable(wal, "mailboxes").open()
@@ -289,13 +355,23 @@ impl<K: Data> NodeConfig<K> {
     /// Opens the socket on which this node receives messages for its own mailboxes, which all share one address.
     /// Returns `None` if the node has no mailbox of its own.
     async fn listen(&self) -> io::Result<Option<Listener>> {
-        let entry = self.local.iter().find_map(|index| self.addresses.get_key_value(index));
-        let Some((index, socket)) = entry else { return Ok(None) };
-        let address = if names::is_placeholder(*socket) { names::recall(index, *socket) } else { (*socket).into() };
+        let entry = self
+            .local
+            .iter()
+            .find_map(|index| self.addresses.get_key_value(index));
+        let Some((index, socket)) = entry else {
+            return Ok(None);
+        };
+        let address = if names::is_placeholder(*socket) {
+            names::recall(index, *socket)
+        } else {
+            (*socket).into()
+        };
         let with_help = |error: io::Error| match error.kind() {
-            io::ErrorKind::NotFound | io::ErrorKind::AddrNotAvailable => {
-                io::Error::new(error.kind(), format!("{error}; set `listen` to an address of this machine"))
-            }
+            io::ErrorKind::NotFound | io::ErrorKind::AddrNotAvailable => io::Error::new(
+                error.kind(),
+                format!("{error}; set `listen` to an address of this machine"),
+            ),
             _ => error,
         };
         address.listen().await.map(Some).map_err(with_help)
@@ -307,9 +383,16 @@ impl<K: Data> NodeConfig<K> {
     /// # Errors
     /// Fails if the configuration names no log, or if [`Wal::open`] fails.
     pub fn open_log(&self, config: &WalConfig) -> io::Result<Wal> {
-        let missing =
-            || io::Error::new(io::ErrorKind::NotFound, "the configuration names no log: add `log = \"node.wal\"`");
-        let config = WalConfig { compact_at: self.compact_at, ..config.clone() };
+        let missing = || {
+            io::Error::new(
+                io::ErrorKind::NotFound,
+                "the configuration names no log: add `log = \"node.wal\"`",
+            )
+        };
+        let config = WalConfig {
+            compact_at: self.compact_at,
+            ..config.clone()
+        };
         Wal::open(self.log.as_ref().ok_or_else(missing)?, &config)
     }
 }
@@ -326,7 +409,11 @@ impl Settings {
 
     pub(crate) fn apply(self, source: &ConfigSource<'_>) -> Result<MailboxConfig, ConfigError> {
         let default = MailboxConfig::default();
-        let default = if self.allow_wire_5 { default.allow_wire_5() } else { default };
+        let default = if self.allow_wire_5 {
+            default.allow_wire_5()
+        } else {
+            default
+        };
         let secret = match self.secret_file {
             None => match self.secret_epoch {
                 None => None,
@@ -338,12 +425,16 @@ impl Settings {
             Some(path) => {
                 let span = path.span();
                 let path = source.path(path.get_ref());
-                let bytes = fs::read(&path)
-                    .map_err(|e| source.error(Some(span.clone()), format!("{}: {e}", path.display())))?;
+                let bytes = fs::read(&path).map_err(|e| {
+                    source.error(Some(span.clone()), format!("{}: {e}", path.display()))
+                })?;
                 // Ignore the trailing newline that editors add.
                 let bytes = bytes.trim_ascii().to_vec();
                 if bytes.len() < 16 {
-                    let message = format!("a secret must have at least 16 bytes, found {}", bytes.len());
+                    let message = format!(
+                        "a secret must have at least 16 bytes, found {}",
+                        bytes.len()
+                    );
                     return Err(source.error(Some(span), message));
                 }
                 let epoch = self.secret_epoch.map_or(0, Spanned::into_inner);
@@ -352,17 +443,28 @@ impl Settings {
         };
         #[cfg(not(feature = "tls"))]
         if let Some(table) = self.tls {
-            return Err(source.error(Some(table.span()), "`tls` requires the Cargo feature `tls` of mpcal-runtime"));
+            return Err(source.error(
+                Some(table.span()),
+                "`tls` requires the Cargo feature `tls` of mpcal-runtime",
+            ));
         }
         #[cfg(feature = "tls")]
         let tls = match self.tls {
             None => None,
             Some(files) => {
                 let span = files.span();
-                let TlsFiles { authority, certificate, key, name } = files.into_inner();
-                let [authority, certificate, key] = [authority, certificate, key].map(|path| source.path(&path));
+                let TlsFiles {
+                    authority,
+                    certificate,
+                    key,
+                    name,
+                } = files.into_inner();
+                let [authority, certificate, key] =
+                    [authority, certificate, key].map(|path| source.path(&path));
                 let tls = match name {
-                    Some(name) => crate::resource::Tls::from_files(authority, certificate, key, &name),
+                    Some(name) => {
+                        crate::resource::Tls::from_files(authority, certificate, key, &name)
+                    }
                     None => crate::resource::Tls::per_host(authority, certificate, key),
                 };
                 Some(tls.map_err(|e| source.error(Some(span), e.to_string()))?)

@@ -31,7 +31,9 @@ struct StateCell {
 
 impl Drop for StateCell {
     fn drop(&mut self) {
-        self.wal.release(&self.name, || self.last.lock().as_ref().map(ResourceContent::whole));
+        self.wal.release(&self.name, || {
+            self.last.lock().as_ref().map(ResourceContent::whole)
+        });
     }
 }
 
@@ -91,20 +93,33 @@ impl<A: Archetype> Stepper<A> {
             if let Some(content) = content {
                 let stored = content.bytes().ok_or_else(|| types.undecodable())?;
                 let state = match converter {
-                    Some(converter) => decode(&converter.payload(stored, Some(&encode(archetype.state())))?),
+                    Some(converter) => {
+                        decode(&converter.payload(stored, Some(&encode(archetype.state())))?)
+                    }
                     None => decode(stored),
                 };
                 *archetype.state_mut() = state.ok_or_else(|| types.undecodable())?;
                 last = Some(Entry::whole(&name, archetype.state()));
             }
-            Ok(Arc::new(StateCell { core: CellHeader::new(), wal, name, last: Mutex::new(last) }))
+            Ok(Arc::new(StateCell {
+                core: CellHeader::new(),
+                wal,
+                name,
+                last: Mutex::new(last),
+            }))
         })?;
         if !is_new {
             return Err(name_in_use(name));
         }
         archetype.on_recovery().map_err(io::Error::other)?;
 
-        let store = Some(StateStore { cell, encode: |name, state| Entry::whole(name, state) });
-        Ok(Self { store, ..Self::new(archetype) })
+        let store = Some(StateStore {
+            cell,
+            encode: |name, state| Entry::whole(name, state),
+        });
+        Ok(Self {
+            store,
+            ..Self::new(archetype)
+        })
     }
 }

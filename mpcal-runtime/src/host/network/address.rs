@@ -65,7 +65,10 @@ impl Address {
     /// Connecting fails if the name is longer than 255 bytes.
     #[must_use]
     pub fn channel(&self, name: &str) -> Self {
-        Self { target: self.target.clone(), channel: Some(name.into()) }
+        Self {
+            target: self.target.clone(),
+            channel: Some(name.into()),
+        }
     }
 
     /// Returns the name of the channel, if there is one.
@@ -115,7 +118,10 @@ impl Address {
                 Ok(_) => "the name has no address".to_owned(),
                 Err(error) => error.to_string(),
             };
-            Err(io::Error::new(io::ErrorKind::NotFound, format!("cannot resolve `{name}`: {reason}")))
+            Err(io::Error::new(
+                io::ErrorKind::NotFound,
+                format!("cannot resolve `{name}`: {reason}"),
+            ))
         })
     }
 
@@ -124,13 +130,17 @@ impl Address {
     /// # Errors
     /// Fails if the name cannot be resolved or no address can be bound. The message names this address.
     pub async fn listen(&self) -> io::Result<Listener> {
-        let context = |error: io::Error| io::Error::new(error.kind(), format!("cannot listen on {self}: {error}"));
+        let context = |error: io::Error| {
+            io::Error::new(error.kind(), format!("cannot listen on {self}: {error}"))
+        };
         let mut failure = io::Error::from(io::ErrorKind::AddrNotAvailable);
         for socket in self.resolve().await.map_err(context)? {
             match Listener::bind(socket).await {
                 Ok(listener) => return Ok(listener),
                 // Another address would hide that a second process is running as the same node.
-                Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(context(error)),
+                Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
+                    return Err(context(error))
+                }
                 Err(error) => failure = error,
             }
         }
@@ -177,7 +187,11 @@ impl Address {
     }
 
     /// Runs staggered connection attempts to the name's addresses, and returns the first that succeeds.
-    async fn race(&self, mut known: Vec<SocketAddr>, first: usize) -> io::Result<(Stream, SocketAddr)> {
+    async fn race(
+        &self,
+        mut known: Vec<SocketAddr>,
+        first: usize,
+    ) -> io::Result<(Stream, SocketAddr)> {
         let mut untried: VecDeque<SocketAddr> = known.iter().copied().collect();
         untried.rotate_left(first % known.len());
         let resolve_later = || {
@@ -189,7 +203,9 @@ impl Address {
         let (mut attempts, mut resolved) = (FuturesUnordered::new(), resolve_later());
         loop {
             if let Some(socket) = untried.pop_front() {
-                attempts.push(async move { Ok::<_, io::Error>((Stream::connect(socket).await?, socket)) });
+                attempts.push(async move {
+                    Ok::<_, io::Error>((Stream::connect(socket).await?, socket))
+                });
             }
             tokio::select! {
                 biased;
@@ -215,7 +231,10 @@ impl Address {
 
 impl From<SocketAddr> for Address {
     fn from(socket: SocketAddr) -> Self {
-        Self { target: Target::Socket(socket), channel: None }
+        Self {
+            target: Target::Socket(socket),
+            channel: None,
+        }
     }
 }
 
@@ -223,27 +242,49 @@ impl FromStr for Address {
     type Err = AddressError;
 
     fn from_str(text: &str) -> Result<Self, AddressError> {
-        let invalid = |reason| AddressError { text: text.to_owned(), reason };
+        let invalid = |reason| AddressError {
+            text: text.to_owned(),
+            reason,
+        };
         if text.contains("://") {
             return Err(invalid("it is a URL"));
         }
-        let (target, channel) = text.split_once('/').map_or((text, None), |(target, name)| (target, Some(name.into())));
+        let (target, channel) = text
+            .split_once('/')
+            .map_or((text, None), |(target, name)| (target, Some(name.into())));
         if let Ok(socket) = target.parse() {
-            return Ok(Self { target: Target::Socket(socket), channel });
+            return Ok(Self {
+                target: Target::Socket(socket),
+                channel,
+            });
         }
-        let (name, port) = target.rsplit_once(':').ok_or_else(|| invalid("it has no port"))?;
-        let port = port.parse().map_err(|_| invalid("the port is not a number from 0 to 65535"))?;
+        let (name, port) = target
+            .rsplit_once(':')
+            .ok_or_else(|| invalid("it has no port"))?;
+        let port = port
+            .parse()
+            .map_err(|_| invalid("the port is not a number from 0 to 65535"))?;
         // The standard library accepts an IPv6 address without brackets, so configuration files may contain one.
         if let Ok(ip) = name.parse() {
-            return Ok(Self { target: Target::Socket(SocketAddr::new(ip, port)), channel });
+            return Ok(Self {
+                target: Target::Socket(SocketAddr::new(ip, port)),
+                channel,
+            });
         }
         if name.is_empty() {
             return Err(invalid("it has no host"));
         }
-        if name.len() > MAX_NAME || !name.chars().all(|c| c.is_alphanumeric() || "-._:%".contains(c)) {
+        if name.len() > MAX_NAME
+            || !name
+                .chars()
+                .all(|c| c.is_alphanumeric() || "-._:%".contains(c))
+        {
             return Err(invalid("the host is malformed"));
         }
-        Ok(Self { target: Target::Name(name.into(), port), channel })
+        Ok(Self {
+            target: Target::Name(name.into(), port),
+            channel,
+        })
     }
 }
 
@@ -253,7 +294,9 @@ impl fmt::Display for Address {
             Target::Socket(socket) => write!(f, "{socket}")?,
             Target::Name(name, port) => write!(f, "{name}:{port}")?,
         }
-        self.channel.as_ref().map_or(Ok(()), |channel| write!(f, "/{channel}"))
+        self.channel
+            .as_ref()
+            .map_or(Ok(()), |channel| write!(f, "/{channel}"))
     }
 }
 
@@ -271,6 +314,8 @@ impl Serialize for Address {
 
 impl<'de> Deserialize<'de> for Address {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+        String::deserialize(deserializer)?
+            .parse()
+            .map_err(serde::de::Error::custom)
     }
 }

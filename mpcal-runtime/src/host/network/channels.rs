@@ -92,7 +92,11 @@ impl Channels {
         let (listener, table) = (listener.into(), Arc::<ChannelTable>::default());
         let address = listener.local_addr().ok();
         let task = host::spawn(table.clone().serve(listener));
-        Self(Arc::new(Port { table, address, task }))
+        Self(Arc::new(Port {
+            table,
+            address,
+            task,
+        }))
     }
 
     /// Sets the advice that ends the warning about a peer that names no channel. The default is to check the peer's
@@ -107,20 +111,34 @@ impl Channels {
     #[must_use]
     pub fn listener(&self, name: &str) -> Listener {
         let mut backlogs = self.0.table.backlogs.lock();
-        let open = backlogs.get(name.as_bytes()).and_then(|backlog| backlog.receiver.upgrade());
+        let open = backlogs
+            .get(name.as_bytes())
+            .and_then(|backlog| backlog.receiver.upgrade());
         let receiver = open.unwrap_or_else(|| {
             let (sender, receiver) = channel(BACKLOG);
             let receiver = Arc::new(tokio::sync::Mutex::new(receiver));
-            backlogs.insert(name.into(), Backlog { sender, receiver: Arc::downgrade(&receiver) });
+            backlogs.insert(
+                name.into(),
+                Backlog {
+                    sender,
+                    receiver: Arc::downgrade(&receiver),
+                },
+            );
             receiver
         });
-        Listener(ListenerKind::Channel(ChannelListener { port: self.0.clone(), name: name.into(), receiver }))
+        Listener(ListenerKind::Channel(ChannelListener {
+            port: self.0.clone(),
+            name: name.into(),
+            receiver,
+        }))
     }
 }
 
 impl std::fmt::Debug for Channels {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Channels").field("address", &self.0.address).finish_non_exhaustive()
+        f.debug_struct("Channels")
+            .field("address", &self.0.address)
+            .finish_non_exhaustive()
     }
 }
 
@@ -137,7 +155,12 @@ impl ChannelTable {
                 }
             };
             while tasks.try_join_next().is_some() {}
-            let is_member = self.members.lock().iter().filter_map(Weak::upgrade).any(|m| m.recognizes(from.ip()));
+            let is_member = self
+                .members
+                .lock()
+                .iter()
+                .filter_map(Weak::upgrade)
+                .any(|m| m.recognizes(from.ip()));
             let (this, stage) = (self.clone(), HandshakeStage::default());
             let reached = stage.clone();
             let task = tasks.spawn(host::task(async move {
@@ -145,9 +168,12 @@ impl ChannelTable {
                 match routed.unwrap_or_else(|elapsed| Err(elapsed.into())) {
                     Ok(()) => {}
                     Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-                        this.warnings.warn("connection", &from.ip(), is_member, &error);
+                        this.warnings
+                            .warn("connection", &from.ip(), is_member, &error);
                     }
-                    Err(error) => tracing::debug!(%from, %error, "inbound connection reached no channel"),
+                    Err(error) => {
+                        tracing::debug!(%from, %error, "inbound connection reached no channel")
+                    }
                 }
             }));
             pending.add(from.ip(), is_member, stage, task);
@@ -155,12 +181,21 @@ impl ChannelTable {
     }
 
     /// Reads a connection's header, and appends the connection to its channel's backlog.
-    async fn route(&self, mut stream: Stream, from: SocketAddr, stage: &HandshakeStage) -> io::Result<()> {
+    async fn route(
+        &self,
+        mut stream: Stream,
+        from: SocketAddr,
+        stage: &HandshakeStage,
+    ) -> io::Result<()> {
         let mut start = [0; MAGIC.len() + 1];
         stream.read_exact(&mut start).await?;
         let [magic @ .., length] = start;
         if magic != MAGIC {
-            let advice = self.advice.lock().clone().unwrap_or_else(|| "check its address".to_owned());
+            let advice = self
+                .advice
+                .lock()
+                .clone()
+                .unwrap_or_else(|| "check its address".to_owned());
             let message = format!("the peer does not speak this port's protocol: {advice}");
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
@@ -171,7 +206,12 @@ impl ChannelTable {
             let message = format!("channel `{}` is not open", name.escape_ascii());
             io::Error::new(io::ErrorKind::ConnectionRefused, message)
         };
-        let sender = self.backlogs.lock().get(&name).map(|backlog| backlog.sender.clone()).ok_or_else(closed)?;
+        let sender = self
+            .backlogs
+            .lock()
+            .get(&name)
+            .map(|backlog| backlog.sender.clone())
+            .ok_or_else(closed)?;
         stage.mark_hello_received();
         sender.send((stream, from)).await.map_err(|_| closed())
     }
@@ -186,11 +226,18 @@ pub(super) struct ChannelListener {
 
 impl ChannelListener {
     pub(super) async fn accept(&self) -> io::Result<Incoming> {
-        self.receiver.lock().await.recv().await.ok_or_else(|| io::ErrorKind::NotConnected.into())
+        self.receiver
+            .lock()
+            .await
+            .recv()
+            .await
+            .ok_or_else(|| io::ErrorKind::NotConnected.into())
     }
 
     pub(super) fn local_addr(&self) -> io::Result<SocketAddr> {
-        self.port.address.ok_or_else(|| io::ErrorKind::AddrNotAvailable.into())
+        self.port
+            .address
+            .ok_or_else(|| io::ErrorKind::AddrNotAvailable.into())
     }
 
     pub(super) fn reserve_for(&self, members: &Arc<Members>) {
@@ -203,7 +250,8 @@ impl ChannelListener {
 /// Returns the header that selects the channel `name`.
 pub(super) fn header(name: &str) -> io::Result<Vec<u8>> {
     let length = u8::try_from(name.len()).map_err(|_| {
-        let message = format!("the channel name `{name}` is longer than 255 bytes: choose a shorter one");
+        let message =
+            format!("the channel name `{name}` is longer than 255 bytes: choose a shorter one");
         io::Error::new(io::ErrorKind::InvalidInput, message)
     })?;
     Ok([&MAGIC[..], &[length], name.as_bytes()].concat())

@@ -31,7 +31,9 @@ impl Members {
         let mut resolved = self.resolved.lock();
         let mut before = std::mem::take(&mut *resolved);
         for address in addresses {
-            let sockets = before.remove(&address).unwrap_or_else(|| address.socket_addr().into_iter().collect());
+            let sockets = before
+                .remove(&address)
+                .unwrap_or_else(|| address.socket_addr().into_iter().collect());
             resolved.insert(address, sockets);
         }
         self.request_refresh(&resolved);
@@ -40,7 +42,10 @@ impl Members {
     /// Returns `true` if `ip` is in a member's network. Otherwise asks for the names to be resolved again.
     pub(crate) fn recognizes(&self, ip: IpAddr) -> bool {
         let resolved = self.resolved.lock();
-        let is_member = resolved.values().flatten().any(|socket| network(socket.ip()) == network(ip));
+        let is_member = resolved
+            .values()
+            .flatten()
+            .any(|socket| network(socket.ip()) == network(ip));
         if !is_member {
             self.request_refresh(&resolved);
         }
@@ -50,17 +55,28 @@ impl Members {
     /// Returns `true` if the member at `address` last resolved to `ip`.
     pub(crate) fn is_at(&self, address: &Address, ip: IpAddr) -> bool {
         let resolved = self.resolved.lock();
-        resolved.get(address).into_iter().flatten().any(|socket| socket.ip().to_canonical() == ip.to_canonical())
+        resolved
+            .get(address)
+            .into_iter()
+            .flatten()
+            .any(|socket| socket.ip().to_canonical() == ip.to_canonical())
     }
 
     /// Returns the addresses that have a host name.
     pub(crate) fn names(&self) -> Vec<Address> {
-        self.resolved.lock().keys().filter(|address| is_name(address)).cloned().collect()
+        self.resolved
+            .lock()
+            .keys()
+            .filter(|address| is_name(address))
+            .cloned()
+            .collect()
     }
 
     /// Resolves one member's name. Returns `false` if that fails, in which case the member keeps its IP addresses.
     pub(crate) async fn refresh(&self, address: &Address) -> bool {
-        let Ok(Ok(sockets)) = timeout(RESOLVE_TIMEOUT, address.resolve()).await else { return false };
+        let Ok(Ok(sockets)) = timeout(RESOLVE_TIMEOUT, address.resolve()).await else {
+            return false;
+        };
         if let Some(entry) = self.resolved.lock().get_mut(address) {
             *entry = sockets;
         }

@@ -74,17 +74,27 @@ impl PendingHandshakes {
     /// Starts to track the handshake of a newly accepted connection. If that would exceed a limit on unfinished
     /// handshakes, closes another unfinished connection to make room. `is_member` is `true` if `from` is in the address
     /// book.
-    pub(crate) fn add(&mut self, from: IpAddr, is_member: bool, stage: HandshakeStage, task: AbortHandle) {
+    pub(crate) fn add(
+        &mut self,
+        from: IpAddr,
+        is_member: bool,
+        stage: HandshakeStage,
+        task: AbortHandle,
+    ) {
         let from = network(from);
         if is_member && !self.groups.contains_key(&Some(from)) {
             // Members come and go, so drop the groups that are no longer in use.
-            self.groups.retain(|_, group| !group.iter().all(PendingHandshake::is_finished));
+            self.groups
+                .retain(|_, group| !group.iter().all(PendingHandshake::is_finished));
         }
         let group = self.groups.entry(is_member.then_some(from)).or_default();
         if group.len() >= SLOTS_PER_UNKNOWN_ADDRESS {
             group.retain(|handshake| !handshake.is_finished());
         }
-        let same_address = group.iter().filter(|handshake| handshake.from == from).count();
+        let same_address = group
+            .iter()
+            .filter(|handshake| handshake.from == from)
+            .count();
         let victim = if !is_member && same_address >= SLOTS_PER_UNKNOWN_ADDRESS {
             pick_victim(group, |handshake| handshake.from == from)
         } else if group.len() >= SLOTS {
@@ -103,12 +113,18 @@ impl PendingHandshakes {
 ///
 /// The choice is random among the connections that satisfy `is_candidate`. Connections that have not sent their `Hello`
 /// frame are chosen first.
-fn pick_victim(group: &[PendingHandshake], is_candidate: impl Fn(&PendingHandshake) -> bool) -> Option<usize> {
+fn pick_victim(
+    group: &[PendingHandshake],
+    is_candidate: impl Fn(&PendingHandshake) -> bool,
+) -> Option<usize> {
     let among = |silent: bool| {
-        let candidates = (0..group.len()).filter(|&n| is_candidate(&group[n]) && (!silent || group[n].is_silent()));
+        let candidates = (0..group.len())
+            .filter(|&n| is_candidate(&group[n]) && (!silent || group[n].is_silent()));
         candidates.collect::<Vec<_>>()
     };
-    let candidates = Some(among(true)).filter(|silent| !silent.is_empty()).unwrap_or_else(|| among(false));
+    let candidates = Some(among(true))
+        .filter(|silent| !silent.is_empty())
+        .unwrap_or_else(|| among(false));
     // If the host has no random numbers, any candidate will do.
     let random = crate::host::unique().unwrap_or(0) as usize;
     candidates.get(random % candidates.len().max(1)).copied()
@@ -138,12 +154,23 @@ mod tests {
 
     impl Fixture {
         fn new() -> Self {
-            Self { pending: PendingHandshakes::default(), tasks: tokio::task::JoinSet::new() }
+            Self {
+                pending: PendingHandshakes::default(),
+                tasks: tokio::task::JoinSet::new(),
+            }
         }
 
         fn connect(&mut self, from: [u8; 4]) -> (HandshakeStage, AbortHandle) {
-            let (stage, task) = (HandshakeStage::default(), self.tasks.spawn(std::future::pending()));
-            self.pending.add(from.into(), matches!(from, [10, 0, 0, 1 | 2]), stage.clone(), task.clone());
+            let (stage, task) = (
+                HandshakeStage::default(),
+                self.tasks.spawn(std::future::pending()),
+            );
+            self.pending.add(
+                from.into(),
+                matches!(from, [10, 0, 0, 1 | 2]),
+                stage.clone(),
+                task.clone(),
+            );
             (stage, task)
         }
 
@@ -187,8 +214,11 @@ mod tests {
     #[tokio::test]
     async fn random_eviction_spares_some_connections_during_a_flood() {
         let mut fixture = Fixture::new();
-        let connect =
-            |fixture: &mut Fixture, count| (0..count).map(|_| fixture.connect([10, 7, 0, 1]).1).collect::<Vec<_>>();
+        let connect = |fixture: &mut Fixture, count| {
+            (0..count)
+                .map(|_| fixture.connect([10, 7, 0, 1]).1)
+                .collect::<Vec<_>>()
+        };
         connect(&mut fixture, SLOTS_PER_UNKNOWN_ADDRESS);
         let members = connect(&mut fixture, SLOTS_PER_UNKNOWN_ADDRESS);
         connect(&mut fixture, SLOTS_PER_UNKNOWN_ADDRESS);
@@ -213,7 +243,10 @@ mod tests {
             fixture.connect([10, 0, 0, 1]);
         }
         assert!(fixture.survives(&greeted).await);
-        assert!(fixture.survives(&member).await, "an authenticated connection is never evicted");
+        assert!(
+            fixture.survives(&member).await,
+            "an authenticated connection is never evicted"
+        );
         assert_eq!(fixture.pending_count(), SLOTS);
     }
 }

@@ -35,15 +35,28 @@ struct Warning {
 
 impl Warnings {
     /// Logs that a connection with `peer` has failed, unless a rate limit applies.
-    pub(crate) fn warn(&self, subject: &str, peer: &dyn Display, is_member: bool, error: &io::Error) {
-        if self.admit(Warning { peer: peer.to_string(), is_member, reason: error.to_string(), at: now() }) {
+    pub(crate) fn warn(
+        &self,
+        subject: &str,
+        peer: &dyn Display,
+        is_member: bool,
+        error: &io::Error,
+    ) {
+        if self.admit(Warning {
+            peer: peer.to_string(),
+            is_member,
+            reason: error.to_string(),
+            at: now(),
+        }) {
             log_warning(&format!("{subject} with {peer} failed: {error}"));
         }
     }
 
     /// Logs that `listener` cannot accept a connection, at most once per period.
     pub(crate) fn cannot_accept(&self, listener: &Listener, error: &io::Error) {
-        let address = listener.local_addr().map_or_else(|_| "a port".to_owned(), |address| address.to_string());
+        let address = listener
+            .local_addr()
+            .map_or_else(|_| "a port".to_owned(), |address| address.to_string());
         self.local(&format!(
             "cannot accept a connection on {address} and will retry: {error}: check the open file limit"
         ));
@@ -51,7 +64,12 @@ impl Warnings {
 
     /// Logs a warning about this node itself, at most once per period.
     pub(crate) fn local(&self, message: &str) {
-        if self.admit(Warning { peer: String::new(), is_member: true, reason: message.to_owned(), at: now() }) {
+        if self.admit(Warning {
+            peer: String::new(),
+            is_member: true,
+            reason: message.to_owned(),
+            at: now(),
+        }) {
             log_warning(message);
         }
     }
@@ -62,9 +80,10 @@ impl Warnings {
         recent.retain(|old| new.at.saturating_duration_since(old.at) < PERIOD);
         let same_peer = || recent.iter().filter(|old| old.peer == new.peer);
         let unknown = || recent.iter().filter(|old| !old.is_member);
-        let is_repeated = same_peer().any(|old| old.reason == new.reason) || same_peer().count() >= ALIKE;
-        let is_flood =
-            unknown().count() >= UNKNOWN_PEERS || unknown().filter(|old| old.reason == new.reason).count() >= ALIKE;
+        let is_repeated =
+            same_peer().any(|old| old.reason == new.reason) || same_peer().count() >= ALIKE;
+        let is_flood = unknown().count() >= UNKNOWN_PEERS
+            || unknown().filter(|old| old.reason == new.reason).count() >= ALIKE;
         let is_admitted = !is_repeated && (new.is_member || !is_flood);
         if is_admitted {
             recent.push(new);
@@ -88,13 +107,23 @@ mod tests {
     use super::*;
 
     fn warning(peer: impl Display, is_member: bool, reason: impl Display, at: Instant) -> Warning {
-        Warning { peer: peer.to_string(), is_member, reason: reason.to_string(), at }
+        Warning {
+            peer: peer.to_string(),
+            is_member,
+            reason: reason.to_string(),
+            at,
+        }
     }
 
     #[test]
     fn a_repeated_warning_silences_no_other_and_returns_after_a_period() {
         let (warnings, start) = (Warnings::default(), now());
-        assert_eq!((0..1000).filter(|_| warnings.admit(warning("a", true, "expired", start))).count(), 1);
+        assert_eq!(
+            (0..1000)
+                .filter(|_| warnings.admit(warning("a", true, "expired", start)))
+                .count(),
+            1
+        );
         assert!(warnings.admit(warning("a", true, "wrong secret", start)));
         assert!(warnings.admit(warning("b", true, "expired", start)));
         assert!(warnings.admit(warning("a", true, "expired", start + PERIOD)));
@@ -103,7 +132,12 @@ mod tests {
     #[test]
     fn unknown_peers_are_bounded_and_silence_no_member() {
         let (warnings, start) = (Warnings::default(), now());
-        assert_eq!((0..1000).filter(|n| warnings.admit(warning(n, false, "garbage", start))).count(), ALIKE);
+        assert_eq!(
+            (0..1000)
+                .filter(|n| warnings.admit(warning(n, false, "garbage", start)))
+                .count(),
+            ALIKE
+        );
         assert!(warnings.admit(warning("x", false, "wrong secret", start)));
         (0..1000).for_each(|n| _ = warnings.admit(warning(n, false, n, start)));
         assert_eq!(warnings.0.lock().len(), UNKNOWN_PEERS);

@@ -17,8 +17,11 @@ const WATCHDOG_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The process-wide list of the tasks that currently have permission to block their tokio worker thread. The watchdog
 /// thread checks it for tasks that block too long.
-static BLOCKING: Mutex<BlockingTasks> =
-    Mutex::new(BlockingTasks { tasks: Vec::new(), issued_count: 0, is_watched: false });
+static BLOCKING: Mutex<BlockingTasks> = Mutex::new(BlockingTasks {
+    tasks: Vec::new(),
+    issued_count: 0,
+    is_watched: false,
+});
 
 struct BlockingTasks {
     tasks: Vec<BlockingTask>,
@@ -59,14 +62,21 @@ impl Permit {
         }
         blocking.issued_count += 1;
         let number = blocking.issued_count;
-        blocking.tasks.push(BlockingTask { number, since: Instant::now(), runtime });
+        blocking.tasks.push(BlockingTask {
+            number,
+            since: Instant::now(),
+            runtime,
+        });
         Some(Self { number })
     }
 }
 
 impl Drop for Permit {
     fn drop(&mut self) {
-        BLOCKING.lock().tasks.retain(|task| task.number != self.number);
+        BLOCKING
+            .lock()
+            .tasks
+            .retain(|task| task.number != self.number);
     }
 }
 
@@ -74,7 +84,16 @@ impl Drop for Permit {
 /// thread. Returns `None` if the thread cannot be started.
 fn watchdog() -> Option<&'static Thread> {
     static WATCHER: OnceLock<Option<Thread>> = OnceLock::new();
-    let start = || Some(thread::Builder::new().name("blocking".to_owned()).spawn(watch).ok()?.thread().clone());
+    let start = || {
+        Some(
+            thread::Builder::new()
+                .name("blocking".to_owned())
+                .spawn(watch)
+                .ok()?
+                .thread()
+                .clone(),
+        )
+    };
     WATCHER.get_or_init(start).as_ref()
 }
 
@@ -86,7 +105,11 @@ fn watch() {
     loop {
         thread::sleep(WATCHDOG_INTERVAL);
         let mut blocking = BLOCKING.lock();
-        for task in blocking.tasks.iter().filter(|task| task.since.elapsed() >= WATCHDOG_INTERVAL) {
+        for task in blocking
+            .tasks
+            .iter()
+            .filter(|task| task.since.elapsed() >= WATCHDOG_INTERVAL)
+        {
             // Spawning an empty task wakes an idle worker, which then takes over polling sockets and timers.
             drop(task.runtime.spawn(std::future::ready(())));
         }

@@ -51,7 +51,9 @@ impl Disk for FileSystem {
     }
 
     fn names(&self, directory: &Path) -> io::Result<Vec<OsString>> {
-        fs::read_dir(directory)?.map(|entry| Ok(entry?.file_name())).collect()
+        fs::read_dir(directory)?
+            .map(|entry| Ok(entry?.file_name()))
+            .collect()
     }
 
     fn create_directory(&self, path: &Path) -> io::Result<()> {
@@ -73,7 +75,10 @@ impl Disk for FileSystem {
             match self.sync_directory(ancestor) {
                 // The path may lead through other users' directories and through read-only file systems.
                 Err(error)
-                    if matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem | InvalidInput | Unsupported) =>
+                    if matches!(
+                        error.kind(),
+                        PermissionDenied | ReadOnlyFilesystem | InvalidInput | Unsupported
+                    ) =>
                 {
                     tracing::debug!(path = %ancestor.display(), %error, "cannot sync a directory above the data directory");
                 }
@@ -85,7 +90,12 @@ impl Disk for FileSystem {
 
     /// Locks the file and writes this process's id into it, so that an error can name the holder of the lock.
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send>> {
-        let mut file = private_options().create(true).truncate(false).read(true).write(true).open(path)?;
+        let mut file = private_options()
+            .create(true)
+            .truncate(false)
+            .read(true)
+            .write(true)
+            .open(path)?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => return Err(in_use(path)),
@@ -118,7 +128,11 @@ fn private_options() -> OpenOptions {
 
 /// Opens a file of the operating system like [`File::create`]. A new file is accessible only to its owner.
 pub(crate) fn create_private_file(path: impl AsRef<Path>) -> io::Result<File> {
-    private_options().write(true).create(true).truncate(true).open(path)
+    private_options()
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .open(path)
 }
 
 /// Opens a directory so that it can be synced.
@@ -135,7 +149,10 @@ fn open_directory(path: &Path) -> io::Result<File> {
 fn open_directory(path: &Path) -> io::Result<File> {
     use std::os::windows::fs::OpenOptionsExt;
     const FILE_FLAG_BACKUP_SEMANTICS: u32 = 0x0200_0000;
-    File::options().write(true).custom_flags(FILE_FLAG_BACKUP_SEMANTICS).open(path)
+    File::options()
+        .write(true)
+        .custom_flags(FILE_FLAG_BACKUP_SEMANTICS)
+        .open(path)
 }
 
 /// Returns the error for a lock file that is already locked.

@@ -14,8 +14,17 @@ use crate::host::Boxed;
 /// pool at shutdown, and a name server that does not answer would then keep the process from exiting.
 pub(in crate::host) fn resolve(name: &str, port: u16) -> Boxed<io::Result<Vec<SocketAddr>>> {
     let (name, (sender, receiver)) = (name.to_owned(), oneshot::channel());
-    let look_up = move || _ = sender.send((name.as_str(), port).to_socket_addrs().map(Iterator::collect));
-    let started = thread::Builder::new().name("mpcal-resolve".to_owned()).spawn(look_up).map(drop);
+    let look_up = move || {
+        _ = sender.send(
+            (name.as_str(), port)
+                .to_socket_addrs()
+                .map(Iterator::collect),
+        )
+    };
+    let started = thread::Builder::new()
+        .name("mpcal-resolve".to_owned())
+        .spawn(look_up)
+        .map(drop);
     Box::pin(async move {
         started?;
         receiver.await.map_err(io::Error::other)?

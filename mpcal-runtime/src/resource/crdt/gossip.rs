@@ -27,12 +27,22 @@ use crate::wal::FlushBarrier;
 pub(super) enum Message<K, C> {
     /// An update that brings the receiver up to version `version` of the sender's state. `state` is either the sender's
     /// whole state or its recent changes (deltas) merged into one.
-    Update { from: K, incarnation: u64, version: u64, state: C },
+    Update {
+        from: K,
+        incarnation: u64,
+        version: u64,
+        state: C,
+    },
     /// An acknowledgement that the replica `from` has received all updates up to `version`.
     ///
     /// Version numbers start again when a node restarts. `acked_incarnation` therefore repeats the `incarnation` of the
     /// acknowledged update, so that a restarted node can ignore acknowledgements for its previous run.
-    Ack { from: K, incarnation: u64, acked_incarnation: u64, version: u64 },
+    Ack {
+        from: K,
+        incarnation: u64,
+        acked_incarnation: u64,
+        version: u64,
+    },
 }
 
 /// The local replica's record of one other replica (a peer): the updates that were sent to the peer, and the updates
@@ -73,9 +83,19 @@ pub(super) async fn run<K: Data, C: Crdt>(
     retry: Duration,
     notify: Arc<Notify>,
 ) {
-    let Some(incarnation) = cell.upgrade().map(|cell| cell.state.lock().incarnation) else { return };
+    let Some(incarnation) = cell.upgrade().map(|cell| cell.state.lock().incarnation) else {
+        return;
+    };
     let barrier = FlushBarrier::default();
-    let mut gossip = Gossip { cell, links, me, incarnation, peers: BTreeMap::new(), retry, barrier };
+    let mut gossip = Gossip {
+        cell,
+        links,
+        me,
+        incarnation,
+        peers: BTreeMap::new(),
+        retry,
+        barrier,
+    };
     let (mut book, mut book_version) = (peers.to_map(), 0);
     gossip.follow(&BTreeMap::new(), &book);
     loop {
@@ -113,7 +133,8 @@ pub(super) async fn run<K: Data, C: Crdt>(
 impl<K: Data, C: Crdt> Gossip<K, C> {
     /// Applies a change of the address book. A peer that is new or has another address is sent the whole state.
     fn follow(&mut self, before: &BTreeMap<K, Address>, after: &BTreeMap<K, Address>) {
-        self.peers.retain(|index, _| before.get(index) == after.get(index));
+        self.peers
+            .retain(|index, _| before.get(index) == after.get(index));
         for index in after.keys().filter(|index| **index != self.me) {
             self.peers.entry(index.clone()).or_default();
         }
@@ -125,7 +146,9 @@ impl<K: Data, C: Crdt> Gossip<K, C> {
     /// A peer gets an update if the state has changed since its last update, or if its retransmission timeout has
     /// expired. A queued update is sent once the state in it is on disk.
     fn send_updates(&mut self) -> bool {
-        let Some(cell) = self.cell.upgrade() else { return false };
+        let Some(cell) = self.cell.upgrade() else {
+            return false;
+        };
         self.barrier.prune();
         if !self.barrier.is_empty() {
             return true;
@@ -141,7 +164,11 @@ impl<K: Data, C: Crdt> Gossip<K, C> {
             }
             let missing = (state.version - peer.acked) as usize;
             let update = if missing <= state.deltas.len() && peer.acked > 0 {
-                let mut deltas = state.deltas.iter().skip(state.deltas.len() - missing).map(|(delta, _)| delta);
+                let mut deltas = state
+                    .deltas
+                    .iter()
+                    .skip(state.deltas.len() - missing)
+                    .map(|(delta, _)| delta);
                 let mut update = deltas.next().cloned().unwrap_or_default();
                 deltas.for_each(|delta| {
                     update.merge(delta);
@@ -151,7 +178,12 @@ impl<K: Data, C: Crdt> Gossip<K, C> {
                 whole.get_or_insert_with(|| state.whole.clone()).clone()
             };
             let (from, incarnation, version) = (self.me.clone(), self.incarnation, state.version);
-            let message = Message::Update { from, incarnation, version, state: update };
+            let message = Message::Update {
+                from,
+                incarnation,
+                version,
+                state: update,
+            };
             // A dropped update needs no special handling, because it is retransmitted until it is acknowledged.
             self.barrier.clone_from(&state.marks);
             if !self.links.post(index, &message, &state.marks) {
@@ -174,17 +206,43 @@ impl<K: Data, C: Crdt> Gossip<K, C> {
 
     fn on_message(&mut self, message: Message<K, C>) {
         match message {
-            Message::Update { from, incarnation, version, state } => {
-                let Some(cell) = self.cell.upgrade() else { return };
-                let marks = cell.merge(state, ReplicaVersion { incarnation: incarnation as u32, version });
+            Message::Update {
+                from,
+                incarnation,
+                version,
+                state,
+            } => {
+                let Some(cell) = self.cell.upgrade() else {
+                    return;
+                };
+                let marks = cell.merge(
+                    state,
+                    ReplicaVersion {
+                        incarnation: incarnation as u32,
+                        version,
+                    },
+                );
                 self.observe_incarnation(&from, incarnation);
                 let (me, mine) = (self.me.clone(), self.incarnation);
-                let ack = Message::Ack { from: me, incarnation: mine, acked_incarnation: incarnation, version };
+                let ack = Message::Ack {
+                    from: me,
+                    incarnation: mine,
+                    acked_incarnation: incarnation,
+                    version,
+                };
                 let _ = self.links.post(&from, &ack, &marks);
             }
-            Message::Ack { from, incarnation, acked_incarnation, version } => {
+            Message::Ack {
+                from,
+                incarnation,
+                acked_incarnation,
+                version,
+            } => {
                 self.observe_incarnation(&from, incarnation);
-                if let (Some(peer), true) = (self.peers.get_mut(&from), acked_incarnation == self.incarnation) {
+                if let (Some(peer), true) = (
+                    self.peers.get_mut(&from),
+                    acked_incarnation == self.incarnation,
+                ) {
                     peer.acked = peer.acked.max(version);
                     if peer.acked >= peer.sent {
                         peer.retry_at = None;
@@ -200,8 +258,15 @@ impl<K: Data, C: Crdt> Gossip<K, C> {
     /// A restarted peer may have lost its state. Its acknowledgements are therefore forgotten, so that it is sent the
     /// whole state again.
     fn observe_incarnation(&mut self, index: &K, incarnation: u64) {
-        if let Some(peer) = self.peers.get_mut(index).filter(|peer| peer.incarnation != incarnation) {
-            *peer = GossipPeer { incarnation, ..GossipPeer::default() };
+        if let Some(peer) = self
+            .peers
+            .get_mut(index)
+            .filter(|peer| peer.incarnation != incarnation)
+        {
+            *peer = GossipPeer {
+                incarnation,
+                ..GossipPeer::default()
+            };
         }
     }
 }

@@ -36,7 +36,9 @@ pub type ReplicaId = u64;
 /// assert!(!counter.merge(&first), "merging is idempotent");
 /// assert_eq!(counter.content(), Ok(7));
 /// ```
-pub trait Crdt: Clone + Debug + Default + PartialEq + Serialize + DeserializeOwned + Send + Sync + 'static {
+pub trait Crdt:
+    Clone + Debug + Default + PartialEq + Serialize + DeserializeOwned + Send + Sync + 'static
+{
     /// The value that the model reads and writes.
     type Content: Data;
 
@@ -94,7 +96,12 @@ impl GrowOnlyCounter {
     fn plus(&self, replica: ReplicaId, amount: u64) -> Eval<Self> {
         let before = self.0.get(&replica).copied().unwrap_or(0);
         let after = before.checked_add(amount).ok_or_else(too_large)?;
-        Ok(Self((amount > 0).then_some((replica, after)).into_iter().collect()))
+        Ok(Self(
+            (amount > 0)
+                .then_some((replica, after))
+                .into_iter()
+                .collect(),
+        ))
     }
 }
 
@@ -111,9 +118,13 @@ impl Crdt for GrowOnlyCounter {
 
     fn delta(&self, replica: ReplicaId, target: &i64) -> Eval<Self> {
         let current = self.content()?;
-        let amount = target.checked_sub(current).and_then(|more| u64::try_from(more).ok());
+        let amount = target
+            .checked_sub(current)
+            .and_then(|more| u64::try_from(more).ok());
         let amount = amount.ok_or_else(|| {
-            EvalError(format!("a grow-only counter cannot decrease from {current} to {target}: use `PnCounter`"))
+            EvalError(format!(
+                "a grow-only counter cannot decrease from {current} to {target}: use `PnCounter`"
+            ))
         })?;
         self.plus(replica, amount)
     }
@@ -134,8 +145,14 @@ impl Crdt for PnCounter {
     type Content = i64;
 
     fn content(&self) -> Eval<i64> {
-        let (up, down) = (i128::try_from(self.up.sum()), i128::try_from(self.down.sum()));
-        let sum = up.ok().zip(down.ok()).and_then(|(up, down)| i64::try_from(up - down).ok());
+        let (up, down) = (
+            i128::try_from(self.up.sum()),
+            i128::try_from(self.down.sum()),
+        );
+        let sum = up
+            .ok()
+            .zip(down.ok())
+            .and_then(|(up, down)| i64::try_from(up - down).ok());
         sum.ok_or_else(too_large)
     }
 
@@ -209,8 +226,15 @@ impl CausalContext {
     }
 
     fn next(&self, replica: ReplicaId) -> Dot {
-        let beyond = self.beyond.range((replica, 0)..=(replica, u64::MAX)).next_back().map_or(0, |dot| dot.1);
-        (replica, self.up_to.get(&replica).copied().unwrap_or(0).max(beyond) + 1)
+        let beyond = self
+            .beyond
+            .range((replica, 0)..=(replica, u64::MAX))
+            .next_back()
+            .map_or(0, |dot| dot.1);
+        (
+            replica,
+            self.up_to.get(&replica).copied().unwrap_or(0).max(beyond) + 1,
+        )
     }
 }
 
@@ -229,7 +253,10 @@ pub struct AddWinsSet<T: Data> {
 
 impl<T: Data> Default for AddWinsSet<T> {
     fn default() -> Self {
-        Self { elements: BTreeMap::new(), seen: CausalContext::default() }
+        Self {
+            elements: BTreeMap::new(),
+            seen: CausalContext::default(),
+        }
     }
 }
 
@@ -243,12 +270,21 @@ impl<T: Data> Crdt for AddWinsSet<T> {
     fn delta(&self, replica: ReplicaId, target: &Set<T>) -> Eval<Self> {
         let mut delta = Self::default();
         let mut dot = self.seen.next(replica);
-        for element in target.iter().filter(|element| !self.elements.contains_key(*element)) {
-            delta.elements.insert(element.clone(), BTreeSet::from([dot]));
+        for element in target
+            .iter()
+            .filter(|element| !self.elements.contains_key(*element))
+        {
+            delta
+                .elements
+                .insert(element.clone(), BTreeSet::from([dot]));
             delta.seen.add(dot);
             dot.1 += 1;
         }
-        for (_, dots) in self.elements.iter().filter(|(element, _)| !target.contains(element)) {
+        for (_, dots) in self
+            .elements
+            .iter()
+            .filter(|(element, _)| !target.contains(element))
+        {
             delta.seen.beyond.extend(dots);
         }
         delta.seen.compact();
@@ -275,8 +311,12 @@ impl<T: Data> Crdt for AddWinsSet<T> {
     }
 
     fn stored_layout() -> Option<(Layout, Vec<Option<Schema>>)> {
-        const DOTS: Layout = Layout::Map(&Layout::Fields(&[Layout::Number; 2]), &Layout::Fields(&[]));
-        Some((Layout::Fields(&[Layout::Map(&Layout::Payload, &DOTS), Layout::Rest]), vec![T::schema()]))
+        const DOTS: Layout =
+            Layout::Map(&Layout::Fields(&[Layout::Number; 2]), &Layout::Fields(&[]));
+        Some((
+            Layout::Fields(&[Layout::Map(&Layout::Payload, &DOTS), Layout::Rest]),
+            vec![T::schema()],
+        ))
     }
 }
 
@@ -296,7 +336,10 @@ pub struct LastWriterWinsMap<K: Data, V: Data> {
 
 impl<K: Data, V: Data> Default for LastWriterWinsMap<K, V> {
     fn default() -> Self {
-        Self { entries: BTreeMap::new(), clock: 0 }
+        Self {
+            entries: BTreeMap::new(),
+            clock: 0,
+        }
     }
 }
 
@@ -304,7 +347,10 @@ impl<K: Data, V: Data> Crdt for LastWriterWinsMap<K, V> {
     type Content = Function<K, V>;
 
     fn content(&self) -> Eval<Function<K, V>> {
-        let present = self.entries.iter().filter_map(|(key, (_, value))| Some((key.clone(), value.clone()?)));
+        let present = self
+            .entries
+            .iter()
+            .filter_map(|(key, (_, value))| Some((key.clone(), value.clone()?)));
         Ok(present.collect())
     }
 
@@ -312,7 +358,12 @@ impl<K: Data, V: Data> Crdt for LastWriterWinsMap<K, V> {
         let stamp = (self.clock + 1, replica);
         let mut entries = BTreeMap::new();
         for (key, value) in target.iter() {
-            if self.entries.get(&key).and_then(|(_, current)| current.as_ref()) != Some(value) {
+            if self
+                .entries
+                .get(&key)
+                .and_then(|(_, current)| current.as_ref())
+                != Some(value)
+            {
                 entries.insert(key, (stamp, Some(value.clone())));
             }
         }
@@ -321,7 +372,10 @@ impl<K: Data, V: Data> Crdt for LastWriterWinsMap<K, V> {
                 entries.insert(key.clone(), (stamp, None));
             }
         }
-        Ok(Self { entries, clock: stamp.0 })
+        Ok(Self {
+            entries,
+            clock: stamp.0,
+        })
     }
 
     fn merge(&mut self, other: &Self) -> bool {
@@ -345,8 +399,15 @@ impl<K: Data, V: Data> Crdt for LastWriterWinsMap<K, V> {
     }
 
     fn stored_layout() -> Option<(Layout, Vec<Option<Schema>>)> {
-        const ENTRY: Layout = Layout::Fields(&[Layout::Number, Layout::Number, Layout::Optional(&Layout::Payload)]);
-        Some((Layout::Fields(&[Layout::Map(&Layout::Key, &ENTRY), Layout::Rest]), vec![V::schema(), K::schema()]))
+        const ENTRY: Layout = Layout::Fields(&[
+            Layout::Number,
+            Layout::Number,
+            Layout::Optional(&Layout::Payload),
+        ]);
+        Some((
+            Layout::Fields(&[Layout::Map(&Layout::Key, &ENTRY), Layout::Rest]),
+            vec![V::schema(), K::schema()],
+        ))
     }
 }
 
@@ -365,11 +426,19 @@ impl<T: Data> Crdt for LastWriterWinsSet<T> {
     type Content = Set<T>;
 
     fn content(&self) -> Eval<Set<T>> {
-        Ok(self.0.content()?.iter().map(|(element, _)| element.clone()).collect())
+        Ok(self
+            .0
+            .content()?
+            .iter()
+            .map(|(element, _)| element.clone())
+            .collect())
     }
 
     fn delta(&self, replica: ReplicaId, target: &Set<T>) -> Eval<Self> {
-        let target = target.iter().map(|element| (element.clone(), true)).collect();
+        let target = target
+            .iter()
+            .map(|element| (element.clone(), true))
+            .collect();
         self.0.delta(replica, &target).map(Self)
     }
 
@@ -378,7 +447,14 @@ impl<T: Data> Crdt for LastWriterWinsSet<T> {
     }
 
     fn stored_layout() -> Option<(Layout, Vec<Option<Schema>>)> {
-        const ENTRY: Layout = Layout::Fields(&[Layout::Number, Layout::Number, Layout::Optional(&Layout::Number)]);
-        Some((Layout::Fields(&[Layout::Map(&Layout::Payload, &ENTRY), Layout::Rest]), vec![T::schema()]))
+        const ENTRY: Layout = Layout::Fields(&[
+            Layout::Number,
+            Layout::Number,
+            Layout::Optional(&Layout::Number),
+        ]);
+        Some((
+            Layout::Fields(&[Layout::Map(&Layout::Payload, &ENTRY), Layout::Rest]),
+            vec![T::schema()],
+        ))
     }
 }

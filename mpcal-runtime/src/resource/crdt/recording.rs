@@ -24,7 +24,10 @@ pub(super) enum ReplicaEvent {
 impl ReplicaEvent {
     /// Returns the event that says that the version `state` is `whole`.
     pub(super) fn digest(state: ReplicaVersion, whole: &impl Serialize) -> Self {
-        Self::Digest(Digest { state, hash: BuildHasherDefault::<DefaultHasher>::new().hash_one(encode(whole)) })
+        Self::Digest(Digest {
+            state,
+            hash: BuildHasherDefault::<DefaultHasher>::new().hash_one(encode(whole)),
+        })
     }
 }
 
@@ -50,7 +53,12 @@ impl ReplicaLog {
     }
 
     /// Records that a read or write of `section` finds the replica in this `state`.
-    pub(super) fn record_access(&mut self, section: &mut Section, is_write: bool, state: ReplicaVersion) {
+    pub(super) fn record_access(
+        &mut self,
+        section: &mut Section,
+        is_write: bool,
+        state: ReplicaVersion,
+    ) {
         let Some(recorder) = section.recorder() else {
             if let Self::Pending(_) = self {
                 *self = Self::Disabled;
@@ -58,7 +66,9 @@ impl ReplicaLog {
             return;
         };
         if !matches!(self, Self::Enabled(_)) {
-            if let Self::Pending(events) = std::mem::replace(self, Self::Enabled(recorder.log().clone())) {
+            if let Self::Pending(events) =
+                std::mem::replace(self, Self::Enabled(recorder.log().clone()))
+            {
                 events.into_iter().for_each(|event| self.record(|| event));
             }
         }

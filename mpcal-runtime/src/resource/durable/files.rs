@@ -97,8 +97,24 @@ impl Files {
         disk.sync_directory(&directory)?;
         let (writes, receiver) = unbounded_channel();
         let (core, progress) = (CellHeader::new(), Arc::new(WriteProgress::default()));
-        host::run_apart("files", write(disk.clone(), directory.clone(), receiver, progress.clone(), core.clone()))?;
-        Ok(Self(Arc::new(FilesCell { core, disk, directory, texts: Mutex::default(), writes, progress })))
+        host::run_apart(
+            "files",
+            write(
+                disk.clone(),
+                directory.clone(),
+                receiver,
+                progress.clone(),
+                core.clone(),
+            ),
+        )?;
+        Ok(Self(Arc::new(FilesCell {
+            core,
+            disk,
+            directory,
+            texts: Mutex::default(),
+            writes,
+            progress,
+        })))
     }
 
     /// Waits until every write committed so far has reached its file.
@@ -130,7 +146,10 @@ impl Files {
         if let Some(failure) = &self.0.progress.state.lock().failure {
             return Err(Error::Resource(failure.clone()).into());
         }
-        let plain = !name.is_empty() && name != "." && name != ".." && !name.contains(['/', '\\', '\0', ':']);
+        let plain = !name.is_empty()
+            && name != "."
+            && name != ".."
+            && !name.contains(['/', '\\', '\0', ':']);
         if name.ends_with(TEMPORARY_SUFFIX) {
             Err(Error::Resource(format!(
                 "the file name {name:?} ends in {TEMPORARY_SUFFIX:?}, which is reserved: choose another"
@@ -139,7 +158,10 @@ impl Files {
         } else if plain {
             Ok(())
         } else {
-            Err(Error::Resource(format!("invalid file name {name:?}: use a plain name without a directory")).into())
+            Err(Error::Resource(format!(
+                "invalid file name {name:?}: use a plain name without a directory"
+            ))
+            .into())
         }
     }
 }
@@ -157,10 +179,14 @@ async fn write(
         barrier.flushed().await;
         // Writing on after a failure would leave later sections on disk without an earlier one.
         let has_failed = progress.state.lock().failure.is_some();
-        let done = texts.iter().filter(|_| !has_failed).try_for_each(|(name, text)| {
-            let with_name = |e: io::Error| io::Error::new(e.kind(), format!("{}: {e}", name.as_str()));
-            replace(&*disk, &directory, name, text).map_err(with_name)
-        });
+        let done = texts
+            .iter()
+            .filter(|_| !has_failed)
+            .try_for_each(|(name, text)| {
+                let with_name =
+                    |e: io::Error| io::Error::new(e.kind(), format!("{}: {e}", name.as_str()));
+                replace(&*disk, &directory, name, text).map_err(with_name)
+            });
         let affects_sections = {
             let mut state = progress.state.lock();
             let was_full = state.waiting >= MAX_QUEUED_SECTIONS;
@@ -207,7 +233,11 @@ impl Cell for FilesCell {
             return;
         }
         let FilesStaging { writes, barrier } = std::mem::take(staged);
-        self.texts.lock().extend(writes.iter().map(|(name, text)| (name.clone(), text.clone())));
+        self.texts.lock().extend(
+            writes
+                .iter()
+                .map(|(name, text)| (name.clone(), text.clone())),
+        );
         self.progress.state.lock().waiting += 1;
         // Sending cannot fail, because the writer task lives as long as this sender.
         let _ = self.writes.send((writes, barrier));

@@ -44,7 +44,10 @@ impl<R> Batched<R> {
     /// Wraps `queue` so that a read takes up to `limit` values. A limit of 0 is treated as 1.
     #[must_use]
     pub fn new(queue: R, limit: usize) -> Self {
-        Self { queue, limit: limit.max(1) }
+        Self {
+            queue,
+            limit: limit.max(1),
+        }
     }
 }
 
@@ -66,7 +69,12 @@ impl<R: MappingMacro> MappingMacro for Batched<R> {
         Ok(batch)
     }
 
-    fn write(&mut self, section: &mut Section, index: &R::Index, value: R::Write) -> StepResult<()> {
+    fn write(
+        &mut self,
+        section: &mut Section,
+        index: &R::Index,
+        value: R::Write,
+    ) -> StepResult<()> {
         self.queue.write(section, index, value)
     }
 

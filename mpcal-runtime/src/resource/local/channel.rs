@@ -135,7 +135,10 @@ impl<T: Data> MappingMacro for Input<T> {
     }
 
     fn write(&mut self, _: &mut Section, (): &(), value: T) -> StepResult<()> {
-        let message = format!("cannot write {} to an input channel: bind an `Output` instead", value.to_value());
+        let message = format!(
+            "cannot write {} to an input channel: bind an `Output` instead",
+            value.to_value()
+        );
         Err(Error::Resource(message).into())
     }
 }
@@ -146,7 +149,10 @@ impl<T: Data> MappingMacro for Output<T> {
     type Write = T;
 
     fn read(&mut self, _: &mut Section, (): &()) -> StepResult<T> {
-        Err(Error::Resource("cannot read from an output channel: bind an `Input` instead".to_owned()).into())
+        Err(Error::Resource(
+            "cannot read from an output channel: bind an `Input` instead".to_owned(),
+        )
+        .into())
     }
 
     fn write(&mut self, section: &mut Section, (): &(), value: T) -> StepResult<()> {

@@ -77,7 +77,10 @@ pub struct Client<K, Request: Data, Answer: Data> {
 
 impl<K, Request: Data, Answer: Data> Clone for Client<K, Request, Answer> {
     fn clone(&self) -> Self {
-        Self { requests: self.requests.clone(), state: self.state.clone() }
+        Self {
+            requests: self.requests.clone(),
+            state: self.state.clone(),
+        }
     }
 }
 
@@ -93,7 +96,9 @@ pub enum AnswerError {
     #[error("the request's key is in use by a waiting call or by a different unanswered request: use a new key")]
     KeyInUse,
     /// The function that extracts the key from a response has panicked, so the client can no longer match responses.
-    #[error("the key function passed to `Client::new` panicked, so responses can no longer be matched")]
+    #[error(
+        "the key function passed to `Client::new` panicked, so responses can no longer be matched"
+    )]
     KeyPanicked,
 }
 
@@ -139,7 +144,11 @@ struct PendingKey<Request, Answer> {
 
 impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, Request, Answer> {
     /// Registers a call, and returns the call's id and the receiver for its response.
-    fn register(&mut self, key: &K, request: &Request) -> Result<(u64, oneshot::Receiver<Answer>), AnswerError> {
+    fn register(
+        &mut self,
+        key: &K,
+        request: &Request,
+    ) -> Result<(u64, oneshot::Receiver<Answer>), AnswerError> {
         if self.broken {
             return Err(AnswerError::KeyPanicked);
         }
@@ -148,7 +157,11 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
         let caller = Some((self.calls, sender));
         match self.pending.entry(key.clone()) {
             Entry::Vacant(vacant) => {
-                vacant.insert(PendingKey { request: request.clone(), unanswered: 1, caller });
+                vacant.insert(PendingKey {
+                    request: request.clone(),
+                    unanswered: 1,
+                    caller,
+                });
             }
             Entry::Occupied(mut pending) => {
                 let pending = pending.get_mut();
@@ -180,8 +193,14 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
     /// `submitted` is `true` if the call's request was already sent to the archetype. A response is then still
     /// expected, so the key stays in use.
     fn cancel(&mut self, key: &K, call: u64, submitted: bool) {
-        let Some(pending) = self.pending.get_mut(key) else { return };
-        if pending.caller.as_ref().is_none_or(|(number, _)| *number != call) {
+        let Some(pending) = self.pending.get_mut(key) else {
+            return;
+        };
+        if pending
+            .caller
+            .as_ref()
+            .is_none_or(|(number, _)| *number != call)
+        {
             return;
         }
         pending.caller = None;
@@ -197,14 +216,22 @@ impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> PendingCalls<K, R
     }
 
     fn forget_oldest(&mut self) {
-        let Some(oldest) = self.abandoned.pop_front() else { return };
-        if self.pending.get(&oldest).is_some_and(|pending| pending.caller.is_none()) {
+        let Some(oldest) = self.abandoned.pop_front() else {
+            return;
+        };
+        if self
+            .pending
+            .get(&oldest)
+            .is_some_and(|pending| pending.caller.is_none())
+        {
             self.pending.remove(&oldest);
         }
     }
 }
 
-impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data> Client<K, Request, Answer> {
+impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data>
+    Client<K, Request, Answer>
+{
     /// Creates a client from two channels. `key` extracts the correlation key from a response.
     ///
     /// Responses that no caller is waiting for are dropped.
@@ -216,8 +243,16 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data> Client<
         answers: OutputReceiver<Answer>,
         key: impl Fn(&Answer) -> K + Send + 'static,
     ) -> Self {
-        let keys = PendingCalls { pending: HashMap::new(), abandoned: VecDeque::new(), calls: 0, broken: false };
-        let state = Arc::new(ClientState { keys: Mutex::new(keys), dispatcher: Mutex::new(None) });
+        let keys = PendingCalls {
+            pending: HashMap::new(),
+            abandoned: VecDeque::new(),
+            calls: 0,
+            broken: false,
+        };
+        let state = Arc::new(ClientState {
+            keys: Mutex::new(keys),
+            dispatcher: Mutex::new(None),
+        });
         let weak = Arc::downgrade(&state);
         let task = host::spawn(async move {
             loop {
@@ -248,9 +283,19 @@ impl<K: Eq + Hash + Clone + Send + 'static, Request: Data, Answer: Data> Client<
     /// # Cancel safety
     /// Dropping the future abandons the call. Either the request was not submitted, or it is executed and its response
     /// is dropped. Until that response arrives, only an identical request may reuse the key.
-    pub async fn call(&self, key: K, request: Request, limit: Duration) -> Result<Answer, AnswerError> {
+    pub async fn call(
+        &self,
+        key: K,
+        request: Request,
+        limit: Duration,
+    ) -> Result<Answer, AnswerError> {
         let (call, receiver) = self.state.keys.lock().register(&key, &request)?;
-        let mut guard = CallGuard { state: &self.state, key, call, submitted: false };
+        let mut guard = CallGuard {
+            state: &self.state,
+            key,
+            call,
+            submitted: false,
+        };
         let exchange = async {
             self.requests.send(request).await;
             guard.submitted = true;
@@ -273,8 +318,13 @@ struct CallGuard<'w, K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> {
     submitted: bool,
 }
 
-impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> Drop for CallGuard<'_, K, Request, Answer> {
+impl<K: Eq + Hash + Clone, Request: PartialEq + Clone, Answer> Drop
+    for CallGuard<'_, K, Request, Answer>
+{
     fn drop(&mut self) {
-        self.state.keys.lock().cancel(&self.key, self.call, self.submitted);
+        self.state
+            .keys
+            .lock()
+            .cancel(&self.key, self.call, self.submitted);
     }
 }

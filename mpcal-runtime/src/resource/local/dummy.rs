@@ -20,7 +20,10 @@ pub struct Dummy<I, T> {
 impl<I, T> Dummy<I, T> {
     /// Creates a stub whose reads return `value`.
     pub fn new(value: T) -> Self {
-        Self { value, _index: PhantomData }
+        Self {
+            value,
+            _index: PhantomData,
+        }
     }
 }
 
@@ -49,11 +52,17 @@ impl<I, R, W> Placeholder<I, R, W> {
     /// Creates a placeholder. `name` identifies the parameter in the error message.
     #[must_use]
     pub fn new(name: &'static str) -> Self {
-        Self { name, _types: PhantomData }
+        Self {
+            name,
+            _types: PhantomData,
+        }
     }
 
     fn used<T>(&self) -> StepResult<T> {
-        let message = format!("`{}` is a placeholder but was accessed: bind a real resource to it", self.name);
+        let message = format!(
+            "`{}` is a placeholder but was accessed: bind a real resource to it",
+            self.name
+        );
         Err(Error::Resource(message).into())
     }
 }

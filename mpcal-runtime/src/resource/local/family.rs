@@ -45,8 +45,12 @@ impl<K: Data, R> Family<K, R> {
     }
 
     fn find(&mut self, index: &K) -> StepResult<&mut R> {
-        let missing =
-            || EvalError(format!("`Family` has no resource at index {}: add a member for it", index.to_value()));
+        let missing = || {
+            EvalError(format!(
+                "`Family` has no resource at index {}: add a member for it",
+                index.to_value()
+            ))
+        };
         Ok(self.0.get_mut(index).ok_or_else(missing)?)
     }
 }
@@ -65,11 +69,17 @@ impl<K: Data, R: MappingMacro<Index = ()>> MappingMacro for Family<K, R> {
     }
 
     fn class(&self) -> Durability {
-        self.0.values().next().map_or(Durability::Volatile, R::class)
+        self.0
+            .values()
+            .next()
+            .map_or(Durability::Volatile, R::class)
     }
 
     fn value(&self) -> Option<Value> {
-        let entries = self.0.iter().map(|(index, member)| Some((index.to_value(), member.value()?)));
+        let entries = self
+            .0
+            .iter()
+            .map(|(index, member)| Some((index.to_value(), member.value()?)));
         entries.collect::<Option<_>>().map(Value::function)
     }
 }

@@ -131,7 +131,11 @@ struct StagedWrite<P: Protocol> {
 
 impl<P: Protocol> Default for NestedStaging<P> {
     fn default() -> Self {
-        Self { read: BTreeMap::new(), writes: Vec::new(), marks: FlushBarrier::default() }
+        Self {
+            read: BTreeMap::new(),
+            writes: Vec::new(),
+            marks: FlushBarrier::default(),
+        }
     }
 }
 
@@ -152,7 +156,12 @@ impl<P: Protocol> Nested<P> {
         let cell = Arc::new(NestedCell {
             core: CellHeader::new(),
             protocol,
-            state: Mutex::new(NestedState { next: 1, pending_reads: BTreeMap::new(), waiting: 0, failed: None }),
+            state: Mutex::new(NestedState {
+                next: 1,
+                pending_reads: BTreeMap::new(),
+                waiting: 0,
+                failed: None,
+            }),
             outgoing,
             capacity: capacity.max(1),
             tasks: Mutex::default(),
@@ -174,16 +183,20 @@ impl<P: Protocol> Nested<P> {
                 let parsed = catch_unwind(AssertUnwindSafe(|| cell.protocol.answer(answer)));
                 match parsed {
                     Ok(Some((number, content))) => cell.change(|state| {
-                        if let Some((_, reply)) =
-                            state.pending_reads.values_mut().find(|(pending, _)| *pending == number)
+                        if let Some((_, reply)) = state
+                            .pending_reads
+                            .values_mut()
+                            .find(|(pending, _)| *pending == number)
                         {
                             *reply = Some(content);
                         }
                     }),
                     Ok(None) => {}
                     Err(panic) => {
-                        let text =
-                            format!("`Protocol::answer` failed on a nested system's response: {}", panic_text(&*panic));
+                        let text = format!(
+                            "`Protocol::answer` failed on a nested system's response: {}",
+                            panic_text(&*panic)
+                        );
                         return cell.change(|state| state.failed = Some(text));
                     }
                 }
@@ -240,10 +253,12 @@ impl<P: Protocol> Cell for NestedCell<P> {
     fn validate(&self, staged: &NestedStaging<P>, _: u64) -> bool {
         // The only conflict is another section consuming or invalidating a response that this section has used.
         let state = self.state.lock();
-        staged
-            .read
-            .iter()
-            .all(|(index, number)| state.pending_reads.get(index).is_some_and(|(pending, _)| pending == number))
+        staged.read.iter().all(|(index, number)| {
+            state
+                .pending_reads
+                .get(index)
+                .is_some_and(|(pending, _)| pending == number)
+        })
     }
 
     fn depends(&self, staged: &mut NestedStaging<P>, marks: &FlushBarrier) {
@@ -277,7 +292,11 @@ impl<P: Protocol> MappingMacro for Nested<P> {
         self.0.check()?;
         let staged = section.stage(&self.0);
         let merge = self.0.protocol.merge();
-        let written = staged.writes.iter().filter(|write| write.index == *index).map(|write| &write.content);
+        let written = staged
+            .writes
+            .iter()
+            .filter(|write| write.index == *index)
+            .map(|write| &write.content);
         if let (None, Some(content)) = (merge, written.clone().last()) {
             return Ok(content.clone());
         }
@@ -305,14 +324,26 @@ impl<P: Protocol> MappingMacro for Nested<P> {
         Err(Abort::Retry)
     }
 
-    fn write(&mut self, section: &mut Section, index: &P::Index, content: P::Content) -> StepResult<()> {
+    fn write(
+        &mut self,
+        section: &mut Section,
+        index: &P::Index,
+        content: P::Content,
+    ) -> StepResult<()> {
         self.0.check()?;
         let staged = section.stage(&self.0);
         if self.0.state.lock().waiting + staged.writes.len() >= self.0.capacity {
             return Err(Abort::Retry);
         }
-        let request = self.0.protocol.write(self.0.number(), index, content.clone());
-        staged.writes.push(StagedWrite { index: index.clone(), content, request });
+        let request = self
+            .0
+            .protocol
+            .write(self.0.number(), index, content.clone());
+        staged.writes.push(StagedWrite {
+            index: index.clone(),
+            content,
+            request,
+        });
         Ok(())
     }
 

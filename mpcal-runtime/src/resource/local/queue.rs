@@ -82,7 +82,14 @@ struct QueueEntry<M> {
 
 impl<M> QueueEntry<M> {
     fn new(content: M, sender: u64) -> Self {
-        Self { content, sender, number: 0, encoded: Bytes::new(), marks: FlushBarrier::default(), origin: None }
+        Self {
+            content,
+            sender,
+            number: 0,
+            encoded: Bytes::new(),
+            marks: FlushBarrier::default(),
+            origin: None,
+        }
     }
 }
 
@@ -194,15 +201,31 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     ) -> Self {
         let messages: VecDeque<_> = recovered
             .into_iter()
-            .map(|(sender, m, encoded)| QueueEntry { encoded, ..QueueEntry::new(m, sender) })
+            .map(|(sender, m, encoded)| QueueEntry {
+                encoded,
+                ..QueueEntry::new(m, sender)
+            })
             .collect();
         let mut delivered = last.clone();
         for message in &messages {
             *delivered.entry(message.sender).or_default() += 1;
         }
 
-        let state = Mutex::new(QueueState { messages, taken: 0, last, delivered, counts: SenderCounts::default() });
-        Self { core: CellHeader::new(), state, capacity: capacity.max(1), waiters: Waiters::default(), length, store }
+        let state = Mutex::new(QueueState {
+            messages,
+            taken: 0,
+            last,
+            delivered,
+            counts: SenderCounts::default(),
+        });
+        Self {
+            core: CellHeader::new(),
+            state,
+            capacity: capacity.max(1),
+            waiters: Waiters::default(),
+            length,
+            store,
+        }
     }
 
     /// Returns the sequence number of the last message from `sender` that was consumed from this queue. Returns 0 if no
@@ -220,7 +243,10 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     /// and async tasks that wait for a message or for space.
     fn changed(&self, length: usize) {
         self.length.set(length as f64);
-        self.core.changed_with(Availability { messages: length, space: self.capacity.saturating_sub(length) });
+        self.core.changed_with(Availability {
+            messages: length,
+            space: self.capacity.saturating_sub(length),
+        });
         self.waiters.wake();
     }
 
@@ -259,7 +285,11 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
 
     /// Adds `message` to `staged`, a critical section's uncommitted changes to this queue. If the queue is full,
     /// returns `Abort::Retry`, which blocks the section.
-    pub(in crate::resource) fn deliver(&self, staged: &mut QueueStaging<M>, message: M) -> StepResult<()> {
+    pub(in crate::resource) fn deliver(
+        &self,
+        staged: &mut QueueStaging<M>,
+        message: M,
+    ) -> StepResult<()> {
         let length = self.state.lock().messages.len() + staged.delivered.len();
         if length >= self.capacity + staged.taken {
             staged.observe_end(Awaits::Space);
@@ -308,9 +338,19 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     /// notified when the message is consumed.
     ///
     /// The queue's capacity is not checked, because flow control already limits the messages from each remote sender.
-    pub(in crate::resource) fn push(&self, message: M, sender: u64, origin: Arc<dyn MessageOrigin>, number: u64) {
+    pub(in crate::resource) fn push(
+        &self,
+        message: M,
+        sender: u64,
+        origin: Arc<dyn MessageOrigin>,
+        number: u64,
+    ) {
         let _guard = self.core.outside_change();
-        let message = QueueEntry { origin: Some((origin, number)), number, ..QueueEntry::new(message, sender) };
+        let message = QueueEntry {
+            origin: Some((origin, number)),
+            number,
+            ..QueueEntry::new(message, sender)
+        };
         let mut state = self.state.lock();
         state.counts.add(sender);
         state.messages.push_back(message);
@@ -338,13 +378,19 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
         let _guard = self.core.outside_change();
         let mut state = self.state.lock();
         let total = state.messages.len();
-        if state.counts.get(sender).unwrap_or(total) >= self.capacity || total >= max_total.max(self.capacity) {
+        if state.counts.get(sender).unwrap_or(total) >= self.capacity
+            || total >= max_total.max(self.capacity)
+        {
             return Err(message);
         }
 
         state.counts.add(sender);
         let origin = origin.map(|origin| (origin, 0));
-        state.messages.push_back(QueueEntry { origin, number, ..QueueEntry::new(message, sender) });
+        state.messages.push_back(QueueEntry {
+            origin,
+            number,
+            ..QueueEntry::new(message, sender)
+        });
         let length = state.messages.len();
         drop(state);
         self.changed(length);
@@ -363,7 +409,12 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
         loop {
             let first = self.waiters.until(|| match self.try_take() {
                 Some(message) => Some(Ok(message)),
-                None => self.state.lock().messages.front().map(|first| Err(first.marks.clone())),
+                None => self
+                    .state
+                    .lock()
+                    .messages
+                    .front()
+                    .map(|first| Err(first.marks.clone())),
             });
             match first.await {
                 Ok(message) => return message,
@@ -413,7 +464,8 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
             false => state.messages.len() + staged.delivered.len() <= self.capacity + staged.taken,
         };
         // Messages that arrived behind the consumed ones do not conflict with this section.
-        staged.seen_taken.is_none_or(|taken| state.taken == taken) && (staged.delivered.is_empty() || fits())
+        staged.seen_taken.is_none_or(|taken| state.taken == taken)
+            && (staged.delivered.is_empty() || fits())
     }
 
     fn awaits(&self, staged: &QueueStaging<M>) -> Awaits {
@@ -421,16 +473,27 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
     }
 
     fn log(&self, staged: &QueueStaging<M>) -> Option<&Wal> {
-        self.store.as_ref().filter(|_| staged.has_changes()).map(MailboxStore::wal)
+        self.store
+            .as_ref()
+            .filter(|_| staged.has_changes())
+            .map(MailboxStore::wal)
     }
 
     fn journal(&self, staged: &mut QueueStaging<M>) -> Option<(Wal, Entry)> {
         let store = self.store.as_ref().filter(|_| staged.has_changes())?;
         let mut delta = store.delta();
         let state = self.state.lock();
-        let first = state.delivered.get(&staged.sender).map_or(1, |last| last + 1);
-        (first..).zip(&staged.encoded).for_each(|(number, message)| delta.sent(staged.sender, number, message));
-        state.watermarks_after(staged).into_iter().for_each(|(sender, number)| delta.taken(sender, number));
+        let first = state
+            .delivered
+            .get(&staged.sender)
+            .map_or(1, |last| last + 1);
+        (first..)
+            .zip(&staged.encoded)
+            .for_each(|(number, message)| delta.sent(staged.sender, number, message));
+        state
+            .watermarks_after(staged)
+            .into_iter()
+            .for_each(|(sender, number)| delta.taken(sender, number));
         Some((store.wal().clone(), delta.into_entry()))
     }
 
@@ -455,10 +518,18 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
                     let encoded = encoded.next().unwrap_or_default();
                     let entry = QueueEntry::new(content, staged.sender);
                     state.counts.add(staged.sender);
-                    state.messages.push_back(QueueEntry { number, encoded, marks: marks.clone(), ..entry });
+                    state.messages.push_back(QueueEntry {
+                        number,
+                        encoded,
+                        marks: marks.clone(),
+                        ..entry
+                    });
                 }
             }
-            for (origin, number) in staged.positions().filter_map(|position| state.messages[position].origin.as_ref()) {
+            for (origin, number) in staged
+                .positions()
+                .filter_map(|position| state.messages[position].origin.as_ref())
+            {
                 origin.on_consumed(*number, &marks);
             }
             state.remove_taken(staged);
@@ -471,6 +542,9 @@ impl<M: Clone + Send + Sync + 'static> Cell for Queue<M> {
 
     fn clear(&self, staged: &mut QueueStaging<M>) {
         staged.delivered.clear();
-        *staged = QueueStaging { delivered: std::mem::take(&mut staged.delivered), ..QueueStaging::default() };
+        *staged = QueueStaging {
+            delivered: std::mem::take(&mut staged.delivered),
+            ..QueueStaging::default()
+        };
     }
 }

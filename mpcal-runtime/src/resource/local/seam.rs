@@ -25,9 +25,17 @@ use crate::value::Data;
 /// A *seam* is a TLA+ module that specifies which messages the two models may send to each other. `SEAM` is a hash that
 /// identifies the seam. Passing the channel's ends to the models compiles only if both were built with that seam.
 #[must_use]
-pub fn seam<const SEAM: u64, S: Data, H: Data>(capacity: usize) -> (Says<SEAM, S>, Hears<SEAM, S, H>) {
+pub fn seam<const SEAM: u64, S: Data, H: Data>(
+    capacity: usize,
+) -> (Says<SEAM, S>, Hears<SEAM, S, H>) {
     let (output, input) = link(capacity);
-    (Says(output), Hears { input, received: PhantomData })
+    (
+        Says(output),
+        Hears {
+            input,
+            received: PhantomData,
+        },
+    )
 }
 
 /// The sending end of a channel between two separately checked models. Created by [`seam`]. `S` is the sending model's
@@ -73,7 +81,10 @@ impl<const SEAM: u64, S: Data, H: Data> MappingMacro for Hears<SEAM, S, H> {
     }
 
     fn write(&mut self, _: &mut Section, (): &(), value: H) -> StepResult<()> {
-        let message = format!("cannot write {} to the receiving end of a seam: it is read-only", value.to_value());
+        let message = format!(
+            "cannot write {} to the receiving end of a seam: it is read-only",
+            value.to_value()
+        );
         Err(Error::Resource(message).into())
     }
 }

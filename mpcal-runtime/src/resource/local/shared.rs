@@ -69,7 +69,11 @@ impl<T> VariableCell<T> {
     /// Other code, such as a network task, made these changes while the section was waiting for other replicas to
     /// decide on its commit.
     fn replay_changes(&self, mut value: T) -> T {
-        for mut change in self.replay_log().iter_mut().flat_map(|changes| changes.drain(..)) {
+        for mut change in self
+            .replay_log()
+            .iter_mut()
+            .flat_map(|changes| changes.drain(..))
+        {
             value = change(&value).unwrap_or(value);
         }
         value
@@ -83,9 +87,14 @@ impl<T> VariableCell<T> {
         let reservation = self.core.reservation()?;
         let mut replay_log = self.replay_log.lock();
         if replay_log.reservation != reservation {
-            *replay_log = ReplayLog { reservation, changes: Vec::new() };
+            *replay_log = ReplayLog {
+                reservation,
+                changes: Vec::new(),
+            };
         }
-        Some(MutexGuard::map(replay_log, |replay_log| &mut replay_log.changes))
+        Some(MutexGuard::map(replay_log, |replay_log| {
+            &mut replay_log.changes
+        }))
     }
 }
 
@@ -97,7 +106,10 @@ pub(crate) struct VariableStaging<T> {
 
 impl<T> Default for VariableStaging<T> {
     fn default() -> Self {
-        Self { value: None, changed: false }
+        Self {
+            value: None,
+            changed: false,
+        }
     }
 }
 
@@ -123,8 +135,15 @@ impl<T: Data> Cell for VariableCell<T> {
 impl<T: Data> Shared<T> {
     /// Creates a variable with the given initial value.
     pub fn new(value: T) -> Self {
-        let replay_log = Mutex::new(ReplayLog { reservation: 0, changes: Vec::new() });
-        Self(Arc::new(VariableCell { core: CellHeader::new(), value: Mutex::new(value), replay_log }))
+        let replay_log = Mutex::new(ReplayLog {
+            reservation: 0,
+            changes: Vec::new(),
+        });
+        Self(Arc::new(VariableCell {
+            core: CellHeader::new(),
+            value: Mutex::new(value),
+            replay_log,
+        }))
     }
 
     /// Returns the value as `section` sees it, including the critical section's own uncommitted writes.
@@ -154,7 +173,9 @@ impl<T: Data> Shared<T> {
 
     fn staged<'s>(&self, section: &'s mut Section) -> (&'s mut T, &'s mut bool) {
         let staged = section.stage(&self.0);
-        let value = staged.value.get_or_insert_with(|| self.0.value.lock().clone());
+        let value = staged
+            .value
+            .get_or_insert_with(|| self.0.value.lock().clone());
         (value, &mut staged.changed)
     }
 
@@ -265,7 +286,12 @@ mod tests {
     fn outside_changes_are_replayed_after_a_reserved_section_commits() {
         let variable = Shared::new(1);
         let (cell, core) = (&variable.0, &variable.0.core);
-        let commit = |value| cell.commit(&mut VariableStaging { value: Some(value), changed: true });
+        let commit = |value| {
+            cell.commit(&mut VariableStaging {
+                value: Some(value),
+                changed: true,
+            })
+        };
         let add = |amount| variable.update(move |value| Some(value + amount));
         core.reserve(7);
         add(10);

@@ -46,7 +46,10 @@ impl Ticker {
     pub fn every(period: Duration, burst: u32) -> Self {
         let ticks = Shared::new(0);
         let (gathered, most) = (ticks.clone(), i64::from(burst.max(1)));
-        assert!(!period.is_zero(), "the period of a ticker must be greater than zero");
+        assert!(
+            !period.is_zero(),
+            "the period of a ticker must be greater than zero"
+        );
         let task = host::spawn(async move {
             let mut next = host::now();
             loop {
@@ -60,7 +63,10 @@ impl Ticker {
                 }
             }
         });
-        Self { ticks, _task: Arc::new(TickerTask(task)) }
+        Self {
+            ticks,
+            _task: Arc::new(TickerTask(task)),
+        }
     }
 }
 
@@ -78,6 +84,9 @@ impl MappingMacro for Ticker {
     }
 
     fn write(&mut self, _: &mut Section, (): &(), _: bool) -> StepResult<()> {
-        Err(Error::Resource("cannot write to a ticker: use a `Timer` to start and stop".to_owned()).into())
+        Err(
+            Error::Resource("cannot write to a ticker: use a `Timer` to start and stop".to_owned())
+                .into(),
+        )
     }
 }

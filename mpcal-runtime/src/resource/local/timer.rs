@@ -84,7 +84,14 @@ impl Timer {
     #[must_use]
     pub fn random(after: Range<Duration>) -> Self {
         let (fired, running) = (Shared::new(false), Arc::default());
-        Self { cell: Arc::new(TimerCell { core: CellHeader::new(), after, fired, running }) }
+        Self {
+            cell: Arc::new(TimerCell {
+                core: CellHeader::new(),
+                after,
+                fired,
+                running,
+            }),
+        }
     }
 
     /// Creates a timer that is already running.
@@ -114,7 +121,9 @@ impl TimerCell {
     /// only if it would sleep past the new deadline.
     fn set_running(&self, start: bool) {
         let mut running = self.running.lock();
-        let lasts = *running.lasts.get_or_insert_with(|| host::between(&self.after));
+        let lasts = *running
+            .lasts
+            .get_or_insert_with(|| host::between(&self.after));
         running.due = start.then(|| host::after(lasts));
         let Some(due) = running.due else { return };
         if let Some((until, task)) = &running.task {
@@ -132,7 +141,11 @@ impl TimerCell {
 ///
 /// The task first sleeps until the time `until`. If a restart has postponed the deadline by then, the task sleeps
 /// again.
-async fn fire_when_due(fired: Shared<bool>, running: Arc<Mutex<TimerSchedule>>, mut until: Instant) {
+async fn fire_when_due(
+    fired: Shared<bool>,
+    running: Arc<Mutex<TimerSchedule>>,
+    mut until: Instant,
+) {
     loop {
         host::sleep_until(until).await;
         let (shared, mut is_first) = (running.clone(), true);
@@ -145,7 +158,9 @@ async fn fire_when_due(fired: Shared<bool>, running: Arc<Mutex<TimerSchedule>>, 
             }
             let mut running = shared.lock();
             let is_due = running.due.is_some_and(|due| due <= host::now());
-            is_due.then(|| (running.due, running.lasts) = (None, None)).map(|()| true)
+            is_due
+                .then(|| (running.due, running.lasts) = (None, None))
+                .map(|()| true)
         });
         let mut running = running.lock();
         let Some(due) = running.due else {
@@ -219,7 +234,10 @@ mod tests {
         });
         let restart = receiver.recv().unwrap();
         while restart.elapsed() < after / 2 {
-            assert!(!timer.cell.fired.load() || restart.elapsed() >= after, "the timer fired early");
+            assert!(
+                !timer.cell.fired.load() || restart.elapsed() >= after,
+                "the timer fired early"
+            );
             tokio::task::yield_now().await;
         }
         while !timer.cell.fired.load() {

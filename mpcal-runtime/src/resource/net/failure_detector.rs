@@ -71,7 +71,11 @@ pub struct FailureDetectorConfig {
 
 impl Default for FailureDetectorConfig {
     fn default() -> Self {
-        Self { interval: Duration::from_millis(100), timeout: Duration::from_millis(500), max_connections: 1024 }
+        Self {
+            interval: Duration::from_millis(100),
+            timeout: Duration::from_millis(500),
+            max_connections: 1024,
+        }
     }
 }
 
@@ -97,11 +101,18 @@ impl Monitor {
     #[must_use]
     pub fn serve(listener: impl Into<Listener>, config: FailureDetectorConfig) -> Self {
         let state = Arc::<MonitorState>::default();
-        Self { task: host::spawn(serve(listener.into(), config, state.clone())), state }
+        Self {
+            task: host::spawn(serve(listener.into(), config, state.clone())),
+            state,
+        }
     }
 
     /// Tells detectors that the coming exit is not a crash, and waits until all `watches` have consented.
-    pub(crate) fn finish(&self, watches: BTreeSet<WatchId>, interval: Duration) -> impl Future<Output = ()> + use<> {
+    pub(crate) fn finish(
+        &self,
+        watches: BTreeSet<WatchId>,
+        interval: Duration,
+    ) -> impl Future<Output = ()> + use<> {
         let state = self.state.clone();
         async move {
             state.is_finished.store(true, Ordering::Relaxed);
@@ -125,7 +136,9 @@ async fn serve(listener: Listener, config: FailureDetectorConfig, state: Arc<Mon
     let slots = Arc::new(Semaphore::new(config.max_connections));
     let (mut connections, warnings) = (JoinSet::new(), Warnings::default());
     loop {
-        let Ok(slot) = slots.clone().acquire_owned().await else { return };
+        let Ok(slot) = slots.clone().acquire_owned().await else {
+            return;
+        };
         match listener.accept().await {
             Ok((stream, _)) => {
                 let state = state.clone();
@@ -133,7 +146,11 @@ async fn serve(listener: Listener, config: FailureDetectorConfig, state: Arc<Mon
                     let _slot = slot;
                     let (reader, writer) = tokio::io::split(stream);
                     let consents = state.consents.receive(reader, config.max_connections);
-                    select(pin!(consents), pin!(send_heartbeats(writer, config, &state))).await;
+                    select(
+                        pin!(consents),
+                        pin!(send_heartbeats(writer, config, &state)),
+                    )
+                    .await;
                 }));
             }
             Err(error) => {
@@ -146,8 +163,18 @@ async fn serve(listener: Listener, config: FailureDetectorConfig, state: Arc<Mon
 }
 
 /// Sends heartbeats until a write fails or times out.
-async fn send_heartbeats(mut stream: WriteHalf<Stream>, config: FailureDetectorConfig, state: &MonitorState) {
-    let heartbeat = || if state.is_finished.load(Ordering::Relaxed) { FINISHED } else { ALIVE };
+async fn send_heartbeats(
+    mut stream: WriteHalf<Stream>,
+    config: FailureDetectorConfig,
+    state: &MonitorState,
+) {
+    let heartbeat = || {
+        if state.is_finished.load(Ordering::Relaxed) {
+            FINISHED
+        } else {
+            ALIVE
+        }
+    };
     while let Ok(Ok(())) = timeout(config.timeout, stream.write_all(&[heartbeat()])).await {
         sleep(config.interval).await;
     }
@@ -201,7 +228,11 @@ struct Suspicions<K: Data> {
 impl<K: Data> Suspicions<K> {
     /// Returns the flag of a process, which starts as `false`.
     fn flag(&self, index: &K) -> Shared<bool> {
-        self.by_index.lock().entry(index.clone()).or_insert_with(|| Shared::new(false)).clone()
+        self.by_index
+            .lock()
+            .entry(index.clone())
+            .or_insert_with(|| Shared::new(false))
+            .clone()
     }
 
     /// Returns the flag of a process, or `None` if the process has never been in the address book.
@@ -213,7 +244,10 @@ impl<K: Data> Suspicions<K> {
     /// Suspects every process that has left the address book.
     fn suspect_removed(&self) {
         let flags = self.by_index.lock().clone();
-        for (_, flag) in flags.iter().filter(|(index, _)| self.peers.get(index).is_none()) {
+        for (_, flag) in flags
+            .iter()
+            .filter(|(index, _)| self.peers.get(index).is_none())
+        {
             flag.update(|is_suspected| (!is_suspected).then_some(true));
         }
     }
@@ -221,7 +255,10 @@ impl<K: Data> Suspicions<K> {
 
 impl<K: Data> Clone for FailureDetector<K> {
     fn clone(&self) -> Self {
-        Self { suspected: self.suspected.clone(), _task: self._task.clone() }
+        Self {
+            suspected: self.suspected.clone(),
+            _task: self._task.clone(),
+        }
     }
 }
 
@@ -249,17 +286,35 @@ impl<K: Data> FailureDetector<K> {
         peers: &Peers<K>,
         run: impl FnOnce(Arc<Suspicions<K>>) -> F,
     ) -> Self {
-        let by_index = Mutex::new(peers.to_map().into_keys().map(|index| (index, Shared::new(false))).collect());
-        let suspected =
-            Arc::new(Suspicions { peers: peers.clone(), by_index, modelled: OnceLock::new(), watcher: Arc::default() });
+        let by_index = Mutex::new(
+            peers
+                .to_map()
+                .into_keys()
+                .map(|index| (index, Shared::new(false)))
+                .collect(),
+        );
+        let suspected = Arc::new(Suspicions {
+            peers: peers.clone(),
+            by_index,
+            modelled: OnceLock::new(),
+            watcher: Arc::default(),
+        });
         let mut task = JoinSet::new();
         task.spawn(host::task(run(suspected.clone())));
-        Self { suspected, _task: Arc::new(Mutex::new(task)) }
+        Self {
+            suspected,
+            _task: Arc::new(Mutex::new(task)),
+        }
     }
 
     /// Makes the detector behave like the standard mapping macro, which suspects neither a process that has finished
     /// nor one of the `modelled` ids, which have no real process. A `deployed` process is suspected while no node runs it.
-    pub(crate) fn follow_model(&self, watcher: Watcher, deployed: BTreeSet<K>, modelled: BTreeSet<K>) {
+    pub(crate) fn follow_model(
+        &self,
+        watcher: Watcher,
+        deployed: BTreeSet<K>,
+        modelled: BTreeSet<K>,
+    ) {
         self.suspected.watcher.get_or_init(|| watcher);
         self.suspected.modelled.get_or_init(|| modelled);
         for id in deployed {
@@ -295,7 +350,13 @@ async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetect
                 let mut task = JoinSet::new();
                 let flag = suspected.flag(index);
                 let watcher = suspected.watcher.clone();
-                task.spawn(host::task(watch_monitor(address.clone(), index.to_value(), flag, config, watcher)));
+                task.spawn(host::task(watch_monitor(
+                    address.clone(),
+                    index.to_value(),
+                    flag,
+                    config,
+                    watcher,
+                )));
                 (address.clone(), task)
             });
         }
@@ -319,7 +380,10 @@ async fn watch_monitor(
     };
     let (connect_limit, retry) = match address.socket_addr() {
         Some(_) => (config.timeout, config.interval),
-        None => (config.timeout.saturating_add(RESOLVE_TIME), config.interval.max(RESOLVE_RETRY)),
+        None => (
+            config.timeout.saturating_add(RESOLVE_TIME),
+            config.interval.max(RESOLVE_RETRY),
+        ),
     };
     // The time at which the process is suspected if no connection has delivered a heartbeat.
     let deadline = host::after(config.timeout);
@@ -334,18 +398,29 @@ async fn watch_monitor(
         let mut first_address = 0usize;
         let mut has_finished = false;
         loop {
-            if let Ok(Ok((mut stream, _))) = timeout(connect_limit, address.connect_from(first_address)).await {
+            if let Ok(Ok((mut stream, _))) =
+                timeout(connect_limit, address.connect_from(first_address)).await
+            {
                 let mut buffer = [0; 64];
                 let mut sent_consent = None;
-                while let Ok(Ok(length @ 1..)) = timeout(config.timeout, stream.read(&mut buffer)).await {
+                while let Ok(Ok(length @ 1..)) =
+                    timeout(config.timeout, stream.read(&mut buffer)).await
+                {
                     has_finished = buffer[length - 1] == FINISHED;
                     has_answered.store(true, Ordering::Relaxed);
                     set(false);
 
-                    let Some(watcher) = watcher.get() else { continue };
+                    let Some(watcher) = watcher.get() else {
+                        continue;
+                    };
                     let consents = has_finished || watcher.has_finished();
                     let is_news = sent_consent.replace(consents) != Some(consents);
-                    if is_news && watcher.send_consent(&mut stream, &watched, consents).await.is_err() {
+                    if is_news
+                        && watcher
+                            .send_consent(&mut stream, &watched, consents)
+                            .await
+                            .is_err()
+                    {
                         break;
                     }
                 }
@@ -370,17 +445,28 @@ impl<K: Data> MappingMacro for FailureDetector<K> {
     fn read(&mut self, section: &mut Section, index: &K) -> StepResult<bool> {
         match self.suspected.get(index) {
             Some(suspected) => Ok(*suspected.get(section)),
-            None if self.suspected.modelled.get().is_some_and(|ids| ids.contains(index)) => Ok(false),
+            None if self
+                .suspected
+                .modelled
+                .get()
+                .is_some_and(|ids| ids.contains(index)) =>
+            {
+                Ok(false)
+            }
             None => {
                 let process = index.to_value();
-                let message = format!("failure detector does not watch process {process}: add its address");
+                let message =
+                    format!("failure detector does not watch process {process}: add its address");
                 Err(Error::Resource(message).into())
             }
         }
     }
 
     fn write(&mut self, _: &mut Section, index: &K, _: bool) -> StepResult<()> {
-        let message = format!("cannot write to the failure detector at index {}: it is read-only", index.to_value());
+        let message = format!(
+            "cannot write to the failure detector at index {}: it is read-only",
+            index.to_value()
+        );
         Err(Error::Resource(message).into())
     }
 }

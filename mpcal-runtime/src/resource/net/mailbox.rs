@@ -263,7 +263,9 @@ pub struct Mailboxes<K: Data, M: Message> {
 
 impl<K: Data, M: Message> Clone for Mailboxes<K, M> {
     fn clone(&self) -> Self {
-        Self { inner: self.inner.clone() }
+        Self {
+            inner: self.inner.clone(),
+        }
     }
 }
 
@@ -323,7 +325,11 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
         addresses: &BTreeMap<K, SocketAddr>,
         config: &MailboxConfig,
     ) -> io::Result<Self> {
-        Self::builder(config).optional_listener(listener).local(local).peers(&addresses.into()).open()
+        Self::builder(config)
+            .optional_listener(listener)
+            .local(local)
+            .peers(&addresses.into())
+            .open()
     }
 
     /// Opens durable mailboxes, which record sent and consumed messages in `wal` under names that begin with `name`.
@@ -357,9 +363,21 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     pub fn local(indices: impl IntoIterator<Item = K>, config: &MailboxConfig) -> Self {
         let mut sorted = BTreeSet::new();
         sorted.extend(indices);
-        let inboxes = sorted.into_iter().map(|k| (k, Arc::new(Queue::new(config.inbox_capacity)))).collect();
-        let delivery = if config.delivery.is_reliable() { Delivery::Reliable } else { Delivery::Relaxed };
-        let routes = Arc::new(Routes::new::<M>(Peers::new(), BTreeSet::new(), None, RouteOptions::default()));
+        let inboxes = sorted
+            .into_iter()
+            .map(|k| (k, Arc::new(Queue::new(config.inbox_capacity))))
+            .collect();
+        let delivery = if config.delivery.is_reliable() {
+            Delivery::Reliable
+        } else {
+            Delivery::Relaxed
+        };
+        let routes = Arc::new(Routes::new::<M>(
+            Peers::new(),
+            BTreeSet::new(),
+            None,
+            RouteOptions::default(),
+        ));
         Self::new(MailboxesInner {
             inboxes,
             routes,
@@ -375,7 +393,9 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     }
 
     fn new(inner: MailboxesInner<K, M>) -> Self {
-        Self { inner: Arc::new(inner) }
+        Self {
+            inner: Arc::new(inner),
+        }
     }
 
     /// Returns the address that this node listens on, or `None` if there is no listener.
@@ -425,7 +445,11 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Returns `true` while a bulk message to the mailbox `index` is being serialized or written to its connection.
     #[doc(hidden)]
     pub fn is_sending_bulk(&self, index: &K) -> bool {
-        self.inner.routes.outboxes().iter().any(|(other, outbox)| other == index && outbox.is_sending_bulk())
+        self.inner
+            .routes
+            .outboxes()
+            .iter()
+            .any(|(other, outbox)| other == index && outbox.is_sending_bulk())
     }
 
     /// Queues a message for a remote mailbox. The message is sent once the log positions in `marks` are on disk. This
@@ -450,7 +474,10 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
 
     fn local_inbox(&self, index: &K) -> Option<&Arc<Queue<M>>> {
         let inboxes = &self.inner.inboxes;
-        inboxes.binary_search_by(|(own, _)| own.cmp(index)).ok().map(|position| &inboxes[position].1)
+        inboxes
+            .binary_search_by(|(own, _)| own.cmp(index))
+            .ok()
+            .map(|position| &inboxes[position].1)
     }
 
     /// Reads the oldest message of any one sender.
@@ -462,7 +489,12 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
 
     /// Completes a read from the inbox at `index`. Blocks the section if its message is being set aside.
     fn admit(&self, section: &mut Section, inbox: &Arc<Queue<M>>, index: &K) -> StepResult<()> {
-        if self.inner.dead_letters.get().is_some_and(|letters| letters.find(section, inbox, index).is_some()) {
+        if self
+            .inner
+            .dead_letters
+            .get()
+            .is_some_and(|letters| letters.find(section, inbox, index).is_some())
+        {
             return Err(Abort::Retry);
         }
         record_receive(section, inbox, index);
@@ -471,14 +503,31 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
 
     /// Stages a message for a remote mailbox, whose outbox counts as full at `bound` messages.
     fn send(&self, section: &mut Section, index: &K, message: &M, bound: usize) -> StepResult<()> {
-        let Some(outbox) = self.inner.routes.outbox(section, index, self.inner.delivery)? else { return Ok(()) };
+        let Some(outbox) = self
+            .inner
+            .routes
+            .outbox(section, index, self.inner.delivery)?
+        else {
+            return Ok(());
+        };
         let staged = section.stage(&outbox);
         let position = Outbox::staged_count(staged);
-        outbox.send(staged, message, self.inner.is_bulk.is_some_and(|is_bulk| is_bulk(message)), bound)?;
+        outbox.send(
+            staged,
+            message,
+            self.inner.is_bulk.is_some_and(|is_bulk| is_bulk(message)),
+            bound,
+        )?;
 
-        if let (true, Some(recorder)) = (Outbox::staged_count(staged) > position, section.recorder()) {
+        if let (true, Some(recorder)) =
+            (Outbox::staged_count(staged) > position, section.recorder())
+        {
             // The number is off if another section sends first. Trace validation then identifies the message by value.
-            let id = message_id(self.inner.sender, index, outbox.next_sequence() + position as u64);
+            let id = message_id(
+                self.inner.sender,
+                index,
+                outbox.next_sequence() + position as u64,
+            );
             recorder.cause(true, |access| Cause::Sent(access, id));
         }
         Ok(())
@@ -487,7 +536,9 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
     pub(in crate::resource) fn inbox(&self, index: &K) -> StepResult<&Arc<Queue<M>>> {
         let missing = || {
             let name = index.to_value();
-            Error::Resource(format!("cannot read mailbox {name}: it is not on this node; list it as a local mailbox"))
+            Error::Resource(format!(
+                "cannot read mailbox {name}: it is not on this node; list it as a local mailbox"
+            ))
         };
         Ok(self.local_inbox(index).ok_or_else(missing)?)
     }
@@ -498,14 +549,24 @@ fn record_receive<M: Message>(section: &mut Section, inbox: &Arc<Queue<M>>, inde
     if section.recorder().is_none() {
         return;
     }
-    if let (Some((sender, number)), Some(recorder)) = (section.stage(inbox).last_received.take(), section.recorder()) {
-        recorder.cause(false, |access| Cause::Received(access, message_id(sender, index, number)));
+    if let (Some((sender, number)), Some(recorder)) = (
+        section.stage(inbox).last_received.take(),
+        section.recorder(),
+    ) {
+        recorder.cause(false, |access| {
+            Cause::Received(access, message_id(sender, index, number))
+        });
     }
 }
 
 /// Records in the step log, if there is one, which message the section has just put into the inbox at `index`.
 fn record_local_send<M: Message>(section: &mut Section, inbox: &Arc<Queue<M>>, index: &impl Data) {
-    let Some(unused) = section.recorder().map(|recorder| recorder.next_local_message()) else { return };
+    let Some(unused) = section
+        .recorder()
+        .map(|recorder| recorder.next_local_message())
+    else {
+        return;
+    };
     // A durable inbox may have one sender id for all local processes, so each of them starts at another number.
     let unused = unused + ((section.process_hash() & 0xffff) << 24);
     let staged = section.stage(inbox);
@@ -571,7 +632,10 @@ impl<K: Data, M: Data> MappingMacro for MailboxLengths<K, M> {
     }
 
     fn write(&mut self, _: &mut Section, index: &K, _: i64) -> StepResult<()> {
-        let message = format!("cannot write the length of mailbox {}: it is read-only", index.to_value());
+        let message = format!(
+            "cannot write the length of mailbox {}: it is read-only",
+            index.to_value()
+        );
         Err(Error::Resource(message).into())
     }
 }

@@ -83,14 +83,18 @@ impl<K: Ord + Clone> Peers<K> {
     /// Waits until the book has been changed since the version `seen`, which starts at 0. Updates `seen`, and returns
     /// the entries. This method is cancel safe.
     pub(in crate::resource) async fn changed(&self, seen: &mut u64) -> BTreeMap<K, Address> {
-        let newer = || Some(self.0.version.load(Ordering::SeqCst)).filter(|version| version != seen);
+        let newer =
+            || Some(self.0.version.load(Ordering::SeqCst)).filter(|version| version != seen);
         *seen = self.0.changed.until(newer).await;
         self.to_map()
     }
 
     /// Waits until `peer` is not listed. This method is cancel safe.
     pub(in crate::resource) async fn removed(&self, peer: &K) {
-        self.0.changed.until(|| self.get(peer).is_none().then_some(())).await;
+        self.0
+            .changed
+            .until(|| self.get(peer).is_none().then_some(()))
+            .await;
     }
 }
 
@@ -127,6 +131,9 @@ impl<K: Ord> FromIterator<(K, Address)> for Peers<K> {
 
 impl<K: Ord + Clone> From<&BTreeMap<K, SocketAddr>> for Peers<K> {
     fn from(addresses: &BTreeMap<K, SocketAddr>) -> Self {
-        addresses.iter().map(|(peer, address)| (peer.clone(), Address::from(*address))).collect()
+        addresses
+            .iter()
+            .map(|(peer, address)| (peer.clone(), Address::from(*address)))
+            .collect()
     }
 }

@@ -77,12 +77,30 @@ impl<K: Data, Q: Message, R: Message> Rpc<K, Q, R> {
     ///
     /// # Panics
     /// Panics if called outside a tokio runtime.
-    pub fn open(port: &Channels, name: &str, id: K, peers: &Peers<K>, config: &MailboxConfig) -> io::Result<Self> {
-        let config = MailboxConfig { delivery: Delivery::Relaxed, ..config.clone() };
-        let mailboxes = Mailboxes::builder(&config).channel(port, name).local([id.clone()]).peers(peers).open()?;
+    pub fn open(
+        port: &Channels,
+        name: &str,
+        id: K,
+        peers: &Peers<K>,
+        config: &MailboxConfig,
+    ) -> io::Result<Self> {
+        let config = MailboxConfig {
+            delivery: Delivery::Relaxed,
+            ..config.clone()
+        };
+        let mailboxes = Mailboxes::builder(&config)
+            .channel(port, name)
+            .local([id.clone()])
+            .peers(peers)
+            .open()?;
         let next_call = AtomicU64::new(host::unique()?);
         let (sender, requests) = mpsc::channel(config.inbox_capacity.clamp(1, 1 << 20));
-        let router = Arc::new(Router { id, mailboxes, requests: sender, calls: Mutex::default() });
+        let router = Arc::new(Router {
+            id,
+            mailboxes,
+            requests: sender,
+            calls: Mutex::default(),
+        });
         let receiver = router.clone();
         let task = host::spawn(async move {
             loop {
@@ -90,7 +108,12 @@ impl<K: Data, Q: Message, R: Message> Rpc<K, Q, R> {
                 receiver.receive(packet);
             }
         });
-        Ok(Self { router, requests: requests.into(), next_call, task })
+        Ok(Self {
+            router,
+            requests: requests.into(),
+            next_call,
+            task,
+        })
     }
 
     /// Sends `request` to the node `to`, which may be this one, and waits up to `limit` for the response.
@@ -102,15 +125,32 @@ impl<K: Data, Q: Message, R: Message> Rpc<K, Q, R> {
     /// # Cancel safety
     /// The request may be handled even if the future is dropped.
     pub async fn call(&self, to: &K, request: Q, limit: Duration) -> io::Result<R> {
-        let (call, (respond, response)) = (self.next_call.fetch_add(1, Ordering::Relaxed), oneshot::channel());
+        let (call, (respond, response)) = (
+            self.next_call.fetch_add(1, Ordering::Relaxed),
+            oneshot::channel(),
+        );
         self.router.calls.lock().insert(call, respond);
-        let _pending = PendingCall { calls: &self.router.calls, call };
-        if !self.router.send(to, Packet::Request { from: self.router.id.clone(), call, request }) {
-            let message =
-                format!("cannot call {}: the request exceeds `max_frame`, or the outbox is full", to.to_value());
+        let _pending = PendingCall {
+            calls: &self.router.calls,
+            call,
+        };
+        if !self.router.send(
+            to,
+            Packet::Request {
+                from: self.router.id.clone(),
+                call,
+                request,
+            },
+        ) {
+            let message = format!(
+                "cannot call {}: the request exceeds `max_frame`, or the outbox is full",
+                to.to_value()
+            );
             return Err(io::Error::other(message));
         }
-        host::timeout(limit, response).await?.map_err(io::Error::other)
+        host::timeout(limit, response)
+            .await?
+            .map_err(io::Error::other)
     }
 
     /// Waits for the next request, and returns it with the means to respond.
@@ -122,7 +162,9 @@ impl<K: Data, Q: Message, R: Message> Rpc<K, Q, R> {
         let (from, call, request) = next.expect("the router keeps a sender");
         let router = Arc::downgrade(&self.router);
         let respond = move |response| {
-            router.upgrade().is_some_and(|router| router.send(&from, Packet::Response { call, response }))
+            router
+                .upgrade()
+                .is_some_and(|router| router.send(&from, Packet::Response { call, response }))
         };
         (request, Responder(Box::new(respond)))
     }
@@ -145,7 +187,11 @@ impl<K: Data, Q: Message, R: Message> Router<K, Q, R> {
 
     fn receive(&self, packet: Packet<K, Q, R>) {
         match packet {
-            Packet::Request { from, call, request } => drop(self.requests.try_send((from, call, request))),
+            Packet::Request {
+                from,
+                call,
+                request,
+            } => drop(self.requests.try_send((from, call, request))),
             Packet::Response { call, response } => {
                 if let Some(respond) = self.calls.lock().remove(&call) {
                     drop(respond.send(response));

@@ -34,7 +34,10 @@ pub struct Secret {
 impl Secret {
     /// Creates a shared secret whose key is `bytes`. Its epoch, the number that counts key rotations, is 0.
     pub fn new(bytes: impl Into<Vec<u8>>) -> Self {
-        Self { key: bytes.into(), epoch: 0 }
+        Self {
+            key: bytes.into(),
+            epoch: 0,
+        }
     }
 
     /// Sets the epoch, a number to increase whenever the cluster's secret is rotated. Default: 0.
@@ -80,13 +83,15 @@ impl Secret {
         ["connects", "accepts "].map(|role| {
             let mut key = [0; 32];
             let info = [role.as_bytes(), protocol.as_bytes()];
-            hkdf.expand_multi_info(&info, &mut key).expect("HKDF can produce 32 bytes");
+            hkdf.expand_multi_info(&info, &mut key)
+                .expect("HKDF can produce 32 bytes");
             FrameKey::new(&key)
         })
     }
 
     fn mac(&self, parts: &[&[u8]]) -> Hmac<Sha256> {
-        let mut mac = Hmac::<Sha256>::new_from_slice(&self.key).expect("HMAC accepts keys of any length");
+        let mut mac =
+            Hmac::<Sha256>::new_from_slice(&self.key).expect("HMAC accepts keys of any length");
         parts.iter().for_each(|part| mac.update(part));
         mac
     }

@@ -63,7 +63,13 @@ pub struct Statement<K, T, V> {
 
 impl<K: Data, T: Data, V: Data> Data for Statement<K, T, V> {
     fn to_value(&self) -> Value {
-        (self.from.clone(), self.topic.clone(), self.value.clone(), self.signature.clone()).to_value()
+        (
+            self.from.clone(),
+            self.topic.clone(),
+            self.value.clone(),
+            self.signature.clone(),
+        )
+            .to_value()
     }
 
     fn schema() -> Option<Schema> {
@@ -72,15 +78,28 @@ impl<K: Data, T: Data, V: Data> Data for Statement<K, T, V> {
 
     fn from_value(value: &Value) -> Eval<Self> {
         let (from, topic, value, signature) = Data::from_value(value)?;
-        Ok(Self { from, topic, value, signature })
+        Ok(Self {
+            from,
+            topic,
+            value,
+            signature,
+        })
     }
 }
 
 impl<K: Data, T: Data, V: Data> Statement<K, T, V> {
     /// Creates a statement and signs it with `key`.
     pub fn new(from: K, topic: T, value: V, key: &SigningKey) -> Self {
-        let signature = key.sign(&encode(&(&from, &topic, &value))).to_string().into();
-        Self { from, topic, value, signature }
+        let signature = key
+            .sign(&encode(&(&from, &topic, &value)))
+            .to_string()
+            .into();
+        Self {
+            from,
+            topic,
+            value,
+            signature,
+        }
     }
 
     fn is_signed(&self, key: &VerifyingKey) -> bool {
@@ -152,13 +171,27 @@ pub(crate) struct Signers<K> {
 
 impl<K: Data> Signers<K> {
     fn new(own: K, key: SigningKey, processes: &BTreeMap<K, (SocketAddr, VerifyingKey)>) -> Self {
-        let keys = processes.iter().map(|(process, (_, key))| (process.clone(), *key)).collect();
-        let peers = processes.iter().map(|(process, (address, _))| (process.clone(), (*address).into())).collect();
-        Self { own, key, keys, peers }
+        let keys = processes
+            .iter()
+            .map(|(process, (_, key))| (process.clone(), *key))
+            .collect();
+        let peers = processes
+            .iter()
+            .map(|(process, (address, _))| (process.clone(), (*address).into()))
+            .collect();
+        Self {
+            own,
+            key,
+            keys,
+            peers,
+        }
     }
 
     fn others(&self) -> impl Iterator<Item = K> + '_ {
-        self.keys.keys().filter(|process| **process != self.own).cloned()
+        self.keys
+            .keys()
+            .filter(|process| **process != self.own)
+            .cloned()
     }
 }
 
@@ -202,7 +235,12 @@ impl<K: Data, T: Data, V: Data> Signed<K, T, V> {
         topics: impl IntoIterator<Item = T>,
         config: &MailboxConfig,
     ) -> io::Result<Self> {
-        Self::open_among(Signers::new(own, key, processes), listener.into(), topics, config)
+        Self::open_among(
+            Signers::new(own, key, processes),
+            listener.into(),
+            topics,
+            config,
+        )
     }
 
     /// Opens the resource like [`open`](Self::open), with addresses that may change later.
@@ -214,7 +252,13 @@ impl<K: Data, T: Data, V: Data> Signed<K, T, V> {
     ) -> io::Result<Self> {
         let receiver = StatementReceiver::open(&signers, listener, topics, config)?;
         let others = signers.others().collect();
-        Ok(Self::start(signers.own, signers.key, others, &receiver, receiver.clone().listen()))
+        Ok(Self::start(
+            signers.own,
+            signers.key,
+            others,
+            &receiver,
+            receiver.clone().listen(),
+        ))
     }
 
     /// Creates the resource, and spawns `listen`, the future that receives other processes' statements. The spawned
@@ -227,7 +271,14 @@ impl<K: Data, T: Data, V: Data> Signed<K, T, V> {
         listen: impl Future<Output = ()> + Send + 'static,
     ) -> Self {
         let (table, network) = (receiver.table.clone(), receiver.network.clone());
-        Self { own, key, recipients, table, network, _listener_task: Arc::new(ListenerTask(host::spawn(listen))) }
+        Self {
+            own,
+            key,
+            recipients,
+            table,
+            network,
+            _listener_task: Arc::new(ListenerTask(host::spawn(listen))),
+        }
     }
 
     /// Returns the underlying mailboxes.
@@ -240,7 +291,12 @@ impl<K: Data, T: Data, V: Data> Signed<K, T, V> {
     }
 
     fn table_for(&self, topic: &T) -> StepResult<&Shared<Function<K, V>>> {
-        let missing = || Error::Resource(format!("unknown topic {}: list it when opening `Signed`", topic.to_value()));
+        let missing = || {
+            Error::Resource(format!(
+                "unknown topic {}: list it when opening `Signed`",
+                topic.to_value()
+            ))
+        };
         Ok(self.table.get(topic).ok_or_else(missing)?)
     }
 }
@@ -256,26 +312,50 @@ struct StatementReceiver<K: Data, T: Data, V: Data> {
 
 impl<K: Data, T: Data, V: Data> StatementReceiver<K, T, V> {
     fn open(
-        Signers { own, keys, peers, .. }: &Signers<K>,
+        Signers {
+            own, keys, peers, ..
+        }: &Signers<K>,
         listener: Listener,
         topics: impl IntoIterator<Item = T>,
         config: &MailboxConfig,
     ) -> io::Result<Self> {
-        let table: StatementTable<K, T, V> =
-            topics.into_iter().map(|topic| (topic, Shared::new(Function::new()))).collect();
+        let table: StatementTable<K, T, V> = topics
+            .into_iter()
+            .map(|topic| (topic, Shared::new(Function::new())))
+            .collect();
         // The outbox holds a statement and a certificate for every topic, so a process that never reads cannot block a
         // sender.
         let outbox_capacity = (2 * table.len()).max(config.outbox_capacity);
-        let config = MailboxConfig { delivery: Delivery::Reliable, outbox_capacity, ..config.clone() };
-        let network = Mailboxes::builder(&config).listener(listener).local([own.clone()]).peers(peers).open()?;
-        let inbox = network.inbox(own).map_err(|_| io::ErrorKind::NotFound)?.clone();
-        Ok(Self { inbox, keys: Arc::new(keys.clone()), table: Arc::new(table), network })
+        let config = MailboxConfig {
+            delivery: Delivery::Reliable,
+            outbox_capacity,
+            ..config.clone()
+        };
+        let network = Mailboxes::builder(&config)
+            .listener(listener)
+            .local([own.clone()])
+            .peers(peers)
+            .open()?;
+        let inbox = network
+            .inbox(own)
+            .map_err(|_| io::ErrorKind::NotFound)?
+            .clone();
+        Ok(Self {
+            inbox,
+            keys: Arc::new(keys.clone()),
+            table: Arc::new(table),
+            network,
+        })
     }
 
     /// Receives, verifies and records statements forever.
     async fn listen(self) {
         loop {
-            self.inbox.take().await.iter().for_each(|statement| self.verify_and_record(statement));
+            self.inbox
+                .take()
+                .await
+                .iter()
+                .for_each(|statement| self.verify_and_record(statement));
         }
     }
 
@@ -292,7 +372,10 @@ impl<K: Data, T: Data, V: Data> StatementReceiver<K, T, V> {
     /// Returns `true` if `statement` is authentic and relevant. Its signature must be valid for the process in
     /// `statement.from`, and its topic must be one that this node tracks.
     fn is_signed(&self, statement: &Statement<K, T, V>) -> bool {
-        let key = self.keys.get(&statement.from).filter(|_| self.table.contains_key(&statement.topic));
+        let key = self
+            .keys
+            .get(&statement.from)
+            .filter(|_| self.table.contains_key(&statement.topic));
         key.is_some_and(|key| statement.is_signed(key))
     }
 
@@ -308,7 +391,11 @@ impl<K: Data, T: Data, V: Data> StatementReceiver<K, T, V> {
 
 /// Returns a copy of `table` that maps the process `from` to `value`. Returns `None` if `table` already has a value for
 /// that process, because a process's first statement on a topic is final.
-fn with_first_value<K: Data, V: Data>(table: &Function<K, V>, from: &K, value: &V) -> Option<Function<K, V>> {
+fn with_first_value<K: Data, V: Data>(
+    table: &Function<K, V>,
+    from: &K,
+    value: &V,
+) -> Option<Function<K, V>> {
     let mut table = table.get(from).is_none().then(|| table.clone())?;
     table.insert(from.clone(), value.clone());
     Some(table)
@@ -332,7 +419,12 @@ impl<K: Data, T: Data, V: Data> MappingMacro for Signed<K, T, V> {
             return Err(Error::Resource(message).into());
         };
         *table = changed;
-        let statement = Seq::from([Statement::new(self.own.clone(), topic.clone(), value, &self.key)]);
+        let statement = Seq::from([Statement::new(
+            self.own.clone(),
+            topic.clone(),
+            value,
+            &self.key,
+        )]);
         for recipient in &*self.recipients {
             self.network.write(section, recipient, statement.clone())?;
         }

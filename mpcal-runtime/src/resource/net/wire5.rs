@@ -19,5 +19,6 @@ pub fn allow_wire_5() {
 /// Returns `true` if [`allow_wire_5`] was called or `MPCAL_ALLOW_WIRE_5=1` is set.
 #[must_use]
 pub fn is_wire_5_allowed() -> bool {
-    IS_ALLOWED.load(Ordering::Relaxed) || std::env::var_os(VARIABLE).is_some_and(|value| value == "1")
+    IS_ALLOWED.load(Ordering::Relaxed)
+        || std::env::var_os(VARIABLE).is_some_and(|value| value == "1")
 }

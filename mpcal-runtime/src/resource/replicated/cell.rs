@@ -110,7 +110,12 @@ impl<K: Data> SetCell<K> {
         acceptor: AcceptorState<K, Values>,
         log: impl FnOnce(&Arc<CellHeader>) -> Option<ReplicatedLog>,
     ) -> io::Result<Self> {
-        let member = Member::new(me.clone(), peers.to_map().into_keys(), host::unique()?, acceptor);
+        let member = Member::new(
+            me.clone(),
+            peers.to_map().into_keys(),
+            host::unique()?,
+            acceptor,
+        );
         let core = CellHeader::new();
         let log = log(&core);
         Ok(Self {
@@ -136,16 +141,28 @@ impl<K: Data> SetCell<K> {
         }
         let state = self.state.lock();
         // Hide a version that a local section won until that section has also committed its other changes.
-        let is_ahead = state.deciding.is_some_and(|(attempt, base)| state.member.outcome(attempt, base) == Some(true));
-        let version = state.member.read().filter(|_| !is_ahead).ok_or(Abort::Retry)?;
+        let is_ahead = state
+            .deciding
+            .is_some_and(|(attempt, base)| state.member.outcome(attempt, base) == Some(true));
+        let version = state
+            .member
+            .read()
+            .filter(|_| !is_ahead)
+            .ok_or(Abort::Retry)?;
         staged.version = Some(version.number);
         staged.values = version.state.clone();
         Ok(())
     }
 
     /// Polls until a majority of the members confirms that the critical section has read the latest version.
-    fn poll_confirmed(&self, staged: &mut SetStaging, cx: &mut Context<'_>) -> Poll<StepResult<()>> {
-        let Some(version) = staged.version else { return Poll::Ready(Ok(())) };
+    fn poll_confirmed(
+        &self,
+        staged: &mut SetStaging,
+        cx: &mut Context<'_>,
+    ) -> Poll<StepResult<()>> {
+        let Some(version) = staged.version else {
+            return Poll::Ready(Ok(()));
+        };
         let mut state = self.state.lock();
         let round = *staged.round.get_or_insert_with(|| {
             self.work.notify_one();
@@ -180,14 +197,21 @@ impl<K: Data> SetCell<K> {
         match state.member.outcome(attempt, base) {
             Some(true) => Poll::Ready(Ok(())),
             Some(false) => Poll::Ready(Err(Abort::Conflict)),
-            None if self.is_timed_out(staged) && state.member.withdraw(attempt) => self.give_up(&mut state),
+            None if self.is_timed_out(staged) && state.member.withdraw(attempt) => {
+                self.give_up(&mut state)
+            }
             None => wait(&mut state, staged, cx),
         }
     }
 
     fn begin(&self, state: &mut SetState<K>, staged: &mut SetStaging) {
         let Some(base) = staged.version else { return };
-        let Some(attempt) = state.member.begin(base, staged.values.with(&staged.written)) else { return };
+        let Some(attempt) = state
+            .member
+            .begin(base, staged.values.with(&staged.written))
+        else {
+            return;
+        };
         // Peers see the values before the section commits, so the section's dependencies must be on disk first.
         state.marks.merge(&staged.marks);
         staged.attempt = Some((attempt, base));
@@ -210,11 +234,21 @@ impl<K: Data> SetCell<K> {
     }
 }
 
-fn wait<K: Data>(state: &mut SetState<K>, staged: &SetStaging, cx: &Context<'_>) -> Poll<StepResult<()>> {
-    state.waiting.retain(|(waker, _)| !waker.will_wake(cx.waker()));
+fn wait<K: Data>(
+    state: &mut SetState<K>,
+    staged: &SetStaging,
+    cx: &Context<'_>,
+) -> Poll<StepResult<()>> {
+    state
+        .waiting
+        .retain(|(waker, _)| !waker.will_wake(cx.waker()));
     // A proposal that has been sent cannot be withdrawn, so its section waits without a deadline.
-    let is_sent = staged.attempt.is_some_and(|(attempt, _)| state.member.is_sent(attempt));
-    state.waiting.push((cx.waker().clone(), staged.deadline.filter(|_| !is_sent)));
+    let is_sent = staged
+        .attempt
+        .is_some_and(|(attempt, _)| state.member.is_sent(attempt));
+    state
+        .waiting
+        .push((cx.waker().clone(), staged.deadline.filter(|_| !is_sent)));
     Poll::Pending
 }
 
@@ -227,7 +261,12 @@ impl<K: Data> Cell for SetCell<K> {
 
     fn validate(&self, staged: &SetStaging, seen: u64) -> bool {
         match staged.version {
-            Some(version) => self.state.lock().member.read().is_some_and(|current| current.number == version),
+            Some(version) => self
+                .state
+                .lock()
+                .member
+                .read()
+                .is_some_and(|current| current.number == version),
             None => self.core.version() == seen,
         }
     }
@@ -246,7 +285,10 @@ impl<K: Data> Cell for SetCell<K> {
         if records.is_empty() {
             return Ok(());
         }
-        let log = self.log.as_ref().filter(|log| records.iter().all(|(wal, _)| wal.ptr_eq(log.wal())));
+        let log = self
+            .log
+            .as_ref()
+            .filter(|log| records.iter().all(|(wal, _)| wal.ptr_eq(log.wal())));
         let log = log.ok_or_else(|| {
             Error::Resource(
                 "a section writes both a replicated variable and durable state in a log that the variable does not \
@@ -265,7 +307,12 @@ impl<K: Data> Cell for SetCell<K> {
         Ok(())
     }
 
-    fn poll_decision(&self, staged: &mut SetStaging, only_read: bool, cx: &mut Context<'_>) -> Poll<StepResult<()>> {
+    fn poll_decision(
+        &self,
+        staged: &mut SetStaging,
+        only_read: bool,
+        cx: &mut Context<'_>,
+    ) -> Poll<StepResult<()>> {
         if only_read || !staged.is_written() {
             self.poll_confirmed(staged, cx)
         } else {
@@ -274,7 +321,9 @@ impl<K: Data> Cell for SetCell<K> {
     }
 
     fn withdraw(&self, staged: &mut SetStaging) -> bool {
-        let Some((attempt, base)) = staged.attempt else { return true };
+        let Some((attempt, base)) = staged.attempt else {
+            return true;
+        };
         let mut state = self.state.lock();
         state.member.outcome(attempt, base) == Some(false) || state.member.withdraw(attempt)
     }
@@ -289,7 +338,9 @@ impl<K: Data> Cell for SetCell<K> {
     }
 
     fn commit(&self, staged: &mut SetStaging) {
-        let Some((attempt, _)) = staged.attempt.take() else { return };
+        let Some((attempt, _)) = staged.attempt.take() else {
+            return;
+        };
         let mut state = self.state.lock();
         state.marks.merge(&staged.marks);
         state.member.abandon(attempt);
@@ -300,7 +351,9 @@ impl<K: Data> Cell for SetCell<K> {
     }
 
     fn abort(&self, staged: &mut SetStaging) {
-        let Some((attempt, _)) = staged.attempt.take() else { return };
+        let Some((attempt, _)) = staged.attempt.take() else {
+            return;
+        };
         if let Some(log) = self.log.as_ref().filter(|_| staged.has_intent) {
             log.intent().abort();
         }
@@ -319,7 +372,10 @@ impl<K: Data> LoggedResource for SetCell<K> {
     }
 
     fn capture(&self) -> Option<ChangeEmitter> {
-        self.log.as_ref().map(|log| log.entry(self.state.lock().member.acceptor_state()).into_emitter())
+        self.log.as_ref().map(|log| {
+            log.entry(self.state.lock().member.acceptor_state())
+                .into_emitter()
+        })
     }
 }
 

@@ -43,7 +43,13 @@ pub(super) struct DriverTimers {
 
 impl DriverTimers {
     pub(super) fn new(retry: Duration, heartbeat: Duration) -> Self {
-        Self { retry, heartbeat, heartbeat_at: host::now() + heartbeat, retry_at: None, retry_count: 0 }
+        Self {
+            retry,
+            heartbeat,
+            heartbeat_at: host::now() + heartbeat,
+            retry_at: None,
+            retry_count: 0,
+        }
     }
 
     /// Updates the timer that makes this replica retransmit its Paxos requests, with exponential backoff.
@@ -101,7 +107,14 @@ pub(super) async fn run<K: Data>(
     let mut loopback: VecDeque<(Message<K>, FlushBarrier)> = VecDeque::new();
     loop {
         let output = cell.upgrade().map(|cell| cell.poll_member(&mut timers));
-        let Some(DriverOutput { messages, marks, due }) = output else { return };
+        let Some(DriverOutput {
+            messages,
+            marks,
+            due,
+        }) = output
+        else {
+            return;
+        };
         for (to, message) in messages {
             if to == me {
                 if loopback.len() < MAX_LOOPBACK {
@@ -151,14 +164,25 @@ impl<K: Data> SetCell<K> {
         }
         let made_progress = std::mem::take(&mut state.made_progress);
         timers.schedule_retry(state.member.has_pending_work(), made_progress);
-        let has_expired = state.waiting.iter().any(|(_, deadline)| deadline.is_some_and(|deadline| deadline <= now));
+        let has_expired = state
+            .waiting
+            .iter()
+            .any(|(_, deadline)| deadline.is_some_and(|deadline| deadline <= now));
         if has_expired {
             state.wake();
         }
         let deadline = state.waiting.iter().filter_map(|(_, deadline)| *deadline);
-        let due = deadline.chain(timers.retry_at).chain([timers.heartbeat_at]).min().unwrap_or(timers.heartbeat_at);
+        let due = deadline
+            .chain(timers.retry_at)
+            .chain([timers.heartbeat_at])
+            .min()
+            .unwrap_or(timers.heartbeat_at);
         state.marks.prune();
-        DriverOutput { messages, marks: state.marks.clone(), due }
+        DriverOutput {
+            messages,
+            marks: state.marks.clone(),
+            due,
+        }
     }
 
     /// Passes a received message to this replica's Paxos state machine, and wakes the critical sections that the
@@ -174,7 +198,8 @@ impl<K: Data> SetCell<K> {
         state.wake();
         let has_new_version = state.member.version().map(|version| version.number) != number;
         // Wake the sections that timed out only once a majority has replied, or they would time out again.
-        let timed_out = !state.member.waits_for_confirmation() && std::mem::take(&mut state.timed_out);
+        let timed_out =
+            !state.member.waits_for_confirmation() && std::mem::take(&mut state.timed_out);
         drop(state);
         if has_new_version || timed_out {
             self.core.changed();

@@ -12,7 +12,9 @@ use super::values::Values;
 use crate::base::encoding::encode;
 use crate::txn::cell::CellHeader;
 use crate::value::Data;
-use crate::wal::{ChangeEmitter, Entry, Layout, LoggedResource, ResourceContent, ResourceTypes, Wal, INTENTION};
+use crate::wal::{
+    ChangeEmitter, Entry, Layout, LoggedResource, ResourceContent, ResourceTypes, Wal, INTENTION,
+};
 
 /// Identifies a critical section's Paxos proposal, so that a node can find out after a crash whether the section
 /// committed. The first element is the version of the replicated state that the section read. The second is the
@@ -24,9 +26,20 @@ pub(super) type IntentId = (u64, Attempt);
 pub(super) const ACCEPTOR_LAYOUT: Layout = {
     use Layout::{Bytes, Fields, Key, Map, Number, Optional};
     const BALLOT: Layout = Fields(&[Number, Key, Number]);
-    const VERSION: Layout =
-        Fields(&[Number, Map(&Bytes, &Bytes), Map(&Key, &Number), Map(&Key, &Fields(&[Number; 2])), Number, Number]);
-    Fields(&[Number, Optional(&VERSION), Optional(&BALLOT), Optional(&Fields(&[BALLOT, VERSION]))])
+    const VERSION: Layout = Fields(&[
+        Number,
+        Map(&Bytes, &Bytes),
+        Map(&Key, &Number),
+        Map(&Key, &Fields(&[Number; 2])),
+        Number,
+        Number,
+    ]);
+    Fields(&[
+        Number,
+        Optional(&VERSION),
+        Optional(&BALLOT),
+        Optional(&Fields(&[BALLOT, VERSION])),
+    ])
 };
 
 /// The interface through which a durable `ReplicatedSet` uses the write-ahead log. It stores the replica's Paxos
@@ -56,8 +69,17 @@ impl ReplicatedLog {
     /// Creates the handle through which the `ReplicatedSet` called `name` stores its state in `wal`.
     pub(super) fn new(wal: &Wal, name: &str, core: &Arc<CellHeader>) -> Self {
         let (wal, core) = (wal.clone(), core.clone());
-        let intent = IntentRecord { core, wal: wal.clone(), name: intent_name(name).into(), entry: Mutex::default() };
-        Self { wal, name: name.into(), intent: Arc::new(intent) }
+        let intent = IntentRecord {
+            core,
+            wal: wal.clone(),
+            name: intent_name(name).into(),
+            entry: Mutex::default(),
+        };
+        Self {
+            wal,
+            name: name.into(),
+            intent: Arc::new(intent),
+        }
     }
 
     pub(super) fn wal(&self) -> &Wal {
@@ -67,13 +89,15 @@ impl ReplicatedLog {
     /// Returns the type information of the replicated variable named `variable`: its schema and its registered
     /// migrations.
     pub(super) fn types_of<T: Data>(&self, variable: &str) -> ResourceTypes {
-        self.wal.types(&format!("{}.{variable}", self.name), vec![T::schema()])
+        self.wal
+            .types(&format!("{}.{variable}", self.name), vec![T::schema()])
     }
 
     /// Returns an encoded description of the type to assume for a replicated variable whose value was stored without
     /// type information. Such values were written before version 5 of the log format.
     pub(super) fn assumed_descriptor(&self, variable: &str, types: &ResourceTypes) -> Arc<[u8]> {
-        self.wal.assumed_descriptor(&format!("{}.{variable}/assumed", self.name), types)
+        self.wal
+            .assumed_descriptor(&format!("{}.{variable}/assumed", self.name), types)
     }
 
     /// Returns the record that holds a critical section's tentative writes while the replicas decide whether the
@@ -93,7 +117,9 @@ impl ReplicatedLog {
     /// Closes this replicated set's entry in the write-ahead log, so that a set with the same name can be opened later.
     /// The log keeps `acceptor`, this replica's Paxos state, for that later set to start from.
     pub(super) fn release<K: Data>(&self, acceptor: &AcceptorState<K, Values>) {
-        self.wal.release(&self.name, || Some(ResourceContent::whole(&self.entry(acceptor))));
+        self.wal.release(&self.name, || {
+            Some(ResourceContent::whole(&self.entry(acceptor)))
+        });
     }
 }
 
@@ -139,6 +165,8 @@ impl LoggedResource for IntentRecord {
 
 impl Drop for IntentRecord {
     fn drop(&mut self) {
-        self.wal.release(&self.name, || self.entry.lock().as_ref().map(ResourceContent::whole));
+        self.wal.release(&self.name, || {
+            self.entry.lock().as_ref().map(ResourceContent::whole)
+        });
     }
 }

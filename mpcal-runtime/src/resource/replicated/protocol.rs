@@ -72,7 +72,12 @@ impl<K: Ord, S> Version<K, S> {
     /// Returns `true` if the replicas in `runs` form a quorum for deciding the next version. `runs` maps each replica's
     /// id to its incarnation id. A replica counts only if this version lists that same incarnation as a voter.
     fn is_majority(&self, runs: &BTreeMap<K, u64>) -> bool {
-        2 * self.voters.iter().filter(|(member, run)| runs.get(*member) == Some(*run)).count() > self.voters.len()
+        2 * self
+            .voters
+            .iter()
+            .filter(|(member, run)| runs.get(*member) == Some(*run))
+            .count()
+            > self.voters.len()
     }
 }
 
@@ -94,7 +99,12 @@ pub(super) enum Message<K: Ord, S> {
     ///
     /// Joining takes two `Hello` messages. The first has no token, and asks for the receiver's state and a join token.
     /// The second sends that token back, which proves that the sender is alive.
-    Hello { from: K, incarnation: u64, query: u64, token: Option<JoinToken> },
+    Hello {
+        from: K,
+        incarnation: u64,
+        query: u64,
+        token: Option<JoinToken>,
+    },
     /// The reply to `Hello`. It gives a joining replica the sender's Paxos state, and a token to send back as proof of
     /// being alive.
     ///
@@ -123,27 +133,55 @@ pub(super) enum Message<K: Ord, S> {
         newer: Option<Version<K, S>>,
     },
     /// Paxos phase 2a: a request to accept `version` as the next version.
-    Accept { ballot: Ballot<K>, version: Version<K, S> },
+    Accept {
+        ballot: Ballot<K>,
+        version: Version<K, S>,
+    },
     /// Paxos phase 2b: a vote for version `number` in `ballot`.
-    Accepted { from: K, incarnation: u64, ballot: Ballot<K>, number: u64 },
+    Accepted {
+        from: K,
+        incarnation: u64,
+        ballot: Ballot<K>,
+        number: u64,
+    },
     /// A rejection that names the higher ballot that the sender knows of.
     Nack { ballot: Ballot<K> },
     /// The leader's announcement that a majority has accepted version `number` in `ballot`, which makes that version
     /// final.
-    Chosen { from: K, number: u64, ballot: Ballot<K> },
+    Chosen {
+        from: K,
+        number: u64,
+        ballot: Ballot<K>,
+    },
     /// A proposal that a replica forwards to the leader. It asks to make `state` the next version after the version
     /// numbered `base`.
-    Propose { from: K, base: u64, attempt: Attempt, state: S },
+    Propose {
+        from: K,
+        base: u64,
+        attempt: Attempt,
+        state: S,
+    },
     /// A full copy of a version that Paxos has chosen. A replica that has missed versions uses the copy to catch up.
     Learn { version: Version<K, S> },
     /// The sender's current version number. A receiver that has a later version replies with `Learn`.
     Status { from: K, number: u64 },
     /// A request to confirm that a read of version `number` was not stale. The receiver replies with `Confirmed` only
     /// if it has accepted no later version.
-    Confirm { from: K, boot_id: u64, round: u64, number: u64 },
+    Confirm {
+        from: K,
+        boot_id: u64,
+        round: u64,
+        number: u64,
+    },
     /// The reply to a `Confirm` request. It states that the sender has accepted no version later than `number`, so the
     /// sender knows of no reason why a read of that version would be stale.
-    Confirmed { from: K, incarnation: u64, boot_id: u64, round: u64, number: u64 },
+    Confirmed {
+        from: K,
+        incarnation: u64,
+        boot_id: u64,
+        round: u64,
+        number: u64,
+    },
 }
 
 impl<K: Ord, S> Message<K, S> {
@@ -161,7 +199,9 @@ impl<K: Ord, S> Message<K, S> {
             | Self::Status { from, .. }
             | Self::Confirm { from, .. }
             | Self::Confirmed { from, .. } => Some(from),
-            Self::Prepare { ballot, .. } | Self::Accept { ballot, .. } | Self::Nack { ballot } => Some(&ballot.owner),
+            Self::Prepare { ballot, .. } | Self::Accept { ballot, .. } | Self::Nack { ballot } => {
+                Some(&ballot.owner)
+            }
             Self::Learn { .. } => None,
         }
     }
@@ -189,7 +229,12 @@ impl<K: Ord, S> AcceptorState<K, S> {
     /// Creates the state of a replica that has not yet promised, accepted or learned anything. `id` identifies this
     /// lifetime (incarnation) of the state, and must be unique.
     pub(super) fn new(id: u64) -> Self {
-        Self { incarnation: id, version: None, promised: None, accepted: None }
+        Self {
+            incarnation: id,
+            version: None,
+            promised: None,
+            accepted: None,
+        }
     }
 
     fn number(&self) -> u64 {
@@ -199,7 +244,9 @@ impl<K: Ord, S> AcceptorState<K, S> {
     /// Returns `true` if the replica `me`, which owns this state, may vote on the next version. The latest known
     /// version must list the replica's current incarnation as a voter.
     fn is_voter(&self, me: &K) -> bool {
-        self.version.as_ref().is_some_and(|version| version.lists(me, self.incarnation))
+        self.version
+            .as_ref()
+            .is_some_and(|version| version.lists(me, self.incarnation))
     }
 }
 
@@ -319,7 +366,10 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     /// Returns the version that critical sections on this node may read, which is the latest one known here. Returns
     /// `None` if this replica has not joined the group as a voter.
     pub(super) fn read(&self) -> Option<&Version<K, S>> {
-        self.acceptor.version.as_ref().filter(|version| version.lists(&self.me, self.acceptor.incarnation))
+        self.acceptor
+            .version
+            .as_ref()
+            .filter(|version| version.lists(&self.me, self.acceptor.incarnation))
     }
 
     /// Returns the messages to send with their recipients, which may include this member.
@@ -350,12 +400,17 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
 
     /// Queues a message for every member, including this member.
     fn broadcast(&mut self, message: &Message<K, S>) {
-        self.outgoing.extend(self.members.iter().map(|member| (member.clone(), message.clone())));
+        self.outgoing.extend(
+            self.members
+                .iter()
+                .map(|member| (member.clone(), message.clone())),
+        );
     }
 
     fn broadcast_to_peers(&mut self, message: &Message<K, S>) {
         let others = self.members.iter().filter(|member| **member != self.me);
-        self.outgoing.extend(others.map(|member| (member.clone(), message.clone())));
+        self.outgoing
+            .extend(others.map(|member| (member.clone(), message.clone())));
     }
 
     /// Proposes `state` as the next version of the replicated state, and returns the proposal's id. `base` is the
@@ -369,8 +424,17 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
             return None;
         }
         self.attempts += 1;
-        let attempt = Attempt { boot_id: self.boot_id, number: self.attempts };
-        self.proposal = Some(Proposal { attempt, base, state, is_sent: false, is_abandoned: false });
+        let attempt = Attempt {
+            boot_id: self.boot_id,
+            number: self.attempts,
+        };
+        self.proposal = Some(Proposal {
+            attempt,
+            base,
+            state,
+            is_sent: false,
+            is_abandoned: false,
+        });
         Some(attempt)
     }
 
@@ -384,7 +448,10 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
 
     /// Withdraws a proposal that has not been sent. Returns `false` if it is too late to withdraw.
     pub(super) fn withdraw(&mut self, attempt: Attempt) -> bool {
-        let is_unsent = self.proposal.as_ref().is_some_and(|proposal| proposal.attempt == attempt && !proposal.is_sent);
+        let is_unsent = self
+            .proposal
+            .as_ref()
+            .is_some_and(|proposal| proposal.attempt == attempt && !proposal.is_sent);
         if is_unsent {
             self.proposal = None;
         }
@@ -393,13 +460,19 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
 
     /// Returns `true` if the proposal may have reached a peer.
     pub(super) fn is_sent(&self, attempt: Attempt) -> bool {
-        self.proposal.as_ref().is_some_and(|proposal| proposal.attempt == attempt && proposal.is_sent)
+        self.proposal
+            .as_ref()
+            .is_some_and(|proposal| proposal.attempt == attempt && proposal.is_sent)
     }
 
     /// Records that no critical section waits for the proposal `attempt` any more. An unsent proposal is dropped at
     /// once. A sent proposal is kept until the replicas have decided on it.
     pub(super) fn abandon(&mut self, attempt: Attempt) {
-        if let Some(proposal) = self.proposal.as_mut().filter(|proposal| proposal.attempt == attempt) {
+        if let Some(proposal) = self
+            .proposal
+            .as_mut()
+            .filter(|proposal| proposal.attempt == attempt)
+        {
             proposal.is_abandoned = true;
         }
         self.drop_abandoned();
@@ -407,7 +480,9 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
 
     fn drop_abandoned(&mut self) {
         let number = self.acceptor.number();
-        self.proposal.take_if(|proposal| proposal.is_abandoned && (!proposal.is_sent || number > proposal.base));
+        self.proposal.take_if(|proposal| {
+            proposal.is_abandoned && (!proposal.is_sent || number > proposal.base)
+        });
     }
 
     /// Forces the replica group to decide on a version after the one numbered `base`. The new version reveals whether
@@ -436,23 +511,45 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     /// * `Some(false)`: this member has moved on to another version, or is not a voter.
     /// * `None`: a majority has not replied yet.
     pub(super) fn is_confirmed(&self, round: u64, number: u64) -> Option<bool> {
-        let Some(version) = self.read().filter(|version| version.number == number) else { return Some(false) };
-        let confirmers = self.confirmed.iter().filter(|(_, (_, last))| *last >= round);
+        let Some(version) = self.read().filter(|version| version.number == number) else {
+            return Some(false);
+        };
+        let confirmers = self
+            .confirmed
+            .iter()
+            .filter(|(_, (_, last))| *last >= round);
         version
-            .is_majority(&confirmers.map(|(member, (incarnation, _))| (member.clone(), *incarnation)).collect())
+            .is_majority(
+                &confirmers
+                    .map(|(member, (incarnation, _))| (member.clone(), *incarnation))
+                    .collect(),
+            )
             .then_some(true)
     }
 
     fn send_confirm(&mut self) {
         self.confirm_version = self.acceptor.number();
-        let (from, boot_id, round, number) = (self.me.clone(), self.boot_id, self.sent_round, self.confirm_version);
-        self.broadcast(&Message::Confirm { from, boot_id, round, number });
+        let (from, boot_id, round, number) = (
+            self.me.clone(),
+            self.boot_id,
+            self.sent_round,
+            self.confirm_version,
+        );
+        self.broadcast(&Message::Confirm {
+            from,
+            boot_id,
+            round,
+            number,
+        });
     }
 
     /// Returns `true` if this replica has asked the group to confirm that its version is the latest, and a majority has
     /// not yet answered the last such request.
     pub(super) fn waits_for_confirmation(&self) -> bool {
-        self.sent_round > 0 && self.is_confirmed(self.sent_round, self.confirm_version).is_none()
+        self.sent_round > 0
+            && self
+                .is_confirmed(self.sent_round, self.confirm_version)
+                .is_none()
     }
 
     /// Returns `true` if this replica is waiting for other replicas, for example to decide on a proposal. The caller
@@ -462,7 +559,10 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
             || self.proposal.is_some()
             || self.needs_version()
             || self.acceptor.accepted.is_some()
-            || self.lead.as_ref().is_some_and(|lead| lead.is_busy(self.version()))
+            || self
+                .lead
+                .as_ref()
+                .is_some_and(|lead| lead.is_busy(self.version()))
             || !self.joining.admitted.is_empty()
             || self.waits_for_confirmation()
     }
@@ -488,32 +588,81 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     /// Handles a message from a replica. Returns `true` if this replica has learned a new version or received a
     /// confirmation of a read. The caller should then wake the waiting critical sections.
     pub(super) fn on_message(&mut self, message: Message<K, S>) -> bool {
-        if message.named_member().is_some_and(|member| !self.members.contains(member)) {
+        if message
+            .named_member()
+            .is_some_and(|member| !self.members.contains(member))
+        {
             return false;
         }
         let before = self.acceptor.number();
         match message {
-            Message::Hello { from, incarnation, query, token } => self.on_hello(from, incarnation, query, token),
-            Message::JoinReply { from, incarnation, reply_to, token, version, accepted } => {
-                let report = JoinReport { incarnation, version, accepted };
+            Message::Hello {
+                from,
+                incarnation,
+                query,
+                token,
+            } => self.on_hello(from, incarnation, query, token),
+            Message::JoinReply {
+                from,
+                incarnation,
+                reply_to,
+                token,
+                version,
+                accepted,
+            } => {
+                let report = JoinReport {
+                    incarnation,
+                    version,
+                    accepted,
+                };
                 self.on_join_reply(from, reply_to, token, report);
             }
             Message::Prepare { ballot, number } => self.on_prepare(ballot, number),
-            Message::Promise { from, incarnation, ballot, number, accepted, newer } => {
+            Message::Promise {
+                from,
+                incarnation,
+                ballot,
+                number,
+                accepted,
+                newer,
+            } => {
                 self.learn_if_some(newer);
                 self.on_promise(from, incarnation, &ballot, number, accepted);
             }
             Message::Accept { ballot, version } => self.on_accept(ballot, version),
-            Message::Accepted { from, incarnation, ballot, number } => {
-                self.on_accepted(from, incarnation, &ballot, number)
-            }
+            Message::Accepted {
+                from,
+                incarnation,
+                ballot,
+                number,
+            } => self.on_accepted(from, incarnation, &ballot, number),
             Message::Nack { ballot } => self.on_nack(ballot),
-            Message::Chosen { from, number, ballot } => self.on_chosen(&from, number, &ballot),
-            Message::Propose { from, base, attempt, state } => self.on_propose(from, base, attempt, state),
+            Message::Chosen {
+                from,
+                number,
+                ballot,
+            } => self.on_chosen(&from, number, &ballot),
+            Message::Propose {
+                from,
+                base,
+                attempt,
+                state,
+            } => self.on_propose(from, base, attempt, state),
             Message::Learn { version } => self.learn(version),
             Message::Status { from, number } => self.reconcile(from, number),
-            Message::Confirm { from, boot_id, round, number } => self.on_confirm(&from, boot_id, round, number),
-            Message::Confirmed { from, incarnation, boot_id, round, number } => {
+            Message::Confirm {
+                from,
+                boot_id,
+                round,
+                number,
+            } => self.on_confirm(&from, boot_id, round, number),
+            Message::Confirmed {
+                from,
+                incarnation,
+                boot_id,
+                round,
+                number,
+            } => {
                 return self.on_confirmed(from, incarnation, (boot_id, round), number);
             }
         }
@@ -537,7 +686,9 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
             self.losses = if won { 0 } else { self.losses + 1 };
             self.last_won = if won { version.number } else { self.last_won };
         }
-        self.acceptor.accepted.take_if(|(_, accepted)| accepted.number <= version.number);
+        self.acceptor
+            .accepted
+            .take_if(|(_, accepted)| accepted.number <= version.number);
         self.clear_join_requests(&version);
         self.acceptor.version = Some(version);
         self.is_dirty = true;
@@ -556,7 +707,11 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         if number > self.acceptor.number() {
             let (me, number) = (self.me.clone(), self.acceptor.number());
             self.send(&from, Message::Status { from: me, number });
-        } else if let Some(version) = self.version().filter(|version| version.number > number).cloned() {
+        } else if let Some(version) = self
+            .version()
+            .filter(|version| version.number > number)
+            .cloned()
+        {
             self.send(&from, Message::Learn { version });
             self.resend_accept(&from);
         }
@@ -565,21 +720,47 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     /// Handles a request from the replica `from` to confirm that version `number` is still the latest. Confirms only if
     /// this replica is a voter, and has neither learned nor accepted a later version.
     fn on_confirm(&mut self, from: &K, boot_id: u64, round: u64, number: u64) {
-        let later = self.acceptor.accepted.as_ref().is_some_and(|(_, accepted)| accepted.number > number);
+        let later = self
+            .acceptor
+            .accepted
+            .as_ref()
+            .is_some_and(|(_, accepted)| accepted.number > number);
         if self.acceptor.number() > number {
             self.reconcile(from.clone(), number);
         } else if !later && self.acceptor.is_voter(&self.me) {
             let (me, incarnation) = (self.me.clone(), self.acceptor.incarnation);
-            self.send(from, Message::Confirmed { from: me, incarnation, boot_id, round, number });
+            self.send(
+                from,
+                Message::Confirmed {
+                    from: me,
+                    incarnation,
+                    boot_id,
+                    round,
+                    number,
+                },
+            );
         }
     }
 
-    fn on_confirmed(&mut self, from: K, incarnation: u64, (boot_id, round): (u64, u64), number: u64) -> bool {
+    fn on_confirmed(
+        &mut self,
+        from: K,
+        incarnation: u64,
+        (boot_id, round): (u64, u64),
+        number: u64,
+    ) -> bool {
         if boot_id != self.boot_id || number != self.acceptor.number() {
             return false;
         }
         let last = self.confirmed.entry(from).or_insert((incarnation, round));
-        *last = (incarnation, if last.0 == incarnation { last.1.max(round) } else { round });
+        *last = (
+            incarnation,
+            if last.0 == incarnation {
+                last.1.max(round)
+            } else {
+                round
+            },
+        );
         let is_confirmed = self.is_confirmed(self.sent_round, number) == Some(true);
         self.is_isolated &= !is_confirmed;
         true

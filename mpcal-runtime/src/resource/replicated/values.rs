@@ -20,7 +20,9 @@ impl Values {
     /// Returns a copy of these values with `written` applied.
     pub(super) fn with(&self, written: &BTreeMap<String, Vec<u8>>) -> Self {
         let mut values = self.0.clone();
-        let changed = written.iter().map(|(name, bytes)| (name.clone(), Encoded(bytes.as_slice().into())));
+        let changed = written
+            .iter()
+            .map(|(name, bytes)| (name.clone(), Encoded(bytes.as_slice().into())));
         Arc::make_mut(&mut values).extend(changed);
         Self(values)
     }

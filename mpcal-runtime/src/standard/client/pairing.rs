@@ -82,37 +82,54 @@ impl Cell for StepCell {
 impl Pairing {
     /// Returns a pairing in which a reply answers the request that was read last.
     pub(super) fn sequential() -> Self {
-        Self { key: Shared::new(NO_KEY), overlap: None }
+        Self {
+            key: Shared::new(NO_KEY),
+            overlap: None,
+        }
     }
 
     /// Returns a pairing in which a reply answers the request of its own step, or else the only open call.
     pub(super) fn overlapping(open_count: Option<Durable<i64>>) -> Self {
-        let open_count = open_count.map_or_else(|| Counter::Volatile(Shared::new(0)), Counter::Durable);
+        let open_count =
+            open_count.map_or_else(|| Counter::Volatile(Shared::new(0)), Counter::Durable);
         let step = Arc::new(StepCell(CellHeader::new()));
-        Self { key: Shared::new(NO_KEY), overlap: Some(Overlap { open_count, step }) }
+        Self {
+            key: Shared::new(NO_KEY),
+            overlap: Some(Overlap { open_count, step }),
+        }
     }
 
     /// Records that the process has read the request with `key`.
     pub(super) fn on_request(&mut self, section: &mut Section, key: Value) -> StepResult<()> {
-        let Some(overlap) = &mut self.overlap else { return self.key.write(section, &(), key) };
+        let Some(overlap) = &mut self.overlap else {
+            return self.key.write(section, &(), key);
+        };
 
         let previous = self.key.read(section, &())?;
-        section.stage(&overlap.step).reads.push((key.clone(), previous));
+        section
+            .stage(&overlap.step)
+            .reads
+            .push((key.clone(), previous));
         if key == NO_KEY {
             return Ok(());
         }
 
         let is_alone = overlap.open_count.add(section, 1)? == 0;
-        self.key.write(section, &(), if is_alone { key } else { NO_KEY })
+        self.key
+            .write(section, &(), if is_alone { key } else { NO_KEY })
     }
 
     /// Records a reply, and returns the key of the request that it answers.
     pub(super) fn on_reply(&mut self, section: &mut Section) -> StepResult<Value> {
-        let Some(overlap) = &mut self.overlap else { return self.key.read(section, &()) };
+        let Some(overlap) = &mut self.overlap else {
+            return self.key.read(section, &());
+        };
 
         let reads = std::mem::take(&mut section.stage(&overlap.step).reads);
         if let [(key, previous)] = &reads[..] {
-            overlap.open_count.add(section, -i64::from(*key != NO_KEY))?;
+            overlap
+                .open_count
+                .add(section, -i64::from(*key != NO_KEY))?;
             self.key.write(section, &(), previous.clone())?;
             return Ok(key.clone());
         }

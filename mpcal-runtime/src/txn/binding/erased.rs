@@ -31,7 +31,9 @@ pub(super) fn boxed<T: MappingMacro>(resource: T) -> Boxed<T::Index, T::Read, T:
 /// Returns `value` as a `U` if the two types are the same, and otherwise gives it back.
 pub(crate) fn cast<T: 'static, U: 'static>(value: T) -> Result<U, T> {
     let mut slot = Some(value);
-    let same = (&mut slot as &mut dyn Any).downcast_mut::<Option<U>>().and_then(Option::take);
+    let same = (&mut slot as &mut dyn Any)
+        .downcast_mut::<Option<U>>()
+        .and_then(Option::take);
     same.ok_or_else(|| slot.expect("a failed downcast leaves the value in place"))
 }
 

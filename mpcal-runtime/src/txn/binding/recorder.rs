@@ -37,8 +37,13 @@ thread_local! {
 pub fn record_accesses<T: MappingMacro, X>(run: impl FnOnce() -> X) -> (X, Vec<AccessRecorder<T>>) {
     RECORDERS.set(Some(Box::new(Vec::<AccessRecorder<T>>::new())));
     let result = run();
-    let recorders = RECORDERS.take().and_then(|recorders| recorders.downcast().ok());
-    (result, recorders.map_or_else(Vec::new, |recorders| *recorders))
+    let recorders = RECORDERS
+        .take()
+        .and_then(|recorders| recorders.downcast().ok());
+    (
+        result,
+        recorders.map_or_else(Vec::new, |recorders| *recorders),
+    )
 }
 
 /// Boxes a resource so that it can be bound to an archetype's parameter. If [`record_accesses`] is intercepting
@@ -46,15 +51,17 @@ pub fn record_accesses<T: MappingMacro, X>(run: impl FnOnce() -> X) -> (X, Vec<A
 pub(super) fn boxed<T: MappingMacro>(
     resource: T,
 ) -> Box<dyn MappingMacro<Index = T::Index, Read = T::Read, Write = T::Write>> {
-    let intercept =
-        |slot: &mut Option<Box<dyn Any>>, resource: T| match slot.as_mut().and_then(|f| f.downcast_mut::<Vec<_>>()) {
-            Some(recorders) => {
-                let recorder = AccessRecorder::new(resource);
-                recorders.push(recorder.clone());
-                Ok(recorder)
-            }
-            None => Err(resource),
-        };
+    let intercept = |slot: &mut Option<Box<dyn Any>>, resource: T| match slot
+        .as_mut()
+        .and_then(|f| f.downcast_mut::<Vec<_>>())
+    {
+        Some(recorders) => {
+            let recorder = AccessRecorder::new(resource);
+            recorders.push(recorder.clone());
+            Ok(recorder)
+        }
+        None => Err(resource),
+    };
     match RECORDERS.with_borrow_mut(|slot| intercept(slot, resource)) {
         Ok(recorder) => Box::new(recorder),
         Err(resource) => super::erased::boxed(resource),
@@ -71,7 +78,10 @@ pub enum Access<I, W> {
 }
 
 /// An access to a resource of type `T`, paired with the identifier of the process that attempted it.
-type Use<T> = (Value, Access<<T as MappingMacro>::Index, <T as MappingMacro>::Write>);
+type Use<T> = (
+    Value,
+    Access<<T as MappingMacro>::Index, <T as MappingMacro>::Write>,
+);
 
 /// A resource wrapper that records every attempted read and write, including those that block or abort.
 ///
@@ -83,14 +93,20 @@ pub struct AccessRecorder<T: MappingMacro> {
 
 impl<T: MappingMacro> Clone for AccessRecorder<T> {
     fn clone(&self) -> Self {
-        Self { resource: self.resource.clone(), uses: self.uses.clone() }
+        Self {
+            resource: self.resource.clone(),
+            uses: self.uses.clone(),
+        }
     }
 }
 
 impl<T: MappingMacro> AccessRecorder<T> {
     /// Wraps `resource`, with no accesses recorded yet.
     pub fn new(resource: T) -> Self {
-        Self { resource: Arc::new(Mutex::new(resource)), uses: Arc::default() }
+        Self {
+            resource: Arc::new(Mutex::new(resource)),
+            uses: Arc::default(),
+        }
     }
 
     /// Returns the distinct accesses recorded so far, each with the identifier of the process that attempted it.
@@ -106,12 +122,22 @@ impl<T: MappingMacro> MappingMacro for AccessRecorder<T> {
     type Write = T::Write;
 
     fn read(&mut self, section: &mut Section, index: &T::Index) -> StepResult<T::Read> {
-        self.uses.lock().insert((section.process().clone(), Access::Read(index.clone())));
+        self.uses
+            .lock()
+            .insert((section.process().clone(), Access::Read(index.clone())));
         self.resource.lock().read(section, index)
     }
 
-    fn write(&mut self, section: &mut Section, index: &T::Index, value: T::Write) -> StepResult<()> {
-        self.uses.lock().insert((section.process().clone(), Access::Write(index.clone(), value.clone())));
+    fn write(
+        &mut self,
+        section: &mut Section,
+        index: &T::Index,
+        value: T::Write,
+    ) -> StepResult<()> {
+        self.uses.lock().insert((
+            section.process().clone(),
+            Access::Write(index.clone(), value.clone()),
+        ));
         self.resource.lock().write(section, index, value)
     }
 

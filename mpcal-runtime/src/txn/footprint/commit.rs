@@ -35,7 +35,11 @@ impl<'c> ApplyGuard<'c> {
 
     #[inline]
     fn set(&self, applying: bool) {
-        self.touched.iter().for_each(|at| self.headers[*at].applying.store(applying, Ordering::Release));
+        self.touched.iter().for_each(|at| {
+            self.headers[*at]
+                .applying
+                .store(applying, Ordering::Release)
+        });
     }
 }
 
@@ -62,7 +66,11 @@ pub(super) fn take_commit_locks<'c>(
         return true;
     };
     for header in touched.filter(|header| held.iter().all(|(id, _)| *id != header.id)) {
-        let lock = if header.id > *last { Some(header.commit_lock.lock()) } else { header.commit_lock.try_lock() };
+        let lock = if header.id > *last {
+            Some(header.commit_lock.lock())
+        } else {
+            header.commit_lock.try_lock()
+        };
         match lock {
             Some(lock) => locks.push(lock),
             None => return false,
@@ -74,7 +82,10 @@ pub(super) fn take_commit_locks<'c>(
 /// Runs `act` on every cell that a critical section accessed, even if `act` panics for some cells. `touched` lists the
 /// indices of those cells. Returns the first panic as `Err`.
 #[inline]
-pub(super) fn for_each_catching(touched: &[usize], mut act: impl FnMut(usize)) -> Result<(), Box<Error>> {
+pub(super) fn for_each_catching(
+    touched: &[usize],
+    mut act: impl FnMut(usize),
+) -> Result<(), Box<Error>> {
     let (mut done, mut left) = (Ok(()), touched.iter());
     while !left.as_slice().is_empty() {
         let these = catch_panic(|| {
@@ -97,7 +108,9 @@ pub(super) fn validate_all(entries: &[Box<dyn ErasedCell>], touched: &[usize]) -
 /// that it accessed. `touched` lists the accessed cells as indices into `headers`.
 #[inline]
 pub(super) fn is_reserved(headers: &[Arc<CellHeader>], touched: &[usize], section_id: u64) -> bool {
-    touched.iter().any(|at| headers[*at].is_reserved(section_id))
+    touched
+        .iter()
+        .any(|at| headers[*at].is_reserved(section_id))
 }
 
 /// Collects the log entries of a critical section that writes a replicated variable, before the replicas decide whether
@@ -107,10 +120,21 @@ pub(super) fn is_reserved(headers: &[Arc<CellHeader>], touched: &[usize], sectio
 /// them as tentative, and are also returned.
 ///
 /// Returns no entries if the section writes no replicated variable. The caller must hold all the commit locks.
-pub(super) fn intend(entries: &mut [Box<dyn ErasedCell>], touched: &[usize]) -> StepResult<Vec<(Wal, wal::Entry)>> {
-    let decider = touched.iter().copied().find(|at| entries[*at].decision() == Decision::Elsewhere);
-    let Some(decider) = decider else { return Ok(Vec::new()) };
-    if touched.iter().any(|at| *at != decider && entries[*at].decision() != Decision::Here) {
+pub(super) fn intend(
+    entries: &mut [Box<dyn ErasedCell>],
+    touched: &[usize],
+) -> StepResult<Vec<(Wal, wal::Entry)>> {
+    let decider = touched
+        .iter()
+        .copied()
+        .find(|at| entries[*at].decision() == Decision::Elsewhere);
+    let Some(decider) = decider else {
+        return Ok(Vec::new());
+    };
+    if touched
+        .iter()
+        .any(|at| *at != decider && entries[*at].decision() != Decision::Here)
+    {
         let reason = "a critical section writes a replicated variable and accesses a variable of another set: \
                       put both variables in one `ReplicatedSet`";
         return Err(Error::Resource(reason.to_owned()).into());
@@ -140,10 +164,15 @@ pub(super) fn apply(
         return for_each_catching(touched, |at| entries[at].commit());
     }
     // The section may have read values from commits that are not on disk yet.
-    touched.iter().for_each(|at| marks.merge(&entries[*at].core().barrier.lock()));
+    touched
+        .iter()
+        .for_each(|at| marks.merge(&entries[*at].core().barrier.lock()));
     let mut records: Vec<(Wal, Vec<wal::Entry>)> = Vec::new();
     let is_decided = !intended.is_empty();
-    let staged = touched.iter().filter(|at| !is_decided || entries[**at].decision() == Decision::Elsewhere).copied();
+    let staged = touched
+        .iter()
+        .filter(|at| !is_decided || entries[**at].decision() == Decision::Elsewhere)
+        .copied();
     let staged: SmallVec<[usize; 8]> = staged.collect();
     let journal = staged.into_iter().filter_map(|at| entries[at].journal());
     for (log, entry) in intended.drain(..).chain(journal) {
@@ -158,7 +187,9 @@ pub(super) fn apply(
             (position, *deferred_notify) = log.append_without_notify(entries);
             marks.add(log, position);
         }
-        _ => records.iter().for_each(|(log, entries)| marks.add(log, log.append(entries))),
+        _ => records
+            .iter()
+            .for_each(|(log, entries)| marks.add(log, log.append(entries))),
     }
     marks.prune();
     for_each_catching(touched, |at| {

@@ -41,7 +41,10 @@ impl Converter<'_> {
     pub(crate) fn structure(&self, layout: Layout, mut bytes: &[u8]) -> io::Result<Vec<u8>> {
         let mut out = Vec::new();
         self.copy(layout, &mut bytes, &mut out)?;
-        bytes.is_empty().then_some(out).ok_or_else(|| self.corrupt(PAYLOAD))
+        bytes
+            .is_empty()
+            .then_some(out)
+            .ok_or_else(|| self.corrupt(PAYLOAD))
     }
 
     fn copy(&self, layout: Layout, bytes: &mut &[u8], out: &mut Vec<u8>) -> io::Result<()> {
@@ -49,8 +52,13 @@ impl Converter<'_> {
             Layout::Payload => out.extend(self.take(PAYLOAD, bytes, None)?),
             Layout::Key => out.extend(self.take(KEY, bytes, None)?),
             Layout::Number => _ = self.copy_number(bytes, out)?,
-            Layout::Bytes => frame(out, take_framed(bytes).ok_or_else(|| self.corrupt(PAYLOAD))?),
-            Layout::Fields(fields) => fields.iter().try_for_each(|field| self.copy(*field, bytes, out))?,
+            Layout::Bytes => frame(
+                out,
+                take_framed(bytes).ok_or_else(|| self.corrupt(PAYLOAD))?,
+            ),
+            Layout::Fields(fields) => fields
+                .iter()
+                .try_for_each(|field| self.copy(*field, bytes, out))?,
             Layout::Optional(inner) => {
                 if self.copy_number(bytes, out)? != 0 {
                     self.copy(*inner, bytes, out)?;
@@ -62,7 +70,11 @@ impl Converter<'_> {
                     let start = out.len();
                     self.copy(*key, bytes, out)?;
                     if !keys.insert(out[start..].to_vec()) {
-                        return Err(self.describe(PAYLOAD, "two elements or keys become equal", "keep them distinct"));
+                        return Err(self.describe(
+                            PAYLOAD,
+                            "two elements or keys become equal",
+                            "keep them distinct",
+                        ));
                     }
                     self.copy(*value, bytes, out)?;
                 }

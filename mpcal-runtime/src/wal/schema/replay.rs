@@ -9,7 +9,9 @@ use super::resolve::{entries, field};
 use crate::base::encoding::decode_dynamic;
 use crate::value::{Schema, Value};
 use crate::wal::content::ResourceContent;
-use crate::wal::entry::{items_of, take_framed, take_name, ALL_ENTRIES, ENTRIES, FIELD, ITEMS, RECORD, WHOLE};
+use crate::wal::entry::{
+    items_of, take_framed, take_name, ALL_ENTRIES, ENTRIES, FIELD, ITEMS, RECORD, WHOLE,
+};
 
 /// Reconstructs a stored variable without its Rust type, by applying the logged deltas in `content`. Returns `None` if
 /// the deltas do not match `schema`.
@@ -18,7 +20,9 @@ use crate::wal::entry::{items_of, take_framed, take_name, ALL_ENTRIES, ENTRIES, 
 pub(super) fn replay(schema: &Schema, content: &ResourceContent, initial: &Value) -> Option<Value> {
     let mut state = ReplayState::Whole(Some(initial.clone()));
     content.is_intact().then_some(())?;
-    content.changes().try_for_each(|change| state.apply(schema, change))?;
+    content
+        .changes()
+        .try_for_each(|change| state.apply(schema, change))?;
     state.finish(schema)
 }
 
@@ -79,7 +83,12 @@ impl ReplayState {
     /// of entries or a map of fields. `schema` determines the form.
     fn expand(&mut self, schema: &Schema) {
         let Self::Whole(value) = self else { return };
-        let pairs = || value.iter().flat_map(entries).map(|(key, value)| (key, value.clone()));
+        let pairs = || {
+            value
+                .iter()
+                .flat_map(entries)
+                .map(|(key, value)| (key, value.clone()))
+        };
         *self = match (schema, &*value) {
             (Schema::Seq(_), _) => Self::Items(pairs().map(|(_, item)| item).collect()),
             (Schema::Set(_), Some(Value::Set(set))) => {
@@ -87,8 +96,20 @@ impl ReplayState {
             }
             (Schema::Set(_) | Schema::Function(_), _) => Self::Entries(pairs().collect()),
             (Schema::Record(fields, _), _) => {
-                let state = |name| Self::Whole(value.as_ref().and_then(|record| field(record, name)).cloned());
-                Self::Fields(fields.iter().map(|(name, _)| (name.clone(), state(name))).collect())
+                let state = |name| {
+                    Self::Whole(
+                        value
+                            .as_ref()
+                            .and_then(|record| field(record, name))
+                            .cloned(),
+                    )
+                };
+                Self::Fields(
+                    fields
+                        .iter()
+                        .map(|(name, _)| (name.clone(), state(name)))
+                        .collect(),
+                )
             }
             _ => return,
         };
@@ -102,9 +123,16 @@ impl ReplayState {
             (Self::Entries(map), _) => Some(Value::function(map.into_iter().collect())),
             (Self::Fields(mut states), Schema::Record(fields, _)) => {
                 let finish = |(name, schema): &(String, Schema)| {
-                    Some((Value::Str(name.as_str().into()), states.remove(name)?.finish(schema)?))
+                    Some((
+                        Value::Str(name.as_str().into()),
+                        states.remove(name)?.finish(schema)?,
+                    ))
                 };
-                fields.iter().map(finish).collect::<Option<_>>().map(Value::function)
+                fields
+                    .iter()
+                    .map(finish)
+                    .collect::<Option<_>>()
+                    .map(Value::function)
             }
             (Self::Fields(_), _) => None,
         }

@@ -23,7 +23,10 @@ pub(crate) struct Mismatch {
 
 impl Mismatch {
     fn new(problem: String) -> Self {
-        Self { path: Vec::new(), problem }
+        Self {
+            path: Vec::new(),
+            problem,
+        }
     }
 
     fn wrong_type(schema: &Schema, value: &Value) -> Self {
@@ -39,7 +42,15 @@ impl Mismatch {
 impl fmt::Display for Mismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.path.is_empty() {
-            write!(f, "at `{}`, ", self.path.iter().rev().map(String::as_str).collect::<String>())?;
+            write!(
+                f,
+                "at `{}`, ",
+                self.path
+                    .iter()
+                    .rev()
+                    .map(String::as_str)
+                    .collect::<String>()
+            )?;
         }
         f.write_str(&self.problem)
     }
@@ -57,16 +68,30 @@ fn shortened(value: &Value) -> String {
 ///
 /// If a record in `value` lacks a field, the field takes its annotated default. If there is no default, the field is
 /// copied from the corresponding record in `initial`.
-pub(crate) fn resolve(schema: &Schema, value: &Value, initial: Option<&Value>) -> Result<Vec<u8>, Mismatch> {
-    let mut out = Output { bytes: Vec::new(), limit: usize::MAX };
+pub(crate) fn resolve(
+    schema: &Schema,
+    value: &Value,
+    initial: Option<&Value>,
+) -> Result<Vec<u8>, Mismatch> {
+    let mut out = Output {
+        bytes: Vec::new(),
+        limit: usize::MAX,
+    };
     write(schema, value, initial, &mut out)?;
     Ok(out.bytes)
 }
 
 /// Like [`resolve`], but fails as soon as the encoding exceeds `limit` bytes. A peer's defaults could otherwise
 /// inflate a small value without bound.
-pub(crate) fn resolve_bounded(schema: &Schema, value: &Value, limit: usize) -> Result<Vec<u8>, Mismatch> {
-    let mut out = Output { bytes: Vec::new(), limit };
+pub(crate) fn resolve_bounded(
+    schema: &Schema,
+    value: &Value,
+    limit: usize,
+) -> Result<Vec<u8>, Mismatch> {
+    let mut out = Output {
+        bytes: Vec::new(),
+        limit,
+    };
     write(schema, value, None, &mut out)?;
     out.check_size()?;
     Ok(out.bytes)
@@ -80,13 +105,21 @@ struct Output {
 impl Output {
     fn check_size(&self) -> Result<(), Mismatch> {
         if self.bytes.len() > self.limit {
-            return Err(Mismatch::new(format!("the converted value exceeds {} bytes", self.limit)));
+            return Err(Mismatch::new(format!(
+                "the converted value exceeds {} bytes",
+                self.limit
+            )));
         }
         Ok(())
     }
 }
 
-fn write(schema: &Schema, value: &Value, initial: Option<&Value>, out: &mut Output) -> Result<(), Mismatch> {
+fn write(
+    schema: &Schema,
+    value: &Value,
+    initial: Option<&Value>,
+    out: &mut Output,
+) -> Result<(), Mismatch> {
     out.check_size()?;
     if !has_kind(schema, value) {
         return Err(Mismatch::wrong_type(schema, value));
@@ -99,20 +132,27 @@ fn write(schema: &Schema, value: &Value, initial: Option<&Value>, out: &mut Outp
         (Schema::Bool, Value::Bool(b)) => encode_into(&mut out.bytes, b),
         (Schema::Int, Value::Int(n)) => encode_into(&mut out.bytes, n),
         (Schema::Str, Value::Str(text)) => encode_into(&mut out.bytes, text),
-        (Schema::Model, Value::Model(name)) => encode_into(&mut out.bytes, &Atom::new(name.as_str())),
+        (Schema::Model, Value::Model(name)) => {
+            encode_into(&mut out.bytes, &Atom::new(name.as_str()))
+        }
         (Schema::Set(element), Value::Set(set)) => {
             encode_into(&mut out.bytes, &(set.len() as u64));
             let encoded = set.iter().map(|value| write_key(element, value, out));
-            let encoded: Vec<_> = encoded.collect::<Result<_, _>>().map_err(|m| m.within("{_}".to_owned()))?;
+            let encoded: Vec<_> = encoded
+                .collect::<Result<_, _>>()
+                .map_err(|m| m.within("{_}".to_owned()))?;
             check_distinct(&encoded, out)?;
         }
         (Schema::Seq(item), _) => {
             encode_into(&mut out.bytes, &(entry_count(value) as u64));
-            entries(value).try_for_each(|(key, value)| write_entry(item, &key, value, initial, out))?;
+            entries(value)
+                .try_for_each(|(key, value)| write_entry(item, &key, value, initial, out))?;
         }
         (Schema::Tuple(items), _) => {
             let mut pairs = items.iter().zip(entries(value));
-            pairs.try_for_each(|(item, (key, value))| write_entry(item, &key, value, initial, out))?;
+            pairs.try_for_each(|(item, (key, value))| {
+                write_entry(item, &key, value, initial, out)
+            })?;
         }
         (Schema::Function(both), _) => {
             encode_into(&mut out.bytes, &(entry_count(value) as u64));
@@ -145,7 +185,9 @@ fn check_distinct(keys: &[Range<usize>], out: &Output) -> Result<(), Mismatch> {
     let mut sorted: Vec<_> = keys.iter().map(|key| &out.bytes[key.clone()]).collect();
     sorted.sort_unstable();
     if sorted.windows(2).any(|pair| pair[0] == pair[1]) {
-        return Err(Mismatch::new("two elements or arguments become equal once their new fields are added".to_owned()));
+        return Err(Mismatch::new(
+            "two elements or arguments become equal once their new fields are added".to_owned(),
+        ));
     }
     Ok(())
 }
@@ -169,7 +211,9 @@ fn write_record(
     out: &mut Output,
 ) -> Result<(), Mismatch> {
     if let Some(name) = removed_field(fields, value) {
-        return Err(Mismatch::new(format!("the stored field {name} is not in the new type")));
+        return Err(Mismatch::new(format!(
+            "the stored field {name} is not in the new type"
+        )));
     }
     for (name, field_schema) in fields {
         let Some(field_value) = field_or_default(schema, name, value, initial) else {
@@ -200,10 +244,15 @@ fn write_variant(
         .filter_map(|(index, variant)| Some((fit(variant, value, initial)?, index, variant)))
         .collect();
     candidates.sort_by_key(|&(fit, ..)| fit);
-    let Some(&(best, ..)) = candidates.first() else { return Err(Mismatch::wrong_type(schema, value)) };
+    let Some(&(best, ..)) = candidates.first() else {
+        return Err(Mismatch::wrong_type(schema, value));
+    };
     candidates.retain(|&(fit, ..)| fit == best);
     if best > Fit::Exact && candidates.len() > 1 {
-        let problem = format!("{} is missing fields of several variants of {schema}", shortened(value));
+        let problem = format!(
+            "{} is missing fields of several variants of {schema}",
+            shortened(value)
+        );
         return Err(Mismatch::new(problem));
     }
     let (start, mut first_mismatch) = (out.bytes.len(), None);
@@ -240,22 +289,35 @@ enum Fit {
 
 fn fit(schema: &Schema, value: &Value, initial: Option<&Value>) -> Option<Fit> {
     if let Schema::OneOf(variants) = schema {
-        return variants.iter().filter_map(|variant| fit(variant, value, initial)).min();
+        return variants
+            .iter()
+            .filter_map(|variant| fit(variant, value, initial))
+            .min();
     }
     if !has_kind(schema, value) {
         return None;
     }
     let Schema::Record(fields, _) = schema else {
-        return Some(if matches!(schema, Schema::Constant(_)) { Fit::Constant } else { Fit::Exact });
+        return Some(if matches!(schema, Schema::Constant(_)) {
+            Fit::Constant
+        } else {
+            Fit::Exact
+        });
     };
     if removed_field(fields, value).is_some() {
         return None;
     }
-    let mut worst = if fields.len() == entry_count(value) { Fit::Exact } else { Fit::Defaulted };
+    let mut worst = if fields.len() == entry_count(value) {
+        Fit::Exact
+    } else {
+        Fit::Defaulted
+    };
     for (name, field_schema) in fields {
         match field_or_default(schema, name, value, initial) {
             None => worst = Fit::Incomplete,
-            Some(tag) if is_tag(field_schema) && fit(field_schema, tag, None).is_none() => return None,
+            Some(tag) if is_tag(field_schema) && fit(field_schema, tag, None).is_none() => {
+                return None
+            }
             Some(_) => {}
         }
     }
@@ -270,7 +332,8 @@ pub(crate) fn fits_exactly(schema: &Schema, value: &Value) -> bool {
 /// Returns `true` if `schema` allows only a fixed set of constants, such as `"get"` or `"put"`. A record field of such
 /// a type can act as a discriminant: its value tells which variant of an enum the record belongs to.
 pub(crate) fn is_tag(schema: &Schema) -> bool {
-    matches!(schema, Schema::Constant(_)) || matches!(schema, Schema::OneOf(variants) if variants.iter().all(is_tag))
+    matches!(schema, Schema::Constant(_))
+        || matches!(schema, Schema::OneOf(variants) if variants.iter().all(is_tag))
 }
 
 /// Returns `true` if `value` is the kind of value that `schema` describes, such as a set or a record. Only the
@@ -288,7 +351,9 @@ pub(crate) fn has_kind(schema: &Schema, value: &Value) -> bool {
         Schema::Tuple(items) => matches!(value, Value::Seq(values) if values.len() == items.len()),
         Schema::Function(_) => matches!(value, Value::Seq(_) | Value::Function(_)),
         // `<<>>` is also the record without fields, but an empty sequence must not become a record of defaults.
-        Schema::Record(fields, _) if fields.is_empty() => matches!(value, Value::Seq(values) if values.is_empty()),
+        Schema::Record(fields, _) if fields.is_empty() => {
+            matches!(value, Value::Seq(values) if values.is_empty())
+        }
         Schema::Record(..) => matches!(value, Value::Function(_)),
     }
 }
@@ -296,7 +361,11 @@ pub(crate) fn has_kind(schema: &Schema, value: &Value) -> bool {
 fn removed_field(fields: &[(String, Schema)], value: &Value) -> Option<String> {
     let is_field = |key: &Value| matches!(key, Value::Str(key) if fields.iter().any(|(name, _)| name == key.as_str()));
     let (key, _) = entries(value).find(|(key, _)| !is_field(key))?;
-    Some(if let Value::Str(name) = &key { format!("`{}`", name.as_str()) } else { shortened(&key) })
+    Some(if let Value::Str(name) = &key {
+        format!("`{}`", name.as_str())
+    } else {
+        shortened(&key)
+    })
 }
 
 fn field_or_default<'v>(
@@ -305,7 +374,9 @@ fn field_or_default<'v>(
     value: &'v Value,
     initial: Option<&'v Value>,
 ) -> Option<&'v Value> {
-    field(value, name).or_else(|| schema.default_of(name)).or_else(|| field(initial?, name))
+    field(value, name)
+        .or_else(|| schema.default_of(name))
+        .or_else(|| field(initial?, name))
 }
 
 pub(crate) fn field<'v>(record: &'v Value, name: &str) -> Option<&'v Value> {
@@ -323,9 +394,20 @@ fn entry<'v>(function: &'v Value, key: &Value) -> Option<&'v Value> {
 
 /// Returns the key-value pairs of a function or sequence. The iterator is empty for any other value.
 pub(crate) fn entries(value: &Value) -> impl Iterator<Item = (Value, &Value)> {
-    let items = if let Value::Seq(items) = value { Some((1..).map(Value::Int).zip(items.iter())) } else { None };
-    let pairs = if let Value::Function(function) = value { Some(function.iter()) } else { None };
-    items.into_iter().flatten().chain(pairs.into_iter().flatten())
+    let items = if let Value::Seq(items) = value {
+        Some((1..).map(Value::Int).zip(items.iter()))
+    } else {
+        None
+    };
+    let pairs = if let Value::Function(function) = value {
+        Some(function.iter())
+    } else {
+        None
+    };
+    items
+        .into_iter()
+        .flatten()
+        .chain(pairs.into_iter().flatten())
 }
 
 fn entry_count(value: &Value) -> usize {

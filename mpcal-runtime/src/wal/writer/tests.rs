@@ -1,6 +1,9 @@
 //! Tests of the choice between an inline flush and the writer thread, and of other tasks' progress during a flush.
 
-#![allow(clippy::disallowed_methods, reason = "tests run on the operating system")]
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
 
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 
@@ -32,7 +35,11 @@ impl Storage for LatencyDisk {
 
     fn flush(&mut self) -> io::Result<()> {
         let is_thread = std::thread::current().name() == Some("wal");
-        let count = if is_thread { &self.by_thread } else { &self.inline };
+        let count = if is_thread {
+            &self.by_thread
+        } else {
+            &self.inline
+        };
         count.fetch_add(1, Ordering::SeqCst);
         let latency = *self.latency.lock();
         if !latency.is_zero() {
@@ -47,7 +54,10 @@ impl Storage for LatencyDisk {
 
 impl LatencyDisk {
     fn counts(&self) -> (usize, usize) {
-        (self.by_thread.load(Ordering::SeqCst), self.inline.load(Ordering::SeqCst))
+        (
+            self.by_thread.load(Ordering::SeqCst),
+            self.inline.load(Ordering::SeqCst),
+        )
     }
 }
 
@@ -62,7 +72,8 @@ impl EchoServer {
     fn start(disk: &LatencyDisk) -> Self {
         let wal = Wal::on(disk.clone());
         let mut log = DurableLog::<i64>::new(&wal, "log").expect("the name is unused");
-        let ((requests, mut received), (mut answer, answers), mut node) = (input(64), output(64), Node::new());
+        let ((requests, mut received), (mut answer, answers), mut node) =
+            (input(64), output(64), Node::new());
         node.stop_with(&wal);
         node.spawn(archetype(move |section| {
             let request = received.read(section, &())?;
@@ -72,7 +83,11 @@ impl EchoServer {
             answer.write(section, &(), request)?;
             Ok(false)
         }));
-        Self { node, requests, answers }
+        Self {
+            node,
+            requests,
+            answers,
+        }
     }
 
     async fn round_trip(&self, request: i64) {
@@ -119,7 +134,11 @@ async fn a_slow_disk_is_flushed_by_the_writer_thread() {
 async fn other_tasks_run_while_the_disk_stalls() {
     const STALL: Duration = Duration::from_millis(150);
     let disk = LatencyDisk::default();
-    let EchoServer { node: _node, requests, answers } = EchoServer::start(&disk);
+    let EchoServer {
+        node: _node,
+        requests,
+        answers,
+    } = EchoServer::start(&disk);
     let client = async move {
         let (mut inline, mut longest) = (0, Duration::ZERO);
         for request in 0..45 {
@@ -142,7 +161,10 @@ async fn other_tasks_run_while_the_disk_stalls() {
         (inline, longest)
     };
     let (inline, longest) = tokio::spawn(client).await.expect("the client finishes");
-    assert!(inline > 5, "only {inline} of 15 stalled flushes were inline");
+    assert!(
+        inline > 5,
+        "only {inline} of 15 stalled flushes were inline"
+    );
     assert!(longest < STALL / 2, "other tasks waited for {longest:?}");
 }
 
@@ -159,10 +181,15 @@ async fn a_failed_inline_flush_stops_the_node() {
         disk.fails.store(true, Ordering::SeqCst);
         let (_, before) = disk.counts();
         server.requests.send(20).await;
-        let ended =
-            timeout(TIMEOUT, server.node.join()).await.expect("the node stops").expect_err("the disk has failed");
+        let ended = timeout(TIMEOUT, server.node.join())
+            .await
+            .expect("the node stops")
+            .expect_err("the disk has failed");
         assert!(ended.to_string().contains("the disk is broken"), "{ended}");
-        assert!(server.answers.try_receive().is_none(), "a request was answered before it was on disk");
+        assert!(
+            server.answers.try_receive().is_none(),
+            "a request was answered before it was on disk"
+        );
         inline += disk.counts().1 - before;
     }
     assert!(inline > 0, "none of the failed flushes was inline");
@@ -176,8 +203,14 @@ async fn a_failed_inline_flush_stops_the_node() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 8)]
 async fn a_log_that_has_failed_or_is_closed_is_not_flushed_inline() {
     let inline_flushes = |change: fn(&WalInner)| {
-        let (disk, inner) = (LatencyDisk::default(), WalInner::new(LogContents::default(), 0, usize::MAX));
-        *inner.writer.lock() = Some(WalWriter { is_quick: true, ..WalWriter::new(AppendOnly(disk.clone())) });
+        let (disk, inner) = (
+            LatencyDisk::default(),
+            WalInner::new(LogContents::default(), 0, usize::MAX),
+        );
+        *inner.writer.lock() = Some(WalWriter {
+            is_quick: true,
+            ..WalWriter::new(AppendOnly(disk.clone()))
+        });
         change(&inner);
         // Buffer a byte as a section would that does not notify the writer thread.
         inner.pending.lock().bytes.push(0);
@@ -185,7 +218,10 @@ async fn a_log_that_has_failed_or_is_closed_is_not_flushed_inline() {
         disk.counts().1
     };
     assert_eq!(inline_flushes(|_| ()), 1);
-    assert_eq!(inline_flushes(|log| log.fail(&io::Error::other("the disk is broken"))), 0);
+    assert_eq!(
+        inline_flushes(|log| log.fail(&io::Error::other("the disk is broken"))),
+        0
+    );
     assert_eq!(inline_flushes(|log| log.pending.lock().closed = true), 0);
 }
 
@@ -197,6 +233,11 @@ async fn a_large_record_does_not_keep_its_buffer() {
     while wal.0.writer.lock().is_none() {
         tokio::task::yield_now().await;
     }
-    let writing = wal.0.writer.lock().as_ref().map_or(0, |writer| writer.bytes.capacity());
+    let writing = wal
+        .0
+        .writer
+        .lock()
+        .as_ref()
+        .map_or(0, |writer| writer.bytes.capacity());
     assert!(writing + wal.0.pending.lock().bytes.capacity() < RETAINED_CAPACITY);
 }

@@ -36,7 +36,10 @@ impl FileContent {
     pub(super) fn resize(&mut self, length: usize) {
         let old_length = self.cached.len();
         if length < old_length {
-            self.truncated_to = Some(self.truncated_to.map_or(length, |shortest| shortest.min(length)));
+            self.truncated_to = Some(
+                self.truncated_to
+                    .map_or(length, |shortest| shortest.min(length)),
+            );
         } else {
             self.dirty.push(old_length..length);
         }
@@ -79,15 +82,25 @@ impl FileContent {
     /// Marks each dirty sector clean, and writes it to the device if `succeeds` returns `true`.
     fn write_back(&mut self, mut succeeds: impl FnMut() -> bool) {
         let ranges = self.dirty.drain(..).filter(|range| !range.is_empty());
-        let mut sectors: Vec<_> = ranges.flat_map(|range| range.start / SECTOR..range.end.div_ceil(SECTOR)).collect();
+        let mut sectors: Vec<_> = ranges
+            .flat_map(|range| range.start / SECTOR..range.end.div_ceil(SECTOR))
+            .collect();
         sectors.sort_unstable();
         sectors.dedup();
-        for start in sectors.into_iter().map(|sector| sector * SECTOR).filter(|start| *start < self.cached.len()) {
+        for start in sectors
+            .into_iter()
+            .map(|sector| sector * SECTOR)
+            .filter(|start| *start < self.cached.len())
+        {
             let end = self.cached.len().min(start + SECTOR);
             if succeeds() {
                 self.stored.resize(self.stored.len().max(end), 0);
                 self.stored[start..end].copy_from_slice(&self.cached[start..end]);
-                self.stored.iter_mut().take(start + SECTOR).skip(end).for_each(|byte| *byte = 0);
+                self.stored
+                    .iter_mut()
+                    .take(start + SECTOR)
+                    .skip(end)
+                    .for_each(|byte| *byte = 0);
             }
         }
     }

@@ -54,7 +54,9 @@ pub(super) struct Namespace {
 
 /// Removes all `.` components from `path`, so that the working directory is the empty path.
 fn normalize(path: &Path) -> PathBuf {
-    path.components().filter(|component| *component != Component::CurDir).collect()
+    path.components()
+        .filter(|component| *component != Component::CurDir)
+        .collect()
 }
 
 fn parent(path: &Path) -> PathBuf {
@@ -71,8 +73,13 @@ impl Namespace {
 
     pub(super) fn names(&self, directory: &Path) -> Vec<OsString> {
         let directory = normalize(directory);
-        let inside = self.cached.keys().filter(|path| path.parent() == Some(&directory));
-        inside.filter_map(|path| Some(path.file_name()?.to_owned())).collect()
+        let inside = self
+            .cached
+            .keys()
+            .filter(|path| path.parent() == Some(&directory));
+        inside
+            .filter_map(|path| Some(path.file_name()?.to_owned()))
+            .collect()
     }
 
     /// Returns the file at `path`, and creates it if it does not exist.
@@ -106,14 +113,21 @@ impl Namespace {
     pub(super) fn remove(&mut self, path: &Path) -> io::Result<()> {
         self.file(path)?;
         let path = normalize(path);
-        self.perform(DirectoryOperation { directory: parent(&path), unlink: Some(path), link: None });
+        self.perform(DirectoryOperation {
+            directory: parent(&path),
+            unlink: Some(path),
+            link: None,
+        });
         Ok(())
     }
 
     /// Makes all pending operations on `directory` durable, like an `fsync` of the directory.
     pub(super) fn sync(&mut self, directory: &Path) {
         let directory = normalize(directory);
-        for operation in self.unsynced.extract_if(.., |operation| operation.directory == directory) {
+        for operation in self
+            .unsynced
+            .extract_if(.., |operation| operation.directory == directory)
+        {
             operation.apply(&mut self.stored);
         }
     }
@@ -139,7 +153,11 @@ impl Namespace {
     }
 
     fn link(&mut self, unlink: Option<PathBuf>, path: PathBuf, inode: Inode) {
-        self.perform(DirectoryOperation { directory: parent(&path), unlink, link: Some((path, inode)) });
+        self.perform(DirectoryOperation {
+            directory: parent(&path),
+            unlink,
+            link: Some((path, inode)),
+        });
     }
 
     fn perform(&mut self, operation: DirectoryOperation) {

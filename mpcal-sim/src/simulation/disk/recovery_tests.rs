@@ -63,10 +63,18 @@ impl Host for DiskOnlyHost {
 
 /// Runs `process` on `disk`, and crashes it at the point that `crash` specifies, if any. Returns the process's result,
 /// and `true` if the process reached the crash point.
-async fn run<T>(disk: &Arc<SimulatedDisk>, crash: Option<Crash>, process: impl Future<Output = T>) -> (T, bool) {
+async fn run<T>(
+    disk: &Arc<SimulatedDisk>,
+    crash: Option<Crash>,
+    process: impl Future<Output = T>,
+) -> (T, bool) {
     *disk.faults.crash.lock() = crash;
     let result = within(Arc::new(DiskOnlyHost(disk.clone())), process).await;
-    let has_crashed = disk.faults.crash.lock().is_some_and(|crash| crash.after == 0);
+    let has_crashed = disk
+        .faults
+        .crash
+        .lock()
+        .is_some_and(|crash| crash.after == 0);
     disk.unlock();
     (result, has_crashed)
 }
@@ -92,13 +100,22 @@ impl Scenario {
     /// `promised` is the highest value that any process so far has read or durably written. Returns an error if the
     /// recovered counter is lower, and otherwise keeps `promised` up to date.
     async fn count(self, increments: usize, promised: &mut usize) -> Result<(), String> {
-        let wal = match Wal::open(self.path, &WalConfig { compact_at: self.compact_at, ..WalConfig::default() }) {
+        let wal = match Wal::open(
+            self.path,
+            &WalConfig {
+                compact_at: self.compact_at,
+                ..WalConfig::default()
+            },
+        ) {
             Ok(wal) => wal,
             Err(error) if is_disk_error(&error.to_string()) => return Ok(()),
             Err(error) => return Err(error.to_string()),
         };
-        let mut counter = Durable::new(&wal, "counter", padded(0)).map_err(|error| error.to_string())?;
-        let found = (0..10).find(|count| counter.load() == padded(*count)).ok_or("the counter is garbled")?;
+        let mut counter =
+            Durable::new(&wal, "counter", padded(0)).map_err(|error| error.to_string())?;
+        let found = (0..10)
+            .find(|count| counter.load() == padded(*count))
+            .ok_or("the counter is garbled")?;
         if found < *promised {
             return Err(format!("the counter went back from {promised} to {found}"));
         }
@@ -123,13 +140,21 @@ impl Scenario {
     /// recovering process then crashes after `after[1]` disk operations. Finally the log is verified.
     ///
     /// Returns one flag per process, which is `true` if the process reached its crash point. Also returns the disk.
-    async fn crash_twice(self, after: [u64; 2], seed: u64) -> Result<([bool; 2], Arc<SimulatedDisk>), String> {
+    async fn crash_twice(
+        self,
+        after: [u64; 2],
+        seed: u64,
+    ) -> Result<([bool; 2], Arc<SimulatedDisk>), String> {
         let (disk, mut promised, mut crashed) = (Arc::<SimulatedDisk>::default(), 0, [false; 2]);
         let mut rng = Rng::with_seed(seed << 32 | after[0] << 16 | after[1]);
         disk.counts.write_hash.store(seed, Ordering::Relaxed);
         for (n, increments) in [4, 0].into_iter().enumerate() {
-            let crash = Crash { after: after[n], fails_flush: self.fails_flush };
-            let (result, has_crashed) = run(&disk, Some(crash), self.count(increments, &mut promised)).await;
+            let crash = Crash {
+                after: after[n],
+                fails_flush: self.fails_flush,
+            };
+            let (result, has_crashed) =
+                run(&disk, Some(crash), self.count(increments, &mut promised)).await;
             result?;
             crashed[n] = has_crashed;
             if seed >> n & 1 == 1 {
@@ -137,7 +162,9 @@ impl Scenario {
             }
         }
         for increments in [rng.usize(..2), 0] {
-            run(&disk, None, self.count(increments, &mut promised)).await.0?;
+            run(&disk, None, self.count(increments, &mut promised))
+                .await
+                .0?;
             disk.lose_power(&mut rng);
         }
         Ok((crashed, disk))
@@ -155,10 +182,17 @@ impl Scenario {
             let mut after = [0, 0];
             loop {
                 let run = self.crash_twice(after, seed).await;
-                let (crashed, disk) =
-                    run.unwrap_or_else(|error| panic!("crashes after {after:?}, seed {seed}: {error}"));
-                let names = disk.names(&Path::new(self.path).with_file_name("")).unwrap();
-                segmented_count += usize::from(names.iter().any(|name| name.to_string_lossy().contains("segment")));
+                let (crashed, disk) = run.unwrap_or_else(|error| {
+                    panic!("crashes after {after:?}, seed {seed}: {error}")
+                });
+                let names = disk
+                    .names(&Path::new(self.path).with_file_name(""))
+                    .unwrap();
+                segmented_count += usize::from(
+                    names
+                        .iter()
+                        .any(|name| name.to_string_lossy().contains("segment")),
+                );
                 after = match crashed {
                     [_, true] => [after[0], after[1] + 1],
                     [true, false] => [after[0] + 1, 0],
@@ -173,25 +207,55 @@ impl Scenario {
 
 #[tokio::test(start_paused = true)]
 async fn a_short_log_survives_a_failed_flush() {
-    let scenario = Scenario { path: "log", compact_at: 1 << 16, fails_flush: true };
-    assert_eq!(scenario.crash_everywhere().await, 0, "recovery replaces a short file");
+    let scenario = Scenario {
+        path: "log",
+        compact_at: 1 << 16,
+        fails_flush: true,
+    };
+    assert_eq!(
+        scenario.crash_everywhere().await,
+        0,
+        "recovery replaces a short file"
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_long_log_survives_a_failed_flush() {
-    let scenario = Scenario { path: "log", compact_at: 1 << 13, fails_flush: true };
-    assert!(scenario.crash_everywhere().await > 0, "recovery moves the tail of a long file to a new segment");
+    let scenario = Scenario {
+        path: "log",
+        compact_at: 1 << 13,
+        fails_flush: true,
+    };
+    assert!(
+        scenario.crash_everywhere().await > 0,
+        "recovery moves the tail of a long file to a new segment"
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_log_in_new_directories_survives() {
-    Scenario { path: "data/node/log", compact_at: 1 << 13, fails_flush: false }.crash_everywhere().await;
+    Scenario {
+        path: "data/node/log",
+        compact_at: 1 << 13,
+        fails_flush: false,
+    }
+    .crash_everywhere()
+    .await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn recovery_from_an_interrupted_compaction_survives() {
     for fails_flush in [false, true] {
-        assert!(Scenario { path: "log", compact_at: 1 << 10, fails_flush }.crash_everywhere().await > 0);
+        assert!(
+            Scenario {
+                path: "log",
+                compact_at: 1 << 10,
+                fails_flush
+            }
+            .crash_everywhere()
+            .await
+                > 0
+        );
     }
 }
 
@@ -200,7 +264,9 @@ async fn recovery_from_an_interrupted_compaction_survives() {
 async fn access_file(text: Option<&str>) -> Option<Str> {
     let (mut files, name) = (resource::Files::open("data/node").ok()?, Str::from("file"));
     if let Some(text) = text {
-        commit(|section| files.write(section, &name, text.into())).await.ok()?;
+        commit(|section| files.write(section, &name, text.into()))
+            .await
+            .ok()?;
         files.flushed().await.ok()?;
     }
     commit(|section| files.read(section, &name)).await.ok()
@@ -211,14 +277,26 @@ async fn a_file_that_was_written_or_read_survives() {
     let mut seen_count = 0;
     for (after, seed) in (0..12).flat_map(|after| (0..8).map(move |seed| (after, seed))) {
         let disk = Arc::<SimulatedDisk>::default();
-        let (mut seen, _) = run(&disk, Some(Crash { after, fails_flush: true }), access_file(Some("text"))).await;
+        let (mut seen, _) = run(
+            &disk,
+            Some(Crash {
+                after,
+                fails_flush: true,
+            }),
+            access_file(Some("text")),
+        )
+        .await;
         if seen.is_none() {
             seen = run(&disk, None, access_file(None)).await.0;
         }
         disk.lose_power(&mut Rng::with_seed(seed));
         if seen.is_some() {
             seen_count += 1;
-            assert_eq!(run(&disk, None, access_file(None)).await.0, seen, "crash after {after}, seed {seed}");
+            assert_eq!(
+                run(&disk, None, access_file(None)).await.0,
+                seen,
+                "crash after {after}, seed {seed}"
+            );
         }
     }
     assert!(seen_count > 8, "{seen_count}");
@@ -231,7 +309,9 @@ async fn no_file_is_written_after_an_earlier_write_has_failed() {
         let mut files = resource::Files::open(".").unwrap();
         disk.fail_next_flush(true);
         for name in ["first", "second"].map(Str::from) {
-            commit(|section| files.write(section, &name, "text".into())).await.unwrap();
+            commit(|section| files.write(section, &name, "text".into()))
+                .await
+                .unwrap();
         }
         files.flushed().await.unwrap_err();
         sleep(Duration::from_millis(1)).await;

@@ -17,7 +17,11 @@ fn a_loss_of_power_preserves_only_synced_data() {
         file.write_all(b", and not").unwrap();
         files.lose_power(&mut Rng::with_seed(seed));
         let mut left = String::new();
-        files.open(path, Access::Read).unwrap().read_to_string(&mut left).unwrap();
+        files
+            .open(path, Access::Read)
+            .unwrap()
+            .read_to_string(&mut left)
+            .unwrap();
         assert!(["flushed", "flushed, and not"].contains(&&*left), "{left}");
         losses += usize::from(left == "flushed");
     }
@@ -28,10 +32,18 @@ fn a_loss_of_power_preserves_only_synced_data() {
 fn a_loss_of_power_tears_a_write_between_its_sectors() {
     let left = |seed| {
         let (files, path, mut left) = (SimulatedDisk::default(), Path::new("log"), Vec::new());
-        files.open(path, Access::Create).unwrap().write_all(&[1; 2 * SECTOR]).unwrap();
+        files
+            .open(path, Access::Create)
+            .unwrap()
+            .write_all(&[1; 2 * SECTOR])
+            .unwrap();
         files.sync_directory(Path::new("")).unwrap();
         files.lose_power(&mut Rng::with_seed(seed));
-        files.open(path, Access::Read).unwrap().read_to_end(&mut left).unwrap();
+        files
+            .open(path, Access::Read)
+            .unwrap()
+            .read_to_end(&mut left)
+            .unwrap();
         left.into_iter().step_by(SECTOR).collect::<Vec<_>>()
     };
     let all: BTreeSet<_> = (0..40).map(left).collect();
@@ -46,13 +58,20 @@ fn create(files: &SimulatedDisk, path: &str, bytes: &[u8]) {
 
 fn read(files: &SimulatedDisk, path: &str) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
-    files.open(Path::new(path), Access::Read).ok()?.read_to_end(&mut bytes).unwrap();
+    files
+        .open(Path::new(path), Access::Read)
+        .ok()?
+        .read_to_end(&mut bytes)
+        .unwrap();
     Some(bytes)
 }
 
 /// Returns the distinct states in which a power loss can leave a disk, sampled over 100 seeds. For each seed, `prepare`
 /// writes to a new disk, the disk loses power, and `inspect` reads the resulting state.
-fn outcomes<T: Ord>(prepare: impl Fn(&SimulatedDisk, u64), inspect: impl Fn(&SimulatedDisk) -> T) -> BTreeSet<T> {
+fn outcomes<T: Ord>(
+    prepare: impl Fn(&SimulatedDisk, u64),
+    inspect: impl Fn(&SimulatedDisk) -> T,
+) -> BTreeSet<T> {
     let outcome = |seed| {
         let files = SimulatedDisk::default();
         prepare(&files, seed);
@@ -73,9 +92,16 @@ fn a_second_flush_does_not_write_what_a_failed_flush_dropped() {
         file.sync().unwrap_err();
         files.unlock();
         file.sync().unwrap();
-        assert_eq!(read(files, "log").unwrap(), b"ab", "the page cache still holds the data");
+        assert_eq!(
+            read(files, "log").unwrap(),
+            b"ab",
+            "the page cache still holds the data"
+        );
     };
-    assert_eq!(outcomes(prepare, |files| read(files, "log").unwrap()), [vec![0, 0], b"ab".to_vec()].into());
+    assert_eq!(
+        outcomes(prepare, |files| read(files, "log").unwrap()),
+        [vec![0, 0], b"ab".to_vec()].into()
+    );
 }
 
 #[test]
@@ -83,9 +109,16 @@ fn a_truncation_may_or_may_not_survive() {
     let prepare = |files: &SimulatedDisk, _| {
         create(files, "log", &[1; 2 * SECTOR]);
         files.sync_directory(Path::new(".")).unwrap();
-        files.open(Path::new("log"), Access::Write).unwrap().set_length(SECTOR as u64).unwrap();
+        files
+            .open(Path::new("log"), Access::Write)
+            .unwrap()
+            .set_length(SECTOR as u64)
+            .unwrap();
     };
-    assert_eq!(outcomes(prepare, |files| read(files, "log").unwrap().len()), [SECTOR, 2 * SECTOR].into());
+    assert_eq!(
+        outcomes(prepare, |files| read(files, "log").unwrap().len()),
+        [SECTOR, 2 * SECTOR].into()
+    );
 }
 
 #[test]
@@ -93,7 +126,9 @@ fn a_new_directory_survives_only_if_all_its_ancestors_are_synced() {
     let survives = |synced: &[&str]| {
         let prepare = |files: &SimulatedDisk, _| {
             create(files, "a/b/log", b"x");
-            synced.iter().for_each(|directory| files.sync_directory(Path::new(directory)).unwrap());
+            synced
+                .iter()
+                .for_each(|directory| files.sync_directory(Path::new(directory)).unwrap());
         };
         outcomes(prepare, |files| read(files, "a/b/log").is_some())
     };
@@ -106,11 +141,25 @@ fn a_new_directory_survives_only_if_all_its_ancestors_are_synced() {
 #[test]
 fn directory_operations_survive_in_any_order_and_a_rename_is_atomic() {
     let prepare = |files: &SimulatedDisk, _| {
-        ["new", "old"].iter().for_each(|name| create(files, name, b"x"));
+        ["new", "old"]
+            .iter()
+            .for_each(|name| create(files, name, b"x"));
         files.sync_directory(Path::new(".")).unwrap();
         files.rename(Path::new("new"), Path::new("log")).unwrap();
         files.remove(Path::new("old")).unwrap();
     };
-    let names = |files: &SimulatedDisk| files.names(Path::new(".")).unwrap().join(" ".as_ref()).into_string().unwrap();
-    assert_eq!(outcomes(prepare, names), ["log", "log old", "new", "new old"].map(String::from).into());
+    let names = |files: &SimulatedDisk| {
+        files
+            .names(Path::new("."))
+            .unwrap()
+            .join(" ".as_ref())
+            .into_string()
+            .unwrap()
+    };
+    assert_eq!(
+        outcomes(prepare, names),
+        ["log", "log old", "new", "new old"]
+            .map(String::from)
+            .into()
+    );
 }

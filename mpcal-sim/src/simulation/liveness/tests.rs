@@ -35,7 +35,11 @@ async fn node(index: usize, count: usize, deliveries: Deliveries) -> io::Result<
         loop {
             let mut sender = [0];
             socket.receive_from(&mut sender).await?;
-            deliveries.lock().insert(format!("{}{}", String::from_utf8_lossy(&sender), NAMES[index]));
+            deliveries.lock().insert(format!(
+                "{}{}",
+                String::from_utf8_lossy(&sender),
+                NAMES[index]
+            ));
         }
     };
     tokio::select! { biased; result = receive => result, result = send => result }
@@ -70,7 +74,10 @@ fn each_permanent_fault_breaks_exactly_its_links() {
         (PermanentFault::DiskLoss(a()), "ab ac ba bc ca cb"),
         (PermanentFault::Partition(a(), b()), "ac bc ca cb"),
         (PermanentFault::InboundPartition(a(), b()), "ab ac bc ca cb"),
-        (PermanentFault::OutboundPartition(a(), b()), "ac ba bc ca cb"),
+        (
+            PermanentFault::OutboundPartition(a(), b()),
+            "ac ba bc ca cb",
+        ),
     ] {
         let mut simulation = Simulation::new(1);
         let (deliveries, injected) = (add_nodes(&mut simulation, 3), fault.clone());
@@ -89,13 +96,23 @@ fn the_core_heals_and_the_other_faults_stay() {
     let cores = Mutex::new(BTreeSet::new());
     check(10, |mut simulation| {
         let deliveries = add_nodes(&mut simulation, 5);
-        simulation.faults(Faults { during: 5 * SECOND, kills: 30.0, ..Faults::default() });
+        simulation.faults(Faults {
+            during: 5 * SECOND,
+            kills: 30.0,
+            ..Faults::default()
+        });
         let run = simulation
             .liveness(Liveness::majority())
             .run(|world| async move { io::Result::Ok(working_links(&world, &deliveries).await) });
         let links = run.outcome.as_ref().expect("the workload cannot fail");
-        let is_in_core = |link: &&String| link.chars().all(|name| run.core.contains(&name.to_string()));
-        assert_eq!((run.core.len(), links.iter().filter(is_in_core).count()), (3, 6));
+        let is_in_core = |link: &&String| {
+            link.chars()
+                .all(|name| run.core.contains(&name.to_string()))
+        };
+        assert_eq!(
+            (run.core.len(), links.iter().filter(is_in_core).count()),
+            (3, 6)
+        );
         assert_eq!(links.len() < 20, !run.permanent_faults.is_empty());
         cores.lock().insert(run.core.clone());
         run
@@ -108,7 +125,10 @@ fn the_temporary_faults_of_a_seed_do_not_change() {
     let plan = |liveness: Option<Liveness>| {
         let mut simulation = Simulation::new(3);
         add_nodes(&mut simulation, 3);
-        simulation.faults(Faults { during: 20 * SECOND, ..Faults::default() });
+        simulation.faults(Faults {
+            during: 20 * SECOND,
+            ..Faults::default()
+        });
         if let Some(liveness) = liveness {
             simulation.liveness(liveness);
         }
@@ -124,10 +144,21 @@ fn the_temporary_faults_of_a_seed_do_not_change() {
 
 #[test]
 fn the_settings_select_the_nodes_and_the_faults() {
-    let only_disks = Liveness::core_of(1).without_crashes().without_pauses().without_partitions().with_disk_losses();
-    let plan = only_disks.among(["a", "b"]).plan(1, &NAMES.map(str::to_owned), Duration::ZERO);
-    let [(_, PermanentFault::DiskLoss(node))] = &plan.faults[..] else { panic!("{:?}", plan.faults) };
-    assert_eq!(plan.core, [if node == "a" { "b" } else { "a" }, "c", "d", "e"]);
+    let only_disks = Liveness::core_of(1)
+        .without_crashes()
+        .without_pauses()
+        .without_partitions()
+        .with_disk_losses();
+    let plan = only_disks
+        .among(["a", "b"])
+        .plan(1, &NAMES.map(str::to_owned), Duration::ZERO);
+    let [(_, PermanentFault::DiskLoss(node))] = &plan.faults[..] else {
+        panic!("{:?}", plan.faults)
+    };
+    assert_eq!(
+        plan.core,
+        [if node == "a" { "b" } else { "a" }, "c", "d", "e"]
+    );
 }
 
 #[test]
@@ -140,26 +171,50 @@ fn a_core_cannot_be_larger_than_the_cluster() {
 fn a_report_names_the_seed_the_core_and_the_one_fault_that_matters() {
     let needs_every_link = |mut simulation: Simulation| {
         let deliveries = add_nodes(&mut simulation, 3);
-        simulation.liveness(Liveness::core_of(1).among(["a", "b"])).recovery_timeout(5 * SECOND);
+        simulation
+            .liveness(Liveness::core_of(1).among(["a", "b"]))
+            .recovery_timeout(5 * SECOND);
         simulation.run(|world| async move {
             while working_links(&world, &deliveries).await.len() < 6 {}
             io::Result::Ok(())
         })
     };
     let panic = catch_unwind(|| check(5, needs_every_link)).expect_err("some link stays broken");
-    let report = panic.downcast_ref::<String>().expect("the report is a string");
-    let (_, summary) = report.split_once("\nseed ").expect("the report has the seed");
-    assert!(summary.contains("did not finish within 5s after the core had healed\ncore: "), "{summary}");
-    let (_, faults) = summary.split_once("permanent faults:\n").expect("the report has the faults");
-    assert_eq!(faults.lines().take_while(|line| line.starts_with("  ")).count(), 1, "{summary}");
+    let report = panic
+        .downcast_ref::<String>()
+        .expect("the report is a string");
+    let (_, summary) = report
+        .split_once("\nseed ")
+        .expect("the report has the seed");
+    assert!(
+        summary.contains("did not finish within 5s after the core had healed\ncore: "),
+        "{summary}"
+    );
+    let (_, faults) = summary
+        .split_once("permanent faults:\n")
+        .expect("the report has the faults");
+    assert_eq!(
+        faults
+            .lines()
+            .take_while(|line| line.starts_with("  "))
+            .count(),
+        1,
+        "{summary}"
+    );
 }
 
 #[test]
 fn a_workload_that_does_not_wait_for_the_core_proves_nothing() {
     let mut simulation = Simulation::new(1);
     add_nodes(&mut simulation, 3);
-    let run = simulation.liveness(Liveness::majority()).run(|_| async { io::Result::Ok(()) });
-    assert!(matches!(run.outcome, Err(Failure::Unchecked(_))), "{:?}", run.outcome);
+    let run = simulation
+        .liveness(Liveness::majority())
+        .run(|_| async { io::Result::Ok(()) });
+    assert!(
+        matches!(run.outcome, Err(Failure::Unchecked(_))),
+        "{:?}",
+        run.outcome
+    );
 }
 
 #[test]
@@ -167,7 +222,10 @@ fn a_disk_loss_removes_even_synced_files() {
     let mut simulation = Simulation::new(1);
     add_nodes(&mut simulation, 2);
     let run = simulation.run(|world| async move {
-        let (disks, file) = ([0, 1].map(|node| world.disk(NodeId(node))), Path::new("file"));
+        let (disks, file) = (
+            [0, 1].map(|node| world.disk(NodeId(node))),
+            Path::new("file"),
+        );
         for disk in disks {
             disk.open(file, Access::Create)?.sync()?;
             disk.sync_directory(Path::new("."))?;

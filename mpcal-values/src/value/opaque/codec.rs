@@ -111,18 +111,31 @@ impl<T: Serialize + DeserializeOwned> Codec<T> for MessagePack {
     const FORMAT: Format = Format::MessagePack;
 
     fn encode(value: T) -> Result<Bytes, String> {
-        rmp_serde::to_vec_named(&value).map(Bytes::from).map_err(|error| error.to_string())
+        rmp_serde::to_vec_named(&value)
+            .map(Bytes::from)
+            .map_err(|error| error.to_string())
     }
 
     fn decode(encoded: &Bytes) -> Result<T, String> {
-        check_depth(encoded).and_then(|()| rmp_serde::from_slice(encoded)).map_err(|error| error.to_string())
+        check_depth(encoded)
+            .and_then(|()| rmp_serde::from_slice(encoded))
+            .map_err(|error| error.to_string())
     }
 
     fn stand_in(name: &str) -> Option<T> {
-        let number: u64 = name[name.trim_end_matches(|c: char| c.is_ascii_digit()).len()..].parse().unwrap_or(0);
+        let number: u64 = name[name.trim_end_matches(|c: char| c.is_ascii_digit()).len()..]
+            .parse()
+            .unwrap_or(0);
         // A `u128` is encoded as 16 bytes, like a UUID.
-        let candidates = [rmp_serde::to_vec(name), rmp_serde::to_vec(&number), rmp_serde::to_vec(&u128::from(number))];
-        let named = candidates.into_iter().flatten().find_map(|bytes| rmp_serde::from_slice(&bytes).ok());
+        let candidates = [
+            rmp_serde::to_vec(name),
+            rmp_serde::to_vec(&number),
+            rmp_serde::to_vec(&u128::from(number)),
+        ];
+        let named = candidates
+            .into_iter()
+            .flatten()
+            .find_map(|bytes| rmp_serde::from_slice(&bytes).ok());
         named.or_else(|| postcard::from_bytes(&[0; 256]).ok())
     }
 
@@ -146,11 +159,15 @@ fn check_depth(encoded: &[u8]) -> Result<(), rmp_serde::decode::Error> {
 pub(super) fn readable_serializer(
     out: &mut Vec<u8>,
 ) -> rmp_serde::Serializer<&mut Vec<u8>, HumanReadableConfig<StructMapConfig<DefaultConfig>>> {
-    rmp_serde::Serializer::new(out).with_struct_map().with_human_readable()
+    rmp_serde::Serializer::new(out)
+        .with_struct_map()
+        .with_human_readable()
 }
 
 /// Decodes the output of a [`readable_serializer`].
 pub(super) fn decode_readable<T, C: Codec<T>>(encoded: &[u8]) -> Result<T, String> {
     let mut deserializer = rmp_serde::Deserializer::from_read_ref(encoded).with_human_readable();
-    check_depth(encoded).and_then(|()| C::deserialize(&mut deserializer)).map_err(|error| error.to_string())
+    check_depth(encoded)
+        .and_then(|()| C::deserialize(&mut deserializer))
+        .map_err(|error| error.to_string())
 }

@@ -41,10 +41,18 @@ pub(super) fn intern<T: Send + Sync + 'static, S: 'static>(value: Opaque<T, S>) 
     TABLE.with_borrow_mut(|table| {
         let Some(table) = table else { return value };
         let (is_value, bytes) = value.key();
-        let hash = table.hasher().hash_one((TypeId::of::<S>(), is_value, xxh3_64(bytes)));
+        let hash = table
+            .hasher()
+            .hash_one((TypeId::of::<S>(), is_value, xxh3_64(bytes)));
 
-        let content = table.get(&hash).and_then(|content| content.upgrade()?.downcast().ok());
-        let earlier = content.map(|content| Opaque { head: value.head, content, set: value.set });
+        let content = table
+            .get(&hash)
+            .and_then(|content| content.upgrade()?.downcast().ok());
+        let earlier = content.map(|content| Opaque {
+            head: value.head,
+            content,
+            set: value.set,
+        });
         if let Some(earlier) = earlier.filter(|earlier| *earlier == value) {
             return earlier;
         }

@@ -68,7 +68,9 @@ pub(super) fn while_set<R>(flag: &'static LocalKey<Cell<bool>>, work: impl FnOnc
 /// Returns the name of the set that an opaque value belongs to, or `None` if `value` is a sample or is not opaque.
 #[must_use]
 pub fn set_of(value: &Value) -> Option<&str> {
-    let Value::Model(name) = value else { return None };
+    let Value::Model(name) = value else {
+        return None;
+    };
     Some(name.strip_prefix(PREFIX)?.split_once(':')?.0)
 }
 
@@ -95,14 +97,22 @@ impl<'s> Parts<'s, Vec<u8>> {
     /// Parses the name of an opaque value. Returns `None` for any other name.
     pub(super) fn of_name(name: &'s str) -> Option<Self> {
         let (set, rest) = name.strip_prefix(PREFIX)?.split_once(':')?;
-        let format = Format::ALL.into_iter().find(|format| rest.starts_with(format.markers().0))?;
+        let format = Format::ALL
+            .into_iter()
+            .find(|format| rest.starts_with(format.markers().0))?;
         let digit = |c: &u8| match c {
             b'0'..=b'9' => Some(c - b'0'),
             b'a'..=b'f' => Some(c - b'a' + 10),
             _ => None,
         };
-        let bytes = rest.as_bytes()[1..].chunks(2).map(|pair| Some(digit(&pair[0])? << 4 | digit(pair.get(1)?)?));
-        Some(Self { set, format, payload: bytes.collect::<Option<_>>()? })
+        let bytes = rest.as_bytes()[1..]
+            .chunks(2)
+            .map(|pair| Some(digit(&pair[0])? << 4 | digit(pair.get(1)?)?));
+        Some(Self {
+            set,
+            format,
+            payload: bytes.collect::<Option<_>>()?,
+        })
     }
 }
 
@@ -162,12 +172,19 @@ pub(super) enum Encoded<'b> {
 
 impl<'b> Encoded<'b> {
     fn of(bytes: &'b [u8]) -> Option<Self> {
-        let Some(format) = Format::ALL.into_iter().find(|format| bytes.first() == Some(&format.markers().1)) else {
+        let Some(format) = Format::ALL
+            .into_iter()
+            .find(|format| bytes.first() == Some(&format.markers().1))
+        else {
             return std::str::from_utf8(bytes).ok().map(Self::Plain);
         };
         let end = bytes.iter().position(|byte| *byte == b':')?;
         let set = std::str::from_utf8(&bytes[1..end]).ok()?;
-        Some(Self::Opaque(Parts { set, format, payload: &bytes[end + 1..] }))
+        Some(Self::Opaque(Parts {
+            set,
+            format,
+            payload: &bytes[end + 1..],
+        }))
     }
 }
 
@@ -208,6 +225,10 @@ pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
     }
     deserializer.deserialize_bytes(NameVisitor(|encoded: Encoded<'_>| match encoded {
         Encoded::Plain(name) => Str::from(name),
-        Encoded::Opaque(parts) => Parts { set: current_set(parts.set, parts.format, parts.payload), ..parts }.name(),
+        Encoded::Opaque(parts) => Parts {
+            set: current_set(parts.set, parts.format, parts.payload),
+            ..parts
+        }
+        .name(),
     }))
 }

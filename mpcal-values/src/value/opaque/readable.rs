@@ -35,7 +35,9 @@ pub fn is_opaque(schema: &Schema) -> bool {
 /// Fails if `contents` cannot be serialized.
 pub fn wrap(contents: &impl Serialize) -> Eval<Value> {
     let mut payload = Vec::new();
-    contents.serialize(&mut codec::readable_serializer(&mut payload)).map_err(|error| EvalError(error.to_string()))?;
+    contents
+        .serialize(&mut codec::readable_serializer(&mut payload))
+        .map_err(|error| EvalError(error.to_string()))?;
     Ok(carrying(&payload))
 }
 
@@ -54,7 +56,9 @@ pub(super) fn schema() -> Schema {
 }
 
 /// Returns the human-readable form of `contents`. Returns `None` outside [`with`], or if there is no such form.
-pub(super) fn encode<'v, T: 'v, C: Codec<T>>(contents: impl FnOnce() -> Option<&'v T>) -> Option<Value> {
+pub(super) fn encode<'v, T: 'v, C: Codec<T>>(
+    contents: impl FnOnce() -> Option<&'v T>,
+) -> Option<Value> {
     let (contents, mut payload) = (IS_ENABLED.get().then(contents)??, Vec::new());
     C::serialize(contents, &mut codec::readable_serializer(&mut payload)).ok()?;
     Some(carrying(&payload))
@@ -62,10 +66,21 @@ pub(super) fn encode<'v, T: 'v, C: Codec<T>>(contents: impl FnOnce() -> Option<&
 
 /// Decodes the contents that `value` carries, or returns `None` if it is not in human-readable form.
 pub(super) fn decode<T, C: Codec<T>>(value: &Value) -> Option<Result<T, String>> {
-    let (Value::Model(name), Some("")) = (value, super::set_of(value)) else { return None };
-    Some(codec::decode_readable::<T, C>(&Parts::of_name(name)?.payload))
+    let (Value::Model(name), Some("")) = (value, super::set_of(value)) else {
+        return None;
+    };
+    Some(codec::decode_readable::<T, C>(
+        &Parts::of_name(name)?.payload,
+    ))
 }
 
 fn carrying(payload: &[u8]) -> Value {
-    Value::Model(Parts { set: "", format: Format::MessagePack, payload }.name())
+    Value::Model(
+        Parts {
+            set: "",
+            format: Format::MessagePack,
+            payload,
+        }
+        .name(),
+    )
 }

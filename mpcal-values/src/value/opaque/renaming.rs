@@ -51,5 +51,7 @@ pub fn is_active() -> bool {
 }
 
 pub(super) fn current_set<'s>(set: &'s str, format: Format, contents: &[u8]) -> &'s str {
-    RENAMER.with_borrow(|renamer| renamer.as_ref()?(set, format, contents)).unwrap_or(set)
+    RENAMER
+        .with_borrow(|renamer| renamer.as_ref()?(set, format, contents))
+        .unwrap_or(set)
 }

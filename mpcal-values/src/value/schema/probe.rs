@@ -14,7 +14,8 @@ use std::cell::Cell;
 
 use serde::de::value::Error;
 use serde::de::{
-    DeserializeOwned, DeserializeSeed, EnumAccess, Error as _, IntoDeserializer, SeqAccess, VariantAccess, Visitor,
+    DeserializeOwned, DeserializeSeed, EnumAccess, Error as _, IntoDeserializer, SeqAccess,
+    VariantAccess, Visitor,
 };
 use serde::{forward_to_deserialize_any, Deserialize, Deserializer};
 
@@ -61,7 +62,10 @@ fn schema_at<T: DeserializeOwned>(path: Vec<usize>) -> Option<Schema> {
         Report::Schema(schema) => Some(schema),
         Report::Tuple { length } => {
             let item = |index| schema_at::<T>([&path[..], &[index]].concat());
-            (0..length).map(item).collect::<Option<_>>().map(Schema::Tuple)
+            (0..length)
+                .map(item)
+                .collect::<Option<_>>()
+                .map(Schema::Tuple)
         }
         Report::Enum { variant_count } => {
             (0..variant_count).find_map(|index| schema_at::<T>([&path[..], &[index]].concat()))
@@ -94,7 +98,9 @@ pub fn answer_probe<'de, T: Data, D: Deserializer<'de>>() -> Result<(), D::Error
 /// # Errors
 /// Fails if the field cannot be deserialized, and always if `D` is the probe.
 #[inline]
-pub fn field_of<'de, Owner: Data, T: Deserialize<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
+pub fn field_of<'de, Owner: Data, T: Deserialize<'de>, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<T, D::Error> {
     if type_name::<D>() == type_name::<FieldProbe>() {
         return Err(report(Owner::schema().map(Report::Schema)));
     }
@@ -132,21 +138,40 @@ impl<'de> Deserializer<'de> for Probe {
         Err(report(Some(Report::Tuple { length: 0 })))
     }
 
-    fn deserialize_tuple<V: Visitor<'de>>(self, length: usize, visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_tuple<V: Visitor<'de>>(
+        self,
+        length: usize,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         match self.0.split_first() {
-            Some((&skipped, path)) => visitor.visit_seq(Items { skipped, path: path.to_vec() }),
+            Some((&skipped, path)) => visitor.visit_seq(Items {
+                skipped,
+                path: path.to_vec(),
+            }),
             None => Err(report(Some(Report::Tuple { length }))),
         }
     }
 
-    fn deserialize_struct<V: Visitor<'de>>(self, _: &str, _: &[&str], visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &str,
+        _: &[&str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         visitor.visit_seq(FieldProbe)
     }
 
-    fn deserialize_enum<V: Visitor<'de>>(self, _: &str, variants: &[&str], visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_enum<V: Visitor<'de>>(
+        self,
+        _: &str,
+        variants: &[&str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         match self.0.first() {
             Some(&index) => visitor.visit_enum(Variant(index)),
-            None => Err(report(Some(Report::Enum { variant_count: variants.len() }))),
+            None => Err(report(Some(Report::Enum {
+                variant_count: variants.len(),
+            }))),
         }
     }
 
@@ -170,12 +195,19 @@ struct Items {
 impl<'de> SeqAccess<'de> for Items {
     type Error = Error;
 
-    fn next_element_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, Error> {
+    fn next_element_seed<S: DeserializeSeed<'de>>(
+        &mut self,
+        seed: S,
+    ) -> Result<Option<S::Value>, Error> {
         let Some(skipped) = self.skipped.checked_sub(1) else {
-            return seed.deserialize(Probe(std::mem::take(&mut self.path))).map(Some);
+            return seed
+                .deserialize(Probe(std::mem::take(&mut self.path)))
+                .map(Some);
         };
         self.skipped = skipped;
-        seed.deserialize(&mut postcard::Deserializer::from_bytes(&ZEROS)).map(Some).map_err(Error::custom)
+        seed.deserialize(&mut postcard::Deserializer::from_bytes(&ZEROS))
+            .map(Some)
+            .map_err(Error::custom)
     }
 }
 
@@ -187,7 +219,10 @@ impl<'de> EnumAccess<'de> for Variant {
     type Error = Error;
     type Variant = FieldProbe;
 
-    fn variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<(S::Value, FieldProbe), Error> {
+    fn variant_seed<S: DeserializeSeed<'de>>(
+        self,
+        seed: S,
+    ) -> Result<(S::Value, FieldProbe), Error> {
         Ok((seed.deserialize(self.0.into_deserializer())?, FieldProbe))
     }
 }
@@ -214,7 +249,10 @@ impl<'de> Deserializer<'de> for FieldProbe {
 impl<'de> SeqAccess<'de> for FieldProbe {
     type Error = Error;
 
-    fn next_element_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, Error> {
+    fn next_element_seed<S: DeserializeSeed<'de>>(
+        &mut self,
+        seed: S,
+    ) -> Result<Option<S::Value>, Error> {
         seed.deserialize(Self).map(Some)
     }
 }
@@ -246,7 +284,13 @@ mod tests {
 
     #[test]
     fn the_probe_finds_the_schema_of_every_data_type() {
-        type Nested = (i64, (Str, (), Set<Atom>), Function<bool, Seq<Value>>, (Atom, Value, bool), Seq<i64>);
+        type Nested = (
+            i64,
+            (Str, (), Set<Atom>),
+            Function<bool, Seq<Value>>,
+            (Atom, Value, bool),
+            Seq<i64>,
+        );
         assert!(Nested::schema().is_some());
         assert_eq!(probe_schema::<Nested>(), Nested::schema());
     }

@@ -41,19 +41,26 @@ impl Contents {
     /// it follows from the log if their terms agree at its index, by Raft's log matching property.
     fn edit_to(&self, later: &Self, constants: &Constants) -> Option<Edit> {
         let (old, new) = (&self.snapshot, &later.snapshot);
-        if !(old.index..=self.last()).contains(&new.index) || !(old.from..=new.index).contains(&new.from) {
+        if !(old.index..=self.last()).contains(&new.index)
+            || !(old.from..=new.index).contains(&new.from)
+        {
             return None;
         }
         if new.index > old.index && new.from == new.index && constants.keep > 0 {
             return None;
         }
-        let start = |snapshot: &Snapshot| (snapshot.term, snapshot.end, snapshot.configuration.clone());
+        let start =
+            |snapshot: &Snapshot| (snapshot.term, snapshot.end, snapshot.configuration.clone());
         let expected = match new.from == old.from {
             true => start(old),
             false => start(&constants.behind(old.clone(), &self.log, new.from).ok()?),
         };
         let (dropped, kept) = self.log.retained_in(&later.log);
-        let kept = if dropped as i64 == new.from - old.from { kept } else { 0 };
+        let kept = if dropped as i64 == new.from - old.from {
+            kept
+        } else {
+            0
+        };
         // A first snapshot can have the same position as no snapshot, but another state machine.
         let is_derived = expected == start(new) && (new.index > 0 || new.machine == old.machine);
         let position = (new.index, new.from, constants.sessions);
@@ -85,7 +92,12 @@ struct ReplayState {
 
 impl StoredLog {
     pub(super) fn new(Contents { snapshot, log }: Contents) -> Self {
-        Self { edits: Function::new(), log, snapshot, replay_state: ReplayState::default() }
+        Self {
+            edits: Function::new(),
+            log,
+            snapshot,
+            replay_state: ReplayState::default(),
+        }
     }
 
     /// Makes this value apply each edit as soon as it is read, so that recovery need not hold them all in memory.
@@ -99,24 +111,50 @@ impl StoredLog {
         let mut replayed = self.clone();
         replayed.replay(constants)?;
         replayed.log.mark();
-        Ok(Contents { snapshot: replayed.snapshot, log: replayed.log })
+        Ok(Contents {
+            snapshot: replayed.snapshot,
+            log: replayed.log,
+        })
     }
 
     /// Returns the value to store when the contents of this one, `earlier`, become `later`.
-    pub(super) fn followed_by(&self, earlier: &Contents, later: &Contents, constants: &Constants) -> Self {
-        let last_key = self.edits.keys().last().unwrap_or(self.replay_state.last_key) + 1;
-        let replay_state = ReplayState { constants: None, last_key, last_edit: earlier.edit_to(later, constants) };
-        Self { replay_state, ..Self::new(later.clone()) }
+    pub(super) fn followed_by(
+        &self,
+        earlier: &Contents,
+        later: &Contents,
+        constants: &Constants,
+    ) -> Self {
+        let last_key = self
+            .edits
+            .keys()
+            .last()
+            .unwrap_or(self.replay_state.last_key)
+            + 1;
+        let replay_state = ReplayState {
+            constants: None,
+            last_key,
+            last_edit: earlier.edit_to(later, constants),
+        };
+        Self {
+            replay_state,
+            ..Self::new(later.clone())
+        }
     }
 
     fn replay(&mut self, constants: &Constants) -> Eval<()> {
-        for (key, ((index, from, sessions), kept, added)) in std::mem::take(&mut self.edits).iter() {
+        for (key, ((index, from, sessions), kept, added)) in std::mem::take(&mut self.edits).iter()
+        {
             let (snapshot, log) = (&mut self.snapshot, &mut self.log);
             if *index > snapshot.index {
-                let constants = Constants { sessions: *sessions, ..constants.clone() };
-                let mut machine = std::mem::replace(&mut snapshot.machine, constants.new_machine()?);
+                let constants = Constants {
+                    sessions: *sessions,
+                    ..constants.clone()
+                };
+                let mut machine =
+                    std::mem::replace(&mut snapshot.machine, constants.new_machine()?);
                 for at in snapshot.index + 1..=*index {
-                    machine = constants.carry_out(machine, at, &log.at(at - snapshot.from)?.request)?;
+                    machine =
+                        constants.carry_out(machine, at, &log.at(at - snapshot.from)?.request)?;
                 }
                 (snapshot.machine, snapshot.index) = (machine, *index);
             }
@@ -136,8 +174,18 @@ impl Data for StoredLog {
     const HAS_PARTS: bool = true;
 
     fn schema() -> Option<Schema> {
-        let schemas = [Function::<i64, Edit>::schema()?, Seq::<Entry>::schema()?, Snapshot::schema()?];
-        Some(Schema::record(["edits", "log", "snapshot"].map(str::to_owned).into_iter().zip(schemas).collect()))
+        let schemas = [
+            Function::<i64, Edit>::schema()?,
+            Seq::<Entry>::schema()?,
+            Snapshot::schema()?,
+        ];
+        Some(Schema::record(
+            ["edits", "log", "snapshot"]
+                .map(str::to_owned)
+                .into_iter()
+                .zip(schemas)
+                .collect(),
+        ))
     }
 
     fn to_value(&self) -> Value {
@@ -150,14 +198,27 @@ impl Data for StoredLog {
 
     fn from_value(value: &Value) -> Eval<Self> {
         let log = Data::from_value(value.field("log")?)?;
-        let contents = Contents { snapshot: Data::from_value(value.field("snapshot")?)?, log };
-        Ok(Self { edits: Data::from_value(value.field("edits")?)?, ..Self::new(contents) })
+        let contents = Contents {
+            snapshot: Data::from_value(value.field("snapshot")?)?,
+            log,
+        };
+        Ok(Self {
+            edits: Data::from_value(value.field("edits")?)?,
+            ..Self::new(contents)
+        })
     }
 
     /// Writes the last edit if there is one. `earlier` must then be the value that [`StoredLog::followed_by`] was called on.
     fn tell(&self, earlier: Option<&Self>, sink: &mut impl Changes) {
-        if let Some(edit) = self.replay_state.last_edit.as_ref().filter(|_| earlier.is_some()) {
-            let edits: Function<i64, Edit> = [(self.replay_state.last_key, edit.clone())].into_iter().collect();
+        if let Some(edit) = self
+            .replay_state
+            .last_edit
+            .as_ref()
+            .filter(|_| earlier.is_some())
+        {
+            let edits: Function<i64, Edit> = [(self.replay_state.last_key, edit.clone())]
+                .into_iter()
+                .collect();
             sink.fields(false);
             return sink.field("edits", &edits, Some(&Function::new()));
         }
@@ -169,13 +230,18 @@ impl Data for StoredLog {
     }
 
     fn take_in(&mut self, change: Change<impl Parts>) -> Option<()> {
-        let Change::Field { name, change } = change else { return None };
+        let Change::Field { name, change } = change else {
+            return None;
+        };
         match &*name {
             "snapshot" => self.snapshot.take_in(change.change()?),
             "log" => self.log.take_in(change.change()?),
             "edits" => {
                 self.edits.take_in(change.change()?)?;
-                self.replay_state.constants.clone().map_or(Some(()), |constants| self.replay(&constants).ok())
+                self.replay_state
+                    .constants
+                    .clone()
+                    .map_or(Some(()), |constants| self.replay(&constants).ok())
             }
             _ => None,
         }

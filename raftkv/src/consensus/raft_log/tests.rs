@@ -22,18 +22,36 @@ impl Server {
     /// Opens the log. If `converts`, it is read as if its types had changed.
     fn open(directory: &Path, compact_at: u64, converts: bool, constants: Constants) -> Self {
         let constants = Arc::new(constants);
-        let wal = Wal::open(directory.join("log"), &WalConfig { compact_at, ..WalConfig::default() }).unwrap();
+        let wal = Wal::open(
+            directory.join("log"),
+            &WalConfig {
+                compact_at,
+                ..WalConfig::default()
+            },
+        )
+        .unwrap();
         if converts {
             wal.migrate("raft", 1, |value: Value| Ok(value)).unwrap();
         }
-        let empty = Contents { snapshot: constants.no_snapshot().unwrap(), log: Seq::new() };
-        Self { raft_log: RaftLog::open(&wal, &constants, empty).unwrap(), constants, wal }
+        let empty = Contents {
+            snapshot: constants.no_snapshot().unwrap(),
+            log: Seq::new(),
+        };
+        Self {
+            raft_log: RaftLog::open(&wal, &constants, empty).unwrap(),
+            constants,
+            wal,
+        }
     }
 
     async fn write(&self, contents: &Contents) {
         let written = commit(|section| {
-            self.raft_log.snapshot().write(section, &(), contents.snapshot.clone())?;
-            self.raft_log.log().write(section, &(), contents.log.clone())
+            self.raft_log
+                .snapshot()
+                .write(section, &(), contents.snapshot.clone())?;
+            self.raft_log
+                .log()
+                .write(section, &(), contents.log.clone())
         });
         written.await.unwrap();
     }
@@ -43,34 +61,72 @@ impl Server {
         let Contents { snapshot, log } = &*self.raft_log.load();
         let mut log = log.part(0, (last - snapshot.from) as usize);
         for index in last + 1..=last + count {
-            let put = store::put(store::blob(&[index as u8 % 7]), store::blob(&vec![term as u8; size]), 0);
-            let request = Request { client: index % 3 + 1, number: index, seen: 0, command: store::single(put) };
-            log.push(Entry { term, request, origin: NOBODY, end: index, change: Seq::new() });
+            let put = store::put(
+                store::blob(&[index as u8 % 7]),
+                store::blob(&vec![term as u8; size]),
+                0,
+            );
+            let request = Request {
+                client: index % 3 + 1,
+                number: index,
+                seen: 0,
+                command: store::single(put),
+            };
+            log.push(Entry {
+                term,
+                request,
+                origin: NOBODY,
+                end: index,
+                change: Seq::new(),
+            });
         }
-        Contents { snapshot: snapshot.clone(), log }
+        Contents {
+            snapshot: snapshot.clone(),
+            log,
+        }
     }
 
     /// Returns `contents` with a snapshot at `index` and the log after `from`, as the model computes them.
     fn compacted(&self, contents: &Contents, index: i64, from: i64) -> Contents {
         let (Contents { snapshot, log }, model) = (contents, &self.constants);
-        let applied = model.entries(snapshot, log, snapshot.index + 1, index).unwrap();
-        let machine = model.carry_out_all(snapshot.machine.clone(), snapshot.index + 1, &applied).unwrap();
+        let applied = model
+            .entries(snapshot, log, snapshot.index + 1, index)
+            .unwrap();
+        let machine = model
+            .carry_out_all(snapshot.machine.clone(), snapshot.index + 1, &applied)
+            .unwrap();
         Contents {
-            snapshot: Snapshot { index, machine, ..model.behind(snapshot.clone(), log, from).unwrap() },
-            log: model.entries(snapshot, log, from + 1, contents.last()).unwrap(),
+            snapshot: Snapshot {
+                index,
+                machine,
+                ..model.behind(snapshot.clone(), log, from).unwrap()
+            },
+            log: model
+                .entries(snapshot, log, from + 1, contents.last())
+                .unwrap(),
         }
     }
 }
 
 fn constants(keep: i64, sessions: i64) -> Constants {
-    Constants { keep, sessions, ..defaults::client_constants(3) }
+    Constants {
+        keep,
+        sessions,
+        ..defaults::client_constants(3)
+    }
 }
 
 /// The number of sessions changes with each restart, which must not change an existing snapshot.
 #[tokio::test]
 async fn random_edits_survive_restarts_compactions_and_conversion() {
-    for (seed, compact_at, keep) in [(1, 1 << 30, 0), (2, 2048, 0), (3, 1 << 30, 5), (4, 16_384, 5)] {
-        let (directory, mut random) = (tempfile::tempdir().unwrap(), fastrand::Rng::with_seed(seed));
+    for (seed, compact_at, keep) in [
+        (1, 1 << 30, 0),
+        (2, 2048, 0),
+        (3, 1 << 30, 5),
+        (4, 16_384, 5),
+    ] {
+        let (directory, mut random) =
+            (tempfile::tempdir().unwrap(), fastrand::Rng::with_seed(seed));
         let mut server = Server::open(directory.path(), compact_at, false, constants(keep, 10));
         for term in 1..=120 {
             let now = server.raft_log.load();
@@ -91,8 +147,12 @@ async fn random_edits_survive_restarts_compactions_and_conversion() {
             server.write(&later).await;
             if term % 15 == 0 {
                 server.wal.close().await.unwrap();
-                server =
-                    Server::open(directory.path(), compact_at, term >= 60, constants(keep, [10, 1][term as usize % 2]));
+                server = Server::open(
+                    directory.path(),
+                    compact_at,
+                    term >= 60,
+                    constants(keep, [10, 1][term as usize % 2]),
+                );
                 assert_eq!(*server.raft_log.load(), later, "seed {seed}, step {term}");
             }
         }
@@ -108,7 +168,12 @@ async fn a_snapshot_from_the_leader_replaces_the_state_of_a_matching_log() {
     installed.snapshot.machine.bulk += 1;
     server.write(&installed).await;
     server.wal.close().await.unwrap();
-    assert_eq!(*Server::open(directory.path(), 1 << 30, false, constants(5, 10)).raft_log.load(), installed);
+    assert_eq!(
+        *Server::open(directory.path(), 1 << 30, false, constants(5, 10))
+            .raft_log
+            .load(),
+        installed
+    );
 }
 
 #[tokio::test]
@@ -116,10 +181,17 @@ async fn each_value_is_written_once() {
     let directory = tempfile::tempdir().unwrap();
     let server = Server::open(directory.path(), 1 << 30, false, constants(5, 10));
     for batch in 0..20 {
-        server.write(&server.appended(10 * batch, 1, 10, 10_000)).await;
-        server.write(&server.compacted(&server.raft_log.load(), 10 * batch + 10, 10 * batch + 5)).await;
+        server
+            .write(&server.appended(10 * batch, 1, 10, 10_000))
+            .await;
+        server
+            .write(&server.compacted(&server.raft_log.load(), 10 * batch + 10, 10 * batch + 5))
+            .await;
     }
     server.wal.close().await.unwrap();
     let length = directory.path().join("log").metadata().unwrap().len();
-    assert!((2_000_000..2_100_000).contains(&length), "200 values of 10,000 bytes take {length} bytes");
+    assert!(
+        (2_000_000..2_100_000).contains(&length),
+        "200 values of 10,000 bytes take {length} bytes"
+    );
 }

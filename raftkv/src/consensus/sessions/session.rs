@@ -18,11 +18,14 @@ use tokio::time::Instant;
 
 use crate::client::Error;
 use crate::consensus::forbidden;
-use crate::raft::{self, ClientParameters, Command, Constants, Failure, Outcome, ReplyRecord, Report, Request};
+use crate::raft::{
+    self, ClientParameters, Command, Constants, Failure, Outcome, ReplyRecord, Report, Request,
+};
 
 /// The range of the timeout after which a request is resent to the same leader. Only a broken connection or a full
 /// queue loses such a request.
-const RETRY_TIMEOUT: std::ops::Range<Duration> = Duration::from_millis(500)..Duration::from_millis(1000);
+const RETRY_TIMEOUT: std::ops::Range<Duration> =
+    Duration::from_millis(500)..Duration::from_millis(1000);
 /// The number of replies that can wait for a session, which gets several only if it has resent its request.
 const MAX_REPLIES: usize = 16;
 
@@ -81,23 +84,44 @@ impl Mailbox {
 
 impl Session {
     /// Creates the session `id`. `constants` must describe a single server.
-    pub(super) fn new(id: i64, constants: &Arc<Constants>, mailbox: &Arc<Mailbox>) -> Result<Self, Error> {
+    pub(super) fn new(
+        id: i64,
+        constants: &Arc<Constants>,
+        mailbox: &Arc<Mailbox>,
+    ) -> Result<Self, Error> {
         let parameters = ClientParameters {
             wish: Slot::<(), Command>::new(mailbox, Some(|slots| slots.command.take()), None),
-            requests: Slot::<i64, Request>::new(mailbox, None, Some(|slots, request| slots.request = Some(request))),
-            replies: Slot::<i64, ReplyRecord>::new(mailbox, Some(|slots| slots.replies.pop_front()), None),
+            requests: Slot::<i64, Request>::new(
+                mailbox,
+                None,
+                Some(|slots, request| slots.request = Some(request)),
+            ),
+            replies: Slot::<i64, ReplyRecord>::new(
+                mailbox,
+                Some(|slots| slots.replies.pop_front()),
+                None,
+            ),
             patience: Slot::<(), bool>::new(
                 mailbox,
                 Some(|slots| Some(slots.must_resend)),
                 Some(|slots, _| slots.must_resend = false),
             ),
-            report: Slot::<(), Report>::new(mailbox, None, Some(|slots, report| slots.report = Some(report))),
+            report: Slot::<(), Report>::new(
+                mailbox,
+                None,
+                Some(|slots, report| slots.report = Some(report)),
+            ),
         };
-        let client =
-            raft::Client::new(id, constants, parameters).map_err(|error| Error::Internal(error.to_string()))?;
+        let client = raft::Client::new(id, constants, parameters)
+            .map_err(|error| Error::Internal(error.to_string()))?;
         let retry_timeout = host::between(&RETRY_TIMEOUT);
         let timer = host::sleep(retry_timeout);
-        Ok(Self { client: Driver::new(client), mailbox: mailbox.clone(), retry_timeout, timer })
+        Ok(Self {
+            client: Driver::new(client),
+            mailbox: mailbox.clone(),
+            retry_timeout,
+            timer,
+        })
     }
 
     /// Sets the command that [`finish`](Self::finish) runs.
@@ -115,7 +139,11 @@ impl Session {
         deadline: Instant,
     ) -> Result<Option<Outcome>, Error> {
         loop {
-            let progress = self.client.step().await.map_err(|error| Error::Internal(error.to_string()))?;
+            let progress = self
+                .client
+                .step()
+                .await
+                .map_err(|error| Error::Internal(error.to_string()))?;
             match self.after_step(progress, requests, deadline)? {
                 Next::Step => {}
                 Next::Wait => tokio::select! {
@@ -124,12 +152,23 @@ impl Session {
                     () = &mut self.timer => self.mailbox.slots.lock().must_resend = true,
                 },
                 Next::Send(request) => {
-                    let sent = Box::pin(host::timeout(deadline - host::now(), requests.send(*request)));
+                    let sent = Box::pin(host::timeout(
+                        deadline - host::now(),
+                        requests.send(*request),
+                    ));
                     sent.await.map_err(|_| Error::TimedOut)?;
                 }
                 Next::Return => {
-                    let report = self.mailbox.slots.lock().report.take().filter(|report| report.known);
-                    return Ok(report.map(|report| report.outcome).filter(|found| found.failure != Failure::Evicted));
+                    let report = self
+                        .mailbox
+                        .slots
+                        .lock()
+                        .report
+                        .take()
+                        .filter(|report| report.known);
+                    return Ok(report
+                        .map(|report| report.outcome)
+                        .filter(|found| found.failure != Failure::Evicted));
                 }
             }
         }
@@ -150,14 +189,20 @@ impl Session {
                 Progress::Blocked | Progress::Done => Next::Wait,
             });
         };
-        let next = if slots.replies.is_empty() { Next::Wait } else { Next::Step };
+        let next = if slots.replies.is_empty() {
+            Next::Wait
+        } else {
+            Next::Step
+        };
         drop(slots);
         let now = host::now();
         if now >= deadline {
             return Err(Error::TimedOut);
         }
         self.timer.reset(deadline.min(now + self.retry_timeout));
-        Ok(requests.try_send(request).map_or_else(|request| Next::Send(Box::new(request)), |()| next))
+        Ok(requests
+            .try_send(request)
+            .map_or_else(|request| Next::Send(Box::new(request)), |()| next))
     }
 }
 
@@ -174,7 +219,12 @@ struct Slot<I, T> {
 
 impl<I, T> Slot<I, T> {
     fn new(mailbox: &Arc<Mailbox>, reader: Option<Reader<T>>, writer: Option<Writer<T>>) -> Self {
-        Self { mailbox: mailbox.clone(), reader, writer, index: PhantomData }
+        Self {
+            mailbox: mailbox.clone(),
+            reader,
+            writer,
+            index: PhantomData,
+        }
     }
 }
 
@@ -184,12 +234,16 @@ impl<I: Data, T: Data> MappingMacro for Slot<I, T> {
     type Write = T;
 
     fn read(&mut self, _: &mut Section, _: &I) -> StepResult<T> {
-        let Some(reader) = self.reader else { return forbidden("read what its session has written") };
+        let Some(reader) = self.reader else {
+            return forbidden("read what its session has written");
+        };
         reader(&mut self.mailbox.slots.lock()).ok_or(Abort::Retry)
     }
 
     fn write(&mut self, _: &mut Section, _: &I, value: T) -> StepResult<()> {
-        let Some(writer) = self.writer else { return forbidden("write to its session's input") };
+        let Some(writer) = self.writer else {
+            return forbidden("write to its session's input");
+        };
         writer(&mut self.mailbox.slots.lock(), value);
         Ok(())
     }

@@ -26,22 +26,30 @@ impl EtcdService {
     pub(super) fn log_failed_login(&self, name: &str, reason: &str) {
         let _ = CALL.try_with(|call| {
             let address = call.caller.address;
-            self.auth.audit.logins.warn(format!("failed login as {} from {address}: {reason}", quoted(name)));
+            self.auth.audit.logins.warn(format!(
+                "failed login as {} from {address}: {reason}",
+                quoted(name)
+            ));
         });
     }
 
     /// Logs the change that the current call is about to submit. It may take effect even if the call is cancelled.
     pub(super) fn log_requested_change(&self, before: &Policy, after: &Policy) {
         let _ = CALL.try_with(|call| {
-            let user = self.user(before, &call.caller).ok().filter(|_| before.is_enabled);
-            let client = user.map_or("a client".to_owned(), |(name, _)| format!("user {}", quoted(name)));
+            let user = self
+                .user(before, &call.caller)
+                .ok()
+                .filter(|_| before.is_enabled);
+            let client = user.map_or("a client".to_owned(), |(name, _)| {
+                format!("user {}", quoted(name))
+            });
             let address = call.caller.address;
 
             for change in changes(before, after) {
-                self.auth
-                    .audit
-                    .changes
-                    .info(format!("{client} at {address} requests auth revision {}: {change}", after.revision + 1));
+                self.auth.audit.changes.info(format!(
+                    "{client} at {address} requests auth revision {}: {change}",
+                    after.revision + 1
+                ));
             }
         });
     }
@@ -58,7 +66,10 @@ impl EtcdService {
             let after = current();
             if after.revision != before.revision {
                 for change in changes(&before, &after) {
-                    self.auth.audit.changes.info(format!("applied auth revision {}: {change}", after.revision + 1));
+                    self.auth.audit.changes.info(format!(
+                        "applied auth revision {}: {change}",
+                        after.revision + 1
+                    ));
                 }
                 before = after;
             }
@@ -71,16 +82,31 @@ impl EtcdService {
 fn changes(before: &Policy, after: &Policy) -> Vec<String> {
     let mut changes = Vec::new();
     for (from, to, verb) in [(after, before, "remove"), (before, after, "add")] {
-        changes.extend(additions(from, to).iter().map(|item| format!("{verb} {item}")));
+        changes.extend(
+            additions(from, to)
+                .iter()
+                .map(|item| format!("{verb} {item}")),
+        );
     }
 
     for (name, user) in &after.users {
-        if before.users.get(name).is_some_and(|old| old.stamp != user.stamp) {
+        if before
+            .users
+            .get(name)
+            .is_some_and(|old| old.stamp != user.stamp)
+        {
             changes.push(format!("change the password of user {}", quoted(name)));
         }
     }
     if before.is_enabled != after.is_enabled {
-        changes.push(format!("{} authentication", if after.is_enabled { "enable" } else { "disable" }));
+        changes.push(format!(
+            "{} authentication",
+            if after.is_enabled {
+                "enable"
+            } else {
+                "disable"
+            }
+        ));
     }
     changes
 }
@@ -94,7 +120,10 @@ fn additions(from: &Policy, to: &Policy) -> Vec<String> {
             continue;
         }
         items.extend(old.is_none().then(|| format!("role {}", quoted(name))));
-        for grant in grants.iter().filter(|grant| old.is_none_or(|old| old.binary_search(grant).is_err())) {
+        for grant in grants
+            .iter()
+            .filter(|grant| old.is_none_or(|old| old.binary_search(grant).is_err()))
+        {
             items.push(format!("{} for role {}", permission(grant), quoted(name)));
         }
     }
@@ -102,7 +131,11 @@ fn additions(from: &Policy, to: &Policy) -> Vec<String> {
     for (name, user) in &to.users {
         let old = from.users.get(name);
         items.extend(old.is_none().then(|| format!("user {}", quoted(name))));
-        for role in user.roles.iter().filter(|role| old.is_none_or(|old| !old.roles.contains(*role))) {
+        for role in user
+            .roles
+            .iter()
+            .filter(|role| old.is_none_or(|old| !old.roles.contains(*role)))
+        {
             items.push(format!("role {} for user {}", quoted(role), quoted(name)));
         }
     }
@@ -115,8 +148,13 @@ fn permission(grant: &Grant) -> String {
         (true, false) => "read",
         (false, _) => "write",
     };
-    let [key, end] = [&grant.key, &grant.range_end].map(|key| quoted(&String::from_utf8_lossy(key)));
-    let keys = if grant.range_end.is_empty() { key } else { format!("[{key}, {end})") };
+    let [key, end] =
+        [&grant.key, &grant.range_end].map(|key| quoted(&String::from_utf8_lossy(key)));
+    let keys = if grant.range_end.is_empty() {
+        key
+    } else {
+        format!("[{key}, {end})")
+    };
     format!("{access} permission on {keys}")
 }
 

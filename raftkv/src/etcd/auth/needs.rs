@@ -7,7 +7,8 @@ use crate::etcd::api::alarm_request::AlarmAction;
 use crate::etcd::api::election::{LeaderRequest, ProclaimRequest, ResignRequest};
 use crate::etcd::api::request_op::Request as Operation;
 use crate::etcd::api::{
-    AlarmRequest, DeleteRangeRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest, PutRequest, RangeRequest, TxnRequest,
+    AlarmRequest, DeleteRangeRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest, PutRequest,
+    RangeRequest, TxnRequest,
 };
 use crate::raft::{Lease, Store};
 
@@ -50,13 +51,26 @@ impl Need {
     }
 
     pub(super) fn concerns_lease_keys(&self) -> bool {
-        matches!(self, Self::ReadLease(_) | Self::WriteLease(_) | Self::ListLeases)
+        matches!(
+            self,
+            Self::ReadLease(_) | Self::WriteLease(_) | Self::ListLeases
+        )
     }
 
     /// Returns `true` if `user`, who is called `name` and is not root, meets the need.
     pub(super) fn is_met(&self, name: &str, user: &User, store: &Store) -> bool {
-        let may_read = |lease: &Lease| lease.keys.iter().all(|key| user.readable.covers(&Interval::new(key, &[])));
-        let may_write = |lease: &Lease| lease.keys.iter().all(|key| user.writable.covers(&Interval::new(key, &[])));
+        let may_read = |lease: &Lease| {
+            lease
+                .keys
+                .iter()
+                .all(|key| user.readable.covers(&Interval::new(key, &[])))
+        };
+        let may_write = |lease: &Lease| {
+            lease
+                .keys
+                .iter()
+                .all(|key| user.writable.covers(&Interval::new(key, &[])))
+        };
         match self {
             Self::Identity | Self::Login => true,
             Self::Root | Self::Inspect => false,
@@ -113,8 +127,18 @@ fn write(key: &Bytes, range_end: &Bytes, also_reads: bool, lease: i64) -> Vec<Ne
 /// Returns the needs of the comparisons and of both branches.
 pub(in crate::etcd) fn txn(request: &TxnRequest) -> Vec<Need> {
     let mut needs = vec![Need::Login];
-    needs.extend(request.compare.iter().map(|compare| Need::read(&compare.key, &compare.range_end)));
-    for operation in request.success.iter().chain(&request.failure).filter_map(|op| op.request.as_ref()) {
+    needs.extend(
+        request
+            .compare
+            .iter()
+            .map(|compare| Need::read(&compare.key, &compare.range_end)),
+    );
+    for operation in request
+        .success
+        .iter()
+        .chain(&request.failure)
+        .filter_map(|op| op.request.as_ref())
+    {
         needs.extend(match operation {
             Operation::RequestRange(request) => range(request),
             Operation::RequestPut(request) => put(request),
@@ -130,11 +154,19 @@ pub(in crate::etcd) fn revoke(request: &LeaseRevokeRequest) -> Vec<Need> {
 }
 
 pub(in crate::etcd) fn time_to_live(request: &LeaseTimeToLiveRequest) -> Vec<Need> {
-    vec![if request.keys { Need::ReadLease(request.id) } else { Need::Login }]
+    vec![if request.keys {
+        Need::ReadLease(request.id)
+    } else {
+        Need::Login
+    }]
 }
 
 pub(in crate::etcd) fn alarm(request: &AlarmRequest) -> Vec<Need> {
-    vec![if request.action() == AlarmAction::Get { Need::Identity } else { Need::Root }]
+    vec![if request.action() == AlarmAction::Get {
+        Need::Identity
+    } else {
+        Need::Root
+    }]
 }
 
 /// Returns the needs for waiting in the queue of a lock or an election, whose keys start with `name/`.
@@ -153,9 +185,13 @@ fn queue_range(name: &[u8]) -> [Bytes; 2] {
 }
 
 pub(in crate::etcd) fn proclaim(request: &ProclaimRequest) -> Vec<Need> {
-    request.leader.as_ref().map_or(vec![Need::Login], |leader| write(&leader.key, &Bytes::new(), true, leader.lease))
+    request.leader.as_ref().map_or(vec![Need::Login], |leader| {
+        write(&leader.key, &Bytes::new(), true, leader.lease)
+    })
 }
 
 pub(in crate::etcd) fn resign(request: &ResignRequest) -> Vec<Need> {
-    request.leader.as_ref().map_or(vec![Need::Login], |leader| write(&leader.key, &Bytes::new(), true, 0))
+    request.leader.as_ref().map_or(vec![Need::Login], |leader| {
+        write(&leader.key, &Bytes::new(), true, 0)
+    })
 }

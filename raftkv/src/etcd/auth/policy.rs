@@ -59,15 +59,25 @@ impl Policy {
 
     /// Decodes a stored policy. One that cannot be read denies everything.
     pub(super) fn decode(bytes: &[u8]) -> Self {
-        let Some(mut policy) = bytes.strip_prefix(&[FORMAT]).and_then(|rest| postcard::from_bytes::<Self>(rest).ok())
+        let Some(mut policy) = bytes
+            .strip_prefix(&[FORMAT])
+            .and_then(|rest| postcard::from_bytes::<Self>(rest).ok())
         else {
             tracing::error!(
                 "denying all etcd clients, because the users and roles have a newer format: upgrade raftkv"
             );
-            return Self { is_enabled: true, ..Self::default() };
+            return Self {
+                is_enabled: true,
+                ..Self::default()
+            };
         };
         for user in policy.users.values_mut() {
-            let grants = || user.roles.iter().filter_map(|role| policy.roles.get(role)).flatten();
+            let grants = || {
+                user.roles
+                    .iter()
+                    .filter_map(|role| policy.roles.get(role))
+                    .flatten()
+            };
             user.readable = IntervalSet::union(grants().filter(|grant| grant.reads));
             user.writable = IntervalSet::union(grants().filter(|grant| grant.writes));
         }
@@ -114,7 +124,10 @@ impl Interval {
             _ if range_end <= key => End::Before([key, &[0]].concat()),
             _ => End::Before(range_end.to_vec()),
         };
-        Self { start: key.to_vec(), end }
+        Self {
+            start: key.to_vec(),
+            end,
+        }
     }
 }
 
@@ -124,10 +137,15 @@ pub(super) struct IntervalSet(Vec<Interval>);
 
 impl IntervalSet {
     fn union<'g>(grants: impl Iterator<Item = &'g Grant>) -> Self {
-        let sorted: BTreeSet<_> = grants.map(|grant| Interval::new(&grant.key, &grant.range_end)).collect();
+        let sorted: BTreeSet<_> = grants
+            .map(|grant| Interval::new(&grant.key, &grant.range_end))
+            .collect();
         let mut merged: Vec<Interval> = Vec::new();
         for next in sorted {
-            match merged.last_mut().filter(|last| last.end >= End::Before(next.start.clone())) {
+            match merged
+                .last_mut()
+                .filter(|last| last.end >= End::Before(next.start.clone()))
+            {
                 Some(last) => last.end = next.end.max(last.end.clone()),
                 None => merged.push(next),
             }

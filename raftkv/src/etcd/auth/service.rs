@@ -20,27 +20,56 @@ use crate::{state, store};
 /// The length of the longest password, in bytes. bcrypt would ignore the rest.
 const MAX_PASSWORD: usize = 72;
 
-const NO_ROOT_USER: EtcdError = EtcdError(Code::FailedPrecondition, "etcdserver: root user does not exist");
-const NO_ROOT_ROLE: EtcdError = EtcdError(Code::FailedPrecondition, "etcdserver: root user does not have root role");
-const USER_EXISTS: EtcdError = EtcdError(Code::FailedPrecondition, "etcdserver: user name already exists");
-const USER_NOT_FOUND: EtcdError = EtcdError(Code::FailedPrecondition, "etcdserver: user name not found");
-const ROLE_EXISTS: EtcdError = EtcdError(Code::FailedPrecondition, "etcdserver: role name already exists");
-const ROLE_NOT_FOUND: EtcdError = EtcdError(Code::FailedPrecondition, "etcdserver: role name not found");
+const NO_ROOT_USER: EtcdError = EtcdError(
+    Code::FailedPrecondition,
+    "etcdserver: root user does not exist",
+);
+const NO_ROOT_ROLE: EtcdError = EtcdError(
+    Code::FailedPrecondition,
+    "etcdserver: root user does not have root role",
+);
+const USER_EXISTS: EtcdError = EtcdError(
+    Code::FailedPrecondition,
+    "etcdserver: user name already exists",
+);
+const USER_NOT_FOUND: EtcdError =
+    EtcdError(Code::FailedPrecondition, "etcdserver: user name not found");
+const ROLE_EXISTS: EtcdError = EtcdError(
+    Code::FailedPrecondition,
+    "etcdserver: role name already exists",
+);
+const ROLE_NOT_FOUND: EtcdError =
+    EtcdError(Code::FailedPrecondition, "etcdserver: role name not found");
 const ROLE_EMPTY: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: role name is empty");
-const ROLE_NOT_GRANTED: EtcdError = EtcdError(Code::FailedPrecondition, "etcdserver: role is not granted to the user");
-const NO_PERMISSION: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: permission not given");
-const PERMISSION_NOT_GRANTED: EtcdError =
-    EtcdError(Code::FailedPrecondition, "etcdserver: permission is not granted to the role");
-const NOT_ENABLED: EtcdError = EtcdError(Code::FailedPrecondition, "etcdserver: authentication is not enabled");
-const LOGIN_FAILED: EtcdError =
-    EtcdError(Code::InvalidArgument, "etcdserver: authentication failed, invalid user ID or password");
-const INVALID_MANAGEMENT: EtcdError = EtcdError(Code::InvalidArgument, "etcdserver: invalid auth management");
+const ROLE_NOT_GRANTED: EtcdError = EtcdError(
+    Code::FailedPrecondition,
+    "etcdserver: role is not granted to the user",
+);
+const NO_PERMISSION: EtcdError =
+    EtcdError(Code::InvalidArgument, "etcdserver: permission not given");
+const PERMISSION_NOT_GRANTED: EtcdError = EtcdError(
+    Code::FailedPrecondition,
+    "etcdserver: permission is not granted to the role",
+);
+const NOT_ENABLED: EtcdError = EtcdError(
+    Code::FailedPrecondition,
+    "etcdserver: authentication is not enabled",
+);
+const LOGIN_FAILED: EtcdError = EtcdError(
+    Code::InvalidArgument,
+    "etcdserver: authentication failed, invalid user ID or password",
+);
+const INVALID_MANAGEMENT: EtcdError =
+    EtcdError(Code::InvalidArgument, "etcdserver: invalid auth management");
 
 type Answer<T> = Result<Response<T>, Status>;
 
 #[tonic::async_trait]
 impl auth_server::Auth for EtcdService {
-    async fn auth_enable(&self, _: Request<api::AuthEnableRequest>) -> Answer<api::AuthEnableResponse> {
+    async fn auth_enable(
+        &self,
+        _: Request<api::AuthEnableRequest>,
+    ) -> Answer<api::AuthEnableResponse> {
         let token_key = host::random_bytes()?;
         let header = self
             .change_policy(|policy| {
@@ -56,7 +85,10 @@ impl auth_server::Auth for EtcdService {
         Ok(api::AuthEnableResponse { header }.into())
     }
 
-    async fn auth_disable(&self, _: Request<api::AuthDisableRequest>) -> Answer<api::AuthDisableResponse> {
+    async fn auth_disable(
+        &self,
+        _: Request<api::AuthDisableRequest>,
+    ) -> Answer<api::AuthDisableResponse> {
         let header = self
             .change_policy(|policy| {
                 policy.is_enabled = false;
@@ -66,53 +98,90 @@ impl auth_server::Auth for EtcdService {
         Ok(api::AuthDisableResponse { header }.into())
     }
 
-    async fn auth_status(&self, _: Request<api::AuthStatusRequest>) -> Answer<api::AuthStatusResponse> {
+    async fn auth_status(
+        &self,
+        _: Request<api::AuthStatusRequest>,
+    ) -> Answer<api::AuthStatusResponse> {
         let (header, policy) = self.read_policy().await?;
         // etcd starts counting at 1.
-        Ok(api::AuthStatusResponse { header, enabled: policy.is_enabled, auth_revision: policy.revision + 1 }.into())
+        Ok(api::AuthStatusResponse {
+            header,
+            enabled: policy.is_enabled,
+            auth_revision: policy.revision + 1,
+        }
+        .into())
     }
 
-    async fn authenticate(&self, request: Request<api::AuthenticateRequest>) -> Answer<api::AuthenticateResponse> {
+    async fn authenticate(
+        &self,
+        request: Request<api::AuthenticateRequest>,
+    ) -> Answer<api::AuthenticateResponse> {
         let request = request.into_inner();
         let store = self.freshest_store().await?;
-        let (header, (_, policy)) = (Some(self.header(state::revision(&store))), self.auth.policy(&store));
+        let (header, (_, policy)) = (
+            Some(self.header(state::revision(&store))),
+            self.auth.policy(&store),
+        );
         let refuse = |reason| {
             self.log_failed_login(&request.name, reason);
             LOGIN_FAILED
         };
 
         let token = if policy.is_enabled {
-            let user = policy.users.get(&request.name).ok_or_else(|| refuse("there is no such user"))?;
-            let hash = user.password.clone().ok_or_else(|| refuse("the user has no password"))?;
-            if !self.off_thread(move || bcrypt::verify(request.password, &hash)).await?.unwrap_or(false) {
+            let user = policy
+                .users
+                .get(&request.name)
+                .ok_or_else(|| refuse("there is no such user"))?;
+            let hash = user
+                .password
+                .clone()
+                .ok_or_else(|| refuse("the user has no password"))?;
+            if !self
+                .off_thread(move || bcrypt::verify(request.password, &hash))
+                .await?
+                .unwrap_or(false)
+            {
                 return Err(refuse("the password is wrong").into());
             }
             Claims::issue(request.name, user.stamp, &Secret::new(policy.token_key))
         } else {
             let secret = self.bootstrap_secret().ok_or(NOT_ENABLED)?;
             if request.name != ROOT || !token::is_bootstrap_password(&request.password, secret) {
-                return Err(refuse("only root with the password of `raftkv root-password` can log in").into());
+                return Err(refuse(
+                    "only root with the password of `raftkv root-password` can log in",
+                )
+                .into());
             }
             Claims::issue(request.name, 0, secret)
         };
         Ok(api::AuthenticateResponse { header, token }.into())
     }
 
-    async fn user_add(&self, request: Request<api::AuthUserAddRequest>) -> Answer<api::AuthUserAddResponse> {
+    async fn user_add(
+        &self,
+        request: Request<api::AuthUserAddRequest>,
+    ) -> Answer<api::AuthUserAddResponse> {
         let request = request.into_inner();
         if request.name.is_empty() {
             return Err(USER_EMPTY.into());
         }
         let password = match request.options.is_some_and(|options| options.no_password) {
             true => None,
-            false => Some(self.password_hash(request.password, &request.hashed_password).await?),
+            false => Some(
+                self.password_hash(request.password, &request.hashed_password)
+                    .await?,
+            ),
         };
         let header = self
             .change_policy(|policy| {
                 if policy.users.contains_key(&request.name) {
                     return Err(USER_EXISTS);
                 }
-                let user = User { password: password.clone(), stamp: policy.revision, ..User::default() };
+                let user = User {
+                    password: password.clone(),
+                    stamp: policy.revision,
+                    ..User::default()
+                };
                 policy.users.insert(request.name.clone(), user);
                 Ok(())
             })
@@ -120,26 +189,50 @@ impl auth_server::Auth for EtcdService {
         Ok(api::AuthUserAddResponse { header }.into())
     }
 
-    async fn user_get(&self, request: Request<api::AuthUserGetRequest>) -> Answer<api::AuthUserGetResponse> {
+    async fn user_get(
+        &self,
+        request: Request<api::AuthUserGetRequest>,
+    ) -> Answer<api::AuthUserGetResponse> {
         let request = request.into_inner();
         let (header, policy) = self.read_policy().await?;
-        let roles = policy.users.get(&request.name).ok_or(USER_NOT_FOUND)?.roles.iter().cloned().collect();
+        let roles = policy
+            .users
+            .get(&request.name)
+            .ok_or(USER_NOT_FOUND)?
+            .roles
+            .iter()
+            .cloned()
+            .collect();
         Ok(api::AuthUserGetResponse { header, roles }.into())
     }
 
-    async fn user_list(&self, _: Request<api::AuthUserListRequest>) -> Answer<api::AuthUserListResponse> {
+    async fn user_list(
+        &self,
+        _: Request<api::AuthUserListRequest>,
+    ) -> Answer<api::AuthUserListResponse> {
         let (header, policy) = self.read_policy().await?;
-        Ok(api::AuthUserListResponse { header, users: policy.users.keys().cloned().collect() }.into())
+        Ok(api::AuthUserListResponse {
+            header,
+            users: policy.users.keys().cloned().collect(),
+        }
+        .into())
     }
 
-    async fn user_delete(&self, request: Request<api::AuthUserDeleteRequest>) -> Answer<api::AuthUserDeleteResponse> {
+    async fn user_delete(
+        &self,
+        request: Request<api::AuthUserDeleteRequest>,
+    ) -> Answer<api::AuthUserDeleteResponse> {
         let request = request.into_inner();
         let header = self
             .change_policy(|policy| {
                 if policy.is_enabled && request.name == ROOT {
                     return Err(INVALID_MANAGEMENT);
                 }
-                policy.users.remove(&request.name).map(drop).ok_or(USER_NOT_FOUND)
+                policy
+                    .users
+                    .remove(&request.name)
+                    .map(drop)
+                    .ok_or(USER_NOT_FOUND)
             })
             .await?;
         Ok(api::AuthUserDeleteResponse { header }.into())
@@ -150,7 +243,9 @@ impl auth_server::Auth for EtcdService {
         request: Request<api::AuthUserChangePasswordRequest>,
     ) -> Answer<api::AuthUserChangePasswordResponse> {
         let request = request.into_inner();
-        let hash = self.password_hash(request.password, &request.hashed_password).await?;
+        let hash = self
+            .password_hash(request.password, &request.hashed_password)
+            .await?;
         let header = self
             .change_policy(|policy| {
                 let user = policy.users.get_mut(&request.name).ok_or(USER_NOT_FOUND)?;
@@ -192,41 +287,75 @@ impl auth_server::Auth for EtcdService {
                     return Err(INVALID_MANAGEMENT);
                 }
                 let user = policy.users.get_mut(&request.name).ok_or(USER_NOT_FOUND)?;
-                user.roles.remove(&request.role).then_some(()).ok_or(ROLE_NOT_GRANTED)
+                user.roles
+                    .remove(&request.role)
+                    .then_some(())
+                    .ok_or(ROLE_NOT_GRANTED)
             })
             .await?;
         Ok(api::AuthUserRevokeRoleResponse { header }.into())
     }
 
-    async fn role_add(&self, request: Request<api::AuthRoleAddRequest>) -> Answer<api::AuthRoleAddResponse> {
+    async fn role_add(
+        &self,
+        request: Request<api::AuthRoleAddRequest>,
+    ) -> Answer<api::AuthRoleAddResponse> {
         let request = request.into_inner();
         if request.name.is_empty() {
             return Err(ROLE_EMPTY.into());
         }
         let header = self
-            .change_policy(|policy| match policy.roles.insert(request.name.clone(), Vec::new()) {
-                Some(_) => Err(ROLE_EXISTS),
-                None => Ok(()),
-            })
+            .change_policy(
+                |policy| match policy.roles.insert(request.name.clone(), Vec::new()) {
+                    Some(_) => Err(ROLE_EXISTS),
+                    None => Ok(()),
+                },
+            )
             .await?;
         Ok(api::AuthRoleAddResponse { header }.into())
     }
 
-    async fn role_get(&self, request: Request<api::AuthRoleGetRequest>) -> Answer<api::AuthRoleGetResponse> {
+    async fn role_get(
+        &self,
+        request: Request<api::AuthRoleGetRequest>,
+    ) -> Answer<api::AuthRoleGetResponse> {
         let request = request.into_inner();
         let (header, policy) = self.read_policy().await?;
         let grants = policy.roles.get(&request.role).ok_or(ROLE_NOT_FOUND)?;
-        let everything = [Grant { key: Vec::new(), range_end: vec![0], reads: true, writes: true }];
-        let grants = if request.role == ROOT { &everything[..] } else { grants };
-        Ok(api::AuthRoleGetResponse { header, perm: grants.iter().map(permission).collect() }.into())
+        let everything = [Grant {
+            key: Vec::new(),
+            range_end: vec![0],
+            reads: true,
+            writes: true,
+        }];
+        let grants = if request.role == ROOT {
+            &everything[..]
+        } else {
+            grants
+        };
+        Ok(api::AuthRoleGetResponse {
+            header,
+            perm: grants.iter().map(permission).collect(),
+        }
+        .into())
     }
 
-    async fn role_list(&self, _: Request<api::AuthRoleListRequest>) -> Answer<api::AuthRoleListResponse> {
+    async fn role_list(
+        &self,
+        _: Request<api::AuthRoleListRequest>,
+    ) -> Answer<api::AuthRoleListResponse> {
         let (header, policy) = self.read_policy().await?;
-        Ok(api::AuthRoleListResponse { header, roles: policy.roles.keys().cloned().collect() }.into())
+        Ok(api::AuthRoleListResponse {
+            header,
+            roles: policy.roles.keys().cloned().collect(),
+        }
+        .into())
     }
 
-    async fn role_delete(&self, request: Request<api::AuthRoleDeleteRequest>) -> Answer<api::AuthRoleDeleteResponse> {
+    async fn role_delete(
+        &self,
+        request: Request<api::AuthRoleDeleteRequest>,
+    ) -> Answer<api::AuthRoleDeleteResponse> {
         let request = request.into_inner();
         let header = self
             .change_policy(|policy| {
@@ -252,9 +381,9 @@ impl auth_server::Auth for EtcdService {
         let header = self
             .change_policy(|policy| {
                 let grants = policy.roles.get_mut(&request.name).ok_or(ROLE_NOT_FOUND)?;
-                match grants
-                    .binary_search_by_key(&(&grant.key, &grant.range_end), |other| (&other.key, &other.range_end))
-                {
+                match grants.binary_search_by_key(&(&grant.key, &grant.range_end), |other| {
+                    (&other.key, &other.range_end)
+                }) {
                     Ok(index) => grants[index] = grant.clone(),
                     Err(index) => grants.insert(index, grant.clone()),
                 }
@@ -272,8 +401,9 @@ impl auth_server::Auth for EtcdService {
         let header = self
             .change_policy(|policy| {
                 let grants = policy.roles.get_mut(&request.role).ok_or(ROLE_NOT_FOUND)?;
-                let index =
-                    grants.iter().position(|grant| grant.key == request.key && grant.range_end == request.range_end);
+                let index = grants.iter().position(|grant| {
+                    grant.key == request.key && grant.range_end == request.range_end
+                });
                 grants.remove(index.ok_or(PERMISSION_NOT_GRANTED)?);
                 Ok(())
             })
@@ -285,7 +415,10 @@ impl auth_server::Auth for EtcdService {
 impl EtcdService {
     async fn read_policy(&self) -> Result<(Option<ResponseHeader>, Arc<Policy>), Status> {
         let store = self.linearizable_store().await?;
-        Ok((Some(self.header(state::revision(&store))), self.auth.policy(&store).1))
+        Ok((
+            Some(self.header(state::revision(&store))),
+            self.auth.policy(&store).1,
+        ))
     }
 
     /// Applies `change` to the current policy, and starts over if another change comes first.
@@ -295,7 +428,10 @@ impl EtcdService {
     ) -> Result<Option<ResponseHeader>, Status> {
         loop {
             let (version, before) = self.auth.policy(&self.linearizable_store().await?);
-            let mut policy = Policy { revision: before.revision + 1, ..Policy::clone(&before) };
+            let mut policy = Policy {
+                revision: before.revision + 1,
+                ..Policy::clone(&before)
+            };
             change(&mut policy)?;
             let (encoded, limit) = (policy.encode(), self.settings.api.max_request_bytes);
             // A policy that exceeds a lowered limit can still shrink. The revision may take one more byte.
@@ -304,7 +440,13 @@ impl EtcdService {
                 return Err(Status::resource_exhausted(why));
             }
             self.log_requested_change(&before, &policy);
-            let outcome = self.run(Action::SetMeta { name: ENTRY, version, value: store::blob(&encoded) }).await?;
+            let outcome = self
+                .run(Action::SetMeta {
+                    name: ENTRY,
+                    version,
+                    value: store::blob(&encoded),
+                })
+                .await?;
             if outcome.failure != Failure::Conflict {
                 return Ok(Some(self.header(kv::succeeded(outcome)?.revision)));
             }
@@ -314,16 +456,23 @@ impl EtcdService {
     /// Returns the hash to store for a request that has either a `password` or its hash in base64.
     async fn password_hash(&self, password: String, hashed: &str) -> Result<String, Status> {
         if !hashed.is_empty() {
-            let hash = BASE64_STANDARD.decode(hashed).ok().and_then(|hash| String::from_utf8(hash).ok());
+            let hash = BASE64_STANDARD
+                .decode(hashed)
+                .ok()
+                .and_then(|hash| String::from_utf8(hash).ok());
             let hash = hash.filter(|hash| hash.parse::<bcrypt::HashParts>().is_ok());
-            return hash.ok_or_else(|| Status::invalid_argument("hashedPassword is not a bcrypt hash in base64"));
+            return hash.ok_or_else(|| {
+                Status::invalid_argument("hashedPassword is not a bcrypt hash in base64")
+            });
         }
         if password.is_empty() {
             // No password matches this hash, so a forgotten field does not open the account.
             return Ok(String::new());
         }
         if password.len() > MAX_PASSWORD {
-            return Err(Status::invalid_argument(format!("a password must have at most {MAX_PASSWORD} bytes")));
+            return Err(Status::invalid_argument(format!(
+                "a password must have at most {MAX_PASSWORD} bytes"
+            )));
         }
         let cost = self.settings.api.bcrypt_cost;
         self.off_thread(move || bcrypt::hash(password, cost))
@@ -332,11 +481,16 @@ impl EtcdService {
     }
 
     /// Runs a password hash on a blocking thread, because it takes longer than a heartbeat interval.
-    async fn off_thread<T: Send + 'static>(&self, hash: impl FnOnce() -> T + Send + 'static) -> Result<T, Status> {
+    async fn off_thread<T: Send + 'static>(
+        &self,
+        hash: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Status> {
         // The thread holds the permit, because it keeps running if the client cancels the call.
         let permit = self.auth.hashers.clone().acquire_owned().await;
         let hashed = tokio::task::spawn_blocking(move || (hash(), permit).0);
-        hashed.await.map_err(|error| Status::internal(error.to_string()))
+        hashed
+            .await
+            .map_err(|error| Status::internal(error.to_string()))
     }
 }
 
@@ -346,7 +500,12 @@ fn grant(permission: &Permission) -> Result<Grant, EtcdError> {
     if key.is_empty() || !(range_end.is_empty() || range_end == [0] || key < range_end) {
         return Err(INVALID_MANAGEMENT);
     }
-    Ok(Grant { key, range_end, reads: kind != Type::Write, writes: kind != Type::Read })
+    Ok(Grant {
+        key,
+        range_end,
+        reads: kind != Type::Write,
+        writes: kind != Type::Read,
+    })
 }
 
 fn permission(grant: &Grant) -> Permission {
@@ -355,5 +514,9 @@ fn permission(grant: &Grant) -> Permission {
         (true, false) => Type::Read,
         (false, _) => Type::Write,
     };
-    Permission { perm_type: kind.into(), key: grant.key.clone().into(), range_end: grant.range_end.clone().into() }
+    Permission {
+        perm_type: kind.into(),
+        key: grant.key.clone().into(),
+        range_end: grant.range_end.clone().into(),
+    }
 }

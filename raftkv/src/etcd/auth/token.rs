@@ -30,7 +30,12 @@ pub(super) struct Claims {
 impl Claims {
     /// Returns a new token.
     pub(super) fn issue(user: String, stamp: u64, key: &Secret) -> String {
-        let claims = postcard::to_stdvec(&Self { user, stamp, issued_at: now() }).expect("a vector takes any claims");
+        let claims = postcard::to_stdvec(&Self {
+            user,
+            stamp,
+            issued_at: now(),
+        })
+        .expect("a vector takes any claims");
         BASE64_URL_SAFE_NO_PAD.encode([&key.sign(&[TOKEN_PURPOSE, &claims])[..], &claims].concat())
     }
 
@@ -38,7 +43,8 @@ impl Claims {
     pub(super) fn verify(token: &[u8], key: &Secret) -> Option<(Self, Signature)> {
         let token = BASE64_URL_SAFE_NO_PAD.decode(token).ok()?;
         let (signature, claims) = token.split_first_chunk()?;
-        key.verify(&[TOKEN_PURPOSE, claims], signature).then_some(())?;
+        key.verify(&[TOKEN_PURPOSE, claims], signature)
+            .then_some(())?;
         Some((postcard::from_bytes(claims).ok()?, *signature))
     }
 }
@@ -79,7 +85,11 @@ impl TokenUses {
 /// The password does not reveal the secret, so an eavesdropper cannot pose as a server.
 #[must_use]
 pub fn bootstrap_password(secret: &Secret) -> String {
-    secret.sign(&[PASSWORD_PURPOSE]).iter().map(|byte| format!("{byte:02x}")).collect()
+    secret
+        .sign(&[PASSWORD_PURPOSE])
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect()
 }
 
 /// Compares `password` with the [`bootstrap_password`] in constant time.
@@ -94,10 +104,26 @@ mod tests {
 
     #[test]
     fn a_token_expires_when_it_is_not_used() {
-        let (uses, claims) = (TokenUses::default(), Claims { user: "app".into(), stamp: 1, issued_at: Duration::ZERO });
-        let accepts =
-            |second, token| uses.renew_at(Duration::from_secs(second), [token; 32], &claims, Duration::from_secs(10));
-        assert_eq!([9, 18, 27, 37].map(|second| accepts(second, 1)), [true, true, true, false]);
+        let (uses, claims) = (
+            TokenUses::default(),
+            Claims {
+                user: "app".into(),
+                stamp: 1,
+                issued_at: Duration::ZERO,
+            },
+        );
+        let accepts = |second, token| {
+            uses.renew_at(
+                Duration::from_secs(second),
+                [token; 32],
+                &claims,
+                Duration::from_secs(10),
+            )
+        };
+        assert_eq!(
+            [9, 18, 27, 37].map(|second| accepts(second, 1)),
+            [true, true, true, false]
+        );
         assert!(!accepts(10, 2));
         assert!(!accepts(38, 1));
     }

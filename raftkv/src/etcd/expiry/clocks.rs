@@ -41,8 +41,15 @@ impl Clocks {
     fn start(&mut self, id: i64, lease: &Lease, now: Instant) -> Clock {
         // A client of raftkv's own protocol can grant any TTL.
         let deadline = now + Duration::from_secs(lease.ttl.clamp(0, super::MAX_TTL).unsigned_abs());
-        let clock = Clock { version: version(lease), deadline: Some(deadline) };
-        if let Some(earlier) = self.by_id.insert(id, clock).and_then(|earlier| earlier.deadline) {
+        let clock = Clock {
+            version: version(lease),
+            deadline: Some(deadline),
+        };
+        if let Some(earlier) = self
+            .by_id
+            .insert(id, clock)
+            .and_then(|earlier| earlier.deadline)
+        {
             self.by_deadline.remove(&(earlier, id));
         }
         self.by_deadline.insert((deadline, id));
@@ -59,7 +66,11 @@ impl Clocks {
     }
 
     pub(super) fn remaining(&mut self, id: i64, lease: &Lease, now: Instant) -> Duration {
-        self.clock(id, lease, now).deadline.map_or(Duration::ZERO, |deadline| deadline.saturating_duration_since(now))
+        self.clock(id, lease, now)
+            .deadline
+            .map_or(Duration::ZERO, |deadline| {
+                deadline.saturating_duration_since(now)
+            })
     }
 
     /// Starts the clocks of new leases, and removes those of leases that have ended.
@@ -69,7 +80,8 @@ impl Clocks {
         }
         if self.by_id.len() > leases.len() {
             self.by_id.retain(|id, _| leases.get(id).is_some());
-            self.by_deadline.retain(|(_, id)| self.by_id.contains_key(id));
+            self.by_deadline
+                .retain(|(_, id)| self.by_id.contains_key(id));
         }
     }
 
@@ -86,9 +98,17 @@ impl Clocks {
         while self.next_deadline()? <= now {
             let (_, id) = self.by_deadline.pop_first()?;
             let clock = self.by_id.remove(&id)?;
-            let Some(lease) = leases.get(&id) else { continue };
+            let Some(lease) = leases.get(&id) else {
+                continue;
+            };
             if clock.version == version(lease) {
-                self.by_id.insert(id, Clock { deadline: None, ..clock });
+                self.by_id.insert(
+                    id,
+                    Clock {
+                        deadline: None,
+                        ..clock
+                    },
+                );
                 return Some((id, lease));
             }
             self.start(id, lease, now);
@@ -98,7 +118,11 @@ impl Clocks {
 
     /// Removes the clock of a lease whose expiry has been applied, unless the lease has a new clock.
     pub(super) fn forget(&mut self, id: i64) {
-        if self.by_id.get(&id).is_some_and(|clock| clock.deadline.is_none()) {
+        if self
+            .by_id
+            .get(&id)
+            .is_some_and(|clock| clock.deadline.is_none())
+        {
             self.by_id.remove(&id);
         }
     }
@@ -111,7 +135,19 @@ mod tests {
     use super::*;
 
     fn leases(all: &[(i64, i64, i64)]) -> Function<i64, Lease> {
-        all.iter().map(|&(id, ttl, grant)| (id, Lease { ttl, grant, renewals: 0, keys: Set::new() })).collect()
+        all.iter()
+            .map(|&(id, ttl, grant)| {
+                (
+                    id,
+                    Lease {
+                        ttl,
+                        grant,
+                        renewals: 0,
+                        keys: Set::new(),
+                    },
+                )
+            })
+            .collect()
     }
 
     fn overdue(clocks: &mut Clocks, leases: &Function<i64, Lease>, now: Instant) -> Vec<i64> {
@@ -120,15 +156,21 @@ mod tests {
 
     #[test]
     fn a_lease_is_renewable_until_the_decision_to_expire_it() {
-        let (mut clocks, start, leases) =
-            (Clocks::default(), Instant::now(), leases(&[(1, 5, 1), (2, 3, 2), (3, 4, 3)]));
+        let (mut clocks, start, leases) = (
+            Clocks::default(),
+            Instant::now(),
+            leases(&[(1, 5, 1), (2, 3, 2), (3, 4, 3)]),
+        );
         let at = |seconds| start + Duration::from_secs(seconds);
         clocks.synchronize(&leases, start);
         assert!(clocks.renew(3, leases.get(&3).unwrap(), at(2)));
         assert_eq!(overdue(&mut clocks, &leases, at(5)), [2, 1]);
         clocks.synchronize(&leases, at(5));
         assert!(!clocks.renew(1, leases.get(&1).unwrap(), at(5)));
-        assert_eq!(clocks.remaining(1, leases.get(&1).unwrap(), at(5)), Duration::ZERO);
+        assert_eq!(
+            clocks.remaining(1, leases.get(&1).unwrap(), at(5)),
+            Duration::ZERO
+        );
         assert_eq!(clocks.next_deadline(), Some(at(6)));
     }
 

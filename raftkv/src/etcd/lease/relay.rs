@@ -43,7 +43,11 @@ pub(in crate::etcd) struct Relay(mpsc::Sender<PendingQueries>);
 impl Relay {
     /// Returns the relay of the server behind `handle`. The first call for a server adds the task that relays the
     /// queries and does the leader's work to `tasks`.
-    pub(in crate::etcd) fn of(handle: &Handle, state: &LocalStore, tasks: &mut JoinSet<()>) -> Self {
+    pub(in crate::etcd) fn of(
+        handle: &Handle,
+        state: &LocalStore,
+        tasks: &mut JoinSet<()>,
+    ) -> Self {
         let start = || {
             let (sender, queue) = mpsc::channel(QUEUE_CAPACITY);
             tasks.spawn(host::task(run(handle.clone(), state.clone(), queue)));
@@ -59,8 +63,13 @@ impl Relay {
         let decide = async {
             while !open.is_empty() {
                 let (sender, received) = oneshot::channel();
-                self.0.send((open.iter().map(|at| queries[*at]).collect(), sender)).await.ok()?;
-                open.iter().zip(received.await.unwrap_or_default()).for_each(|(at, answer)| answers[*at] = answer);
+                self.0
+                    .send((open.iter().map(|at| queries[*at]).collect(), sender))
+                    .await
+                    .ok()?;
+                open.iter()
+                    .zip(received.await.unwrap_or_default())
+                    .for_each(|(at, answer)| answers[*at] = answer);
                 open.retain(|at| matches!(answers[*at], Answer::Undecided));
                 if !open.is_empty() {
                     host::sleep(RETRY_DELAY).await;
@@ -68,17 +77,31 @@ impl Relay {
             }
             Some(())
         };
-        host::timeout(QUERY_TIMEOUT, decide).await.ok().flatten().ok_or(TIMED_OUT)?;
+        host::timeout(QUERY_TIMEOUT, decide)
+            .await
+            .ok()
+            .flatten()
+            .ok_or(TIMED_OUT)?;
         Ok(answers)
     }
 }
 
 async fn run(handle: Handle, state: LocalStore, queue: mpsc::Receiver<PendingQueries>) {
     let (port, keeper) = (&handle.port, Timekeeper::new(handle.clone(), state));
-    match port.channels().and_then(|channels| LeaseRpc::open(&channels, "leases", handle.id, &port.peers, &port.config))
-    {
-        Ok(rpc) => _ = future::join3(keeper.run(), serve(&rpc, &handle, &keeper), forward(&rpc, &handle, queue)).await,
-        Err(error) => tracing::error!(%error, "cannot open the channel for leases: restart this server"),
+    match port.channels().and_then(|channels| {
+        LeaseRpc::open(&channels, "leases", handle.id, &port.peers, &port.config)
+    }) {
+        Ok(rpc) => {
+            _ = future::join3(
+                keeper.run(),
+                serve(&rpc, &handle, &keeper),
+                forward(&rpc, &handle, queue),
+            )
+            .await
+        }
+        Err(error) => {
+            tracing::error!(%error, "cannot open the channel for leases: restart this server")
+        }
     }
 }
 
@@ -86,7 +109,11 @@ async fn run(handle: Handle, state: LocalStore, queue: mpsc::Receiver<PendingQue
 async fn forward(rpc: &LeaseRpc, handle: &Handle, mut queue: mpsc::Receiver<PendingQueries>) {
     let (mut leadership, mut limit) = (handle.leadership(), CALL_TIMEOUT);
     while let Some(first) = queue.recv().await {
-        let Ok(Some(leader)) = leadership.wait_for(|now| now.leader.is_some()).await.map(|now| now.leader) else {
+        let Ok(Some(leader)) = leadership
+            .wait_for(|now| now.leader.is_some())
+            .await
+            .map(|now| now.leader)
+        else {
             return;
         };
         let (mut batch, mut callers, mut next) = (Vec::new(), Vec::new(), Some(first));
@@ -95,14 +122,22 @@ async fn forward(rpc: &LeaseRpc, handle: &Handle, mut queue: mpsc::Receiver<Pend
                 callers.push((queries.len(), caller));
                 batch.extend(queries);
             }
-            next = if batch.len() < MAX_QUERIES { queue.try_recv().ok() } else { None };
+            next = if batch.len() < MAX_QUERIES {
+                queue.try_recv().ok()
+            } else {
+                None
+            };
         }
         let answers = tokio::select! {
             biased;
             answers = rpc.call(&leader, (handle.cluster_id(), batch), limit) => answers,
             _ = leadership.changed() => continue,
         };
-        limit = if answers.is_ok() { CALL_TIMEOUT } else { QUERY_TIMEOUT.min(2 * limit) };
+        limit = if answers.is_ok() {
+            CALL_TIMEOUT
+        } else {
+            QUERY_TIMEOUT.min(2 * limit)
+        };
         let mut answers = answers.into_iter().flatten();
         for (count, caller) in callers {
             let _ = caller.send(answers.by_ref().take(count).collect());
@@ -114,11 +149,14 @@ async fn forward(rpc: &LeaseRpc, handle: &Handle, mut queue: mpsc::Receiver<Pend
 async fn serve(rpc: &LeaseRpc, handle: &Handle, keeper: &Timekeeper) {
     let batches = stream::repeat(()).then(|()| rpc.accept());
     batches
-        .for_each_concurrent(MAX_BATCHES, |((cluster_id, queries), responder)| async move {
-            // A server of an earlier cluster may still be running, and take this address for its leader's.
-            if cluster_id == handle.cluster_id() {
-                responder.respond(keeper.answer(&queries).await);
-            }
-        })
+        .for_each_concurrent(
+            MAX_BATCHES,
+            |((cluster_id, queries), responder)| async move {
+                // A server of an earlier cluster may still be running, and take this address for its leader's.
+                if cluster_id == handle.cluster_id() {
+                    responder.respond(keeper.answer(&queries).await);
+                }
+            },
+        )
         .await;
 }

@@ -40,17 +40,30 @@ pub(super) struct RepairedStream<S> {
 impl<S> RepairedStream<S> {
     /// Wraps a stream from which `start` has already been read. Changes nothing unless `is_http2` is `true`.
     pub(super) fn new(stream: S, start: &[u8], is_http2: bool) -> Self {
-        Self { stream, buffer: start.into(), cleared: if is_http2 { PREFACE_LENGTH as u64 } else { u64::MAX } }
+        Self {
+            stream,
+            buffer: start.into(),
+            cleared: if is_http2 {
+                PREFACE_LENGTH as u64
+            } else {
+                u64::MAX
+            },
+        }
     }
 
     /// Repairs and clears the buffered frames, up to the first `HEADERS` frame that is incomplete.
     fn inspect(&mut self) {
         while self.cleared < self.buffer.len() as u64 {
             let rest = &mut self.buffer[self.cleared as usize..];
-            let Some((header, payload)) = rest.split_first_chunk_mut::<FRAME_HEADER_LENGTH>() else { return };
+            let Some((header, payload)) = rest.split_first_chunk_mut::<FRAME_HEADER_LENGTH>()
+            else {
+                return;
+            };
             let length = u32::from_be_bytes([0, header[0], header[1], header[2]]) as usize;
             if header[3] == HEADERS && length <= MAX_FRAME {
-                let Some(payload) = payload.get_mut(..length) else { return };
+                let Some(payload) = payload.get_mut(..length) else {
+                    return;
+                };
                 repair_frame(payload, header[4]);
             }
             self.cleared += (FRAME_HEADER_LENGTH + length) as u64;
@@ -59,7 +72,11 @@ impl<S> RepairedStream<S> {
 }
 
 impl<S: AsyncRead + Unpin> AsyncRead for RepairedStream<S> {
-    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, out: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        out: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         loop {
             if this.buffer.is_empty() && this.cleared >= out.remaining() as u64 {
@@ -68,7 +85,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for RepairedStream<S> {
                 this.cleared -= (before - out.remaining()) as u64;
                 return Poll::Ready(Ok(()));
             }
-            let count = this.cleared.min(this.buffer.len().min(out.remaining()) as u64) as usize;
+            let count =
+                this.cleared
+                    .min(this.buffer.len().min(out.remaining()) as u64) as usize;
             if count > 0 || out.remaining() == 0 {
                 out.put_slice(&this.buffer[..count]);
                 this.buffer.advance(count);
@@ -76,7 +95,12 @@ impl<S: AsyncRead + Unpin> AsyncRead for RepairedStream<S> {
                 return Poll::Ready(Ok(()));
             }
             this.buffer.reserve(MAX_FRAME);
-            if ready!(poll_read_buf(Pin::new(&mut this.stream), cx, &mut this.buffer))? == 0 {
+            if ready!(poll_read_buf(
+                Pin::new(&mut this.stream),
+                cx,
+                &mut this.buffer
+            ))? == 0
+            {
                 return Poll::Ready(Ok(()));
             }
             this.inspect();
@@ -85,7 +109,11 @@ impl<S: AsyncRead + Unpin> AsyncRead for RepairedStream<S> {
 }
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for RepairedStream<S> {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write(cx, bytes)
     }
 
@@ -101,7 +129,11 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for RepairedStream<S> {
 /// Overwrites the first literal `:authority` in the payload of a `HEADERS` frame. Returns `None` if there is none, or
 /// if the payload is malformed, which `h2` then reports.
 fn repair_frame(payload: &mut [u8], flags: u8) -> Option<()> {
-    let padding = if flags & PADDED != 0 { usize::from(*payload.first()?) } else { 0 };
+    let padding = if flags & PADDED != 0 {
+        usize::from(*payload.first()?)
+    } else {
+        0
+    };
     let mut at = usize::from(flags & PADDED != 0) + if flags & PRIORITY != 0 { 5 } else { 0 };
     let end = payload.len().checked_sub(padding)?;
     let block = &mut payload[..end];
@@ -120,7 +152,11 @@ fn repair_frame(payload: &mut [u8], flags: u8) -> Option<()> {
         let is_authority = match index {
             0 => {
                 let (name, is_huffman) = string(block, &mut at)?;
-                name == if is_huffman { AUTHORITY_HUFFMAN } else { b":authority" }
+                name == if is_huffman {
+                    AUTHORITY_HUFFMAN
+                } else {
+                    b":authority"
+                }
             }
             _ => index == AUTHORITY_INDEX,
         };
@@ -168,7 +204,9 @@ fn string<'b>(block: &'b mut [u8], at: &mut usize) -> Option<(&'b mut [u8], bool
 fn overwrite_huffman(value: &mut [u8]) -> Option<()> {
     let count = symbol_count(value)?;
     // Each letter takes 5 to 8 bits, and fewer than 8 bits of padding may remain.
-    let mut spare = (8 * value.len()).checked_sub(5 * count).filter(|_| value.len() <= count)?;
+    let mut spare = (8 * value.len())
+        .checked_sub(5 * count)
+        .filter(|_| value.len() <= count)?;
     value.fill(0xff);
     let mut position = 0;
     for _ in 0..count {
@@ -188,7 +226,10 @@ fn overwrite_huffman(value: &mut [u8]) -> Option<()> {
 fn symbol_count(value: &[u8]) -> Option<usize> {
     // `offset` is the distance of the bits read so far from the first code of their length.
     let (mut count, mut length, mut offset) = (0, 0, 0);
-    for bit in value.iter().flat_map(|byte| (0..8).rev().map(move |bit| u32::from(byte >> bit & 1))) {
+    for bit in value
+        .iter()
+        .flat_map(|byte| (0..8).rev().map(move |bit| u32::from(byte >> bit & 1)))
+    {
         (length, offset) = (length + 1, offset << 1 | bit);
         match offset.checked_sub(*SYMBOL_COUNTS.get(length)?) {
             Some(rest) => offset = rest,

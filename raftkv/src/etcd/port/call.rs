@@ -46,7 +46,9 @@ pub(super) enum Output {
 
 impl Output {
     /// Encodes a stream of responses.
-    pub(super) fn stream<T: Message>(responses: impl Stream<Item = Result<T, Status>> + Send + 'static) -> Self {
+    pub(super) fn stream<T: Message>(
+        responses: impl Stream<Item = Result<T, Status>> + Send + 'static,
+    ) -> Self {
         Self::Stream(Box::pin(responses.map(|response| grpc::frame(&response?))))
     }
 }
@@ -69,16 +71,34 @@ pub(super) struct Call<'c> {
 
 impl<'c> Call<'c> {
     /// Creates a call with the given gRPC metadata.
-    pub(super) fn new(connection: &'c Connection, method: &'static Method, metadata: &HeaderMap) -> Self {
-        let token = metadata.get("token").or_else(|| metadata.get(hyper::header::AUTHORIZATION));
-        let caller = Caller::new(token.cloned(), connection.certificate.clone(), connection.address);
-        let requires_leader = metadata.get("hasleader").is_some_and(|value| value == "true");
-        Self { connection, method, caller, requires_leader }
+    pub(super) fn new(
+        connection: &'c Connection,
+        method: &'static Method,
+        metadata: &HeaderMap,
+    ) -> Self {
+        let token = metadata
+            .get("token")
+            .or_else(|| metadata.get(hyper::header::AUTHORIZATION));
+        let caller = Caller::new(
+            token.cloned(),
+            connection.certificate.clone(),
+            connection.address,
+        );
+        let requires_leader = metadata
+            .get("hasleader")
+            .is_some_and(|value| value == "true");
+        Self {
+            connection,
+            method,
+            caller,
+            requires_leader,
+        }
     }
 
     /// Runs the method's handler if the rules allow the call.
     pub(super) async fn run(self, input: Input) -> Result<Output, Status> {
-        let (port, method, requires_leader) = (&self.connection.port, self.method, self.requires_leader);
+        let (port, method, requires_leader) =
+            (&self.connection.port, self.method, self.requires_leader);
         let mut record = port.calls.start(method);
         let output = self.start(input).await;
         record.set_code(output.as_ref().err().map_or(Code::Ok, Status::code));
@@ -100,7 +120,11 @@ impl<'c> Call<'c> {
         if let Err(reason) = service.handle.parts.gate.pass().await {
             // `etcdctl snapshot save` has no time limit, and would keep retrying its only endpoint.
             let is_backup = self.method.name == "etcdserverpb.Maintenance/Snapshot";
-            let code = if is_backup { Code::FailedPrecondition } else { Code::Unavailable };
+            let code = if is_backup {
+                Code::FailedPrecondition
+            } else {
+                Code::Unavailable
+            };
             return Err(Status::new(code, reason));
         }
 
@@ -111,32 +135,51 @@ impl<'c> Call<'c> {
                 if is_learner && !call.suits_learner {
                     return Err(NOT_FOR_LEARNER.into());
                 }
-                Ok(match service.authorized(self.caller, call.needs, call.output).await? {
-                    (Output::One(response), _) => Output::One(response),
-                    (Output::Stream(responses), mut clearance) => {
-                        clearance.establish_stream();
-                        let service = service.clone();
-                        let checked = move |response| clearance.renew(&service).map_err(Status::from).and(response);
-                        Output::Stream(Box::pin(responses.map(checked)))
-                    }
-                })
+                Ok(
+                    match service
+                        .authorized(self.caller, call.needs, call.output)
+                        .await?
+                    {
+                        (Output::One(response), _) => Output::One(response),
+                        (Output::Stream(responses), mut clearance) => {
+                            clearance.establish_stream();
+                            let service = service.clone();
+                            let checked = move |response| {
+                                clearance
+                                    .renew(&service)
+                                    .map_err(Status::from)
+                                    .and(response)
+                            };
+                            Output::Stream(Box::pin(responses.map(checked)))
+                        }
+                    },
+                )
             }
             (Handler::Streaming(_), Input::Stream(_)) if is_learner => Err(NOT_FOR_LEARNER.into()),
-            (Handler::Streaming(handler), Input::Stream(requests)) => handler(service, self.caller, requests).await,
-            (Handler::Single(_), Input::Stream(_)) | (Handler::Streaming(_), Input::One(_)) => {
-                Err(Status::internal("the request does not have the form that the method takes"))
+            (Handler::Streaming(handler), Input::Stream(requests)) => {
+                handler(service, self.caller, requests).await
             }
+            (Handler::Single(_), Input::Stream(_)) | (Handler::Streaming(_), Input::One(_)) => Err(
+                Status::internal("the request does not have the form that the method takes"),
+            ),
         }
     }
 }
 
 /// Handles `Watch.Watch`.
-pub(super) async fn watch(service: &EtcdService, caller: Caller, requests: BoxStream<Bytes>) -> Result<Output, Status> {
+pub(super) async fn watch(
+    service: &EtcdService,
+    caller: Caller,
+    requests: BoxStream<Bytes>,
+) -> Result<Output, Status> {
     let requests = requests.map(|request| grpc::decode(request?));
     let (requests, access) = watch_access::check_requests(service, caller, Box::pin(requests));
     let (request, failure) = streaming(requests);
     let responses = Watch::watch(service, request).await?.into_inner();
-    Ok(Output::stream(until(access.check_responses(responses), failure)))
+    Ok(Output::stream(until(
+        access.check_responses(responses),
+        failure,
+    )))
 }
 
 /// Handles `Lease.LeaseKeepAlive`. A renewal that is not permitted ends the stream.
@@ -149,13 +192,21 @@ pub(super) async fn keep_alive(
     let (request, failure) = streaming(requests.and_then(move |request| {
         let shared = shared.clone();
         async move {
-            let (request, (service, caller)): (LeaseKeepAliveRequest, _) = (grpc::decode(request)?, &*shared);
-            service.authorize(caller, &[Need::Renew(request.id)]).await?;
+            let (request, (service, caller)): (LeaseKeepAliveRequest, _) =
+                (grpc::decode(request)?, &*shared);
+            service
+                .authorize(caller, &[Need::Renew(request.id)])
+                .await?;
             caller.establish_stream();
             Ok(request)
         }
     }));
-    Ok(Output::stream(until(Lease::lease_keep_alive(service, request).await?.into_inner(), failure)))
+    Ok(Output::stream(until(
+        Lease::lease_keep_alive(service, request)
+            .await?
+            .into_inner(),
+        failure,
+    )))
 }
 
 /// Converts `requests` to the argument of a handler. Also returns a future for their first error, which the handler
@@ -165,15 +216,23 @@ fn streaming<T: Message + Default + 'static>(
 ) -> (Request<Streaming<T>>, impl Future<Output = Status> + Send) {
     let (failed, failure) = oneshot::channel();
     let mut failed = Some(failed);
-    let frames = requests.flat_map(move |request| match request.and_then(|request| grpc::frame(&request)) {
-        Ok(bytes) => Either::Left(stream::iter([Ok::<_, Status>(Frame::data(bytes))])),
-        Err(status) => {
-            failed.take().map(|failed| failed.send(status));
-            Either::Right(stream::pending())
-        }
-    });
+    let frames =
+        requests.flat_map(
+            move |request| match request.and_then(|request| grpc::frame(&request)) {
+                Ok(bytes) => Either::Left(stream::iter([Ok::<_, Status>(Frame::data(bytes))])),
+                Err(status) => {
+                    failed.take().map(|failed| failed.send(status));
+                    Either::Right(stream::pending())
+                }
+            },
+        );
     let decoder = ProstCodec::<T, T>::default().decoder();
-    let request = Request::new(Streaming::new_request(decoder, StreamBody::new(frames), None, Some(usize::MAX)));
+    let request = Request::new(Streaming::new_request(
+        decoder,
+        StreamBody::new(frames),
+        None,
+        Some(usize::MAX),
+    ));
     let failure = async {
         match failure.await {
             Ok(status) => status,
@@ -190,7 +249,9 @@ fn until<T: Send + 'static>(
 ) -> BoxStream<T> {
     let mut running = Some((responses.boxed(), failure.boxed()));
     Box::pin(stream::poll_fn(move |cx| {
-        let Some((responses, failure)) = &mut running else { return None.into() };
+        let Some((responses, failure)) = &mut running else {
+            return None.into();
+        };
         match failure.poll_unpin(cx) {
             std::task::Poll::Ready(status) => {
                 running = None;
@@ -203,10 +264,17 @@ fn until<T: Send + 'static>(
 
 /// Completes once this server has known no leader for longer than an election takes.
 async fn leader_is_lost(service: EtcdService) -> Status {
-    let patience = (service.settings.consensus.election_timeout * LEADERLESS_ELECTIONS).max(MIN_LEADERLESS_TIME);
+    let patience = (service.settings.consensus.election_timeout * LEADERLESS_ELECTIONS)
+        .max(MIN_LEADERLESS_TIME);
     let mut leadership = service.handle.leadership();
-    while leadership.wait_for(|now| now.leader.is_none()).await.is_ok() {
-        let elected = leadership.wait_for(|now| now.leader.is_some()).map(|found| found.is_ok());
+    while leadership
+        .wait_for(|now| now.leader.is_none())
+        .await
+        .is_ok()
+    {
+        let elected = leadership
+            .wait_for(|now| now.leader.is_some())
+            .map(|found| found.is_ok());
         if !host::timeout(patience, elected).await.unwrap_or(false) {
             break;
         }

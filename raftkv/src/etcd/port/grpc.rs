@@ -37,26 +37,50 @@ pub(super) async fn respond(
     permit: OwnedSemaphorePermit,
 ) -> Response<Body> {
     let (head, body) = request.into_parts();
-    let Some(method) = methods::by_path(head.uri.path()) else { return unsupported(head.uri.path()).into_http() };
-    let limit = connection.port.service.settings.api.max_request_bytes.saturating_add(OVERHEAD_BYTES);
-    let mut messages = Messages { body, chunk: Bytes::new(), limit };
+    let Some(method) = methods::by_path(head.uri.path()) else {
+        return unsupported(head.uri.path()).into_http();
+    };
+    let limit = connection
+        .port
+        .service
+        .settings
+        .api
+        .max_request_bytes
+        .saturating_add(OVERHEAD_BYTES);
+    let mut messages = Messages {
+        body,
+        chunk: Bytes::new(),
+        limit,
+    };
     let input = match method.streams_requests() {
-        true => Input::Stream(Box::pin(stream::try_unfold(messages, |mut messages| async {
-            Ok(messages.next().await?.map(|message| (message, messages)))
-        }))),
+        true => Input::Stream(Box::pin(stream::try_unfold(
+            messages,
+            |mut messages| async { Ok(messages.next().await?.map(|message| (message, messages))) },
+        ))),
         false => match messages.only().await {
             Ok(message) => Input::One(message),
             Err(status) => return status.into_http(),
         },
     };
-    let (next, rest) = match Call::new(connection, method, &head.headers).run(input).await {
+    let (next, rest) = match Call::new(connection, method, &head.headers)
+        .run(input)
+        .await
+    {
         Ok(Output::One(message)) => (Some(message), None),
         Ok(Output::Stream(messages)) => (None, Some(messages)),
         Err(status) => return status.into_http(),
     };
-    let body = ResponseBody { next, rest, failure: None, has_ended: false, _permit: permit };
+    let body = ResponseBody {
+        next,
+        rest,
+        failure: None,
+        has_ended: false,
+        _permit: permit,
+    };
     let mut response = Response::new(Body::new(body));
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
+    response
+        .headers_mut()
+        .insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     response
 }
 
@@ -64,7 +88,9 @@ pub(super) async fn respond(
 pub(super) fn frame(message: &impl Message) -> Result<Bytes, Status> {
     let length = message.encoded_len();
     let prefix = i32::try_from(length).map_err(|_| {
-        Status::resource_exhausted(format!("the response has {length} bytes: read it in smaller parts"))
+        Status::resource_exhausted(format!(
+            "the response has {length} bytes: read it in smaller parts"
+        ))
     })?;
     let mut bytes = Vec::with_capacity(PREFIX_LENGTH + length);
     bytes.put_u8(0);
@@ -75,7 +101,8 @@ pub(super) fn frame(message: &impl Message) -> Result<Bytes, Status> {
 
 /// Decodes a message without its prefix.
 pub(super) fn decode<T: Message + Default>(message: Bytes) -> Result<T, Status> {
-    T::decode(message).map_err(|error| Status::internal(format!("grpc: error unmarshalling request: {error}")))
+    T::decode(message)
+        .map_err(|error| Status::internal(format!("grpc: error unmarshalling request: {error}")))
 }
 
 /// A reader of the messages in a request's body.
@@ -91,7 +118,9 @@ impl Messages {
     async fn only(&mut self) -> Result<Bytes, Status> {
         match (self.next().await?, self.fill().await?) {
             (Some(message), false) => Ok(message),
-            (None, _) | (_, true) => Err(Status::internal("grpc: this method takes exactly one request message")),
+            (None, _) | (_, true) => Err(Status::internal(
+                "grpc: this method takes exactly one request message",
+            )),
         }
     }
 
@@ -118,10 +147,16 @@ impl Messages {
         Ok(Some(message.into_boxed_slice().into()))
     }
 
-    async fn read(&mut self, mut length: usize, out: &mut (impl BufMut + Send)) -> Result<(), Status> {
+    async fn read(
+        &mut self,
+        mut length: usize,
+        out: &mut (impl BufMut + Send),
+    ) -> Result<(), Status> {
         while length > 0 {
             if !self.fill().await? {
-                return Err(Status::internal("grpc: the request ends in the middle of a message"));
+                return Err(Status::internal(
+                    "grpc: the request ends in the middle of a message",
+                ));
             }
             let count = length.min(self.chunk.len());
             out.put_slice(&self.chunk[..count]);
@@ -134,8 +169,13 @@ impl Messages {
     /// Waits until `chunk` is not empty. Returns `false` at the end of the body.
     async fn fill(&mut self) -> Result<bool, Status> {
         while self.chunk.is_empty() {
-            let Some(frame) = self.body.frame().await else { return Ok(false) };
-            self.chunk = frame.map_err(|error| Status::cancelled(error.to_string()))?.into_data().unwrap_or_default();
+            let Some(frame) = self.body.frame().await else {
+                return Ok(false);
+            };
+            self.chunk = frame
+                .map_err(|error| Status::cancelled(error.to_string()))?
+                .into_data()
+                .unwrap_or_default();
         }
         Ok(true)
     }
@@ -174,7 +214,10 @@ impl hyper::body::Body for ResponseBody {
     type Data = Bytes;
     type Error = Infallible;
 
-    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
         if self.has_ended {
             return Poll::Ready(None);
         }

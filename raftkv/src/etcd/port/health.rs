@@ -28,8 +28,12 @@ enum Check {
 }
 
 const LIVENESS: &[Check] = &[Check::SerializableRead];
-const READINESS: &[Check] =
-    &[Check::DataCorruption, Check::SerializableRead, Check::LinearizableRead, Check::NonLearner];
+const READINESS: &[Check] = &[
+    Check::DataCorruption,
+    Check::SerializableRead,
+    Check::LinearizableRead,
+    Check::NonLearner,
+];
 
 impl Check {
     fn name(self) -> &'static str {
@@ -44,10 +48,19 @@ impl Check {
     async fn run(self, service: &EtcdService) -> Result<(), String> {
         service.handle.parts.gate.pass().await?;
 
-        let is_corrupt = || service.alarms().iter().any(|alarm| alarm.alarm() == AlarmType::Corrupt);
+        let is_corrupt = || {
+            service
+                .alarms()
+                .iter()
+                .any(|alarm| alarm.alarm() == AlarmType::Corrupt)
+        };
         let read = match self {
-            Self::DataCorruption if is_corrupt() => return Err("alarm activated: CORRUPT".to_owned()),
-            Self::NonLearner if service.handle.is_learner() => return Err("not supported for learner".to_owned()),
+            Self::DataCorruption if is_corrupt() => {
+                return Err("alarm activated: CORRUPT".to_owned())
+            }
+            Self::NonLearner if service.handle.is_learner() => {
+                return Err("not supported for learner".to_owned())
+            }
             Self::DataCorruption | Self::NonLearner => return Ok(()),
             Self::SerializableRead => service.serializable_store().await,
             Self::LinearizableRead => service.linearizable_store().await,
@@ -58,43 +71,79 @@ impl Check {
 
 /// Returns `true` if the query has the parameter `name` with the given value.
 fn has_parameter(query: &str, name: &str, value: &str) -> bool {
-    query.split('&').any(|pair| pair.split_once('=') == Some((name, value)))
+    query
+        .split('&')
+        .any(|pair| pair.split_once('=') == Some((name, value)))
 }
 
 /// Answers `/version`.
 pub(super) fn version() -> Response<Body> {
-    page(StatusCode::OK, JSON, format!(r#"{{"etcdserver":"{VERSION}","etcdcluster":"{CLUSTER_VERSION}"}}"#))
+    page(
+        StatusCode::OK,
+        JSON,
+        format!(r#"{{"etcdserver":"{VERSION}","etcdcluster":"{CLUSTER_VERSION}"}}"#),
+    )
 }
 
 /// Answers `/health`, which takes the parameters `exclude=ALARM` and `serializable=true`.
 pub(super) async fn legacy(service: &EtcdService, query: &str) -> Response<Body> {
     let is_serializable = has_parameter(query, "serializable", "true");
-    let mut alarms = service.alarms().into_iter().map(|alarm| alarm.alarm().as_str_name());
+    let mut alarms = service
+        .alarms()
+        .into_iter()
+        .map(|alarm| alarm.alarm().as_str_name());
     let verdict = match alarms.find(|alarm| !has_parameter(query, "exclude", alarm)) {
         Some(alarm) => Err(format!("ALARM {alarm}")),
-        None if !is_serializable && service.handle.leader().is_none() => Err("RAFT NO LEADER".to_owned()),
+        None if !is_serializable && service.handle.leader().is_none() => {
+            Err("RAFT NO LEADER".to_owned())
+        }
         None => {
-            let check = if is_serializable { Check::SerializableRead } else { Check::LinearizableRead };
-            check.run(service).await.map_err(|why| format!("RANGE ERROR:{why}"))
+            let check = if is_serializable {
+                Check::SerializableRead
+            } else {
+                Check::LinearizableRead
+            };
+            check
+                .run(service)
+                .await
+                .map_err(|why| format!("RANGE ERROR:{why}"))
         }
     };
     let body = json!({ "health": verdict.is_ok().to_string(), "reason": verdict.as_ref().err().map_or("", |why| why) });
-    page(if verdict.is_ok() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }, JSON, body.to_string())
+    page(
+        if verdict.is_ok() {
+            StatusCode::OK
+        } else {
+            StatusCode::SERVICE_UNAVAILABLE
+        },
+        JSON,
+        body.to_string(),
+    )
 }
 
 /// Answers `/livez`, `/readyz` or one of their checks, such as `/readyz/non_learner`. They take the parameters
 /// `exclude=CHECK` and `verbose`. Returns `None` for any other path.
-pub(super) async fn probe(service: &EtcdService, path: &str, query: &str) -> Option<Response<Body>> {
+pub(super) async fn probe(
+    service: &EtcdService,
+    path: &str,
+    query: &str,
+) -> Option<Response<Body>> {
     let (checks, rest) = match path.strip_prefix("/livez") {
         Some(rest) => (LIVENESS, rest),
         None => (READINESS, path.strip_prefix("/readyz")?),
     };
     let checks = match rest {
         "" => checks,
-        _ => std::slice::from_ref(checks.iter().find(|check| rest.strip_prefix('/') == Some(check.name()))?),
+        _ => std::slice::from_ref(
+            checks
+                .iter()
+                .find(|check| rest.strip_prefix('/') == Some(check.name()))?,
+        ),
     };
     let (mut report, mut has_failed) = (String::new(), false);
-    let checks = checks.iter().filter(|check| !has_parameter(query, "exclude", check.name()));
+    let checks = checks
+        .iter()
+        .filter(|check| !has_parameter(query, "exclude", check.name()));
     let verdicts = join_all(checks.clone().map(|check| check.run(service))).await;
     for (check, verdict) in checks.zip(verdicts) {
         has_failed |= verdict.is_err();
@@ -103,7 +152,9 @@ pub(super) async fn probe(service: &EtcdService, path: &str, query: &str) -> Opt
             Err(why) => writeln!(report, "[-]{} failed: {why}", check.name()),
         };
     }
-    let is_verbose = query.split('&').any(|pair| pair.split('=').next() == Some("verbose"));
+    let is_verbose = query
+        .split('&')
+        .any(|pair| pair.split('=').next() == Some("verbose"));
     Some(match has_failed {
         true => page(StatusCode::SERVICE_UNAVAILABLE, TEXT, report),
         false if is_verbose => page(StatusCode::OK, TEXT, report + "ok\n"),
@@ -114,7 +165,9 @@ pub(super) async fn probe(service: &EtcdService, path: &str, query: &str) -> Opt
 /// Returns the status of the server, or of the service that `request` names. As in etcd, that does not depend on a leader.
 /// Like any call, a check fails until the server has recovered.
 fn serving_status(request: &HealthCheckRequest) -> ServingStatus {
-    let mut services = methods::METHODS.iter().filter_map(|method| method.name.split('/').next());
+    let mut services = methods::METHODS
+        .iter()
+        .filter_map(|method| method.name.split('/').next());
     match request.service.is_empty() || services.any(|service| service == request.service) {
         true => ServingStatus::Serving,
         false => ServingStatus::ServiceUnknown,
@@ -129,7 +182,10 @@ impl health_server::Health for EtcdService {
     ) -> Result<tonic::Response<HealthCheckResponse>, Status> {
         match serving_status(request.get_ref()) {
             ServingStatus::ServiceUnknown => Err(Status::not_found("unknown service")),
-            status => Ok(HealthCheckResponse { status: status.into() }.into()),
+            status => Ok(HealthCheckResponse {
+                status: status.into(),
+            }
+            .into()),
         }
     }
 
@@ -137,7 +193,11 @@ impl health_server::Health for EtcdService {
         &self,
         request: Request<HealthCheckRequest>,
     ) -> Result<tonic::Response<BoxStream<HealthCheckResponse>>, Status> {
-        let response = HealthCheckResponse { status: serving_status(request.get_ref()).into() };
-        Ok(tonic::Response::new(Box::pin(stream::iter([Ok(response)]).chain(stream::pending()))))
+        let response = HealthCheckResponse {
+            status: serving_status(request.get_ref()).into(),
+        };
+        Ok(tonic::Response::new(Box::pin(
+            stream::iter([Ok(response)]).chain(stream::pending()),
+        )))
     }
 }

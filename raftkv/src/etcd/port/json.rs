@@ -13,7 +13,8 @@ use hyper::header::{HeaderName, AUTHORIZATION};
 use hyper::{HeaderMap, Request, Response, StatusCode};
 use prost::Message;
 use prost_reflect::{
-    DescriptorPool, DeserializeOptions, DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions,
+    DescriptorPool, DeserializeOptions, DynamicMessage, MessageDescriptor, MethodDescriptor,
+    SerializeOptions,
 };
 use serde_json::json;
 use tokio::sync::OwnedSemaphorePermit;
@@ -41,19 +42,35 @@ pub(super) async fn respond(
     permit: OwnedSemaphorePermit,
 ) -> Response<Body> {
     let (descriptor, (head, body)) = (descriptor(method), request.into_parts());
-    let limit = connection.port.service.settings.api.max_request_bytes.saturating_mul(2).saturating_add(OVERHEAD_BYTES);
-    let mut messages = Messages { body, chunk: Bytes::new(), limit, descriptor: descriptor.input() };
+    let limit = connection
+        .port
+        .service
+        .settings
+        .api
+        .max_request_bytes
+        .saturating_mul(2)
+        .saturating_add(OVERHEAD_BYTES);
+    let mut messages = Messages {
+        body,
+        chunk: Bytes::new(),
+        limit,
+        descriptor: descriptor.input(),
+    };
     let input = match method.streams_requests() {
-        true => Input::Stream(Box::pin(stream::try_unfold(messages, |mut messages| async {
-            Ok(messages.next().await?.map(|message| (message, messages)))
-        }))),
+        true => Input::Stream(Box::pin(stream::try_unfold(
+            messages,
+            |mut messages| async { Ok(messages.next().await?.map(|message| (message, messages))) },
+        ))),
         // An empty body is the empty message.
         false => match messages.next().await {
             Ok(message) => Input::One(message.unwrap_or_default()),
             Err(status) => return error(&status),
         },
     };
-    let mut responses = match Call::new(connection, method, &metadata(&head.headers)).run(input).await {
+    let mut responses = match Call::new(connection, method, &metadata(&head.headers))
+        .run(input)
+        .await
+    {
         Ok(Output::One(message)) => {
             return match to_json(descriptor.output(), message) {
                 Ok(text) => page(StatusCode::OK, JSON, text),
@@ -65,12 +82,22 @@ pub(super) async fn respond(
         Err(status) => return error(&status),
     };
     // The first response decides the HTTP status.
-    let Some(first) = responses.next().await else { return page(StatusCode::OK, JSON, "") };
+    let Some(first) = responses.next().await else {
+        return page(StatusCode::OK, JSON, "");
+    };
     let code = first.as_ref().err().map_or(Code::Ok, Status::code);
     let responses = stream::unfold((Some(first), responses), |(first, mut rest)| async {
-        let next = if first.is_some() { first } else { rest.next().await }?;
+        let next = if first.is_some() {
+            first
+        } else {
+            rest.next().await
+        }?;
         // An error ends the stream.
-        let rest = if next.is_ok() { rest } else { Box::pin(stream::empty()) };
+        let rest = if next.is_ok() {
+            rest
+        } else {
+            Box::pin(stream::empty())
+        };
         Some((next, (None, rest)))
     });
     let lines = responses.map(move |response| {
@@ -107,7 +134,9 @@ fn http_status(code: Code) -> StatusCode {
     match code {
         Code::Ok => StatusCode::OK,
         Code::Cancelled => StatusCode::REQUEST_TIMEOUT,
-        Code::InvalidArgument | Code::FailedPrecondition | Code::OutOfRange => StatusCode::BAD_REQUEST,
+        Code::InvalidArgument | Code::FailedPrecondition | Code::OutOfRange => {
+            StatusCode::BAD_REQUEST
+        }
         Code::DeadlineExceeded => StatusCode::GATEWAY_TIMEOUT,
         Code::NotFound => StatusCode::NOT_FOUND,
         Code::AlreadyExists | Code::Aborted => StatusCode::CONFLICT,
@@ -122,24 +151,33 @@ fn http_status(code: Code) -> StatusCode {
 
 fn descriptor(method: &Method) -> MethodDescriptor {
     let found = method.name.split_once('/').and_then(|(service, name)| {
-        DESCRIPTORS.get_service_by_name(service)?.methods().find(|method| method.name() == name)
+        DESCRIPTORS
+            .get_service_by_name(service)?
+            .methods()
+            .find(|method| method.name() == name)
     });
     found.expect("the protobuf definitions have every method of the table")
 }
 
 /// Returns the gRPC metadata that the headers stand for: `Authorization`, and each `Grpc-Metadata-NAME`.
 fn metadata(headers: &HeaderMap) -> HeaderMap {
-    let renamed = headers.iter().filter_map(|(name, value)| match name.as_str().strip_prefix("grpc-metadata-") {
-        Some(name) => Some((HeaderName::try_from(name).ok()?, value.clone())),
-        None => (name == AUTHORIZATION).then(|| (AUTHORIZATION, value.clone())),
+    let renamed = headers.iter().filter_map(|(name, value)| {
+        match name.as_str().strip_prefix("grpc-metadata-") {
+            Some(name) => Some((HeaderName::try_from(name).ok()?, value.clone())),
+            None => (name == AUTHORIZATION).then(|| (AUTHORIZATION, value.clone())),
+        }
     });
     renamed.collect()
 }
 
 fn to_json(descriptor: MessageDescriptor, mut message: Bytes) -> Result<Vec<u8>, Status> {
     message.advance(grpc::PREFIX_LENGTH);
-    let message = DynamicMessage::decode(descriptor, message).map_err(|error| Status::internal(error.to_string()))?;
-    let (mut writer, options) = (serde_json::Serializer::new(Vec::new()), SerializeOptions::new());
+    let message = DynamicMessage::decode(descriptor, message)
+        .map_err(|error| Status::internal(error.to_string()))?;
+    let (mut writer, options) = (
+        serde_json::Serializer::new(Vec::new()),
+        SerializeOptions::new(),
+    );
     let written = message.serialize_with_options(&mut writer, &options.use_proto_field_name(true));
     written.map_err(|error| Status::internal(error.to_string()))?;
     Ok(writer.into_inner())
@@ -163,24 +201,45 @@ impl Messages {
         }
         let options = DeserializeOptions::new().deny_unknown_fields(false);
         let mut reader = serde_json::Deserializer::from_slice(&text);
-        let message = DynamicMessage::deserialize_with_options(self.descriptor.clone(), &mut reader, &options);
-        Ok(Some(message.map_err(|error| Status::invalid_argument(error.to_string()))?.encode_to_vec().into()))
+        let message = DynamicMessage::deserialize_with_options(
+            self.descriptor.clone(),
+            &mut reader,
+            &options,
+        );
+        Ok(Some(
+            message
+                .map_err(|error| Status::invalid_argument(error.to_string()))?
+                .encode_to_vec()
+                .into(),
+        ))
     }
 
     /// Returns the text up to the brace that closes the next object, or up to the end of the body.
     async fn next_text(&mut self) -> Result<Vec<u8>, Status> {
         let (mut text, mut scanner) = (Vec::new(), Scanner::default());
         loop {
-            let end = self.chunk.iter().position(|byte| scanner.closes_object(*byte));
-            text.extend_from_slice(&self.chunk.split_to(end.map_or(self.chunk.len(), |end| end + 1)));
+            let end = self
+                .chunk
+                .iter()
+                .position(|byte| scanner.closes_object(*byte));
+            text.extend_from_slice(
+                &self
+                    .chunk
+                    .split_to(end.map_or(self.chunk.len(), |end| end + 1)),
+            );
             if text.len() > self.limit {
                 return Err(TOO_LARGE.into());
             }
             if end.is_some() {
                 return Ok(text);
             }
-            let Some(frame) = self.body.frame().await else { return Ok(text) };
-            self.chunk = frame.map_err(|error| Status::cancelled(error.to_string()))?.into_data().unwrap_or_default();
+            let Some(frame) = self.body.frame().await else {
+                return Ok(text);
+            };
+            self.chunk = frame
+                .map_err(|error| Status::cancelled(error.to_string()))?
+                .into_data()
+                .unwrap_or_default();
         }
     }
 }

@@ -69,8 +69,14 @@ fn prepare<'s, T: Message + Default, U: 's>(
 ) -> Result<PreparedCall<'s>, Status> {
     let request = grpc::decode(request)?;
     let (needs, suits_learner) = (needs(&request), suits_learner(&request));
-    let output = handler(Request::new(request)).map(move |response| encode(response?.into_inner())).boxed();
-    Ok(PreparedCall { needs, suits_learner, output })
+    let output = handler(Request::new(request))
+        .map(move |response| encode(response?.into_inner()))
+        .boxed();
+    Ok(PreparedCall {
+        needs,
+        suits_learner,
+        output,
+    })
 }
 
 /// Defines a method with one request.
@@ -107,7 +113,9 @@ macro_rules! bidirectional {
             name: $name,
             routes: &$routes,
             is_unary: false,
-            handler: Handler::Streaming(|service, caller, requests| $handler(service, caller, requests).boxed()),
+            handler: Handler::Streaming(|service, caller, requests| {
+                $handler(service, caller, requests).boxed()
+            }),
         }
     };
 }
@@ -117,60 +125,237 @@ pub(super) static METHODS: &[Method] = &[
     unary!("etcdserverpb.KV/Range", ["kv/range"], Kv::range, needs::range, on_learner: |r| r.serializable),
     unary!("etcdserverpb.KV/Put", ["kv/put"], Kv::put, needs::put),
     unary!("etcdserverpb.KV/Txn", ["kv/txn"], Kv::txn, needs::txn),
-    unary!("etcdserverpb.KV/DeleteRange", ["kv/deleterange"], Kv::delete_range, needs::delete),
-    unary!("etcdserverpb.KV/Compact", ["kv/compaction"], Kv::compact, root),
+    unary!(
+        "etcdserverpb.KV/DeleteRange",
+        ["kv/deleterange"],
+        Kv::delete_range,
+        needs::delete
+    ),
+    unary!(
+        "etcdserverpb.KV/Compact",
+        ["kv/compaction"],
+        Kv::compact,
+        root
+    ),
     bidirectional!("etcdserverpb.Watch/Watch", ["watch"], call::watch),
-    bidirectional!("etcdserverpb.Lease/LeaseKeepAlive", ["lease/keepalive"], call::keep_alive),
-    unary!("etcdserverpb.Lease/LeaseGrant", ["lease/grant"], Lease::lease_grant, login),
-    unary!("etcdserverpb.Lease/LeaseRevoke", ["lease/revoke", "kv/lease/revoke"], Lease::lease_revoke, needs::revoke),
+    bidirectional!(
+        "etcdserverpb.Lease/LeaseKeepAlive",
+        ["lease/keepalive"],
+        call::keep_alive
+    ),
+    unary!(
+        "etcdserverpb.Lease/LeaseGrant",
+        ["lease/grant"],
+        Lease::lease_grant,
+        login
+    ),
+    unary!(
+        "etcdserverpb.Lease/LeaseRevoke",
+        ["lease/revoke", "kv/lease/revoke"],
+        Lease::lease_revoke,
+        needs::revoke
+    ),
     unary!(
         "etcdserverpb.Lease/LeaseTimeToLive",
         ["lease/timetolive", "kv/lease/timetolive"],
         Lease::lease_time_to_live,
         needs::time_to_live
     ),
-    unary!("etcdserverpb.Lease/LeaseLeases", ["lease/leases", "kv/lease/leases"], Lease::lease_leases, |_| vec![
-        Need::ListLeases
-    ]),
-    unary!("etcdserverpb.Cluster/MemberAdd", ["cluster/member/add"], Cluster::member_add, root),
-    unary!("etcdserverpb.Cluster/MemberRemove", ["cluster/member/remove"], Cluster::member_remove, root),
-    unary!("etcdserverpb.Cluster/MemberUpdate", ["cluster/member/update"], Cluster::member_update, root),
+    unary!(
+        "etcdserverpb.Lease/LeaseLeases",
+        ["lease/leases", "kv/lease/leases"],
+        Lease::lease_leases,
+        |_| vec![Need::ListLeases]
+    ),
+    unary!(
+        "etcdserverpb.Cluster/MemberAdd",
+        ["cluster/member/add"],
+        Cluster::member_add,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Cluster/MemberRemove",
+        ["cluster/member/remove"],
+        Cluster::member_remove,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Cluster/MemberUpdate",
+        ["cluster/member/update"],
+        Cluster::member_update,
+        root
+    ),
     unary!("etcdserverpb.Cluster/MemberList", ["cluster/member/list"], Cluster::member_list, identity, on_learner: |_| true),
     unary!("etcdserverpb.Cluster/MemberPromote", ["cluster/member/promote"], Cluster::member_promote, root, on_learner: |_| true),
     unary!("etcdserverpb.Maintenance/Status", ["maintenance/status"], Maintenance::status, identity, on_learner: |_| true),
-    unary!("etcdserverpb.Maintenance/Alarm", ["maintenance/alarm"], Maintenance::alarm, needs::alarm),
+    unary!(
+        "etcdserverpb.Maintenance/Alarm",
+        ["maintenance/alarm"],
+        Maintenance::alarm,
+        needs::alarm
+    ),
     unary!("etcdserverpb.Maintenance/Defragment", ["maintenance/defragment"], Maintenance::defragment, inspect, on_learner: |_| true),
-    unary!("etcdserverpb.Maintenance/Hash", ["maintenance/hash"], Maintenance::hash, inspect),
-    unary!("etcdserverpb.Maintenance/HashKV", ["maintenance/hashkv"], Maintenance::hash_kv, inspect),
+    unary!(
+        "etcdserverpb.Maintenance/Hash",
+        ["maintenance/hash"],
+        Maintenance::hash,
+        inspect
+    ),
+    unary!(
+        "etcdserverpb.Maintenance/HashKV",
+        ["maintenance/hashkv"],
+        Maintenance::hash_kv,
+        inspect
+    ),
     streamed!("etcdserverpb.Maintenance/Snapshot", ["maintenance/snapshot"], Maintenance::snapshot, inspect, on_learner: |_| true),
-    unary!("etcdserverpb.Maintenance/MoveLeader", ["maintenance/transfer-leadership"], Maintenance::move_leader, root),
-    unary!("etcdserverpb.Maintenance/Downgrade", ["maintenance/downgrade"], Maintenance::downgrade, root),
+    unary!(
+        "etcdserverpb.Maintenance/MoveLeader",
+        ["maintenance/transfer-leadership"],
+        Maintenance::move_leader,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Maintenance/Downgrade",
+        ["maintenance/downgrade"],
+        Maintenance::downgrade,
+        root
+    ),
     unary!("etcdserverpb.Auth/Authenticate", ["auth/authenticate"], Auth::authenticate, anybody, on_learner: |_| true),
-    unary!("etcdserverpb.Auth/AuthStatus", ["auth/status"], Auth::auth_status, anybody),
-    unary!("etcdserverpb.Auth/AuthEnable", ["auth/enable"], Auth::auth_enable, root),
-    unary!("etcdserverpb.Auth/AuthDisable", ["auth/disable"], Auth::auth_disable, root),
-    unary!("etcdserverpb.Auth/UserAdd", ["auth/user/add"], Auth::user_add, root),
-    unary!("etcdserverpb.Auth/UserGet", ["auth/user/get"], Auth::user_get, |r| vec![Need::User(r.name.clone())]),
-    unary!("etcdserverpb.Auth/UserList", ["auth/user/list"], Auth::user_list, root),
-    unary!("etcdserverpb.Auth/UserDelete", ["auth/user/delete"], Auth::user_delete, root),
-    unary!("etcdserverpb.Auth/UserChangePassword", ["auth/user/changepw"], Auth::user_change_password, root),
-    unary!("etcdserverpb.Auth/UserGrantRole", ["auth/user/grant"], Auth::user_grant_role, root),
-    unary!("etcdserverpb.Auth/UserRevokeRole", ["auth/user/revoke"], Auth::user_revoke_role, root),
-    unary!("etcdserverpb.Auth/RoleAdd", ["auth/role/add"], Auth::role_add, root),
-    unary!("etcdserverpb.Auth/RoleGet", ["auth/role/get"], Auth::role_get, |r| vec![Need::Role(r.role.clone())]),
-    unary!("etcdserverpb.Auth/RoleList", ["auth/role/list"], Auth::role_list, root),
-    unary!("etcdserverpb.Auth/RoleDelete", ["auth/role/delete"], Auth::role_delete, root),
-    unary!("etcdserverpb.Auth/RoleGrantPermission", ["auth/role/grant"], Auth::role_grant_permission, root),
-    unary!("etcdserverpb.Auth/RoleRevokePermission", ["auth/role/revoke"], Auth::role_revoke_permission, root),
-    unary!("v3lockpb.Lock/Lock", ["lock/lock"], Lock::lock, |r| needs::queue(&r.name, r.lease)),
-    unary!("v3lockpb.Lock/Unlock", ["lock/unlock"], Lock::unlock, |r| vec![Need::write(&r.key, &Bytes::new())]),
-    unary!("v3electionpb.Election/Campaign", ["election/campaign"], Election::campaign, |r| needs::queue(
-        &r.name, r.lease
-    )),
-    unary!("v3electionpb.Election/Proclaim", ["election/proclaim"], Election::proclaim, needs::proclaim),
-    unary!("v3electionpb.Election/Leader", ["election/leader"], Election::leader, needs::observe),
-    streamed!("v3electionpb.Election/Observe", ["election/observe"], Election::observe, needs::observe),
-    unary!("v3electionpb.Election/Resign", ["election/resign"], Election::resign, needs::resign),
+    unary!(
+        "etcdserverpb.Auth/AuthStatus",
+        ["auth/status"],
+        Auth::auth_status,
+        anybody
+    ),
+    unary!(
+        "etcdserverpb.Auth/AuthEnable",
+        ["auth/enable"],
+        Auth::auth_enable,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/AuthDisable",
+        ["auth/disable"],
+        Auth::auth_disable,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/UserAdd",
+        ["auth/user/add"],
+        Auth::user_add,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/UserGet",
+        ["auth/user/get"],
+        Auth::user_get,
+        |r| vec![Need::User(r.name.clone())]
+    ),
+    unary!(
+        "etcdserverpb.Auth/UserList",
+        ["auth/user/list"],
+        Auth::user_list,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/UserDelete",
+        ["auth/user/delete"],
+        Auth::user_delete,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/UserChangePassword",
+        ["auth/user/changepw"],
+        Auth::user_change_password,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/UserGrantRole",
+        ["auth/user/grant"],
+        Auth::user_grant_role,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/UserRevokeRole",
+        ["auth/user/revoke"],
+        Auth::user_revoke_role,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/RoleAdd",
+        ["auth/role/add"],
+        Auth::role_add,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/RoleGet",
+        ["auth/role/get"],
+        Auth::role_get,
+        |r| vec![Need::Role(r.role.clone())]
+    ),
+    unary!(
+        "etcdserverpb.Auth/RoleList",
+        ["auth/role/list"],
+        Auth::role_list,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/RoleDelete",
+        ["auth/role/delete"],
+        Auth::role_delete,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/RoleGrantPermission",
+        ["auth/role/grant"],
+        Auth::role_grant_permission,
+        root
+    ),
+    unary!(
+        "etcdserverpb.Auth/RoleRevokePermission",
+        ["auth/role/revoke"],
+        Auth::role_revoke_permission,
+        root
+    ),
+    unary!("v3lockpb.Lock/Lock", ["lock/lock"], Lock::lock, |r| {
+        needs::queue(&r.name, r.lease)
+    }),
+    unary!(
+        "v3lockpb.Lock/Unlock",
+        ["lock/unlock"],
+        Lock::unlock,
+        |r| vec![Need::write(&r.key, &Bytes::new())]
+    ),
+    unary!(
+        "v3electionpb.Election/Campaign",
+        ["election/campaign"],
+        Election::campaign,
+        |r| needs::queue(&r.name, r.lease)
+    ),
+    unary!(
+        "v3electionpb.Election/Proclaim",
+        ["election/proclaim"],
+        Election::proclaim,
+        needs::proclaim
+    ),
+    unary!(
+        "v3electionpb.Election/Leader",
+        ["election/leader"],
+        Election::leader,
+        needs::observe
+    ),
+    streamed!(
+        "v3electionpb.Election/Observe",
+        ["election/observe"],
+        Election::observe,
+        needs::observe
+    ),
+    unary!(
+        "v3electionpb.Election/Resign",
+        ["election/resign"],
+        Election::resign,
+        needs::resign
+    ),
     unary!("grpc.health.v1.Health/Check", [], Health::check, anybody, on_learner: |_| true),
     streamed!("grpc.health.v1.Health/Watch", [], Health::watch, anybody, on_learner: |_| true),
 ];

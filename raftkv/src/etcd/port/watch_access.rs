@@ -46,11 +46,24 @@ pub(super) fn check_requests(
     service: &EtcdService,
     caller: Caller,
     requests: BoxStream<WatchRequest>,
-) -> (impl Stream<Item = Result<WatchRequest, Status>> + Send + 'static, WatchAccess) {
-    let shared = Arc::new(Shared { service: service.clone(), caller, verdicts: Default::default() });
+) -> (
+    impl Stream<Item = Result<WatchRequest, Status>> + Send + 'static,
+    WatchAccess,
+) {
+    let shared = Arc::new(Shared {
+        service: service.clone(),
+        caller,
+        verdicts: Default::default(),
+    });
     let (revoked, mut revocations) = mpsc::unbounded_channel();
-    let access = WatchAccess { shared: shared.clone(), watches: HashMap::new(), revoked };
-    let mut requests = requests.and_then(move |request| shared.clone().check(request)).boxed();
+    let access = WatchAccess {
+        shared: shared.clone(),
+        watches: HashMap::new(),
+        revoked,
+    };
+    let mut requests = requests
+        .and_then(move |request| shared.clone().check(request))
+        .boxed();
     let requests = stream::poll_fn(move |cx| match revocations.poll_recv(cx) {
         Poll::Ready(Some(watch_id)) => {
             let request_union = Some(RequestUnion::CancelRequest(WatchCancelRequest { watch_id }));
@@ -64,17 +77,30 @@ pub(super) fn check_requests(
 impl Shared {
     async fn check(self: Arc<Self>, mut request: WatchRequest) -> Result<WatchRequest, Status> {
         if let Some(RequestUnion::CreateRequest(create)) = &mut request.request_union {
-            let key = if create.key.is_empty() { Bytes::from_static(&[0]) } else { create.key.clone() };
+            let key = if create.key.is_empty() {
+                Bytes::from_static(&[0])
+            } else {
+                create.key.clone()
+            };
             let need = Need::read(&key, &create.range_end);
             // Each watch is a call of its own, which needs a token that is valid now.
             let caller = self.caller.for_new_call();
-            let verdict = self.service.authorize(&caller, std::slice::from_ref(&need)).await;
+            let verdict = self
+                .service
+                .authorize(&caller, std::slice::from_ref(&need))
+                .await;
             caller.establish_stream();
             if verdict.is_err() {
                 // The service refuses an empty range, and its response keeps its place among the others.
-                *create = WatchCreateRequest { key: "b".into(), range_end: "a".into(), ..Default::default() };
+                *create = WatchCreateRequest {
+                    key: "b".into(),
+                    range_end: "a".into(),
+                    ..Default::default()
+                };
             }
-            self.verdicts.lock().push_back(verdict.map(|version| Access::Granted(caller, need, version)));
+            self.verdicts
+                .lock()
+                .push_back(verdict.map(|version| Access::Granted(caller, need, version)));
         }
         Ok(request)
     }
@@ -100,7 +126,8 @@ impl WatchAccess {
             return Some(response);
         }
         if response.canceled {
-            return (!matches!(self.watches.remove(&id), Some(Access::Revoked))).then_some(response);
+            return (!matches!(self.watches.remove(&id), Some(Access::Revoked)))
+                .then_some(response);
         }
         let (caller, need, version) = match self.watches.get_mut(&id) {
             Some(Access::Granted(caller, need, version)) => (caller, need, version),
@@ -108,7 +135,11 @@ impl WatchAccess {
             // A response without events reports the progress of the whole stream.
             None => return response.events.is_empty().then_some(response),
         };
-        match self.shared.service.reauthorize(caller, std::slice::from_ref(need), *version) {
+        match self
+            .shared
+            .service
+            .reauthorize(caller, std::slice::from_ref(need), *version)
+        {
             Ok(current) => {
                 *version = current;
                 Some(response)
@@ -118,7 +149,13 @@ impl WatchAccess {
                 // The service has no receiver only if the stream is ending.
                 let _ = self.revoked.send(id);
                 let (header, cancel_reason) = (response.header, reason(error));
-                Some(WatchResponse { header, watch_id: id, canceled: true, cancel_reason, ..Default::default() })
+                Some(WatchResponse {
+                    header,
+                    watch_id: id,
+                    canceled: true,
+                    cancel_reason,
+                    ..Default::default()
+                })
             }
         }
     }

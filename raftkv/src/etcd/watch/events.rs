@@ -50,7 +50,9 @@ impl Watch {
             start,
             compacted: store.compacted,
             puts: !request.filters().any(|filter| filter == FilterType::Noput),
-            deletes: !request.filters().any(|filter| filter == FilterType::Nodelete),
+            deletes: !request
+                .filters()
+                .any(|filter| filter == FilterType::Nodelete),
             previous: request.prev_kv,
             progress: request.progress_notify,
             fragment: request.fragment,
@@ -60,12 +62,19 @@ impl Watch {
 
     /// Returns the events of the first few of `revisions`, and removes those from `revisions`. A revision is never
     /// split. Returns `None` if `store` no longer has the first revision.
-    pub(super) fn take_events(&self, store: &Store, revisions: &mut RangeInclusive<i64>) -> Option<Vec<Event>> {
+    pub(super) fn take_events(
+        &self,
+        store: &Store,
+        revisions: &mut RangeInclusive<i64>,
+    ) -> Option<Vec<Event>> {
         let (mut events, mut length) = (Vec::new(), 0);
-        for revision in (self.start.max(*revisions.start())..=*revisions.end()).take(BATCH_REVISIONS) {
+        for revision in
+            (self.start.max(*revisions.start())..=*revisions.end()).take(BATCH_REVISIONS)
+        {
             let delta = state::delta(store, revision)?;
             let changes = state::changes(delta, &self.range);
-            let new = changes.filter_map(|(key, change)| self.event(revision, delta, &key, &change.after));
+            let new = changes
+                .filter_map(|(key, change)| self.event(revision, delta, &key, &change.after));
             events.extend(new.inspect(|event| length += event.encoded_len()));
             *revisions = revision + 1..=*revisions.end();
             if length >= BATCH_BYTES {
@@ -78,17 +87,30 @@ impl Watch {
 
     fn event(&self, revision: i64, delta: &Delta, key: &Blob, after: &Content) -> Option<Event> {
         let (kind, kv) = match after.version {
-            0 if self.deletes => {
-                (EventType::Delete, KeyValue { key: (**key).clone(), mod_revision: revision, ..KeyValue::default() })
-            }
+            0 if self.deletes => (
+                EventType::Delete,
+                KeyValue {
+                    key: (**key).clone(),
+                    mod_revision: revision,
+                    ..KeyValue::default()
+                },
+            ),
             1.. if self.puts => (EventType::Put, range::key_value(key, after)),
             _ => return None,
         };
         // As in etcd, the previous value is that of the previous revision, even if this one changes the key twice.
         let has_previous = self.previous && after.version != 1 && revision > self.compacted;
-        let first = has_previous.then(|| delta.steps.iter().find_map(|step| step.get(key))).flatten();
-        let before = first.map(|change| &change.before).filter(|before| before.version > 0);
-        Some(Event { r#type: kind.into(), kv: Some(kv), prev_kv: before.map(|before| range::key_value(key, before)) })
+        let first = has_previous
+            .then(|| delta.steps.iter().find_map(|step| step.get(key)))
+            .flatten();
+        let before = first
+            .map(|change| &change.before)
+            .filter(|before| before.version > 0);
+        Some(Event {
+            r#type: kind.into(),
+            kv: Some(kv),
+            prev_kv: before.map(|before| range::key_value(key, before)),
+        })
     }
 }
 

@@ -112,7 +112,8 @@ impl WatchStream {
         self.announcing = std::mem::take(&mut self.wanted);
         let (due, revision) = self.service.watches.collect(&self.inbox);
         (self.round, self.revision) = (std::mem::take(&mut self.backlog), revision);
-        due.into_iter().for_each(|(id, revisions)| dispatcher::extend(&mut self.round, id, revisions));
+        due.into_iter()
+            .for_each(|(id, revisions)| dispatcher::extend(&mut self.round, id, revisions));
         !self.ready.is_empty() || !self.round.is_empty() || self.announcing != Progress::default()
     }
 
@@ -145,21 +146,33 @@ impl WatchStream {
     /// Prepares one batch of events for the watch `id`.
     fn serve(&mut self, id: i64, mut revisions: RangeInclusive<i64>) {
         let store = self.service.watches.store();
-        let Some(watch) = self.watches.get_mut(&id) else { return };
+        let Some(watch) = self.watches.get_mut(&id) else {
+            return;
+        };
         let Some(events) = watch.take_events(&store, &mut revisions) else {
             return self.cancel_compacted(id, &store);
         };
         watch.is_idle &= events.is_empty();
         let fragments = match events.is_empty() {
             true => Vec::new(),
-            false if watch.fragment => events::fragments(events, self.service.settings.api.max_request_bytes),
+            false if watch.fragment => {
+                events::fragments(events, self.service.settings.api.max_request_bytes)
+            }
             false => vec![events],
         };
         // Some clients resume after the revision in the header, so it must not cover the backlog.
-        let revision = if revisions.is_empty() { self.revision } else { revisions.start() - 1 };
+        let revision = if revisions.is_empty() {
+            self.revision
+        } else {
+            revisions.start() - 1
+        };
         let count = fragments.len();
         for (number, events) in (1..).zip(fragments) {
-            self.ready.push_back(WatchResponse { events, fragment: number < count, ..self.response(id, revision) });
+            self.ready.push_back(WatchResponse {
+                events,
+                fragment: number < count,
+                ..self.response(id, revision)
+            });
         }
         if !revisions.is_empty() {
             self.backlog.insert(id, revisions);
@@ -170,12 +183,16 @@ impl WatchStream {
     ///
     /// A watch that starts later than the next revision gets no announcement, because its client would resume too early.
     fn announce(&mut self) {
-        let (Progress { requests, is_time }, revision) = (std::mem::take(&mut self.announcing), self.revision);
+        let (Progress { requests, is_time }, revision) =
+            (std::mem::take(&mut self.announcing), self.revision);
         if is_time {
             let mut idle = Vec::new();
             for (id, watch) in self.watches.iter_mut().filter(|(_, watch)| watch.progress) {
                 let was_idle = std::mem::replace(&mut watch.is_idle, true);
-                idle.extend((was_idle && watch.start <= revision + 1 && !self.backlog.contains_key(id)).then_some(*id));
+                idle.extend(
+                    (was_idle && watch.start <= revision + 1 && !self.backlog.contains_key(id))
+                        .then_some(*id),
+                );
             }
             for id in idle {
                 self.ready.push_back(self.response(id, revision));
@@ -183,8 +200,16 @@ impl WatchStream {
         }
         if !self.backlog.is_empty() {
             self.wanted.requests += requests;
-        } else if requests > 0 && self.watches.values().all(|watch| watch.start <= revision + 1) {
-            self.ready.extend(std::iter::repeat_n(self.response(NO_WATCH, revision), requests.min(MAX_ANSWERS)));
+        } else if requests > 0
+            && self
+                .watches
+                .values()
+                .all(|watch| watch.start <= revision + 1)
+        {
+            self.ready.extend(std::iter::repeat_n(
+                self.response(NO_WATCH, revision),
+                requests.min(MAX_ANSWERS),
+            ));
         }
     }
 
@@ -192,15 +217,27 @@ impl WatchStream {
         match request {
             Some(RequestUnion::CreateRequest(request)) => {
                 if let Err(cancel_reason) = self.create(&request) {
-                    let response = self.response(NO_WATCH, state::revision(&self.service.watches.store()));
-                    self.ready.push_back(WatchResponse { created: true, canceled: true, cancel_reason, ..response });
+                    let response =
+                        self.response(NO_WATCH, state::revision(&self.service.watches.store()));
+                    self.ready.push_back(WatchResponse {
+                        created: true,
+                        canceled: true,
+                        cancel_reason,
+                        ..response
+                    });
                 }
             }
             Some(RequestUnion::CancelRequest(request)) => {
                 let existed = self.remove(request.watch_id);
                 if existed {
-                    let response = self.response(request.watch_id, state::revision(&self.service.watches.store()));
-                    self.ready.push_back(WatchResponse { canceled: true, ..response });
+                    let response = self.response(
+                        request.watch_id,
+                        state::revision(&self.service.watches.store()),
+                    );
+                    self.ready.push_back(WatchResponse {
+                        canceled: true,
+                        ..response
+                    });
                 }
             }
             Some(RequestUnion::ProgressRequest(_)) => {
@@ -215,15 +252,23 @@ impl WatchStream {
 
     /// Adds a watch, or returns the reason for rejecting it.
     fn create(&mut self, request: &WatchCreateRequest) -> Result<(), String> {
-        let key = if request.key.is_empty() { &[0] } else { &*request.key };
-        let range = range::keys(key, &request.range_end).ok().filter(|range| !range.is_empty());
+        let key = if request.key.is_empty() {
+            &[0]
+        } else {
+            &*request.key
+        };
+        let range = range::keys(key, &request.range_end)
+            .ok()
+            .filter(|range| !range.is_empty());
         if request.start_revision < 0 {
             return Err(COMPACTED.1.to_owned());
         }
         let range = range.ok_or("mvcc: watcher range is empty")?;
         let id = match request.watch_id {
             0 => {
-                let id = (self.next_id..).find(|id| !self.watches.contains_key(id)).unwrap_or_default();
+                let id = (self.next_id..)
+                    .find(|id| !self.watches.contains_key(id))
+                    .unwrap_or_default();
                 self.next_id = id + 1;
                 id
             }
@@ -236,7 +281,10 @@ impl WatchStream {
         let (watch, now) = (Watch::new(request, range, &store), state::revision(&store));
         let start = watch.start;
         self.watches.insert(id, watch);
-        self.ready.push_back(WatchResponse { created: true, ..self.response(id, now) });
+        self.ready.push_back(WatchResponse {
+            created: true,
+            ..self.response(id, now)
+        });
         if start < state::first_retained(&store) {
             self.cancel_compacted(id, &store);
         } else if start <= now {
@@ -253,13 +301,21 @@ impl WatchStream {
         self.remove(id);
         // As in etcd, the header has no revision, because the watch has not reached one.
         let compact_revision = state::first_retained(store);
-        self.ready.push_back(WatchResponse { canceled: true, compact_revision, ..self.response(id, 0) });
+        self.ready.push_back(WatchResponse {
+            canceled: true,
+            compact_revision,
+            ..self.response(id, 0)
+        });
     }
 
     /// Removes the watch `id`. Returns `false` if there is none.
     fn remove(&mut self, id: i64) -> bool {
-        let Some(watch) = self.watches.remove(&id) else { return false };
-        self.service.watches.unsubscribe(&self.inbox, id, &watch.range);
+        let Some(watch) = self.watches.remove(&id) else {
+            return false;
+        };
+        self.service
+            .watches
+            .unsubscribe(&self.inbox, id, &watch.range);
         self.round.remove(&id);
         self.backlog.remove(&id);
         true
@@ -267,14 +323,20 @@ impl WatchStream {
 
     /// Returns a response with no events and no flags set.
     fn response(&self, watch_id: i64, revision: i64) -> WatchResponse {
-        WatchResponse { header: Some(self.service.header(revision)), watch_id, ..WatchResponse::default() }
+        WatchResponse {
+            header: Some(self.service.header(revision)),
+            watch_id,
+            ..WatchResponse::default()
+        }
     }
 }
 
 impl Drop for WatchStream {
     fn drop(&mut self) {
         for (id, watch) in &self.watches {
-            self.service.watches.unsubscribe(&self.inbox, *id, &watch.range);
+            self.service
+                .watches
+                .unsubscribe(&self.inbox, *id, &watch.range);
         }
     }
 }

@@ -23,22 +23,43 @@ pub(super) static ALGORITHMS: LazyLock<WebPkiSupportedAlgorithms> = LazyLock::ne
 
     for algorithm in &ADDED {
         all.push(algorithm);
-        for (_, algorithms) in mapping.iter_mut().filter(|(scheme, _)| *scheme == algorithm.scheme()) {
+        for (_, algorithms) in mapping
+            .iter_mut()
+            .filter(|(scheme, _)| *scheme == algorithm.scheme())
+        {
             let mut extended = algorithms.to_vec();
             extended.push(algorithm);
             *algorithms = extended.leak();
         }
     }
-    WebPkiSupportedAlgorithms { all: all.leak(), mapping: mapping.leak() }
+    WebPkiSupportedAlgorithms {
+        all: all.leak(),
+        mapping: mapping.leak(),
+    }
 });
 
 /// The order matters: TLS 1.3 uses only the first algorithm of a scheme, whereas TLS 1.2 allows any curve.
 static ADDED: [Ecdsa; 5] = [
-    Ecdsa { curve: Curve::P521, hash: Hash::Sha512 },
-    Ecdsa { curve: Curve::P521, hash: Hash::Sha384 },
-    Ecdsa { curve: Curve::P521, hash: Hash::Sha256 },
-    Ecdsa { curve: Curve::P384, hash: Hash::Sha512 },
-    Ecdsa { curve: Curve::P256, hash: Hash::Sha512 },
+    Ecdsa {
+        curve: Curve::P521,
+        hash: Hash::Sha512,
+    },
+    Ecdsa {
+        curve: Curve::P521,
+        hash: Hash::Sha384,
+    },
+    Ecdsa {
+        curve: Curve::P521,
+        hash: Hash::Sha256,
+    },
+    Ecdsa {
+        curve: Curve::P384,
+        hash: Hash::Sha512,
+    },
+    Ecdsa {
+        curve: Curve::P256,
+        hash: Hash::Sha512,
+    },
 ];
 
 /// Returns the provider of `ring`, extended by this module's algorithms.
@@ -98,8 +119,14 @@ impl Ecdsa {
 }
 
 impl SignatureVerificationAlgorithm for Ecdsa {
-    fn verify_signature(&self, key: &[u8], message: &[u8], signature: &[u8]) -> Result<(), InvalidSignature> {
-        self.verify(key, message, signature).map_err(|_| InvalidSignature)
+    fn verify_signature(
+        &self,
+        key: &[u8],
+        message: &[u8],
+        signature: &[u8],
+    ) -> Result<(), InvalidSignature> {
+        self.verify(key, message, signature)
+            .map_err(|_| InvalidSignature)
     }
 
     fn public_key_alg_id(&self) -> AlgorithmIdentifier {
@@ -126,8 +153,10 @@ impl KeyProvider for KeyLoader {
     fn load_private_key(&self, key: PrivateKeyDer<'static>) -> Result<Arc<dyn SigningKey>, Error> {
         ring::sign::any_supported_type(&key).or_else(|unsupported| {
             let der = key.secret_der();
-            let secret = p521::SecretKey::from_pkcs8_der(der).or_else(|_| p521::SecretKey::from_sec1_der(der));
-            let key: Arc<dyn SigningKey> = Arc::new(P521Key(secret.map_err(|_| unsupported)?.into()));
+            let secret = p521::SecretKey::from_pkcs8_der(der)
+                .or_else(|_| p521::SecretKey::from_sec1_der(der));
+            let key: Arc<dyn SigningKey> =
+                Arc::new(P521Key(secret.map_err(|_| unsupported)?.into()));
             Ok(key)
         })
     }
@@ -138,11 +167,16 @@ struct P521Key(p521::ecdsa::SigningKey);
 
 impl SigningKey for P521Key {
     fn choose_scheme(&self, offered: &[SignatureScheme]) -> Option<Box<dyn Signer>> {
-        offered.contains(&self.scheme()).then(|| Box::new(self.clone()) as _)
+        offered
+            .contains(&self.scheme())
+            .then(|| Box::new(self.clone()) as _)
     }
 
     fn public_key(&self) -> Option<SubjectPublicKeyInfoDer<'_>> {
-        Some(public_key_to_spki(&alg_id::ECDSA_P521, self.0.verifying_key().to_sec1_point(false)))
+        Some(public_key_to_spki(
+            &alg_id::ECDSA_P521,
+            self.0.verifying_key().to_sec1_point(false),
+        ))
     }
 
     fn algorithm(&self) -> SignatureAlgorithm {
@@ -152,8 +186,10 @@ impl SigningKey for P521Key {
 
 impl Signer for P521Key {
     fn sign(&self, message: &[u8]) -> Result<Vec<u8>, Error> {
-        let signature: p521::ecdsa::Signature =
-            self.0.try_sign(message).map_err(|error| Error::General(error.to_string()))?;
+        let signature: p521::ecdsa::Signature = self
+            .0
+            .try_sign(message)
+            .map_err(|error| Error::General(error.to_string()))?;
         Ok(signature.to_der().as_bytes().to_vec())
     }
 

@@ -4,7 +4,9 @@
 //! that are marked as authorities. It therefore validates a copy without these traits, except that the issuer's
 //! signature is checked against the original bytes.
 
-use rustls::pki_types::{AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm};
+use rustls::pki_types::{
+    AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm,
+};
 use x509_cert::der::asn1::{Any, BmpString};
 use x509_cert::der::oid::db::{rfc4519, rfc5280};
 use x509_cert::der::{self, Decode, Encode, Tag, TagNumber, Tagged};
@@ -14,8 +16,14 @@ use x509_cert::name::Name;
 use x509_cert::Version;
 
 /// The tags of two optional fields of a certificate (RFC 5280, section 4.1).
-const VERSION: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber(0) };
-pub(super) const EXTENSIONS: Tag = Tag::ContextSpecific { constructed: true, number: TagNumber(3) };
+const VERSION: Tag = Tag::ContextSpecific {
+    constructed: true,
+    number: TagNumber(0),
+};
+pub(super) const EXTENSIONS: Tag = Tag::ContextSpecific {
+    constructed: true,
+    number: TagNumber(3),
+};
 
 /// The first certificate of a chain.
 #[derive(Debug)]
@@ -28,8 +36,10 @@ pub(super) struct Leaf {
 impl Leaf {
     /// Normalizes `original`. If that fails, `webpki` gets to judge the original.
     pub(super) fn new(original: &CertificateDer<'_>) -> Self {
-        Self::normalize(original)
-            .unwrap_or_else(|_| Self { normalized: original.clone().into_owned(), signed_parts: None })
+        Self::normalize(original).unwrap_or_else(|_| Self {
+            normalized: original.clone().into_owned(),
+            signed_parts: None,
+        })
     }
 
     fn normalize(original: &[u8]) -> der::Result<Self> {
@@ -50,14 +60,24 @@ impl Leaf {
         let copy = Any::encode_from(&fields)?;
         let signed_parts = Some((copy.to_der()?, signed.to_der()?));
         *signed = copy;
-        Ok(Self { normalized: parts.to_der()?.into(), signed_parts })
+        Ok(Self {
+            normalized: parts.to_der()?.into(),
+            signed_parts,
+        })
     }
 
     /// Returns the last common name in the subject, unless it is empty.
     pub(super) fn common_name(&self) -> Option<String> {
         let parsed = webpki::EndEntityCert::try_from(&self.normalized).ok()?;
-        let subject: Name = Any::new(Tag::Sequence, parsed.subject()).ok()?.decode_as().ok()?;
-        let value = &subject.iter().filter(|attribute| attribute.oid == rfc4519::COMMON_NAME).last()?.value;
+        let subject: Name = Any::new(Tag::Sequence, parsed.subject())
+            .ok()?
+            .decode_as()
+            .ok()?;
+        let value = &subject
+            .iter()
+            .filter(|attribute| attribute.oid == rfc4519::COMMON_NAME)
+            .last()?
+            .value;
 
         let name = match value.tag() {
             Tag::BmpString => value.decode_as::<BmpString>().ok()?.to_string(),
@@ -71,9 +91,14 @@ impl Leaf {
 fn restricts_leaf(extension: &Extension) -> bool {
     if extension.extn_id == rfc5280::ID_CE_EXT_KEY_USAGE {
         let purposes = ExtendedKeyUsage::from_der(extension.extn_value.as_bytes());
-        return !purposes.is_ok_and(|purposes| purposes.0.contains(&rfc5280::ANY_EXTENDED_KEY_USAGE));
+        return !purposes
+            .is_ok_and(|purposes| purposes.0.contains(&rfc5280::ANY_EXTENDED_KEY_USAGE));
     }
-    ![rfc5280::ID_CE_BASIC_CONSTRAINTS, rfc5280::ID_CE_CERTIFICATE_POLICIES].contains(&extension.extn_id)
+    ![
+        rfc5280::ID_CE_BASIC_CONSTRAINTS,
+        rfc5280::ID_CE_CERTIFICATE_POLICIES,
+    ]
+    .contains(&extension.extn_id)
 }
 
 /// An algorithm that verifies the original of `leaf` in place of its normalized copy.
@@ -84,7 +109,12 @@ pub(super) struct OriginalSignature<'l> {
 }
 
 impl SignatureVerificationAlgorithm for OriginalSignature<'_> {
-    fn verify_signature(&self, key: &[u8], message: &[u8], signature: &[u8]) -> Result<(), InvalidSignature> {
+    fn verify_signature(
+        &self,
+        key: &[u8],
+        message: &[u8],
+        signature: &[u8],
+    ) -> Result<(), InvalidSignature> {
         let message = match &self.leaf.signed_parts {
             Some((copy, original)) if copy == message => original,
             Some(_) | None => message,

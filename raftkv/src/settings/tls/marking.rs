@@ -26,19 +26,29 @@ impl Marking {
     fn parse(certificate: &[u8]) -> der::Result<Self> {
         let parts = Vec::<Any>::from_der(certificate)?;
         let fields: Vec<Any> = parts.first().ok_or(der::ErrorKind::Failed)?.decode_as()?;
-        let Some(extensions) = fields.iter().find(|field| field.tag() == EXTENSIONS) else { return Ok(Self::Absent) };
+        let Some(extensions) = fields.iter().find(|field| field.tag() == EXTENSIONS) else {
+            return Ok(Self::Absent);
+        };
 
         for extension in Vec::<Vec<Any>>::from_der(extensions.value())? {
-            let [id, .., content] = &extension[..] else { return Ok(Self::Malformed) };
+            let [id, .., content] = &extension[..] else {
+                return Ok(Self::Malformed);
+            };
             if id.value() != rfc5280::ID_CE_BASIC_CONSTRAINTS.as_bytes() {
                 continue;
             }
 
             // DER omits the flag if it is false.
             let constraints = Vec::<Any>::from_der(content.value())?;
-            let flag = constraints.first().filter(|flag| flag.tag() == Tag::Boolean);
+            let flag = constraints
+                .first()
+                .filter(|flag| flag.tag() == Tag::Boolean);
             let is_authority = flag.map_or(Ok(false), |flag| flag.decode_as::<bool>())?;
-            return Ok(if is_authority { Self::Authority } else { Self::EndEntity });
+            return Ok(if is_authority {
+                Self::Authority
+            } else {
+                Self::EndEntity
+            });
         }
         Ok(Self::Absent)
     }

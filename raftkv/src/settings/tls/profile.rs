@@ -20,13 +20,18 @@ pub(crate) struct EtcdProfile {
 
 impl Default for EtcdProfile {
     fn default() -> Self {
-        Self { suites: ring::DEFAULT_CIPHER_SUITES.to_vec() }
+        Self {
+            suites: ring::DEFAULT_CIPHER_SUITES.to_vec(),
+        }
     }
 }
 
 impl TlsProfile for EtcdProfile {
     fn provider(&self) -> Arc<CryptoProvider> {
-        Arc::new(CryptoProvider { cipher_suites: self.suites.clone(), ..ecdsa::provider() })
+        Arc::new(CryptoProvider {
+            cipher_suites: self.suites.clone(),
+            ..ecdsa::provider()
+        })
     }
 
     fn verifiers(&self, authorities: Vec<CertificateDer<'static>>) -> io::Result<TlsVerifiers> {

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_name;
-use rustls::pki_types::{CertificateDer, ServerName, SignatureVerificationAlgorithm, TrustAnchor, UnixTime};
+use rustls::pki_types::{
+    CertificateDer, ServerName, SignatureVerificationAlgorithm, TrustAnchor, UnixTime,
+};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::server::ParsedCertificate;
 use rustls::{
-    crypto, CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, RootCertStore,
-    SignatureScheme,
+    crypto, CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError,
+    RootCertStore, SignatureScheme,
 };
 use webpki::{EndEntityCert, KeyUsage};
 
@@ -38,16 +40,28 @@ impl Verifier {
         for certificate in &trusted {
             roots.add(certificate.clone())?;
         }
-        Ok(Self { trusted, subjects: roots.subjects(), issuers: roots.roots, non_issuers: Vec::new() })
+        Ok(Self {
+            trusted,
+            subjects: roots.subjects(),
+            issuers: roots.roots,
+            non_issuers: Vec::new(),
+        })
     }
 
     /// Returns a verifier that respects each trusted certificate's [`Marking`]. A client whose own certificate is trusted
     /// could otherwise name itself `root`.
     pub(super) fn for_users(trusted: Vec<CertificateDer<'static>>) -> Result<Self, Error> {
-        let (authorities, others) = trusted.iter().cloned().partition(|trusted| Marking::of(trusted).may_issue());
+        let (authorities, others) = trusted
+            .iter()
+            .cloned()
+            .partition(|trusted| Marking::of(trusted).may_issue());
         let issuers = Self::new(authorities)?.issuers;
         let non_issuers = Self::new(others)?.issuers;
-        Ok(Self { issuers, non_issuers, ..Self::new(trusted)? })
+        Ok(Self {
+            issuers,
+            non_issuers,
+            ..Self::new(trusted)?
+        })
     }
 
     fn verify(
@@ -67,18 +81,28 @@ impl Verifier {
                 Err(error) => return Err(fault(error)),
             }
         } else {
-            let algorithms: Vec<_> =
-                ALGORITHMS.all.iter().map(|&algorithm| OriginalSignature { leaf: &leaf, algorithm }).collect();
+            let algorithms: Vec<_> = ALGORITHMS
+                .all
+                .iter()
+                .map(|&algorithm| OriginalSignature {
+                    leaf: &leaf,
+                    algorithm,
+                })
+                .collect();
             let algorithms: Vec<&dyn SignatureVerificationAlgorithm> =
                 algorithms.iter().map(|algorithm| algorithm as _).collect();
             let find_chain = |anchors: &[TrustAnchor<'_>]| {
-                parsed.verify_for_usage(&algorithms, anchors, intermediates, now, usage, None, None).map(drop)
+                parsed
+                    .verify_for_usage(&algorithms, anchors, intermediates, now, usage, None, None)
+                    .map(drop)
             };
 
             match find_chain(&self.issuers) {
                 Ok(()) => {}
                 Err(_) if find_chain(&self.non_issuers).is_ok() => {
-                    return Err(CertificateError::Other(OtherError(Arc::new(NotAnAuthority))));
+                    return Err(CertificateError::Other(OtherError(Arc::new(
+                        NotAnAuthority,
+                    ))));
                 }
                 Err(error) => return Err(fault(error)),
             }
@@ -89,7 +113,9 @@ impl Verifier {
 
 fn fault(error: webpki::Error) -> CertificateError {
     match error {
-        webpki::Error::CertExpired { .. } | webpki::Error::InvalidCertValidity => CertificateError::Expired,
+        webpki::Error::CertExpired { .. } | webpki::Error::InvalidCertValidity => {
+            CertificateError::Expired
+        }
         webpki::Error::CertNotValidYet { .. } => CertificateError::NotValidYet,
         webpki::Error::UnknownIssuer => CertificateError::UnknownIssuer,
         webpki::Error::InvalidSignatureForPublicKey => CertificateError::BadSignature,

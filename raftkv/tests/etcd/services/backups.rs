@@ -36,12 +36,33 @@ impl Single {
     async fn start(program: PathBuf, directory: &Path, data: &str, peers: &str) -> Result<Self> {
         let (port, mut command) = (free_port(), Command::new(&program));
         let url = format!("http://127.0.0.1:{port}");
-        command.args((program == raftkv()).then_some("server")).args(["--data-dir", data]).current_dir(directory);
-        command.args(["--listen-client-urls", &url, "--advertise-client-urls", &url, "--listen-peer-urls", peers]);
-        command.args(["--initial-advertise-peer-urls", peers, "--initial-cluster", &format!("default={peers}")]);
-        let process =
-            command.stdin(Stdio::null()).stderr(File::create(directory.join(format!("{data}.log")))?).spawn()?;
-        let server = Self { process, url, client: Client::at(format!("127.0.0.1:{port}").parse()?) };
+        command
+            .args((program == raftkv()).then_some("server"))
+            .args(["--data-dir", data])
+            .current_dir(directory);
+        command.args([
+            "--listen-client-urls",
+            &url,
+            "--advertise-client-urls",
+            &url,
+            "--listen-peer-urls",
+            peers,
+        ]);
+        command.args([
+            "--initial-advertise-peer-urls",
+            peers,
+            "--initial-cluster",
+            &format!("default={peers}"),
+        ]);
+        let process = command
+            .stdin(Stdio::null())
+            .stderr(File::create(directory.join(format!("{data}.log")))?)
+            .spawn()?;
+        let server = Self {
+            process,
+            url,
+            client: Client::at(format!("127.0.0.1:{port}").parse()?),
+        };
         let ready = async {
             while server.client.all().await.is_err() {
                 host::sleep(TICK / 5).await;
@@ -56,7 +77,9 @@ impl Single {
         let peers = peer_url();
         snapshot(
             directory,
-            &format!("restore backup.db --data-dir {data} --initial-cluster default={peers} {options}"),
+            &format!(
+                "restore backup.db --data-dir {data} --initial-cluster default={peers} {options}"
+            ),
         )?;
         Self::start(raftkv(), directory, data, &peers).await
     }
@@ -68,9 +91,12 @@ impl Single {
         for number in 0..extra_keys {
             self.client.put(&[b'k', number], &[number], 0).await?;
         }
-        for (key, value, lease) in
-            [(&b"a"[..], &b"1"[..], 0), (b"\0\xff", &[7; 100_000], 7), (b"b", b"", 0), (b"a", b"2", 0)]
-        {
+        for (key, value, lease) in [
+            (&b"a"[..], &b"1"[..], 0),
+            (b"\0\xff", &[7; 100_000], 7),
+            (b"b", b"", 0),
+            (b"a", b"2", 0),
+        ] {
             self.client.put(key, value, lease).await?;
         }
         Ok(())
@@ -78,10 +104,19 @@ impl Single {
 
     /// Returns the first response with events, or the cancellation, of a watch on the key `a`.
     async fn watch(&self, start_revision: i64) -> Result<WatchResponse> {
-        let create =
-            RequestUnion::CreateRequest(WatchCreateRequest { key: "a".into(), start_revision, ..Default::default() });
-        let requests = stream::iter([WatchRequest { request_union: Some(create) }]).chain(stream::pending());
-        let mut responses = WatchClient::new(self.client.0.clone()).watch(requests).await?.into_inner();
+        let create = RequestUnion::CreateRequest(WatchCreateRequest {
+            key: "a".into(),
+            start_revision,
+            ..Default::default()
+        });
+        let requests = stream::iter([WatchRequest {
+            request_union: Some(create),
+        }])
+        .chain(stream::pending());
+        let mut responses = WatchClient::new(self.client.0.clone())
+            .watch(requests)
+            .await?
+            .into_inner();
         while let Some(response) = host::timeout(TIMEOUT, responses.message()).await?? {
             if response.canceled || !response.events.is_empty() {
                 return Ok(response);
@@ -91,7 +126,11 @@ impl Single {
     }
 
     async fn cluster_id(&self) -> Result<u64> {
-        let response = self.client.leases().lease_grant(LeaseGrantRequest { id: 0, ttl: 600 }).await?;
+        let response = self
+            .client
+            .leases()
+            .lease_grant(LeaseGrantRequest { id: 0, ttl: 600 })
+            .await?;
         Ok(response.into_inner().header.unwrap_or_default().cluster_id)
     }
 }
@@ -103,7 +142,11 @@ fn peer_url() -> String {
 /// Runs a subcommand of `raftkv snapshot`, and returns its output as the value or as the error.
 fn snapshot(directory: &Path, arguments: &str) -> Result<String> {
     let mut command = Command::new(raftkv());
-    let output = command.arg("snapshot").args(arguments.split_whitespace()).current_dir(directory).output()?;
+    let output = command
+        .arg("snapshot")
+        .args(arguments.split_whitespace())
+        .current_dir(directory)
+        .output()?;
     anyhow::ensure!(output.status.success(), text(&output));
     Ok(text(&output))
 }
@@ -114,24 +157,42 @@ async fn a_backup_restores_keys_revisions_and_leases_into_a_new_cluster() -> Res
     let (directory, mut file) = (directory.path(), Vec::new());
     let old = Single::start(raftkv(), directory, "old", &peer_url()).await?;
     old.fill(0).await?;
-    let responses = MaintenanceClient::new(old.client.0.clone()).snapshot(SnapshotRequest {}).await?.into_inner();
+    let responses = MaintenanceClient::new(old.client.0.clone())
+        .snapshot(SnapshotRequest {})
+        .await?
+        .into_inner();
     let responses: Vec<_> = responses.try_collect().await?;
-    responses.iter().for_each(|response| file.extend(&response.blob));
-    assert!(responses.len() > 3 && file.len() % 512 == 32, "etcdctl requires this size");
-    assert_eq!(responses[0].remaining_bytes as usize + responses[0].blob.len(), file.len() - 32);
-    assert_eq!(Sha256::digest(&file[..file.len() - 32])[..], file[file.len() - 32..]);
+    responses
+        .iter()
+        .for_each(|response| file.extend(&response.blob));
+    assert!(
+        responses.len() > 3 && file.len() % 512 == 32,
+        "etcdctl requires this size"
+    );
+    assert_eq!(
+        responses[0].remaining_bytes as usize + responses[0].blob.len(),
+        file.len() - 32
+    );
+    assert_eq!(
+        Sha256::digest(&file[..file.len() - 32])[..],
+        file[file.len() - 32..]
+    );
     fs::write(directory.join("backup.db"), file)?;
     let (keys, revision) = old.client.all().await?;
 
     let new = Single::restore(directory, "new", "").await?;
     assert_eq!(new.client.all().await?, (keys.clone(), revision));
     assert!((690..=700).contains(&new.client.ttl(8).await?));
-    assert_eq!(new.watch(revision).await?.events[0].kv.as_ref(), keys.get(1));
+    assert_eq!(
+        new.watch(revision).await?.events[0].kv.as_ref(),
+        keys.get(1)
+    );
     assert_ne!(new.cluster_id().await?, old.cluster_id().await?);
     new.client.revoke(7).await?;
     assert_eq!(new.client.all().await?, (keys[1..].to_vec(), revision + 1));
 
-    let bumped = Single::restore(directory, "bumped", "--bump-revision 1000 --mark-compacted").await?;
+    let bumped =
+        Single::restore(directory, "bumped", "--bump-revision 1000 --mark-compacted").await?;
     assert_eq!(bumped.client.all().await?, (keys, revision + 1000));
     assert!(bumped.watch(revision + 1).await?.compact_revision >= revision + 1000);
     Ok(())
@@ -142,11 +203,20 @@ async fn import_from(program: PathBuf) -> Result<()> {
     let source = Single::start(program, directory.path(), "source", &peer_url()).await?;
     source.fill(50).await?;
     let import = format!("import backup.db --from {}", source.url);
-    assert_eq!(snapshot(directory.path(), &import)?, "imported 53 keys and 2 leases at revision 55 into backup.db\n");
-    assert!(snapshot(directory.path(), &import).unwrap_err().to_string().contains("already exists"));
+    assert_eq!(
+        snapshot(directory.path(), &import)?,
+        "imported 53 keys and 2 leases at revision 55 into backup.db\n"
+    );
+    assert!(snapshot(directory.path(), &import)
+        .unwrap_err()
+        .to_string()
+        .contains("already exists"));
     let new = Single::restore(directory.path(), "new", "").await?;
     assert_eq!(new.client.all().await?, source.client.all().await?);
-    assert!((590..=600).contains(&new.client.ttl(7).await?) && (690..=700).contains(&new.client.ttl(8).await?));
+    assert!(
+        (590..=600).contains(&new.client.ttl(7).await?)
+            && (690..=700).contains(&new.client.ttl(8).await?)
+    );
     assert_eq!(new.client.put(b"a", b"3", 0).await?, 56);
     Ok(())
 }
@@ -168,31 +238,76 @@ fn bad_files_and_options_are_refused_and_leave_nothing_behind() -> Result<()> {
     let directory = TempDir::new()?;
     let directory = directory.path();
     let edited = |from: &[u8], to: &[u8]| {
-        let (mut file, at) = (FORMAT_1.to_vec(), FORMAT_1.windows(from.len()).position(|bytes| bytes == from).unwrap());
+        let (mut file, at) = (
+            FORMAT_1.to_vec(),
+            FORMAT_1
+                .windows(from.len())
+                .position(|bytes| bytes == from)
+                .unwrap(),
+        );
         file[at..at + to.len()].copy_from_slice(to);
         file
     };
     let bbolt = [&[0; 16][..], &0xED0C_DAED_u32.to_le_bytes(), &[0; 524]].concat();
     for (file, options, expected) in [
         (edited(b"hello", b"jello"), "", "checksum does not match"),
-        (FORMAT_1[..300].to_vec(), "--skip-hash-check", "no complete backup has 300 bytes"),
-        (edited(b"}\n\0", b"}\n\xff"), "--skip-hash-check", "longer than the file"),
-        (edited(b"\"format\":1", b"\"format\":2"), "--skip-hash-check", "has format 2"),
-        (edited(b"\"revision\":4", b"\"revision\":2"), "--skip-hash-check", "in a backup of revision 2"),
+        (
+            FORMAT_1[..300].to_vec(),
+            "--skip-hash-check",
+            "no complete backup has 300 bytes",
+        ),
+        (
+            edited(b"}\n\0", b"}\n\xff"),
+            "--skip-hash-check",
+            "longer than the file",
+        ),
+        (
+            edited(b"\"format\":1", b"\"format\":2"),
+            "--skip-hash-check",
+            "has format 2",
+        ),
+        (
+            edited(b"\"revision\":4", b"\"revision\":2"),
+            "--skip-hash-check",
+            "in a backup of revision 2",
+        ),
         (Vec::new(), "", "not a backup of raftkv"),
         (bbolt, "", "a snapshot of etcd"),
         (FORMAT_1.to_vec(), "--bump-revision 5", "--mark-compacted"),
-        (FORMAT_1.to_vec(), "--bump-revision 9223372036854775807 --mark-compacted", "exceeds"),
-        (FORMAT_1.to_vec(), "--name x --initial-cluster y=http://127.0.0.1:1", "--initial-cluster"),
+        (
+            FORMAT_1.to_vec(),
+            "--bump-revision 9223372036854775807 --mark-compacted",
+            "exceeds",
+        ),
+        (
+            FORMAT_1.to_vec(),
+            "--name x --initial-cluster y=http://127.0.0.1:1",
+            "--initial-cluster",
+        ),
     ] {
         fs::write(directory.join("backup.db"), file)?;
-        let error = snapshot(directory, &format!("restore backup.db --data-dir data {options}")).unwrap_err();
+        let error = snapshot(
+            directory,
+            &format!("restore backup.db --data-dir data {options}"),
+        )
+        .unwrap_err();
         assert!(error.to_string().contains(expected), "{error}");
         assert_eq!(fs::read_dir(directory)?.count(), 1, "{error}");
     }
-    let status: serde_json::Value = serde_json::from_str(&snapshot(directory, "status backup.db -w json")?)?;
-    assert_eq!([&status["revision"], &status["totalKey"], &status["totalLease"]], [4, 2, 1]);
+    let status: serde_json::Value =
+        serde_json::from_str(&snapshot(directory, "status backup.db -w json")?)?;
+    assert_eq!(
+        [
+            &status["revision"],
+            &status["totalKey"],
+            &status["totalLease"]
+        ],
+        [4, 2, 1]
+    );
     snapshot(directory, "restore backup.db --data-dir data")?;
-    assert!(snapshot(directory, "restore backup.db --data-dir data").unwrap_err().to_string().contains("not empty"));
+    assert!(snapshot(directory, "restore backup.db --data-dir data")
+        .unwrap_err()
+        .to_string()
+        .contains("not empty"));
     Ok(())
 }

@@ -4,8 +4,8 @@ use futures_util::{stream, StreamExt};
 use raftkv::etcd::api::auth_client::AuthClient;
 use raftkv::etcd::api::watch_client::WatchClient;
 use raftkv::etcd::api::{
-    AuthEnableRequest, AuthUserAddRequest, AuthUserGrantRoleRequest, LeaseKeepAliveRequest, UserAddOptions,
-    WatchRequest,
+    AuthEnableRequest, AuthUserAddRequest, AuthUserGrantRoleRequest, LeaseKeepAliveRequest,
+    UserAddOptions, WatchRequest,
 };
 
 use super::*;
@@ -19,8 +19,13 @@ fn an_isolated_leader_ends_the_streams_that_require_a_leader() {
     simulate(3, &split(3, 1, 10), |_| async move {
         let mut request = tonic::Request::new(stream::pending::<WatchRequest>());
         request.metadata_mut().insert("hasleader", "true".parse()?);
-        let mut responses = WatchClient::new(Client::to(1).0).watch(request).await?.into_inner();
-        let error = host::timeout(7 * SECOND, responses.message()).await?.expect_err("the stream ends with an error");
+        let mut responses = WatchClient::new(Client::to(1).0)
+            .watch(request)
+            .await?
+            .into_inner();
+        let error = host::timeout(7 * SECOND, responses.message())
+            .await?
+            .expect_err("the stream ends with an error");
         assert_eq!(error.message(), "etcdserver: no leader");
         Ok(())
     });
@@ -32,8 +37,19 @@ fn an_isolated_server_answers_serializable_reads() {
         let client = Client::to(1);
         client.put(b"key", b"", 0).await?;
         servers.until(4.0).await;
-        let request = RangeRequest { key: "key".into(), serializable: true, ..RangeRequest::default() };
-        assert_eq!(KvClient::new(client.0).range(request).await?.into_inner().count, 1);
+        let request = RangeRequest {
+            key: "key".into(),
+            serializable: true,
+            ..RangeRequest::default()
+        };
+        assert_eq!(
+            KvClient::new(client.0)
+                .range(request)
+                .await?
+                .into_inner()
+                .count,
+            1
+        );
         Ok(())
     });
 }
@@ -44,15 +60,34 @@ fn a_server_that_has_yet_to_join_relays_no_anonymous_renewal() {
     simulate(3, &split(0, 3, 4), |servers| async move {
         let (leader, root) = (Client::to(1), || "root".to_owned());
         leader.grant(7, 60).await?;
-        let (mut auth, options) = (AuthClient::new(leader.0), Some(UserAddOptions { no_password: true }));
-        auth.user_add(AuthUserAddRequest { name: root(), options, ..Default::default() }).await?;
-        auth.user_grant_role(AuthUserGrantRoleRequest { user: root(), role: root() }).await?;
+        let (mut auth, options) = (
+            AuthClient::new(leader.0),
+            Some(UserAddOptions { no_password: true }),
+        );
+        auth.user_add(AuthUserAddRequest {
+            name: root(),
+            options,
+            ..Default::default()
+        })
+        .await?;
+        auth.user_grant_role(AuthUserGrantRoleRequest {
+            user: root(),
+            role: root(),
+        })
+        .await?;
         auth.auth_enable(AuthEnableRequest {}).await?;
         servers.until(3.9).await;
         assert_eq!(servers.handle(3).applied_index(), 0);
         let requests = stream::iter([LeaseKeepAliveRequest { id: 7 }]).chain(stream::pending());
-        let mut responses = Client::to(3).leases().lease_keep_alive(requests).await?.into_inner();
-        let error = responses.message().await.expect_err("the client is anonymous");
+        let mut responses = Client::to(3)
+            .leases()
+            .lease_keep_alive(requests)
+            .await?
+            .into_inner();
+        let error = responses
+            .message()
+            .await
+            .expect_err("the client is anonymous");
         assert_eq!(error.message(), "etcdserver: user name is empty");
         Ok(())
     });

@@ -11,15 +11,27 @@ use super::*;
 impl Client {
     /// Renews leases on one stream, and returns the TTL of each.
     async fn renew(&self, ids: &[i64]) -> Result<Vec<i64>> {
-        let requests: Vec<_> = ids.iter().map(|id| LeaseKeepAliveRequest { id: *id }).collect();
-        let responses = self.leases().lease_keep_alive(stream::iter(requests)).await?.into_inner();
+        let requests: Vec<_> = ids
+            .iter()
+            .map(|id| LeaseKeepAliveRequest { id: *id })
+            .collect();
+        let responses = self
+            .leases()
+            .lease_keep_alive(stream::iter(requests))
+            .await?
+            .into_inner();
         let responses: Vec<_> = responses.try_collect().await?;
         assert!(responses.iter().map(|response| &response.id).eq(ids));
         Ok(responses.iter().map(|response| response.ttl).collect())
     }
 
     pub(super) async fn ttl(&self, id: i64) -> Result<i64> {
-        Ok(self.leases().lease_time_to_live(LeaseTimeToLiveRequest { id, keys: false }).await?.into_inner().ttl)
+        Ok(self
+            .leases()
+            .lease_time_to_live(LeaseTimeToLiveRequest { id, keys: false })
+            .await?
+            .into_inner()
+            .ttl)
     }
 
     /// Checks that the only key disappears between `ttl` seconds and half a second more from now.
@@ -48,11 +60,17 @@ fn renewals_through_a_follower_cost_no_log_entry() {
         let start = host::now();
         assert_eq!(client.renew(&[7; 2500]).await?, [2; 2500]);
         assert_eq!(client.ttl(8).await?, -1);
-        assert!(host::now() - start < SECOND / 5, "a burst and an unknown lease are answered at once");
+        assert!(
+            host::now() - start < SECOND / 5,
+            "a burst and an unknown lease are answered at once"
+        );
         assert_eq!(servers.handle(1).applied_index(), index);
         client.renew(&[7]).await?;
         client.expect_expiry(2).await?;
-        assert_eq!((client.renew(&[7]).await?, client.ttl(7).await?), (vec![0], -1));
+        assert_eq!(
+            (client.renew(&[7]).await?, client.ttl(7).await?),
+            (vec![0], -1)
+        );
         Ok(())
     });
 }
@@ -85,19 +103,26 @@ fn a_lease_that_is_granted_again_has_its_full_ttl() {
 
 #[test]
 fn an_isolated_leader_renews_nothing_and_its_successor_starts_over() {
-    simulate(3, &[(4, Fault::Split(vec!["1".into()], 2 * SECOND))], |servers| async move {
-        let (isolated, other) = (Client::to(1), Client::to(2));
-        servers.until(2.0).await;
-        isolated.grant(7, 3).await?;
-        isolated.put(b"key", b"", 7).await?;
-        servers.until(4.01).await;
-        assert!(!matches!(host::timeout(3 * SECOND / 2, isolated.renew(&[7])).await, Ok(Ok(_))));
-        servers.until(6.9).await;
-        assert_eq!(other.keys().await?, ["key"]);
-        servers.until(8.5).await;
-        assert_eq!(other.keys().await?.len(), 0);
-        Ok(())
-    });
+    simulate(
+        3,
+        &[(4, Fault::Split(vec!["1".into()], 2 * SECOND))],
+        |servers| async move {
+            let (isolated, other) = (Client::to(1), Client::to(2));
+            servers.until(2.0).await;
+            isolated.grant(7, 3).await?;
+            isolated.put(b"key", b"", 7).await?;
+            servers.until(4.01).await;
+            assert!(!matches!(
+                host::timeout(3 * SECOND / 2, isolated.renew(&[7])).await,
+                Ok(Ok(_))
+            ));
+            servers.until(6.9).await;
+            assert_eq!(other.keys().await?, ["key"]);
+            servers.until(8.5).await;
+            assert_eq!(other.keys().await?.len(), 0);
+            Ok(())
+        },
+    );
 }
 
 #[test]
@@ -106,29 +131,55 @@ fn a_deposed_leaders_decision_cannot_end_a_renewed_lease() {
         let client = Client::to(3);
         client.grant(7, 60).await?;
         client.renew(&[7]).await?;
-        let (store, name) = (servers.handle(1).state_machine().load().store, Str::literal("leases/epoch"));
-        let guards = Seq::from([Guard { version: store.meta.at(&name)?.version, name }]);
-        let expire = Action::Expire { lease: 7, renewals: 0, grant: store.leases.at(&7)?.grant };
+        let (store, name) = (
+            servers.handle(1).state_machine().load().store,
+            Str::literal("leases/epoch"),
+        );
+        let guards = Seq::from([Guard {
+            version: store.meta.at(&name)?.version,
+            name,
+        }]);
+        let expire = Action::Expire {
+            lease: 7,
+            renewals: 0,
+            grant: store.leases.at(&7)?.grant,
+        };
         servers.make_leader(2).await;
         assert_eq!(client.renew(&[7]).await?, [60]);
-        let outcome = servers.handle(1).run(Command { guards, ..raftkv::store::single(expire) }).await?;
-        assert_eq!((outcome.failure, client.ttl(7).await?), (Failure::Stale, 59));
+        let outcome = servers
+            .handle(1)
+            .run(Command {
+                guards,
+                ..raftkv::store::single(expire)
+            })
+            .await?;
+        assert_eq!(
+            (outcome.failure, client.ttl(7).await?),
+            (Failure::Stale, 59)
+        );
         Ok(())
     });
 }
 
 #[test]
 fn a_lagging_follower_does_not_report_a_revoked_lease() {
-    simulate(3, &[(3, Fault::Split(vec!["3".into()], SECOND))], |servers| async move {
-        let (leader, lagging) = (Client::to(1), Client::to(3));
-        leader.grant(7, 60).await?;
-        assert_eq!(lagging.ttl(7).await?, 59);
-        servers.until(3.1).await;
-        leader.revoke(7).await?;
-        let mut leases = lagging.leases();
-        let listed = leases.lease_leases(raftkv::etcd::api::LeaseLeasesRequest {});
-        let (ttl, renewed, listed) = tokio::join!(lagging.ttl(7), lagging.renew(&[7]), listed);
-        assert_eq!((ttl?, renewed?, listed?.into_inner().leases), (-1, vec![0], vec![]));
-        Ok(())
-    });
+    simulate(
+        3,
+        &[(3, Fault::Split(vec!["3".into()], SECOND))],
+        |servers| async move {
+            let (leader, lagging) = (Client::to(1), Client::to(3));
+            leader.grant(7, 60).await?;
+            assert_eq!(lagging.ttl(7).await?, 59);
+            servers.until(3.1).await;
+            leader.revoke(7).await?;
+            let mut leases = lagging.leases();
+            let listed = leases.lease_leases(raftkv::etcd::api::LeaseLeasesRequest {});
+            let (ttl, renewed, listed) = tokio::join!(lagging.ttl(7), lagging.renew(&[7]), listed);
+            assert_eq!(
+                (ttl?, renewed?, listed?.into_inner().leases),
+                (-1, vec![0], vec![])
+            );
+            Ok(())
+        },
+    );
 }

@@ -53,11 +53,16 @@ pub struct History {
 }
 
 pub fn name(object: &Value) -> String {
-    object["metadata"]["name"].as_str().unwrap_or_default().to_owned()
+    object["metadata"]["name"]
+        .as_str()
+        .unwrap_or_default()
+        .to_owned()
 }
 
 pub fn version(object: &Value) -> i64 {
-    let version = object["metadata"]["resourceVersion"].as_str().and_then(|version| version.parse().ok());
+    let version = object["metadata"]["resourceVersion"]
+        .as_str()
+        .and_then(|version| version.parse().ok());
     version.expect("each object and list has a numeric resourceVersion")
 }
 
@@ -65,9 +70,19 @@ impl Watch {
     /// Applies the events to the list, as an informer does. Returns an error if an event does not fit.
     fn replay(&self) -> Result<List> {
         let mut list = self.list.clone();
-        for event @ Event { change, name, version } in &self.events {
-            let is_next = *version > list.version || *change == Change::Bookmark && *version == list.version;
-            ensure!(is_next, "{event:?} is repeated or out of order: it came after version {}", list.version);
+        for event @ Event {
+            change,
+            name,
+            version,
+        } in &self.events
+        {
+            let is_next =
+                *version > list.version || *change == Change::Bookmark && *version == list.version;
+            ensure!(
+                is_next,
+                "{event:?} is repeated or out of order: it came after version {}",
+                list.version
+            );
             list.version = *version;
             let fits = match change {
                 Change::Added => list.objects.insert(name.clone(), *version).is_none(),
@@ -84,28 +99,67 @@ impl Watch {
 impl History {
     /// Returns the version up to which the watcher has seen everything.
     pub fn position(&self) -> i64 {
-        self.watches.last().map_or(0, |watch| watch.events.last().map_or(watch.list.version, |event| event.version))
+        self.watches.last().map_or(0, |watch| {
+            watch
+                .events
+                .last()
+                .map_or(watch.list.version, |event| event.version)
+        })
     }
 
     pub fn check(&self) -> Result<()> {
-        ensure!(self.stale_lists.is_empty(), "consistent lists have missed the writes {:?}", self.stale_lists);
-        for list in self.watches.iter().map(|watch| &watch.list).chain([&self.last]) {
-            for (name, version) in self.writes.iter().filter(|(_, version)| *version <= list.version) {
-                let is_kept =
-                    list.objects.get(name).map_or(self.deletions.contains_key(name), |found| found >= version);
-                ensure!(is_kept, "version {version} of {name} is lost from the list at version {}", list.version);
+        ensure!(
+            self.stale_lists.is_empty(),
+            "consistent lists have missed the writes {:?}",
+            self.stale_lists
+        );
+        for list in self
+            .watches
+            .iter()
+            .map(|watch| &watch.list)
+            .chain([&self.last])
+        {
+            for (name, version) in self
+                .writes
+                .iter()
+                .filter(|(_, version)| *version <= list.version)
+            {
+                let is_kept = list
+                    .objects
+                    .get(name)
+                    .map_or(self.deletions.contains_key(name), |found| found >= version);
+                ensure!(
+                    is_kept,
+                    "version {version} of {name} is lost from the list at version {}",
+                    list.version
+                );
             }
         }
         for name in self.last.objects.keys() {
-            ensure!(self.deletions.get(name) != Some(&true), "the deletion of {name} is lost");
+            ensure!(
+                self.deletions.get(name) != Some(&true),
+                "the deletion of {name} is lost"
+            );
         }
         let mut informer = List::default();
         for watch in &self.watches {
             informer = watch.replay()?;
-            let seen = BTreeSet::from_iter(watch.events.iter().map(|event| (&event.name, event.version)));
+            let seen = BTreeSet::from_iter(
+                watch
+                    .events
+                    .iter()
+                    .map(|event| (&event.name, event.version)),
+            );
             let covered = watch.list.version + 1..=informer.version;
-            for (name, version) in self.writes.iter().filter(|(_, version)| covered.contains(version)) {
-                ensure!(seen.contains(&(name, *version)), "the event for version {version} of {name} is lost");
+            for (name, version) in self
+                .writes
+                .iter()
+                .filter(|(_, version)| covered.contains(version))
+            {
+                ensure!(
+                    seen.contains(&(name, *version)),
+                    "the event for version {version} of {name} is lost"
+                );
             }
         }
         for name in informer.objects.keys().chain(self.last.objects.keys()) {
@@ -121,11 +175,26 @@ impl History {
 
 impl fmt::Display for History {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let deletions = self.deletions.values().filter(|is_acknowledged| **is_acknowledged).count();
-        let events =
-            self.watches.iter().flat_map(|watch| &watch.events).filter(|event| event.change != Change::Bookmark);
-        let (writes, events, lists) = (self.writes.len() + deletions, events.count(), self.watches.len());
-        write!(f, "{writes} acknowledged writes, {events} watch events, {} further lists", lists.saturating_sub(1))
+        let deletions = self
+            .deletions
+            .values()
+            .filter(|is_acknowledged| **is_acknowledged)
+            .count();
+        let events = self
+            .watches
+            .iter()
+            .flat_map(|watch| &watch.events)
+            .filter(|event| event.change != Change::Bookmark);
+        let (writes, events, lists) = (
+            self.writes.len() + deletions,
+            events.count(),
+            self.watches.len(),
+        );
+        write!(
+            f,
+            "{writes} acknowledged writes, {events} watch events, {} further lists",
+            lists.saturating_sub(1)
+        )
     }
 }
 
@@ -137,18 +206,35 @@ mod tests {
     fn verdict(events: &str, last: &[(&str, i64)]) -> String {
         let event = |text: &str| {
             let kind = "+~-@".find(&text[..1]).expect("the type is known");
-            let change = [Change::Added, Change::Modified, Change::Deleted, Change::Bookmark][kind];
-            Event { change, name: text[1..2].to_owned(), version: text[2..].parse().expect("the version is a number") }
+            let change = [
+                Change::Added,
+                Change::Modified,
+                Change::Deleted,
+                Change::Bookmark,
+            ][kind];
+            Event {
+                change,
+                name: text[1..2].to_owned(),
+                version: text[2..].parse().expect("the version is a number"),
+            }
         };
         let owned = |(name, version): &(&str, i64)| ((*name).to_owned(), *version);
         let history = History {
             writes: [("a", 2), ("a", 3), ("b", 4)].iter().map(owned).collect(),
             deletions: [("b".to_owned(), true)].into(),
             stale_lists: Vec::new(),
-            watches: vec![Watch { list: List::default(), events: events.split(' ').map(event).collect() }],
-            last: List { version: 5, objects: last.iter().map(owned).collect() },
+            watches: vec![Watch {
+                list: List::default(),
+                events: events.split(' ').map(event).collect(),
+            }],
+            last: List {
+                version: 5,
+                objects: last.iter().map(owned).collect(),
+            },
         };
-        history.check().map_or_else(|error| error.to_string(), |()| "passed".to_owned())
+        history
+            .check()
+            .map_or_else(|error| error.to_string(), |()| "passed".to_owned())
     }
 
     #[test]
@@ -162,7 +248,11 @@ mod tests {
             ("+a2 ~a3 ~a3 +b4 -b5", current, "is repeated"),
             ("+a2 @_3 ~a3 +b4 -b5", current, "out of order"),
             ("~a3 +b4 -b5", current, "an event is lost or repeated"),
-            ("+a2 +b4 -b5", current, "the event for version 3 of a is lost"),
+            (
+                "+a2 +b4 -b5",
+                current,
+                "the event for version 3 of a is lost",
+            ),
             ("+a2 ~a3 +b4 @_5", current, "an event is lost: b"),
         ] {
             let verdict = verdict(events, last);

@@ -45,10 +45,25 @@ struct Client {
 
 impl Workload {
     /// Starts the clients. The writers run until `stop` is set.
-    pub fn start(api: &HttpClient, resource: &'static str, seed: u64, stop: &Arc<AtomicBool>) -> Self {
+    pub fn start(
+        api: &HttpClient,
+        resource: &'static str,
+        seed: u64,
+        stop: &Arc<AtomicBool>,
+    ) -> Self {
         let collection = format!("/api/v1/namespaces/{NAMESPACE}/{resource}");
-        let client = Client { api: api.clone(), collection, history: Arc::default() };
-        let writer = |id| tokio::spawn(client.clone().write(id, Rng::with_seed(seed ^ id << 32), stop.clone()));
+        let client = Client {
+            api: api.clone(),
+            collection,
+            history: Arc::default(),
+        };
+        let writer = |id| {
+            tokio::spawn(
+                client
+                    .clone()
+                    .write(id, Rng::with_seed(seed ^ id << 32), stop.clone()),
+            )
+        };
         Self {
             resource,
             writers: (0..WRITERS).map(writer).collect(),
@@ -61,43 +76,84 @@ impl Workload {
     pub async fn wait_for_progress(&self, servers: &mut Servers) -> Result<()> {
         let count = || self.client.history.lock().writes.len();
         let (before, goal) = (count(), format!("a write of {} succeeds", self.resource));
-        servers.until(&goal, async || (count() > before).then_some(()).context("none has")).await
+        servers
+            .until(&goal, async || {
+                (count() > before).then_some(()).context("none has")
+            })
+            .await
     }
 
     /// Waits until the stopped writers have finished and the watcher has seen all writes. Returns the history.
     pub async fn finish(self, servers: &mut Servers) -> Result<History> {
-        let Self { resource, client, writers, watcher } = self;
+        let Self {
+            resource,
+            client,
+            writers,
+            watcher,
+        } = self;
         try_join_all(writers).await?;
         let marker = json!({"metadata": {"name": "last"}});
-        let last = version(&super::create(servers, &client.api, &client.collection, &marker).await?);
+        let last =
+            version(&super::create(servers, &client.api, &client.collection, &marker).await?);
         let position = || client.history.lock().position();
-        let has_arrived =
-            async || (position() >= last).then_some(()).with_context(|| format!("it is at {}", position()));
-        servers.until(&format!("the watch of {resource} reaches version {last}"), has_arrived).await?;
+        let has_arrived = async || {
+            (position() >= last)
+                .then_some(())
+                .with_context(|| format!("it is at {}", position()))
+        };
+        servers
+            .until(
+                &format!("the watch of {resource} reaches version {last}"),
+                has_arrived,
+            )
+            .await?;
         watcher.abort();
         let _ = watcher.await;
         let query = format!("resourceVersion={}&resourceVersionMatch=Exact", position());
-        let list = servers.until(&format!("the {resource} are listed"), async || client.list(&query).await).await?;
+        let list = servers
+            .until(&format!("the {resource} are listed"), async || {
+                client.list(&query).await
+            })
+            .await?;
         let history = std::mem::take(&mut *client.history.lock());
-        Ok(History { last: list, ..history })
+        Ok(History {
+            last: list,
+            ..history
+        })
     }
 }
 
 impl Client {
     async fn request(&self, method: &str, suffix: &str, body: &Value) -> Result<Value> {
-        timeout(REQUEST_TIMEOUT, self.api.json(method, &format!("{}{suffix}", self.collection), body)).await?
+        timeout(
+            REQUEST_TIMEOUT,
+            self.api
+                .json(method, &format!("{}{suffix}", self.collection), body),
+        )
+        .await?
     }
 
     async fn list(&self, query: &str) -> Result<List> {
-        let list = self.api.json("GET", &format!("{}?{query}", self.collection), &Value::Null).await?;
+        let list = self
+            .api
+            .json("GET", &format!("{}?{query}", self.collection), &Value::Null)
+            .await?;
         let items = list["items"].as_array().context("the list has no items")?;
-        Ok(List { version: version(&list), objects: items.iter().map(|item| (name(item), version(item))).collect() })
+        Ok(List {
+            version: version(&list),
+            objects: items
+                .iter()
+                .map(|item| (name(item), version(item)))
+                .collect(),
+        })
     }
 
     async fn write(self, id: u64, mut rng: Rng, stop: Arc<AtomicBool>) {
         for number in (0..).take_while(|_| !stop.load(Ordering::Relaxed)) {
             // After an error, the object's state is unknown, so the writer leaves it alone.
-            let _ = self.write_object(format!("object-{id}-{number}"), &mut rng).await;
+            let _ = self
+                .write_object(format!("object-{id}-{number}"), &mut rng)
+                .await;
         }
     }
 
@@ -107,12 +163,26 @@ impl Client {
         for step in 0..rng.u32(1..4) {
             sleep(THINK_TIME).await;
             object["metadata"]["labels"] = json!({"step": step.to_string()});
-            let (method, suffix) = if step == 0 { ("POST", "") } else { ("PUT", path.as_str()) };
+            let (method, suffix) = if step == 0 {
+                ("POST", "")
+            } else {
+                ("PUT", path.as_str())
+            };
             object = self.request(method, suffix, &object).await?;
-            self.history.lock().writes.push((name.clone(), version(&object)));
-            let list = timeout(REQUEST_TIMEOUT, self.list(&format!("fieldSelector=metadata.name%3D{name}"))).await??;
+            self.history
+                .lock()
+                .writes
+                .push((name.clone(), version(&object)));
+            let list = timeout(
+                REQUEST_TIMEOUT,
+                self.list(&format!("fieldSelector=metadata.name%3D{name}")),
+            )
+            .await??;
             if list.objects.get(&name) != Some(&version(&object)) {
-                self.history.lock().stale_lists.push((name.clone(), version(&object)));
+                self.history
+                    .lock()
+                    .stale_lists
+                    .push((name.clone(), version(&object)));
             }
         }
         if rng.bool() {
@@ -127,7 +197,10 @@ impl Client {
     async fn watch(self) {
         loop {
             if let Ok(list) = self.list("").await {
-                self.history.lock().watches.push(Watch { list, events: Vec::new() });
+                self.history.lock().watches.push(Watch {
+                    list,
+                    events: Vec::new(),
+                });
                 while !matches!(self.follow().await, Ok(GONE)) {
                     sleep(THINK_TIME).await;
                 }
@@ -139,7 +212,10 @@ impl Client {
     /// Records the events of one watch request. Returns the status with which it has ended.
     async fn follow(&self) -> Result<u16> {
         let position = self.history.lock().position();
-        let path = format!("{}?watch=1&allowWatchBookmarks=true&resourceVersion={position}", self.collection);
+        let path = format!(
+            "{}?watch=1&allowWatchBookmarks=true&resourceVersion={position}",
+            self.collection
+        );
         let response = self.api.send("GET", &path, &Value::Null).await?;
         let mut lines = response.body.lines();
         while let Some(line) = lines.next_line().await?.filter(|_| response.status == 200) {
@@ -155,8 +231,18 @@ impl Client {
                     return Ok(GONE);
                 }
             };
-            let event = Event { change, name: name(object), version: version(object) };
-            self.history.lock().watches.last_mut().expect("a list precedes each watch").events.push(event);
+            let event = Event {
+                change,
+                name: name(object),
+                version: version(object),
+            };
+            self.history
+                .lock()
+                .watches
+                .last_mut()
+                .expect("a list precedes each watch")
+                .events
+                .push(event);
         }
         Ok(response.status)
     }

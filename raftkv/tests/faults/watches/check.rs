@@ -60,7 +60,10 @@ impl Session {
             let revision = group[0].revision;
             let broken = if revision < self.start {
                 Guarantee::Resumable
-            } else if !group.iter().all(|event| seen.insert((revision, &event.key))) {
+            } else if !group
+                .iter()
+                .all(|event| seen.insert((revision, &event.key)))
+            {
                 Guarantee::Unique
             } else if revision == last {
                 Guarantee::Atomic
@@ -70,10 +73,16 @@ impl Session {
                 last = revision;
                 continue;
             };
-            return Err(Violation(broken, format!("{group:?} came after revision {last}")));
+            return Err(Violation(
+                broken,
+                format!("{group:?} came after revision {last}"),
+            ));
         }
         match self.responses.last() {
-            Some(Response::Compacted(at)) => Err(Violation(Guarantee::Resumable, format!("compacted at {at}"))),
+            Some(Response::Compacted(at)) => Err(Violation(
+                Guarantee::Resumable,
+                format!("compacted at {at}"),
+            )),
             _ => Ok(()),
         }
     }
@@ -84,12 +93,22 @@ impl Session {
         for group in self.groups() {
             let revision = group[0].revision;
             if let Some(missed) = timeline.events(next..=revision - 1, &self.prefix).next() {
-                let broken = if next == self.start { Guarantee::Resumable } else { Guarantee::Reliable };
-                return Err(Violation(broken, format!("revision {revision} came without the earlier {missed:?}")));
+                let broken = if next == self.start {
+                    Guarantee::Resumable
+                } else {
+                    Guarantee::Reliable
+                };
+                return Err(Violation(
+                    broken,
+                    format!("revision {revision} came without the earlier {missed:?}"),
+                ));
             }
             // A watch on a prefix may have got further than those that yield the timeline.
             if revision <= timeline.end() {
-                compare(group, &Vec::from_iter(timeline.events(revision..=revision, &self.prefix).cloned()))?;
+                compare(
+                    group,
+                    &Vec::from_iter(timeline.events(revision..=revision, &self.prefix).cloned()),
+                )?;
             }
             next = revision + 1;
         }
@@ -106,14 +125,18 @@ impl Session {
                     continue;
                 }
                 Response::Compacted(_) => continue,
-                Response::Progress(at) if *at < position => format!("progress to {at} came after revision {position}"),
-                Response::Progress(at) => match timeline.events(position + 1..=*at, &self.prefix).next() {
-                    Some(missed) => format!("progress to {at} came before {missed:?}"),
-                    None => {
-                        position = *at;
-                        continue;
+                Response::Progress(at) if *at < position => {
+                    format!("progress to {at} came after revision {position}")
+                }
+                Response::Progress(at) => {
+                    match timeline.events(position + 1..=*at, &self.prefix).next() {
+                        Some(missed) => format!("progress to {at} came before {missed:?}"),
+                        None => {
+                            position = *at;
+                            continue;
+                        }
                     }
-                },
+                }
             };
             return Err(Violation(Guarantee::Bookmarkable, detail));
         }
@@ -129,14 +152,21 @@ fn compare(delivered: &[Event], expected: &[Event]) -> Result<(), Violation> {
         true if !delivered.is_empty() => Guarantee::Atomic,
         _ => Guarantee::Reliable,
     };
-    Err(Violation(broken, format!("{delivered:?} came instead of {expected:?}")))
+    Err(Violation(
+        broken,
+        format!("{delivered:?} came instead of {expected:?}"),
+    ))
 }
 
 impl<'h> Timeline<'h> {
     /// Takes the largest group of events that any watch on all keys has delivered for each revision.
     fn of(sessions: &'h [Session]) -> Self {
         let mut revisions = BTreeMap::new();
-        for group in sessions.iter().filter(|session| session.prefix.is_empty()).flat_map(Session::groups) {
+        for group in sessions
+            .iter()
+            .filter(|session| session.prefix.is_empty())
+            .flat_map(Session::groups)
+        {
             let known = revisions.entry(group[0].revision).or_insert(group);
             if group.len() > known.len() {
                 *known = group;
@@ -149,16 +179,31 @@ impl<'h> Timeline<'h> {
         self.0.last_key_value().map_or(0, |(revision, _)| *revision)
     }
 
-    fn events<'t>(&'t self, revisions: RangeInclusive<i64>, prefix: &'t str) -> impl Iterator<Item = &'t Event> {
-        let groups = self.0.range(*revisions.start()..).take_while(move |(revision, _)| *revision <= revisions.end());
-        groups.flat_map(|(_, group)| *group).filter(move |event| event.key.starts_with(prefix))
+    fn events<'t>(
+        &'t self,
+        revisions: RangeInclusive<i64>,
+        prefix: &'t str,
+    ) -> impl Iterator<Item = &'t Event> {
+        let groups = self
+            .0
+            .range(*revisions.start()..)
+            .take_while(move |(revision, _)| *revision <= revisions.end());
+        groups
+            .flat_map(|(_, group)| *group)
+            .filter(move |event| event.key.starts_with(prefix))
     }
 
     /// Checks that the events lead from the state `first` to the state `last`.
     fn check_replay(&self, first: &Snapshot, last: &Snapshot) -> Result<(), Violation> {
         let (revisions, mut keys) = (first.revision + 1..=last.revision, first.keys.clone());
-        if let Some(gap) = revisions.clone().find(|revision| !self.0.contains_key(revision)) {
-            return Err(Violation(Guarantee::Reliable, format!("no watch has delivered revision {gap}")));
+        if let Some(gap) = revisions
+            .clone()
+            .find(|revision| !self.0.contains_key(revision))
+        {
+            return Err(Violation(
+                Guarantee::Reliable,
+                format!("no watch has delivered revision {gap}"),
+            ));
         }
         for Event { key, value, .. } in self.events(revisions, "") {
             match value {
@@ -166,30 +211,68 @@ impl<'h> Timeline<'h> {
                 None => keys.remove(key),
             };
         }
-        let Some(key) = keys.keys().chain(last.keys.keys()).find(|key| keys.get(*key) != last.keys.get(*key)) else {
+        let Some(key) = keys
+            .keys()
+            .chain(last.keys.keys())
+            .find(|key| keys.get(*key) != last.keys.get(*key))
+        else {
             return Ok(());
         };
         let (stored, watched) = (last.keys.get(key), keys.get(key));
-        let detail = format!("{key} is {stored:?} at revision {}, but the events lead to {watched:?}", last.revision);
+        let detail = format!(
+            "{key} is {stored:?} at revision {}, but the events lead to {watched:?}",
+            last.revision
+        );
         Err(Violation(Guarantee::Reliable, detail))
     }
 }
 
 /// Checks the watches of a period that begins with the state `first`. `writes` has the events of acknowledged
 /// transactions, and `last` has the state of each server at the end, which the watches have reached.
-pub fn check(sessions: &[Session], writes: &[Vec<Event>], first: &Snapshot, last: &[Snapshot]) -> Vec<Violation> {
+pub fn check(
+    sessions: &[Session],
+    writes: &[Vec<Event>],
+    first: &Snapshot,
+    last: &[Snapshot],
+) -> Vec<Violation> {
     let (timeline, mut violations) = (Timeline::of(sessions), Vec::new());
     for session in sessions {
-        let Session { server, prefix, start, .. } = session;
-        let events = session.check_order().and_then(|()| session.check_events(&timeline));
-        for Violation(broken, detail) in [events.err(), session.check_progress(&timeline).err()].into_iter().flatten() {
-            let watch = format!("a watch of `{prefix}` from revision {start} on server-{}", server + 1);
+        let Session {
+            server,
+            prefix,
+            start,
+            ..
+        } = session;
+        let events = session
+            .check_order()
+            .and_then(|()| session.check_events(&timeline));
+        for Violation(broken, detail) in [events.err(), session.check_progress(&timeline).err()]
+            .into_iter()
+            .flatten()
+        {
+            let watch = format!(
+                "a watch of `{prefix}` from revision {start} on server-{}",
+                server + 1
+            );
             violations.push(Violation(broken, format!("{watch}: {detail}")));
         }
     }
-    let delivered = |write: &[Event]| timeline.0.get(&write[0].revision).copied().unwrap_or_default();
-    violations.extend(writes.iter().find_map(|write| compare(delivered(write), write).err()));
-    violations.extend(last.iter().find_map(|last| timeline.check_replay(first, last).err()));
+    let delivered = |write: &[Event]| {
+        timeline
+            .0
+            .get(&write[0].revision)
+            .copied()
+            .unwrap_or_default()
+    };
+    violations.extend(
+        writes
+            .iter()
+            .find_map(|write| compare(delivered(write), write).err()),
+    );
+    violations.extend(
+        last.iter()
+            .find_map(|last| timeline.check_replay(first, last).err()),
+    );
     violations
 }
 
@@ -202,22 +285,37 @@ mod tests {
     /// Parses responses that are separated by spaces. `@4` is a progress notification, and `!4` a cancellation.
     fn session(prefix: &str, start: i64, responses: &str) -> Session {
         let number = |digit: &str| digit.parse().expect("a revision is a digit");
-        let event =
-            |text: &str| Event { revision: number(&text[..1]), key: text[1..].into(), value: Some(text.into()) };
+        let event = |text: &str| Event {
+            revision: number(&text[..1]),
+            key: text[1..].into(),
+            value: Some(text.into()),
+        };
         let response = |text: &str| match text.split_at(1) {
             ("@", revision) => Response::Progress(number(revision)),
             ("!", revision) => Response::Compacted(number(revision)),
             _ => Response::Events(text.split(',').map(event).collect()),
         };
-        Session { server: 0, prefix: prefix.into(), start, responses: responses.split(' ').map(response).collect() }
+        Session {
+            server: 0,
+            prefix: prefix.into(),
+            start,
+            responses: responses.split(' ').map(response).collect(),
+        }
     }
 
     /// Returns the first guarantee that `sessions` violate, given that revision 3 was acknowledged.
     fn verdict(sessions: &[Session]) -> Option<Guarantee> {
         let writes = Vec::from_iter(session("", 3, "3b,3a").groups().map(<[Event]>::to_vec));
-        let keys = [("a", "5a"), ("b", "4b")].map(|(key, value)| (key.to_owned(), value.to_owned())).into();
-        let first = Snapshot { revision: 1, keys: BTreeMap::new() };
-        check(sessions, &writes, &first, &[Snapshot { revision: 5, keys }]).first().map(|violation| violation.0)
+        let keys = [("a", "5a"), ("b", "4b")]
+            .map(|(key, value)| (key.to_owned(), value.to_owned()))
+            .into();
+        let first = Snapshot {
+            revision: 1,
+            keys: BTreeMap::new(),
+        };
+        check(sessions, &writes, &first, &[Snapshot { revision: 5, keys }])
+            .first()
+            .map(|violation| violation.0)
     }
 
     #[test]
@@ -240,7 +338,11 @@ mod tests {
             ("a", 2, "2a @4", Some(Guarantee::Bookmarkable)),
             ("a", 2, "2a 3a @2", Some(Guarantee::Bookmarkable)),
         ] {
-            assert_eq!(verdict(&[session("", 2, HISTORY), session(prefix, start, responses)]), expected, "{responses}");
+            assert_eq!(
+                verdict(&[session("", 2, HISTORY), session(prefix, start, responses)]),
+                expected,
+                "{responses}"
+            );
         }
     }
 
@@ -252,7 +354,11 @@ mod tests {
             ("2a 3b 4b 5a", Guarantee::Atomic),
             ("2a 3b,3a 4a 5a", Guarantee::Reliable),
         ] {
-            assert_eq!(verdict(&[session("", 2, responses)]), Some(expected), "{responses}");
+            assert_eq!(
+                verdict(&[session("", 2, responses)]),
+                Some(expected),
+                "{responses}"
+            );
         }
     }
 }

@@ -4,8 +4,18 @@ use super::{remember, Generator};
 use crate::model::Parameter;
 
 /// The patterns. A model has each at most once, so a pattern can name its own variables.
-pub(super) const ALL: [fn(&mut Generator); 10] =
-    [messages, selective_receive, broadcast, timer, lease, call, clients, detector, variable, computed_inbox];
+pub(super) const ALL: [fn(&mut Generator); 10] = [
+    messages,
+    selective_receive,
+    broadcast,
+    timer,
+    lease,
+    call,
+    clients,
+    detector,
+    variable,
+    computed_inbox,
+];
 
 impl Generator {
     fn net(&mut self) -> Parameter {
@@ -21,7 +31,12 @@ impl Generator {
     fn send(&mut self, sender: usize, receiver: usize) -> usize {
         let net = self.net();
         let message = self.new_message(sender);
-        self.write(sender, &net, &format!("[{}]", receiver + 1), &message.to_string());
+        self.write(
+            sender,
+            &net,
+            &format!("[{}]", receiver + 1),
+            &message.to_string(),
+        );
         message
     }
 
@@ -46,7 +61,8 @@ fn messages(generator: &mut Generator) {
 /// Makes a process receive the messages of two senders in an order of its own.
 fn selective_receive(generator: &mut Generator) {
     let (receiver, first) = generator.pair();
-    let third = (0..generator.model.processes.len()).find(|process| ![receiver, first].contains(process));
+    let third =
+        (0..generator.model.processes.len()).find(|process| ![receiver, first].contains(process));
     let second = third.unwrap_or(receiver);
 
     generator.send(first, receiver);
@@ -59,12 +75,26 @@ fn selective_receive(generator: &mut Generator) {
 
 fn broadcast(generator: &mut Generator) {
     let (sender, _) = generator.pair();
-    let mapping = if generator.link.contains("faults") { "LossyBroadcast(ref faults)" } else { "Broadcast" };
-    let all = Parameter { is_indexed: false, mapping: Some(mapping.to_owned()), ..generator.net() };
+    let mapping = if generator.link.contains("faults") {
+        "LossyBroadcast(ref faults)"
+    } else {
+        "Broadcast"
+    };
+    let all = Parameter {
+        is_indexed: false,
+        mapping: Some(mapping.to_owned()),
+        ..generator.net()
+    };
 
     let name = generator.pass_as(sender, &all, "all");
     let message = generator.new_message(sender);
-    generator.step(sender, format!("{name} := [n \\in ({}) \\ {{self}} |-> {message}];", generator.ids()));
+    generator.step(
+        sender,
+        format!(
+            "{name} := [n \\in ({}) \\ {{self}} |-> {message}];",
+            generator.ids()
+        ),
+    );
 
     for receiver in (0..generator.model.processes.len()).filter(|process| *process != sender) {
         generator.receive(receiver, &[""]);
@@ -88,13 +118,21 @@ fn computed_inbox(generator: &mut Generator) {
 fn timer(generator: &mut Generator) {
     let (process, _) = generator.pair();
     let (domain, index) = generator.index(&[process]);
-    let mapping = generator.pick(&["Timer", "Timer", "Timeout(ref faults, TRUE)", "Timeout(ref faults, FALSE)"]);
+    let mapping = generator.pick(&[
+        "Timer",
+        "Timer",
+        "Timeout(ref faults, TRUE)",
+        "Timeout(ref faults, FALSE)",
+    ]);
     let timer = generator.declare("timer", domain, "FALSE", Some(mapping));
 
     if generator.one_in(8) {
         let name = generator.pass(process, &timer);
         let first = generator.pick(&["$timer := TRUE;", "await $timer;"]);
-        generator.step(process, format!("{first} await $timer;").replace("$timer", &format!("{name}{index}")));
+        generator.step(
+            process,
+            format!("{first} await $timer;").replace("$timer", &format!("{name}{index}")),
+        );
     } else if generator.rng.bool() {
         generator.write(process, &timer, index, "TRUE");
     }
@@ -110,8 +148,14 @@ fn lease(generator: &mut Generator) {
     let (holder, grantor) = generator.pair();
     let (domain, index) = generator.index(&[holder, grantor]);
     let held = generator.declare("lease", domain, "<<>>", Some("Lease(ref faults)"));
-    let mapping = generator.pick(&["LeaseGrant(ref faults, TRUE)", "LeaseGrant(ref faults, FALSE)"]);
-    let granted = Parameter { mapping: Some(mapping.to_owned()), ..held.clone() };
+    let mapping = generator.pick(&[
+        "LeaseGrant(ref faults, TRUE)",
+        "LeaseGrant(ref faults, FALSE)",
+    ]);
+    let granted = Parameter {
+        mapping: Some(mapping.to_owned()),
+        ..held.clone()
+    };
 
     generator.maybe_pause(holder);
     generator.write(holder, &held, index, "TRUE");
@@ -139,8 +183,17 @@ fn call(generator: &mut Generator) {
     let (domain, index) = generator.index(&[process]);
 
     // Without an index, the result reveals which call it belongs to.
-    let results = if domain.is_some() { "1..4" } else { "{service[self], service[self] + 1}" };
-    let service = generator.declare("service", domain, "<<>>", Some(&format!("Call(ref faults, {results})")));
+    let results = if domain.is_some() {
+        "1..4"
+    } else {
+        "{service[self], service[self] + 1}"
+    };
+    let service = generator.declare(
+        "service",
+        domain,
+        "<<>>",
+        Some(&format!("Call(ref faults, {results})")),
+    );
 
     generator.write(process, &service, index, "1");
     generator.maybe_pause(process);
@@ -148,7 +201,13 @@ fn call(generator: &mut Generator) {
         generator.write(process, &service, index, "3");
     }
 
-    let guards = ["", "", r#"v.status = "ok""#, r#"v.status # "ok""#, r#"v.status = "ok" /\ v.value % 2 = 1"#];
+    let guards = [
+        "",
+        "",
+        r#"v.status = "ok""#,
+        r#"v.status # "ok""#,
+        r#"v.status = "ok" /\ v.value % 2 = 1"#,
+    ];
     let digest = r#"(IF v.status = "ok" THEN v.value ELSE IF v.status = "failed" THEN 5 ELSE 6)"#;
     generator.read(process, &service, index, &guards, digest);
 }
@@ -171,14 +230,20 @@ fn clients(generator: &mut Generator) {
         let guard = generator.guard(&["", "", "v # 2", "v # $asked"]);
         let accept = format!("{guard}$asked := v; {}", remember("v"));
         if generator.rng.bool() {
-            generator.step(0, format!("with (v = requests) {{ {accept} replies := v; }};"));
+            generator.step(
+                0,
+                format!("with (v = requests) {{ {accept} replies := v; }};"),
+            );
             continue;
         }
 
         generator.step(0, format!("with (v = requests) {{ {accept} }};"));
         generator.maybe_pause(0);
         if generator.one_in(2) {
-            generator.step(0, format!("with (v = requests) {{ {} }};", remember("v + $asked")));
+            generator.step(
+                0,
+                format!("with (v = requests) {{ {} }};", remember("v + $asked")),
+            );
         }
         generator.step(0, "replies := $asked;".to_owned());
     }
@@ -186,11 +251,21 @@ fn clients(generator: &mut Generator) {
 
 fn detector(generator: &mut Generator) {
     let (watcher, watched) = generator.pair();
-    let down = generator.declare("down", Some(&generator.ids()), "FALSE", Some("FailureDetector(ref faults)"));
+    let down = generator.declare(
+        "down",
+        Some(&generator.ids()),
+        "FALSE",
+        Some("FailureDetector(ref faults)"),
+    );
 
     for _ in 0..generator.rng.u8(1..=2) {
         generator.maybe_pause(watcher);
-        generator.read_flag(watcher, &down, &format!("[{}]", watched + 1), &["", "v", "~v", "~v"]);
+        generator.read_flag(
+            watcher,
+            &down,
+            &format!("[{}]", watched + 1),
+            &["", "v", "~v", "~v"],
+        );
     }
 }
 

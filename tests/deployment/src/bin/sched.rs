@@ -15,15 +15,26 @@ mod model {
 }
 
 async fn coordinate(coordinator: model::CoordinatorHandle) -> Result<(), BoxError> {
-    for payload in env::var("SCHED_JOBS").unwrap_or_default().split_whitespace() {
-        let request = model::Request { payload: Opaque::new(payload.to_owned()), request_id: 0 };
-        let reply = coordinator.requests()?.call(request, Duration::from_secs(30)).await?;
+    for payload in env::var("SCHED_JOBS")
+        .unwrap_or_default()
+        .split_whitespace()
+    {
+        let request = model::Request {
+            payload: Opaque::new(payload.to_owned()),
+            request_id: 0,
+        };
+        let reply = coordinator
+            .requests()?
+            .call(request, Duration::from_secs(30))
+            .await?;
         println!("accepted job {}", reply.job);
     }
 
     let last_job = coordinator.last_job()?.load();
     let finished = coordinator.finished()?;
-    let tokens = finished.wait_for(|tokens| (1..=last_job).all(|job| tokens.get(&job).is_some())).await;
+    let tokens = finished
+        .wait_for(|tokens| (1..=last_job).all(|job| tokens.get(&job).is_some()))
+        .await;
     println!("finished {} jobs", tokens.len());
     Ok(())
 }
@@ -37,5 +48,8 @@ async fn execute(job: model::Exec) -> Result<bool, BoxError> {
 }
 
 fn main() -> ExitCode {
-    model::deployment().serve_coordinator(coordinate).call_exec(execute).main()
+    model::deployment()
+        .serve_coordinator(coordinate)
+        .call_exec(execute)
+        .main()
 }

@@ -12,7 +12,9 @@ use mpcal_runtime::resource::AnswerError;
 use tempfile::tempdir;
 use tokio::time::timeout;
 
-use self::desk::{AliasesHandle, ChatterHandle, JobsHandle, OrdersRead, PairsHandle, WatcherHandle};
+use self::desk::{
+    AliasesHandle, ChatterHandle, JobsHandle, OrdersRead, PairsHandle, WatcherHandle,
+};
 use crate::warnings::{Warnings, LIMIT};
 
 pub(crate) mod desk {
@@ -20,7 +22,10 @@ pub(crate) mod desk {
 }
 
 pub(crate) fn deployment() -> desk::Deployment {
-    desk::deployment().call_start(|_| async { Ok(1) }).call_result(|_| pending()).call_work(|_| pending())
+    desk::deployment()
+        .call_start(|_| async { Ok(1) })
+        .call_result(|_| pending())
+        .call_work(|_| pending())
 }
 
 async fn start(node: &str, data: &Path) -> Result<RunningNode<desk::Constants>> {
@@ -35,9 +40,18 @@ async fn parameters_over_one_variable_share_their_resource() -> Result<()> {
     let node = start("aliases", data.path()).await?;
     let out = node.process::<AliasesHandle>(1)?.out()?;
 
-    assert!(!timeout(LIMIT, out.receive()).await?, "the timer was restarted");
-    assert!(!timeout(LIMIT, out.receive()).await?, "the lease ends before the grant");
-    assert!(timeout(LIMIT, out.receive()).await?, "the call has a result");
+    assert!(
+        !timeout(LIMIT, out.receive()).await?,
+        "the timer was restarted"
+    );
+    assert!(
+        !timeout(LIMIT, out.receive()).await?,
+        "the lease ends before the grant"
+    );
+    assert!(
+        timeout(LIMIT, out.receive()).await?,
+        "the call has a result"
+    );
     Ok(())
 }
 
@@ -47,7 +61,11 @@ async fn run_jobs(count: i64) -> Result<()> {
     let node = start("jobs", data.path()).await?;
     let orders = node.process::<JobsHandle>(2)?.orders()?;
 
-    assert!(orders.call(OrdersRead { count }, Duration::from_secs(2)).await?);
+    assert!(
+        orders
+            .call(OrdersRead { count }, Duration::from_secs(2))
+            .await?
+    );
     Ok(())
 }
 
@@ -68,8 +86,16 @@ async fn a_request_outside_the_declared_set_is_refused() -> Result<()> {
     let node = start("jobs", data.path()).await?;
     let orders = node.process::<JobsHandle>(2)?.orders()?;
 
-    let error = orders.call(OrdersRead { count: 0 }, LIMIT).await.unwrap_err();
-    assert!(error.to_string().starts_with("the request [count |-> 0] is refused"), "{error}");
+    let error = orders
+        .call(OrdersRead { count: 0 }, LIMIT)
+        .await
+        .unwrap_err();
+    assert!(
+        error
+            .to_string()
+            .starts_with("the request [count |-> 0] is refused"),
+        "{error}"
+    );
     assert!(orders.send(OrdersRead { count: -1 }).await.is_err());
     Ok(())
 }
@@ -78,12 +104,20 @@ async fn a_request_outside_the_declared_set_is_refused() -> Result<()> {
 fn the_checker_rejects_a_choice_that_is_not_accepted() -> Result<()> {
     let directory = tempdir()?;
     let path = directory.path().join("desk.tla");
-    std::fs::write(&path, include_str!("../../models/desk.tla").replace("Requests({4},", "Requests({4, 5},"))?;
+    std::fs::write(
+        &path,
+        include_str!("../../models/desk.tla").replace("Requests({4},", "Requests({4, 5},"),
+    )?;
 
     let compilation = Config::new().compilation(&path)?;
-    let report =
-        Interpreted::with_warnings(&compilation, None).unwrap().check(&SearchOptions::default(), &|_| {}).unwrap();
-    assert!(report.to_string().contains("desk.tla:61: assertion failed"), "{report}");
+    let report = Interpreted::with_warnings(&compilation, None)
+        .unwrap()
+        .check(&SearchOptions::default(), &|_| {})
+        .unwrap();
+    assert!(
+        report.to_string().contains("desk.tla:61: assertion failed"),
+        "{report}"
+    );
     Ok(())
 }
 
@@ -95,7 +129,10 @@ async fn a_caller_never_gets_the_reply_to_a_request_from_before_a_restart() -> R
     for _ in 0..2 {
         let node = start("pairs", data.path()).await?;
         let client = node.process::<PairsHandle>(3)?.requests()?;
-        assert_eq!(client.call(1, Duration::from_millis(200)).await, Err(AnswerError::TimedOut));
+        assert_eq!(
+            client.call(1, Duration::from_millis(200)).await,
+            Err(AnswerError::TimedOut)
+        );
         node.shut_down().await?;
     }
     warnings.expect(1, "copy the field `requestId`").await;
@@ -109,7 +146,9 @@ async fn unread_replies_do_not_block_a_process() -> Result<()> {
     let mut node = start("chatter", data.path()).await?;
 
     timeout(LIMIT, node.join()).await??;
-    warnings.expect(1, "nothing reads the replies of `chatter(4).news`").await;
+    warnings
+        .expect(1, "nothing reads the replies of `chatter(4).news`")
+        .await;
 
     let news = node.process::<ChatterHandle>(4)?.news()?;
     assert!(std::iter::from_fn(|| news.try_receive()).eq(1..=1100));
@@ -124,7 +163,9 @@ async fn a_process_that_has_finished_is_not_suspected() -> Result<()> {
             chatter.news()?.receive().await;
         }
     });
-    let mut running = deployment.start_all(&deployment.loopback(0)?.data(data.path())).await?;
+    let mut running = deployment
+        .start_all(&deployment.loopback(0)?.data(data.path()))
+        .await?;
     let watcher = running.process::<WatcherHandle>(5)?.asked()?;
 
     running.take("chatter")?.run_until(pending()).await?;
@@ -132,6 +173,9 @@ async fn a_process_that_has_finished_is_not_suspected() -> Result<()> {
     while !watcher.call(3, LIMIT).await? {}
 
     assert!(!watcher.call(4, LIMIT).await?);
-    assert!(!watcher.call(9, LIMIT).await?, "an id without a process is never down");
+    assert!(
+        !watcher.call(9, LIMIT).await?,
+        "an id without a process is never down"
+    );
     Ok(())
 }

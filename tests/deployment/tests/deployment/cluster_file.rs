@@ -10,13 +10,24 @@ const EXAMPLE: &str = include_str!("../../clusters/survey.toml");
 
 #[test]
 fn a_file_sets_constants_nodes_and_resources() {
-    let cluster = survey::deployment().parse(EXAMPLE, "etc/survey.toml").unwrap();
-    assert_eq!(cluster.constants.sensors, Set::from([Atom::new("roof"), Atom::new("cellar")]));
+    let cluster = survey::deployment()
+        .parse(EXAMPLE, "etc/survey.toml")
+        .unwrap();
+    assert_eq!(
+        cluster.constants.sensors,
+        Set::from([Atom::new("roof"), Atom::new("cellar")])
+    );
     assert_eq!(cluster.names().collect::<Vec<_>>(), ["hub", "house"]);
     assert_eq!(cluster.nodes[0].settings["http"], "127.0.0.1:8080");
     assert_eq!(cluster.settings.data, std::path::Path::new("etc/logs"));
-    assert_eq!(cluster.settings.resources["tick"].duration, Some(Duration::from_secs(30)));
-    assert_eq!(cluster.settings.failure_detector.timeout, Duration::from_secs(2));
+    assert_eq!(
+        cluster.settings.resources["tick"].duration,
+        Some(Duration::from_secs(30))
+    );
+    assert_eq!(
+        cluster.settings.failure_detector.timeout,
+        Duration::from_secs(2)
+    );
 }
 
 #[test]
@@ -25,22 +36,67 @@ fn an_error_has_its_line_and_column() {
     for (rest, expected) in [
         ("port = 1", "5:1: unknown field `port`"),
         ("[constants]\nNumClients = 0", "6:1: invalid constants: "),
-        ("[constants]\nNumClients = 'two'", "6:14: `NumClients`: expected an integer, found \"two\""),
-        ("[constants]\nMaxRequests = 1", "6:1: `MaxRequests` is not a constant that production uses"),
-        ("[[node]]\nname = 'a'\naddress = 'b:1'\nprocesses = []", "6:8: there are two nodes named `a`"),
-        ("[[node]]\nname = '../b'\naddress = 'b:1'\nprocesses = []", "6:8: \"../b\" is not a node name"),
-        ("[[node]]\nname = 'b'\naddress = 'b'\nprocesses = []", "7:11: invalid address `b`"),
-        ("[[node]]\nname = 'b'\naddress = 'a:1'\nprocesses = []", "7:11: the nodes `a` and `b` both have the address"),
-        ("[[node]]\nname = 'b'\naddress = 'b:1'\nprocesses = [1, 7]", "8:17: the model has no process 7"),
-        ("[[node]]\nname = 'b'\naddress = 'b:1'\nprocesses = [0]", "8:14: the process `server(0)` is already on"),
-        ("[resources.network]", "5:12: `network` is not a resource with settings; those are `net`, "),
-        ("[resources.net]\nduration = '1s'", "5:12: `net` has no setting `duration`"),
-        ("[resources.net]\ncapacity = 0", "5:12: the setting `capacity` of `net` must be greater than 0"),
-        ("[mailboxes]\ndelivery = 'relaxed'", "5:1: the model's mapping macros determine the delivery"),
-        ("[failure_detector]\ninterval = '1s'", "6:12: the `interval` (1s) must lie between 0 and the `timeout`"),
+        (
+            "[constants]\nNumClients = 'two'",
+            "6:14: `NumClients`: expected an integer, found \"two\"",
+        ),
+        (
+            "[constants]\nMaxRequests = 1",
+            "6:1: `MaxRequests` is not a constant that production uses",
+        ),
+        (
+            "[[node]]\nname = 'a'\naddress = 'b:1'\nprocesses = []",
+            "6:8: there are two nodes named `a`",
+        ),
+        (
+            "[[node]]\nname = '../b'\naddress = 'b:1'\nprocesses = []",
+            "6:8: \"../b\" is not a node name",
+        ),
+        (
+            "[[node]]\nname = 'b'\naddress = 'b'\nprocesses = []",
+            "7:11: invalid address `b`",
+        ),
+        (
+            "[[node]]\nname = 'b'\naddress = 'a:1'\nprocesses = []",
+            "7:11: the nodes `a` and `b` both have the address",
+        ),
+        (
+            "[[node]]\nname = 'b'\naddress = 'b:1'\nprocesses = [1, 7]",
+            "8:17: the model has no process 7",
+        ),
+        (
+            "[[node]]\nname = 'b'\naddress = 'b:1'\nprocesses = [0]",
+            "8:14: the process `server(0)` is already on",
+        ),
+        (
+            "[resources.network]",
+            "5:12: `network` is not a resource with settings; those are `net`, ",
+        ),
+        (
+            "[resources.net]\nduration = '1s'",
+            "5:12: `net` has no setting `duration`",
+        ),
+        (
+            "[resources.net]\ncapacity = 0",
+            "5:12: the setting `capacity` of `net` must be greater than 0",
+        ),
+        (
+            "[mailboxes]\ndelivery = 'relaxed'",
+            "5:1: the model's mapping macros determine the delivery",
+        ),
+        (
+            "[failure_detector]\ninterval = '1s'",
+            "6:12: the `interval` (1s) must lie between 0 and the `timeout`",
+        ),
     ] {
-        let error = locks::deployment().parse(&format!("{node}{rest}"), "c.toml").unwrap_err().to_string();
-        assert!(error.starts_with(&format!("c.toml:{expected}")), "{rest}\n{error}");
+        let error = locks::deployment()
+            .parse(&format!("{node}{rest}"), "c.toml")
+            .unwrap_err()
+            .to_string();
+        assert!(
+            error.starts_with(&format!("c.toml:{expected}")),
+            "{rest}\n{error}"
+        );
     }
 }
 
@@ -66,11 +122,15 @@ mod program {
         log: Lines<BufReader<ChildStderr>>,
     }
 
-    async fn line_with(lines: &mut Lines<BufReader<impl AsyncRead + Unpin>>, text: &str) -> Result<String> {
+    async fn line_with(
+        lines: &mut Lines<BufReader<impl AsyncRead + Unpin>>,
+        text: &str,
+    ) -> Result<String> {
         let mut skipped = Vec::new();
         loop {
-            let line =
-                timeout(LIMIT, lines.next_line()).await??.with_context(|| format!("no {text} in {skipped:?}"))?;
+            let line = timeout(LIMIT, lines.next_line())
+                .await??
+                .with_context(|| format!("no {text} in {skipped:?}"))?;
             if line.contains(text) {
                 return Ok(line);
             }
@@ -80,7 +140,11 @@ mod program {
 
     impl Program {
         async fn start(command: &mut Command) -> Result<Self> {
-            command.env_remove("RUST_LOG").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+            command
+                .env_remove("RUST_LOG")
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped())
+                .stderr(Stdio::piped());
             let mut child = command.kill_on_drop(true).spawn()?;
             let output = BufReader::new(child.stdout.take().expect("it is piped")).lines();
             let mut log = BufReader::new(child.stderr.take().expect("it is piped")).lines();
@@ -89,11 +153,23 @@ mod program {
         }
 
         async fn node(file: &Path, name: &str) -> Result<Self> {
-            Self::start(Command::new(PROGRAM).arg("--cluster").arg(file).env("MPCAL_NODE", name)).await
+            Self::start(
+                Command::new(PROGRAM)
+                    .arg("--cluster")
+                    .arg(file)
+                    .env("MPCAL_NODE", name),
+            )
+            .await
         }
 
         async fn send(&mut self, line: &str) -> Result<()> {
-            Ok(self.child.stdin.as_mut().expect("it is piped").write_all(format!("{line}\n").as_bytes()).await?)
+            Ok(self
+                .child
+                .stdin
+                .as_mut()
+                .expect("it is piped")
+                .write_all(format!("{line}\n").as_bytes())
+                .await?)
         }
 
         async fn ask(&mut self, line: &str) -> Result<String> {
@@ -103,7 +179,10 @@ mod program {
 
         async fn signal(&self, name: &str) -> Result<()> {
             let id = self.child.id().context("the program has exited")?;
-            Command::new("kill").args([name, &id.to_string()]).status().await?;
+            Command::new("kill")
+                .args([name, &id.to_string()])
+                .status()
+                .await?;
             Ok(())
         }
     }
@@ -114,9 +193,17 @@ mod program {
 
     #[tokio::test]
     async fn the_printed_cluster_can_be_read() -> Result<()> {
-        let printed = Command::new(PROGRAM).args(["--print-cluster", "--base-port", "9000"]).output().await?.stdout;
-        assert_eq!(String::from_utf8(printed)?, include_str!("../../clusters/locks.toml"));
-        let cluster = locks::deployment().load(concat!(env!("CARGO_MANIFEST_DIR"), "/clusters/locks.toml"))?;
+        let printed = Command::new(PROGRAM)
+            .args(["--print-cluster", "--base-port", "9000"])
+            .output()
+            .await?
+            .stdout;
+        assert_eq!(
+            String::from_utf8(printed)?,
+            include_str!("../../clusters/locks.toml")
+        );
+        let cluster = locks::deployment()
+            .load(concat!(env!("CARGO_MANIFEST_DIR"), "/clusters/locks.toml"))?;
         assert_eq!(cluster.node_of(2)?, "client-2");
         Ok(())
     }
@@ -127,7 +214,11 @@ mod program {
         assert_eq!(program.ask("2 \"acquire\"").await?, "2 \"granted\"");
         assert_eq!(program.ask("\"release\"").await?, "1 \"refused\"");
         program.send("7").await?;
-        line_with(&mut program.log, r#"expected "acquire" or "release", found 7"#).await?;
+        line_with(
+            &mut program.log,
+            r#"expected "acquire" or "release", found 7"#,
+        )
+        .await?;
         program.signal("-INT").await?;
         assert!(program.child.wait().await?.success());
         Ok(())
@@ -135,7 +226,12 @@ mod program {
 
     #[tokio::test]
     async fn nodes_talk_only_with_the_same_secret_and_authority() -> Result<()> {
-        let [server, first, second, third] = [free_address()?, free_address()?, free_address()?, free_address()?];
+        let [server, first, second, third] = [
+            free_address()?,
+            free_address()?,
+            free_address()?,
+            free_address()?,
+        ];
         let text = format!(
             "node = [
                {{ name = 'server', address = 'localhost:{}', processes = ['server'] }},
@@ -153,19 +249,33 @@ mod program {
             authority.issue(&directory, |_| {});
             std::fs::write(directory.path().join("secret"), secret.repeat(32))?;
             std::fs::write(directory.path().join("cluster.toml"), &text)?;
-            anyhow::Ok((Program::node(&directory.path().join("cluster.toml"), name).await?, directory))
+            anyhow::Ok((
+                Program::node(&directory.path().join("cluster.toml"), name).await?,
+                directory,
+            ))
         };
         let (ours, theirs) = (Authority::new(), Authority::new());
         let _server = start("server", "a", &ours).await?;
-        for (name, secret, authority, reason) in
-            [("second", "b", &ours, "secret"), ("third", "a", &theirs, "certificate")]
-        {
+        for (name, secret, authority, reason) in [
+            ("second", "b", &ours, "secret"),
+            ("third", "a", &theirs, "certificate"),
+        ] {
             let (mut refused, _directory) = start(name, secret, authority).await?;
             refused.send("\"acquire\"").await?;
-            while !line_with(&mut refused.log, "failed").await?.contains(reason) {}
+            while !line_with(&mut refused.log, "failed")
+                .await?
+                .contains(reason)
+            {}
         }
         // The lock is still free.
-        assert_eq!(start("member", "a", &ours).await?.0.ask("\"acquire\"").await?, "\"granted\"");
+        assert_eq!(
+            start("member", "a", &ours)
+                .await?
+                .0
+                .ask("\"acquire\"")
+                .await?,
+            "\"granted\""
+        );
         Ok(())
     }
 
@@ -173,15 +283,26 @@ mod program {
     async fn the_scheduler_finishes_its_jobs_after_each_node_is_killed() -> Result<()> {
         let directory = tempfile::tempdir()?;
         let file = directory.path().join("cluster.toml");
-        let mut text = "resources.poll.duration = '50ms'\nresources.leases.duration = '1s'\n".to_owned();
+        let mut text =
+            "resources.poll.duration = '50ms'\nresources.leases.duration = '1s'\n".to_owned();
         for id in 0..3 {
-            text += &format!("[[node]]\nname = 'n{id}'\naddress = '{}'\nprocesses = [{id}]\n", free_address()?);
+            text += &format!(
+                "[[node]]\nname = 'n{id}'\naddress = '{}'\nprocesses = [{id}]\n",
+                free_address()?
+            );
         }
         std::fs::write(&file, text)?;
 
         let start = async |name: &str, environment: Option<(&str, &str)>| {
             let mut command = Command::new(env!("CARGO_BIN_EXE_sched"));
-            Program::start(command.arg("--cluster").arg(&file).args(["--node", name]).envs(environment)).await
+            Program::start(
+                command
+                    .arg("--cluster")
+                    .arg(&file)
+                    .args(["--node", name])
+                    .envs(environment),
+            )
+            .await
         };
         let next_token = async |worker: &mut Program| {
             let line = line_with(&mut worker.output, "started").await?;
@@ -192,7 +313,9 @@ mod program {
         line_with(&mut coordinator.output, "accepted job 3").await?;
         let mut first = start("n1", Some(("SCHED_STALL", "1"))).await?;
         let mut second = start("n2", Some(("SCHED_STALL", "1"))).await?;
-        let old_token = next_token(&mut first).await?.max(next_token(&mut second).await?);
+        let old_token = next_token(&mut first)
+            .await?
+            .max(next_token(&mut second).await?);
 
         // `kill` sends SIGKILL. Both workers are in the middle of a job.
         coordinator.child.kill().await?;
@@ -203,21 +326,36 @@ mod program {
         assert!(next_token(&mut first).await? > old_token);
 
         let _second = start("n2", None).await?;
-        assert_eq!(line_with(&mut coordinator.output, "finished").await?, "finished 3 jobs");
+        assert_eq!(
+            line_with(&mut coordinator.output, "finished").await?,
+            "finished 3 jobs"
+        );
         Ok(())
     }
 
     #[tokio::test]
     async fn a_node_survives_a_kill_follows_its_peer_and_serves_metrics() -> Result<()> {
         let directory = tempfile::tempdir()?;
-        let (file, own, metrics) = (directory.path().join("cluster.toml"), free_address()?, free_address()?);
+        let (file, own, metrics) = (
+            directory.path().join("cluster.toml"),
+            free_address()?,
+            free_address()?,
+        );
         let write = |server: SocketAddr| {
-            let server = format!("[[node]]\nname = 'server'\naddress = '{server}'\nprocesses = ['server']\n");
+            let server = format!(
+                "[[node]]\nname = 'server'\naddress = '{server}'\nprocesses = ['server']\n"
+            );
             let client = format!("[[node]]\nname = 'client'\naddress = '{own}'\nprocesses = [1]\n");
-            std::fs::write(&file, format!("{server}{client}metrics = '{metrics}'\n[constants]\nNumClients = 1"))
+            std::fs::write(
+                &file,
+                format!("{server}{client}metrics = '{metrics}'\n[constants]\nNumClients = 1"),
+            )
         };
         write(free_address()?)?;
-        let (mut server, mut client) = (Program::node(&file, "server").await?, Program::node(&file, "client").await?);
+        let (mut server, mut client) = (
+            Program::node(&file, "server").await?,
+            Program::node(&file, "client").await?,
+        );
         assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
 
         server.signal("-USR1").await?;
@@ -231,10 +369,16 @@ mod program {
         assert_eq!(client.ask("\"release\"").await?, "\"released\"");
         assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
 
-        let (mut stream, mut response) = (tokio::net::TcpStream::connect(metrics).await?, String::new());
+        let (mut stream, mut response) = (
+            tokio::net::TcpStream::connect(metrics).await?,
+            String::new(),
+        );
         stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").await?;
         stream.read_to_string(&mut response).await?;
-        assert!(response.contains("mpcal_commits_total{archetype=\"Client\",label=\"step\"}"), "{response}");
+        assert!(
+            response.contains("mpcal_commits_total{archetype=\"Client\",label=\"step\"}"),
+            "{response}"
+        );
         for program in [&mut server, &mut client] {
             program.signal("-TERM").await?;
             assert!(program.child.wait().await?.success());

@@ -16,7 +16,9 @@ use crate::wiring::LIMIT;
 
 /// Returns a cluster of a server and one client, whose nodes stop without waiting for each other.
 fn cluster() -> Result<Cluster<Constants>> {
-    let mut cluster = locks::deployment().constants(Constants::for_production(1)).loopback(0)?;
+    let mut cluster = locks::deployment()
+        .constants(Constants::for_production(1))
+        .loopback(0)?;
     cluster.settings.drain = Duration::ZERO;
     Ok(cluster)
 }
@@ -85,10 +87,14 @@ async fn sweep(cluster: Cluster<Constants>, has_peers: bool) -> Result<()> {
 
                 let holds_data = !name.ends_with(".lock") && !name.ends_with(".flushed");
                 match recovered_queue(&cluster.clone().data(copy.path()), has_peers).await {
-                    Ok(queue) => assert!(!holds_data && queue == Seq::from([1]), "{name} {damage:?}: {queue:?}"),
+                    Ok(queue) => assert!(
+                        !holds_data && queue == Seq::from([1]),
+                        "{name} {damage:?}: {queue:?}"
+                    ),
                     Err(error) => {
                         let error = error.to_string();
-                        let is_explained = error.contains(name) && error.contains("restore every node");
+                        let is_explained =
+                            error.contains(name) && error.contains("restore every node");
                         assert!(holds_data && is_explained, "{name} {damage:?}: {error}");
                     }
                 }

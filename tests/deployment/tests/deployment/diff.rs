@@ -34,19 +34,33 @@ struct Effect {
 }
 
 fn edits() -> Comparison {
-    let compile = |path: &str| mpcal_build::Config::new().compilation(Path::new(path)).unwrap();
+    let compile = |path: &str| {
+        mpcal_build::Config::new()
+            .compilation(Path::new(path))
+            .unwrap()
+    };
     let mut scope = Scope::default();
     scope.durable = vec!["Grows".to_owned(), "Shrinks".to_owned()];
-    compare(&compile("models/edits_old.tla"), &compile("models/edits_new.tla"), &scope).unwrap()
+    compare(
+        &compile("models/edits_old.tla"),
+        &compile("models/edits_new.tla"),
+        &scope,
+    )
+    .unwrap()
 }
 
 fn predicted(comparison: &Comparison, row: &str) -> Effect {
     let of = |root: &str| {
         let path = format!("{root}.{row}");
-        comparison.findings.iter().filter(move |finding| finding.path.starts_with(&path))
+        comparison
+            .findings
+            .iter()
+            .filter(move |finding| finding.path.starts_with(&path))
     };
     let is_safe = |finding: &Finding| finding.impact == Impact::Safe;
-    let holds_back = |finding: &Finding| finding.impact == Impact::Breaking || finding.message.contains("new variant");
+    let holds_back = |finding: &Finding| {
+        finding.impact == Impact::Breaking || finding.message.contains("new variant")
+    };
     Effect {
         is_loaded: of("table").all(is_safe),
         reaches_new_node: of("net").all(is_safe),
@@ -56,17 +70,36 @@ fn predicted(comparison: &Comparison, row: &str) -> Effect {
 
 /// Runs `test` with a simulated disk and network.
 fn simulate<T>(test: impl std::future::Future<Output = anyhow::Result<T>>) -> T {
-    Simulation::new(1).faults(Faults::none()).run(|_| test).outcome.unwrap()
+    Simulation::new(1)
+        .faults(Faults::none())
+        .run(|_| test)
+        .outcome
+        .unwrap()
 }
 
-async fn is_delivered<Sent: Data, Received: Data>(message: Sent, port: u16) -> anyhow::Result<bool> {
-    let addresses: BTreeMap<i64, _> = (1..=2).map(|id| (id, SocketAddr::from(([10, 0, 0, id as u8], port)))).collect();
+async fn is_delivered<Sent: Data, Received: Data>(
+    message: Sent,
+    port: u16,
+) -> anyhow::Result<bool> {
+    let addresses: BTreeMap<i64, _> = (1..=2)
+        .map(|id| (id, SocketAddr::from(([10, 0, 0, id as u8], port))))
+        .collect();
     let config = MailboxConfig::default();
-    let mut sender =
-        Mailboxes::<i64, Sent>::open(Some(Listener::bind(addresses[&1]).await?), [1], &addresses, &config)?;
-    let mut receiver =
-        Mailboxes::<i64, Received>::open(Some(Listener::bind(addresses[&2]).await?), [2], &addresses, &config)?;
-    commit(|section| sender.write(section, &2, message.clone())).await.map_err(|abort| anyhow::anyhow!("{abort:?}"))?;
+    let mut sender = Mailboxes::<i64, Sent>::open(
+        Some(Listener::bind(addresses[&1]).await?),
+        [1],
+        &addresses,
+        &config,
+    )?;
+    let mut receiver = Mailboxes::<i64, Received>::open(
+        Some(Listener::bind(addresses[&2]).await?),
+        [2],
+        &addresses,
+        &config,
+    )?;
+    commit(|section| sender.write(section, &2, message.clone()))
+        .await
+        .map_err(|abort| anyhow::anyhow!("{abort:?}"))?;
     host::sleep(Duration::from_secs(1)).await;
     Ok(commit(|section| receiver.read(section, &2)).await.is_ok())
 }
@@ -76,7 +109,9 @@ fn observed<Old: Data, New: Data>(before: Old, after: New) -> Effect {
     simulate(async {
         let wal = Wal::open("node.wal", &WalConfig::default())?;
         let mut stored = Durable::new(&wal, "row", before.clone())?;
-        commit(|section| stored.write(section, &(), before.clone())).await.unwrap();
+        commit(|section| stored.write(section, &(), before.clone()))
+            .await
+            .unwrap();
         wal.close().await?;
         drop((stored, wal));
         let wal = Wal::open("node.wal", &WalConfig::default())?;
@@ -90,8 +125,13 @@ fn observed<Old: Data, New: Data>(before: Old, after: New) -> Effect {
 
 #[test]
 fn the_comparison_agrees_with_the_log_and_the_mailboxes() {
-    let (comparison, before, after) = (edits(), old::Constants {}.table().unwrap(), new::Constants {}.table().unwrap());
-    let at_once = "old nodes never write \"get\" here, but their type holds it, so they receive it at once";
+    let (comparison, before, after) = (
+        edits(),
+        old::Constants {}.table().unwrap(),
+        new::Constants {}.table().unwrap(),
+    );
+    let at_once =
+        "old nodes never write \"get\" here, but their type holds it, so they receive it at once";
     assert!(comparison
         .findings
         .iter()
@@ -125,14 +165,21 @@ fn the_comparison_agrees_with_the_log_and_the_mailboxes() {
         nested "nested": true, true, true;
         longer "longer": false, false, false;
     }
-    assert!(mismatches.is_empty(), "{mismatches:#?}\n{:#?}", comparison.findings);
+    assert!(
+        mismatches.is_empty(),
+        "{mismatches:#?}\n{:#?}",
+        comparison.findings
+    );
 }
 
 /// Returns `true` if `after` can resume from the state that `before` has after its first step.
 fn resumes(before: impl Archetype, after: impl Archetype) -> bool {
     simulate(async {
         let wal = Wal::open("node.wal", &WalConfig::default())?;
-        assert_eq!(Stepper::durable(before, &wal, "process")?.attempt(&[]), Outcome::Taken);
+        assert_eq!(
+            Stepper::durable(before, &wal, "process")?.attempt(&[]),
+            Outcome::Taken
+        );
         Ok(Stepper::durable(after, &wal, "process").is_ok())
     })
 }
@@ -140,12 +187,27 @@ fn resumes(before: impl Archetype, after: impl Archetype) -> bool {
 #[test]
 fn the_comparison_agrees_with_durable_archetypes() {
     let (before, after) = (Arc::new(old::Constants {}), Arc::new(new::Constants {}));
-    assert!(resumes(old::Grows::new(2, &before).unwrap(), new::Grows::new(2, &after).unwrap()));
-    assert!(!resumes(old::Shrinks::new(3, &before).unwrap(), new::Shrinks::new(3, &after).unwrap()));
+    assert!(resumes(
+        old::Grows::new(2, &before).unwrap(),
+        new::Grows::new(2, &after).unwrap()
+    ));
+    assert!(!resumes(
+        old::Shrinks::new(3, &before).unwrap(),
+        new::Shrinks::new(3, &after).unwrap()
+    ));
     let mut findings = edits().findings;
     findings.retain(|finding| finding.subject != "table" && finding.subject != "net");
-    let found: Vec<_> = findings.iter().map(|finding| (finding.impact, &*finding.path)).collect();
-    assert_eq!(found, [(Impact::Safe, "Grows.limit"), (Impact::Conditional, "Shrinks.pc")]);
+    let found: Vec<_> = findings
+        .iter()
+        .map(|finding| (finding.impact, &*finding.path))
+        .collect();
+    assert_eq!(
+        found,
+        [
+            (Impact::Safe, "Grows.limit"),
+            (Impact::Conditional, "Shrinks.pc")
+        ]
+    );
 }
 
 /// Applies `edits` to the model `branches`, and returns a line for each finding: its area, impact, source text and message.
@@ -155,12 +217,34 @@ fn findings_after(edits: &[(&str, &str)]) -> Vec<String> {
         assert!(text.contains(from), "the model has no `{from}`");
         text.replace(from, to)
     });
-    let [old, new] =
-        [text, &edited].map(|text| Compilation::new(Source::new("branches.tla", text), &|_| None, Options::default()));
-    let comparison = compare(&old, &new, &Scope::default()).unwrap_or_else(|| panic!("{}", new.report(false)));
-    assert!(comparison.knows_storage && comparison.subjects.iter().all(|subject| subject.is_declared));
-    let line = |Finding { area, impact, path, message, help, .. }: &Finding| {
-        format!("{area:?} {impact:?} at {path}: {message}; {}", help.as_deref().unwrap_or_default())
+    let [old, new] = [text, &edited].map(|text| {
+        Compilation::new(
+            Source::new("branches.tla", text),
+            &|_| None,
+            Options::default(),
+        )
+    });
+    let comparison =
+        compare(&old, &new, &Scope::default()).unwrap_or_else(|| panic!("{}", new.report(false)));
+    assert!(
+        comparison.knows_storage
+            && comparison
+                .subjects
+                .iter()
+                .all(|subject| subject.is_declared)
+    );
+    let line = |Finding {
+                    area,
+                    impact,
+                    path,
+                    message,
+                    help,
+                    ..
+                }: &Finding| {
+        format!(
+            "{area:?} {impact:?} at {path}: {message}; {}",
+            help.as_deref().unwrap_or_default()
+        )
     };
     assert_eq!(
         comparison.is_safe(Area::Wire) && comparison.is_safe(Area::Storage),
@@ -173,12 +257,21 @@ fn findings_after(edits: &[(&str, &str)]) -> Vec<String> {
 fn standard_macros_and_annotations_tell_what_is_sent_and_stored() {
     let check = |edits: &[(&str, &str)], expected: &[&str]| {
         let found = findings_after(edits);
-        let agrees =
-            found.len() == expected.len() && found.iter().zip(expected).all(|(line, start)| line.starts_with(start));
+        let agrees = found.len() == expected.len()
+            && found
+                .iter()
+                .zip(expected)
+                .all(|(line, start)| line.starts_with(start));
         assert!(agrees, "{edits:?} gives {found:#?}");
     };
     // Replies leave through the node's own program, and the checker's bounds are not compared.
-    check(&[("receipts := account[self].balance", "receipts := [left |-> account[self].balance]")], &[]);
+    check(
+        &[(
+            "receipts := account[self].balance",
+            "receipts := [left |-> account[self].balance]",
+        )],
+        &[],
+    );
     check(&[("MaxOrders,", "MaxOrders, MaxCrashes,")], &[]);
     check(
         &[("[amount |-> order.amount]", "[amount |-> order.amount, memo |-> 1]")],
@@ -188,40 +281,71 @@ fn standard_macros_and_annotations_tell_what_is_sent_and_stored() {
             "Storage Breaking at net[_].memo: the new field `memo` has no default",
         ],
     );
-    check(&[("\\* @durable", "")], &["Storage Breaking at account: `account` is no longer durable"]);
+    check(
+        &[("\\* @durable", "")],
+        &["Storage Breaking at account: `account` is no longer durable"],
+    );
     check(
         &[("account", "ledger")],
-        &["Storage Breaking at account: `account` seems to be renamed to `ledger`", "Storage Safe at ledger:"],
+        &[
+            "Storage Breaking at account: `account` seems to be renamed to `ledger`",
+            "Storage Safe at ledger:",
+        ],
     );
     check(
         &[("DurableLink", "ReliableLink")],
-        &["Wire Breaking at net: `net` changes from `DurableLink` to `ReliableLink`", "Storage Breaking at net:"],
+        &[
+            "Wire Breaking at net: `net` changes from `DurableLink` to `ReliableLink`",
+            "Storage Breaking at net:",
+        ],
     );
     check(
-        &[("MaxOrders,", "MaxOrders, Limit,"), (">= order.amount", ">= order.amount + Limit")],
+        &[
+            ("MaxOrders,", "MaxOrders, Limit,"),
+            (">= order.amount", ">= order.amount + Limit"),
+        ],
         &["Wire Breaking at Limit: the constant `Limit` is new"],
     );
     check(
         &[("receipts := account[self]", "receipts := account[order.to]")],
         &["Storage Breaking at account: `account` was stored by entry and is now stored as one value"],
     );
-    check(&[("(branch \\in", "(office \\in")], &["Storage Conditional at branch: the process `branch` is removed or"]);
-    check(&[("== 1..3", "== 2..4")], &["Storage Conditional at branch: the ids of `branch` may have changed"]);
+    check(
+        &[("(branch \\in", "(office \\in")],
+        &["Storage Conditional at branch: the process `branch` is removed or"],
+    );
+    check(
+        &[("== 1..3", "== 2..4")],
+        &["Storage Conditional at branch: the ids of `branch` may have changed"],
+    );
     check(&[("== 1..3", "== 1 .. 3")], &[]);
-    check(&[("--mpcal Branches", "--mpcal Bank")], &["Wire Breaking at Bank: the model is renamed"]);
+    check(
+        &[("--mpcal Branches", "--mpcal Bank")],
+        &["Wire Breaking at Bank: the model is renamed"],
+    );
 }
 
 /// Returns the messages of the findings about two versions, each of which is a text and a configuration.
 fn messages(versions: [(&str, &str); 2]) -> Vec<String> {
     let [old, new] = versions.map(|(text, configuration)| {
         let directory = tempfile::tempdir().unwrap();
-        let module = format!("---- MODULE m ----\nEXTENDS Naturals, Sequences, TLC\nCONSTANT N\n(* {text} *)\n====");
+        let module = format!(
+            "---- MODULE m ----\nEXTENDS Naturals, Sequences, TLC\nCONSTANT N\n(* {text} *)\n===="
+        );
         std::fs::write(directory.path().join("m.tla"), module).unwrap();
         std::fs::write(directory.path().join("m.cfg"), configuration).unwrap();
-        mpcal_build::Config::new().compilation(&directory.path().join("m.tla")).unwrap()
+        mpcal_build::Config::new()
+            .compilation(&directory.path().join("m.tla"))
+            .unwrap()
     });
-    let comparison = compare(&old, &new, &Scope::default()).unwrap_or_else(|| panic!("{}", new.report(false)));
-    comparison.findings.into_iter().filter(|finding| finding.impact != Impact::Safe).map(|f| f.message).collect()
+    let comparison =
+        compare(&old, &new, &Scope::default()).unwrap_or_else(|| panic!("{}", new.report(false)));
+    comparison
+        .findings
+        .into_iter()
+        .filter(|finding| finding.impact != Impact::Safe)
+        .map(|f| f.message)
+        .collect()
 }
 
 #[test]
@@ -242,11 +366,26 @@ fn edits_that_leave_the_types_of_plain_variables_alone_are_reported() {
     }";
     let check = |edited: &str, configuration, expected: &str| {
         let found = messages([(text, "CONSTANT N = 1"), (edited, configuration)]);
-        assert!(found.iter().any(|message| message.contains(expected)), "{expected}: {found:#?}");
+        assert!(
+            found.iter().any(|message| message.contains(expected)),
+            "{expected}: {found:#?}"
+        );
     };
     assert_eq!(messages([(text, "CONSTANT N = 1"); 2]), [""; 0]);
     check(text, "CONSTANT N = 2", "gives `N` another value");
-    check(&text.replace("x[self]", "i := self; x[i]"), "CONSTANT N = 1", "is now stored as one value");
-    check(&text.replace("size", "length"), "CONSTANT N = 1", "no stored record converts");
-    check(&text.replace("scan", "check"), "CONSTANT N = 1", "has no call `scan`");
+    check(
+        &text.replace("x[self]", "i := self; x[i]"),
+        "CONSTANT N = 1",
+        "is now stored as one value",
+    );
+    check(
+        &text.replace("size", "length"),
+        "CONSTANT N = 1",
+        "no stored record converts",
+    );
+    check(
+        &text.replace("scan", "check"),
+        "CONSTANT N = 1",
+        "has no call `scan`",
+    );
 }

@@ -14,7 +14,10 @@ const SECOND: Duration = Duration::from_secs(1);
 
 /// Cuts off `node` for 30 seconds after the first, and returns the first result.
 fn partition<T>(mut simulation: Simulation, node: &str, mut results: UnboundedReceiver<T>) -> T {
-    simulation.faults(Faults { during: Duration::ZERO, ..Faults::none() });
+    simulation.faults(Faults {
+        during: Duration::ZERO,
+        ..Faults::none()
+    });
     simulation.fault(SECOND, Fault::Partition(vec![node.to_owned()], 30 * SECOND));
 
     let mut first = None;
@@ -36,7 +39,12 @@ macro_rules! simulation {
                 let deployment = deployment.clone();
                 async move {
                     let cluster = deployment.loopback(7000)?;
-                    deployment.start(&cluster, name).await?.run_until(pending()).await.map(drop)
+                    deployment
+                        .start(&cluster, name)
+                        .await?
+                        .run_until(pending())
+                        .await
+                        .map(drop)
                 }
             });
         }
@@ -66,7 +74,11 @@ fn a_reliable_message_arrives_before_its_sender_exits() {
         }
     });
 
-    let status = partition(simulation!(deployment, ["writer-ann", "reader"]), "writer-ann", results);
+    let status = partition(
+        simulation!(deployment, ["writer-ann", "reader"]),
+        "writer-ann",
+        results,
+    );
     assert!(status.contains("blocked at idle"), "{status}");
 }
 
@@ -88,6 +100,10 @@ fn a_detector_learns_of_the_exit() {
         }
     });
 
-    let is_suspected = partition(simulation!(deployment, ["chatter", "watcher"]), "chatter", results);
+    let is_suspected = partition(
+        simulation!(deployment, ["chatter", "watcher"]),
+        "chatter",
+        results,
+    );
     assert!(!is_suspected);
 }

@@ -26,10 +26,17 @@ const LAYOUTS: [Layout; 3] = [Layout::Separate, Layout::WritersTogether, Layout:
 
 /// Describes a cluster whose queues hold three messages. The writer `ann` is always on the node `writer-ann`.
 fn cluster(layout: Layout, data: &TempDir) -> Result<Cluster<Constants>> {
-    let ids = [Str::from("ann").to_value(), Str::from("bob").to_value(), Value::Int(0)];
+    let ids = [
+        Str::from("ann").to_value(),
+        Str::from("bob").to_value(),
+        Value::Int(0),
+    ];
     let together = ids.into_iter().take(layout as usize + 1);
 
-    let mut cluster = post::deployment().loopback(0)?.data(data.path()).colocate("writer-ann", together);
+    let mut cluster = post::deployment()
+        .loopback(0)?
+        .data(data.path())
+        .colocate("writer-ann", together);
     cluster.settings.mailboxes.inbox_capacity = 3;
     cluster.settings.mailboxes.outbox_capacity = 3;
     cluster.settings.drain = Duration::from_millis(10);
@@ -40,7 +47,11 @@ struct Post(RunningCluster<Constants>);
 
 impl Post {
     async fn start(layout: Layout, data: &TempDir) -> Result<Self> {
-        Ok(Self(post::deployment().start_all(&cluster(layout, data)?).await?))
+        Ok(Self(
+            post::deployment()
+                .start_all(&cluster(layout, data)?)
+                .await?,
+        ))
     }
 
     /// Waits until the status of a process contains `part`, and returns that status.
@@ -59,23 +70,37 @@ impl Post {
                 tokio::task::yield_now().await;
             }
         });
-        found.await.with_context(|| format!("`{part}` is missing from:\n{last}"))
+        found
+            .await
+            .with_context(|| format!("`{part}` is missing from:\n{last}"))
     }
 
     async fn order(&self, writer: &'static str, messages: &[i64]) -> Result<()> {
         for message in messages {
-            self.0.process::<WriterHandle>(writer)?.requests()?.send(*message).await;
+            self.0
+                .process::<WriterHandle>(writer)?
+                .requests()?
+                .send(*message)
+                .await;
         }
         Ok(())
     }
 
     async fn send(&self, writer: &'static str, messages: &[i64]) -> Result<()> {
         self.order(writer, messages).await?;
-        self.status(&format!("writer({writer:?}) is blocked at send\n  waits to read `requests`")).await.map(drop)
+        self.status(&format!(
+            "writer({writer:?}) is blocked at send\n  waits to read `requests`"
+        ))
+        .await
+        .map(drop)
     }
 
     async fn ask_for(&self, message: i64) -> Result<()> {
-        self.0.process::<ReaderHandle>(0)?.requests()?.send(message).await;
+        self.0
+            .process::<ReaderHandle>(0)?
+            .requests()?
+            .send(message)
+            .await;
         Ok(())
     }
 
@@ -93,7 +118,11 @@ async fn a_full_queue_of_rejected_messages_holds_back_no_other_sender() -> Resul
         let data = tempfile::tempdir()?;
         let post = Post::start(layout, &data).await?;
 
-        for (rejected, wanted) in [(&[1, 2][..], 9), (&[101, 102, 103], 109), (&[201, 202, 203], 209)] {
+        for (rejected, wanted) in [
+            (&[1, 2][..], 9),
+            (&[101, 102, 103], 109),
+            (&[201, 202, 203], 209),
+        ] {
             post.send("ann", rejected).await?;
             post.ask_for(wanted).await?;
             post.status(&format!("[0] = {}", rejected[0])).await?;
@@ -113,7 +142,10 @@ async fn a_bounded_link_blocks_at_the_capacity_of_the_model() -> Result<()> {
 
         post.order("ann", &[1, 2, 3]).await?;
         let status = post.status("writer(\"ann\") is blocked").await?;
-        assert!(status.ends_with("waits to write `bounded[0]` after reading requests = 3"), "{status}");
+        assert!(
+            status.ends_with("waits to write `bounded[0]` after reading requests = 3"),
+            "{status}"
+        );
         post.receive(&[1, 2, 3]).await?;
     }
     Ok(())
@@ -167,7 +199,10 @@ async fn durable_queues_stay_separate_across_restarts() -> Result<()> {
 
 #[tokio::test]
 async fn durable_messages_keep_their_order_when_the_layout_changes() -> Result<()> {
-    for (before, after) in [(Layout::Separate, Layout::WritersTogether), (Layout::WritersTogether, Layout::Separate)] {
+    for (before, after) in [
+        (Layout::Separate, Layout::WritersTogether),
+        (Layout::WritersTogether, Layout::Separate),
+    ] {
         let data = tempfile::tempdir()?;
         let post = Post::start(before, &data).await?;
         post.send("ann", &[201]).await?;
@@ -176,7 +211,8 @@ async fn durable_messages_keep_their_order_when_the_layout_changes() -> Result<(
         // The new messages share a queue with the old one, so the last of them does not fit.
         let post = Post::start(after, &data).await?;
         post.order("ann", &[202, 203, 204]).await?;
-        post.status("waits to write `durable[0]` after reading requests = 204").await?;
+        post.status("waits to write `durable[0]` after reading requests = 204")
+            .await?;
         post.receive(&[201, 202, 203, 204]).await?;
     }
     Ok(())
@@ -191,8 +227,18 @@ async fn a_node_succeeds_only_after_its_durable_messages_are_delivered() -> Resu
 
     let mut post = Post(deployment.start_all(&impatient).await?);
     post.order("ann", &[201, 0]).await?;
-    let error = post.0.take("writer-ann")?.run_until(std::future::pending()).await.unwrap_err();
-    assert!(error.to_string().contains("holds undelivered durable messages (1 to `durable[0]`)"), "{error}");
+    let error = post
+        .0
+        .take("writer-ann")?
+        .run_until(std::future::pending())
+        .await
+        .unwrap_err();
+    assert!(
+        error
+            .to_string()
+            .contains("holds undelivered durable messages (1 to `durable[0]`)"),
+        "{error}"
+    );
     post.0.shut_down().await?;
 
     // The writer outlasts a restart of the reader.
@@ -215,7 +261,10 @@ async fn a_node_succeeds_only_after_its_durable_messages_are_delivered() -> Resu
     impatient.nodes.retain(|node| node.name != "reader");
     let mut post = Post(deployment.start_all(&impatient).await?);
     post.order("ann", &[0]).await?;
-    post.0.take("writer-ann")?.run_until(std::future::pending()).await?;
+    post.0
+        .take("writer-ann")?
+        .run_until(std::future::pending())
+        .await?;
     Ok(())
 }
 
@@ -228,20 +277,36 @@ async fn messages_wait_for_a_process_that_no_node_runs_yet() -> Result<()> {
     let post = Post(post::deployment().start_all(&partial).await?);
     post.send("ann", &[1, 101, 201]).await?;
     post.0.shut_down().await?;
-    Post::start(Layout::Separate, &data).await?.receive(&[201]).await
+    Post::start(Layout::Separate, &data)
+        .await?
+        .receive(&[201])
+        .await
 }
 
 #[tokio::test]
 async fn a_durable_message_that_fails_a_step_can_be_set_aside() -> Result<()> {
-    for (layout, node) in [(Layout::Separate, "reader"), (Layout::OneNode, "writer-ann")] {
+    for (layout, node) in [
+        (Layout::Separate, "reader"),
+        (Layout::OneNode, "writer-ann"),
+    ] {
         let data = tempfile::tempdir()?;
         let mut post = Post::start(layout, &data).await?;
         post.send("ann", &[666, 201, 202]).await?;
         post.ask_for(201).await?;
 
-        let error = timeout(LIMIT, post.0.join()).await?.unwrap_err().to_string();
-        assert!(error.contains("`reader(0)` read the durable message 666 from `durable[0]`"), "{error}");
-        let id = error.split_once("--set-aside ").context("the error has no remedy")?.1.trim_end_matches('`');
+        let error = timeout(LIMIT, post.0.join())
+            .await?
+            .unwrap_err()
+            .to_string();
+        assert!(
+            error.contains("`reader(0)` read the durable message 666 from `durable[0]`"),
+            "{error}"
+        );
+        let id = error
+            .split_once("--set-aside ")
+            .context("the error has no remedy")?
+            .1
+            .trim_end_matches('`');
         post.0.shut_down().await?;
 
         let mut repaired = cluster(layout, &data)?;
@@ -250,7 +315,8 @@ async fn a_durable_message_that_fails_a_step_can_be_set_aside() -> Result<()> {
         post.receive(&[201]).await?;
         post.0.shut_down().await?;
 
-        let saved = std::fs::read_to_string(data.path().join(format!("{node}.set-aside/{id}.txt")))?;
+        let saved =
+            std::fs::read_to_string(data.path().join(format!("{node}.set-aside/{id}.txt")))?;
         assert_eq!(saved, "durable[0] := 666\n");
         Post::start(layout, &data).await?.receive(&[202]).await?;
     }

@@ -18,7 +18,10 @@ const LOOKOUT: &str = include_str!("../../models/lookout.tla");
 
 fn compile_lookout(text: &str) -> Compilation {
     let configuration = Source::new("lookout.cfg", include_str!("../../models/lookout.cfg"));
-    let options = Options { configuration: Some(configuration), ..Options::default() };
+    let options = Options {
+        configuration: Some(configuration),
+        ..Options::default()
+    };
     Compilation::new(Source::new("lookout.tla", text), &|_| None, options)
 }
 
@@ -27,8 +30,14 @@ fn both_engines_read_the_state_from_before_the_step() {
     let compilation = compile_lookout(LOOKOUT);
     let code = Code::of::<lookout::Variables>(lookout::Constants::checked()).unwrap();
 
-    for system in [Interpreted::new(&compilation), Interpreted::with_code(&compilation, code)] {
-        let report = system.unwrap().check(&SearchOptions::default(), &|_| {}).unwrap();
+    for system in [
+        Interpreted::new(&compilation),
+        Interpreted::with_code(&compilation, code),
+    ] {
+        let report = system
+            .unwrap()
+            .check(&SearchOptions::default(), &|_| {})
+            .unwrap();
         report.expect_no_violation();
         assert_eq!(report.distinct, 20, "the count is TLC's");
     }
@@ -37,7 +46,9 @@ fn both_engines_read_the_state_from_before_the_step() {
 /// The initial value of `ghost` does not exist for three workers.
 #[tokio::test]
 async fn macros_run_in_memory_without_the_variables_that_they_do_not_use() -> Result<()> {
-    let deployment = lookout::deployment().constants(lookout::Constants { n: 3 }).in_memory();
+    let deployment = lookout::deployment()
+        .constants(lookout::Constants { n: 3 })
+        .in_memory();
     let mut running = deployment.start_all(&deployment.loopback(0)?).await?;
     timeout(LIMIT, running.join()).await??;
     Ok(())
@@ -48,11 +59,19 @@ fn a_local_variable_needs_an_owner_and_a_value() {
     for (from, to, message) in [
         ("job[self]", "job", "`job` needs the id of a process"),
         (r"job \in {1, 2}", "job", "`job` starts without a value"),
-        ("fair process (boss", "process (b = 9) == instance Boss(0, 0); process (boss", "several processes have"),
+        (
+            "fair process (boss",
+            "process (b = 9) == instance Boss(0, 0); process (boss",
+            "several processes have",
+        ),
     ] {
         let compilation = compile_lookout(&LOOKOUT.replace(from, to));
         assert!(compilation.rust().is_none());
-        assert!(compilation.report(false).contains(message), "{}", compilation.report(false));
+        assert!(
+            compilation.report(false).contains(message),
+            "{}",
+            compilation.report(false)
+        );
     }
 }
 
@@ -70,7 +89,12 @@ fn is_valid(choices: &str, steps: &[(i64, i64, i64)]) -> bool {
              mapping requests via Requests({choices}) mapping replies via Replies;
          }}"
     );
-    let model = Interpreted::new(&Compilation::new(Source::new("m.tla", text), &|_| None, Options::default())).unwrap();
+    let model = Interpreted::new(&Compilation::new(
+        Source::new("m.tla", text),
+        &|_| None,
+        Options::default(),
+    ))
+    .unwrap();
 
     let access = |parameter: &str, is_write, value| Access {
         parameter: parameter.into(),
@@ -84,13 +108,28 @@ fn is_valid(choices: &str, steps: &[(i64, i64, i64)]) -> bool {
             "serve",
             None,
             time,
-            &[access("requests", false, request), access("replies", true, Value::Int(reply))],
+            &[
+                access("requests", false, request),
+                access("replies", true, Value::Int(reply)),
+            ],
         )
     });
-    let log = ProcessLog { archetype: "Server".into(), id: Value::Int(1), steps: steps.collect(), was_killed: false };
+    let log = ProcessLog {
+        archetype: "Server".into(),
+        id: Value::Int(1),
+        steps: steps.collect(),
+        was_killed: false,
+    };
 
-    let recording = Recording { processes: vec![log], refusals: Vec::new() };
-    let options = ValidationOptions { open: &[], most: 200, behaviour: false };
+    let recording = Recording {
+        processes: vec![log],
+        refusals: Vec::new(),
+    };
+    let options = ValidationOptions {
+        open: &[],
+        most: 200,
+        behaviour: false,
+    };
     match validate(&model, &recording, &options, &mut |_| {}).unwrap() {
         Verdict::Explained { .. } => true,
         Verdict::Unexplained(_) => false,
@@ -100,12 +139,23 @@ fn is_valid(choices: &str, steps: &[(i64, i64, i64)]) -> bool {
 
 #[test]
 fn a_log_may_have_any_distinct_request_ids() {
-    for choices in [r"{[requestId |-> requests, key |-> k] : k \in 1..2}", "[requestId : {10 * requests}, key : 1..2]"]
-    {
+    for choices in [
+        r"{[requestId |-> requests, key |-> k] : k \in 1..2}",
+        "[requestId : {10 * requests}, key : 1..2]",
+    ] {
         assert!(is_valid(choices, &[(70, 1, 70), (71, 2, 71)]));
-        assert!(!is_valid(choices, &[(70, 3, 70)]), "the key is not a choice");
-        assert!(!is_valid(choices, &[(70, 1, 70), (71, 2, 70)]), "the reply has another id");
-        assert!(!is_valid(choices, &[(70, 1, 70), (70, 2, 70)]), "the id is repeated");
+        assert!(
+            !is_valid(choices, &[(70, 3, 70)]),
+            "the key is not a choice"
+        );
+        assert!(
+            !is_valid(choices, &[(70, 1, 70), (71, 2, 70)]),
+            "the reply has another id"
+        );
+        assert!(
+            !is_valid(choices, &[(70, 1, 70), (70, 2, 70)]),
+            "the id is repeated"
+        );
     }
 
     assert!(is_valid("{[requestId |-> 0, key |-> 1]}", &[(70, 1, 70)]));

@@ -30,11 +30,17 @@ fn address(text: &str) -> Address {
 }
 
 fn book(entries: &[(i64, &str)]) -> Peers<i64> {
-    entries.iter().map(|(index, text)| (*index, address(text))).collect()
+    entries
+        .iter()
+        .map(|(index, text)| (*index, address(text)))
+        .collect()
 }
 
 fn config(delivery: Delivery) -> MailboxConfig {
-    MailboxConfig { delivery, ..MailboxConfig::default() }
+    MailboxConfig {
+        delivery,
+        ..MailboxConfig::default()
+    }
 }
 
 async fn listen(at: &str) -> Listener {
@@ -42,7 +48,11 @@ async fn listen(at: &str) -> Listener {
 }
 
 async fn receiver(index: i64, at: &str, config: &MailboxConfig) -> Network {
-    Mailboxes::builder(config).listener(listen(at).await).local([index]).open().unwrap()
+    Mailboxes::builder(config)
+        .listener(listen(at).await)
+        .local([index])
+        .open()
+        .unwrap()
 }
 
 fn sender(peers: &Peers<i64>, config: &MailboxConfig) -> Network {
@@ -65,7 +75,10 @@ async fn send(network: &mut Network, to: i64, message: i64) -> Result<()> {
 
 /// Returns the next message, or `None` if none arrives within `limit`.
 async fn receive(network: &mut Network, at: i64, limit: Duration) -> Option<i64> {
-    host::timeout(limit, step(|section| network.read(section, &at))).await.ok().map(Result::unwrap)
+    host::timeout(limit, step(|section| network.read(section, &at)))
+        .await
+        .ok()
+        .map(Result::unwrap)
 }
 
 /// Waits until `holds` returns `true`. Fails after `limit`.
@@ -92,15 +105,21 @@ fn vanishing<T: Send, F: Future<Output = T> + Send + 'static>(
     at: Duration,
     open: fn() -> F,
 ) {
-    simulation.partition(at, ["old"], FOREVER).node("old", move || async move {
-        let _held = open().await;
-        pending::<Result<()>>().await
-    });
+    simulation
+        .partition(at, ["old"], FOREVER)
+        .node("old", move || async move {
+            let _held = open().await;
+            pending::<Result<()>>().await
+        });
 }
 
-fn run<T, F: Future<Output = Result<T>>>(simulation: &mut Simulation, workload: impl FnOnce(World) -> F) -> T {
+fn run<T, F: Future<Output = Result<T>>>(
+    simulation: &mut Simulation,
+    workload: impl FnOnce(World) -> F,
+) -> T {
     let run = simulation.run(workload);
-    run.outcome.unwrap_or_else(|failure| panic!("seed {}: {failure}", run.seed))
+    run.outcome
+        .unwrap_or_else(|failure| panic!("seed {}: {failure}", run.seed))
 }
 
 /// Runs `body` in a child process that logs with `RUST_LOG` set to `filter`, and returns the child's standard error.
@@ -114,8 +133,16 @@ fn log_of(filter: &str, body: impl FnOnce()) -> String {
         std::process::exit(0);
     }
     let mut child = Command::new(std::env::current_exe().unwrap());
-    child.args(["--exact", std::thread::current().name().unwrap(), "--nocapture"]);
-    let output = child.env(CHILD, "1").env("RUST_LOG", filter).output().unwrap();
+    child.args([
+        "--exact",
+        std::thread::current().name().unwrap(),
+        "--nocapture",
+    ]);
+    let output = child
+        .env(CHILD, "1")
+        .env("RUST_LOG", filter)
+        .output()
+        .unwrap();
     let log = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.success(), "{log}");
     log

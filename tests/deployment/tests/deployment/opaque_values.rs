@@ -45,7 +45,11 @@ enum Nested {
 }
 
 /// Opens the variable of the log in `directory`, which is stored as `initial` if it is new, and returns its value.
-async fn reopen<T: Data>(directory: &Path, initial: T, prepare: impl FnOnce(&Wal)) -> io::Result<T> {
+async fn reopen<T: Data>(
+    directory: &Path,
+    initial: T,
+    prepare: impl FnOnce(&Wal),
+) -> io::Result<T> {
     let wal = Wal::open(directory.join("node.wal"), &WalConfig::default())?;
     prepare(&wal);
     let value = Durable::new(&wal, "variable", initial).map(|variable| variable.load());
@@ -57,19 +61,27 @@ async fn reopen<T: Data>(directory: &Path, initial: T, prepare: impl FnOnce(&Wal
 async fn store<T: Data>(directory: &Path, initial: T, value: T) {
     let wal = Wal::open(directory.join("node.wal"), &WalConfig::default()).unwrap();
     let mut variable = Durable::new(&wal, "variable", initial).unwrap();
-    commit(|section| variable.write(section, &(), value.clone())).await.unwrap();
+    commit(|section| variable.write(section, &(), value.clone()))
+        .await
+        .unwrap();
     wal.close().await.unwrap();
 }
 
 /// Stores `contents`, and reads it back as the same type and after the type around it has changed.
-async fn survives_the_log<T: Clone + Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync + 'static>(
+async fn survives_the_log<
+    T: Clone + Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync + 'static,
+>(
     contents: T,
 ) {
     let (directory, thing) = (tempfile::tempdir().unwrap(), Thing::new(contents.clone()));
     store(directory.path(), Seq::new(), Seq::from([thing.clone()])).await;
-    let same = reopen(directory.path(), Seq::<Thing<T>>::new(), |_| {}).await.unwrap();
+    let same = reopen(directory.path(), Seq::<Thing<T>>::new(), |_| {})
+        .await
+        .unwrap();
     assert_eq!(**same.at(1).unwrap(), contents);
-    let converted = reopen(directory.path(), Function::<i64, Thing<T>>::new(), |_| {}).await.unwrap();
+    let converted = reopen(directory.path(), Function::<i64, Thing<T>>::new(), |_| {})
+        .await
+        .unwrap();
     assert_eq!(converted.at(&1), Ok(&thing));
 }
 
@@ -78,18 +90,28 @@ async fn every_serde_form_survives_the_log_and_a_change_of_schema() {
     survives_the_log(u64::MAX).await;
     survives_the_log("text".to_owned()).await;
     survives_the_log(Uuid::from_u128(u128::MAX - 1)).await;
-    survives_the_log(vec![Shape::Point, Shape::Circle { radius: None }, Shape::Circle { radius: Some(0.5) }]).await;
+    survives_the_log(vec![
+        Shape::Point,
+        Shape::Circle { radius: None },
+        Shape::Circle { radius: Some(0.5) },
+    ])
+    .await;
     survives_the_log(BTreeMap::from([((1u8, 2u8), Ok::<_, String>(()))])).await;
     survives_the_log(json!({ "any": [null, 1.5] })).await;
 }
 
 #[tokio::test]
 async fn stored_bytes_stay_compact_and_can_gain_a_placeholder() {
-    let (directory, value) = (tempfile::tempdir().unwrap(), Values::new((0..=255).cycle().take(1000).collect()));
+    let (directory, value) = (
+        tempfile::tempdir().unwrap(),
+        Values::new((0..=255).cycle().take(1000).collect()),
+    );
     store(directory.path(), Values::new(Bytes::new()), value.clone()).await;
     let log = std::fs::read(directory.path().join("node.wal")).unwrap();
     assert!(log.windows(1000).any(|window| *window == **value));
-    let optional = reopen(directory.path(), ValuesOrNoValue::NoValue, |_| {}).await.unwrap();
+    let optional = reopen(directory.path(), ValuesOrNoValue::NoValue, |_| {})
+        .await
+        .unwrap();
     assert_eq!(optional, ValuesOrNoValue::Some(value));
 }
 
@@ -105,23 +127,54 @@ async fn a_stored_struct_can_gain_a_field_with_a_default_but_not_become_another_
         count: u32,
         item: String,
     }
-    let (directory, old) = (tempfile::tempdir().unwrap(), |item: &str| Thing::new(Old { item: item.to_owned() }));
+    let (directory, old) = (tempfile::tempdir().unwrap(), |item: &str| {
+        Thing::new(Old {
+            item: item.to_owned(),
+        })
+    });
     store(directory.path(), old(""), old("tea")).await;
-    let new = reopen(directory.path(), Thing::new(New::default()), |_| {}).await.unwrap();
+    let new = reopen(directory.path(), Thing::new(New::default()), |_| {})
+        .await
+        .unwrap();
     assert_eq!((&*new.item, new.count), ("tea", 0));
 
-    let error = reopen(directory.path(), Thing::new(0u64), |_| {}).await.unwrap_err();
-    assert!(error.to_string().contains("it holds a value of another type"), "{error}");
-    let migrate =
-        |wal: &Wal| wal.migrate("variable", 1, |old: Thing<Old>| Ok(Thing::new(old.item.len() as u64))).unwrap();
-    assert_eq!(*reopen(directory.path(), Thing::new(0u64), migrate).await.unwrap(), 3);
+    let error = reopen(directory.path(), Thing::new(0u64), |_| {})
+        .await
+        .unwrap_err();
+    assert!(
+        error
+            .to_string()
+            .contains("it holds a value of another type"),
+        "{error}"
+    );
+    let migrate = |wal: &Wal| {
+        wal.migrate("variable", 1, |old: Thing<Old>| {
+            Ok(Thing::new(old.item.len() as u64))
+        })
+        .unwrap()
+    };
+    assert_eq!(
+        *reopen(directory.path(), Thing::new(0u64), migrate)
+            .await
+            .unwrap(),
+        3
+    );
 }
 
 #[test]
 fn typed_and_dynamic_values_have_the_same_order() {
     let real = ["", "a", "a\0", "b", "\u{ff}"].map(|text| Values::new(text.into()));
-    let elements = real.into_iter().chain(Constants::checked().values.iter().cloned().collect::<Vec<_>>());
-    let all: Vec<_> = elements.map(ValuesOrNoValue::Some).chain([ValuesOrNoValue::NoValue]).collect();
+    let elements = real.into_iter().chain(
+        Constants::checked()
+            .values
+            .iter()
+            .cloned()
+            .collect::<Vec<_>>(),
+    );
+    let all: Vec<_> = elements
+        .map(ValuesOrNoValue::Some)
+        .chain([ValuesOrNoValue::NoValue])
+        .collect();
     for a in &all {
         assert_eq!(ValuesOrNoValue::from_value(&a.to_value()).as_ref(), Ok(a));
         for b in &all {
@@ -134,7 +187,10 @@ fn typed_and_dynamic_values_have_the_same_order() {
 fn samples_have_stand_ins() {
     assert_eq!(*Values::sample("v1"), "v1");
     assert_ne!(Values::sample("v1"), Values::new("v1".into()));
-    assert_eq!((*Thing::<u64>::sample("n12"), *Thing::<Uuid>::sample("k2")), (12, Uuid::from_u128(2)));
+    assert_eq!(
+        (*Thing::<u64>::sample("n12"), *Thing::<Uuid>::sample("k2")),
+        (12, Uuid::from_u128(2))
+    );
     assert_eq!(Constants::checked().first_order.item, "");
     assert_eq!(Thing::<std::num::NonZeroU8>::sample("a").try_value(), None);
 }
@@ -144,8 +200,18 @@ fn invalid_values_are_errors() {
     let nested = |depth| (0..depth).fold(Nested::Leaf, |inner, _| Nested::Node(Box::new(inner)));
     assert!(Thing::try_new(nested(64)).is_ok() && Thing::try_new(nested(65)).is_err());
     let deep = format!("~Things:m{}a44c656166", "81a44e6f6465".repeat(50_000));
-    for name in [&*deep, "~Things:mc1", "~Things:m0", "~Things:x00", "~Other:ma44c656166", "~"] {
-        assert!(Thing::<Nested>::from_value(&Atom::new(name).to_value()).is_err(), "{name:.40}");
+    for name in [
+        &*deep,
+        "~Things:mc1",
+        "~Things:m0",
+        "~Things:x00",
+        "~Other:ma44c656166",
+        "~",
+    ] {
+        assert!(
+            Thing::<Nested>::from_value(&Atom::new(name).to_value()).is_err(),
+            "{name:.40}"
+        );
     }
     assert!(Thing::<Nested>::from_value(&Value::Int(1)).is_err());
 }
@@ -153,16 +219,33 @@ fn invalid_values_are_errors() {
 #[test]
 fn json_has_the_rust_values() {
     let request = put(1, "hello");
-    let (key, order) = (json!(Uuid::from_u128(1).to_string()), json!({ "item": "item 1", "price": 1.5 }));
+    let (key, order) = (
+        json!(Uuid::from_u128(1).to_string()),
+        json!({ "item": "item 1", "price": 1.5 }),
+    );
     let json = json!({ "key": key, "order": order, "value": { "Some": "hello" } });
     assert_eq!(serde_json::to_value(&request).unwrap(), json);
     assert_eq!(serde_json::from_value::<Request>(json).unwrap(), request);
-    assert_eq!(serde_json::to_value(Values::new(vec![0xff, 0].into())).unwrap(), json!([255, 0]));
+    assert_eq!(
+        serde_json::to_value(Values::new(vec![0xff, 0].into())).unwrap(),
+        json!([255, 0])
+    );
 
     let dynamic = readable::with(|| request.to_value());
-    let fields =
-        ["key", "order", "value"].map(|name| readable::unwrap::<serde_json::Value>(dynamic.field(name).unwrap()));
-    assert_eq!(fields, [Some(key.clone()), Some(order.clone()), Some(json!("hello"))]);
-    let [key, order, value] = [key, order, json!([104, 101, 108, 108, 111])].map(|json| readable::wrap(&json).unwrap());
-    assert_eq!(Request::from_value(&Value::record([("key", key), ("order", order), ("value", value)])), Ok(request));
+    let fields = ["key", "order", "value"]
+        .map(|name| readable::unwrap::<serde_json::Value>(dynamic.field(name).unwrap()));
+    assert_eq!(
+        fields,
+        [Some(key.clone()), Some(order.clone()), Some(json!("hello"))]
+    );
+    let [key, order, value] =
+        [key, order, json!([104, 101, 108, 108, 111])].map(|json| readable::wrap(&json).unwrap());
+    assert_eq!(
+        Request::from_value(&Value::record([
+            ("key", key),
+            ("order", order),
+            ("value", value)
+        ])),
+        Ok(request)
+    );
 }

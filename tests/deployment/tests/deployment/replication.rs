@@ -57,7 +57,10 @@ async fn until(mut step: impl FnMut(&mut Section) -> StepResult<bool>) -> Result
     Ok(timeout(LIMIT, repeat).await?)
 }
 
-async fn add(counter: &mut impl MappingMacro<Index = (), Read = i64, Write = i64>, amount: i64) -> Result<()> {
+async fn add(
+    counter: &mut impl MappingMacro<Index = (), Read = i64, Write = i64>,
+    amount: i64,
+) -> Result<()> {
     until(|section| {
         let count = counter.read(section, &())?;
         counter.write(section, &(), count + amount).map(|()| true)
@@ -66,14 +69,21 @@ async fn add(counter: &mut impl MappingMacro<Index = (), Read = i64, Write = i64
 }
 
 async fn start_error(deployment: &Deployment, cluster: &Cluster<Constants>) -> String {
-    deployment.start_all(cluster).await.map(drop).expect_err("the cluster is invalid").to_string()
+    deployment
+        .start_all(cluster)
+        .await
+        .map(drop)
+        .expect_err("the cluster is invalid")
+        .to_string()
 }
 
 #[tokio::test]
 async fn replicas_on_one_node_converge_and_survive_a_restart() -> Result<()> {
     let data = tempfile::tempdir()?;
     let deployment = with(|sensor| sensor.durable_replica::<GrowOnlyCounter>("polls[_]"));
-    let cluster = sensors(&deployment)?.colocate("both", ids()).data(data.path());
+    let cluster = sensors(&deployment)?
+        .colocate("both", ids())
+        .data(data.path());
     let running = deployment.start_all(&cluster).await?;
     let [mut north, mut south] = handles::<Replica<GrowOnlyCounter>>(&running)?;
     add(&mut north, 2).await?;
@@ -83,7 +93,10 @@ async fn replicas_on_one_node_converge_and_survive_a_restart() -> Result<()> {
     running.shut_down().await?;
 
     let running = deployment.start_all(&cluster).await?;
-    assert_eq!(handles::<Replica<GrowOnlyCounter>>(&running)?.map(|replica| replica.load()), [Ok(5), Ok(5)]);
+    assert_eq!(
+        handles::<Replica<GrowOnlyCounter>>(&running)?.map(|replica| replica.load()),
+        [Ok(5), Ok(5)]
+    );
     Ok(())
 }
 
@@ -94,7 +107,9 @@ async fn a_replica_reaches_a_peer_that_joins_later() -> Result<()> {
     let mut late = cluster.nodes.pop().expect("there are two nodes");
     let mut running = deployment.start_all(&cluster).await?;
 
-    late.address = std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?.into();
+    late.address = std::net::TcpListener::bind("127.0.0.1:0")?
+        .local_addr()?
+        .into();
     let mut cluster = running.cluster().clone();
     cluster.nodes.push(late);
     let joined = deployment.start(&cluster, "sensor-south").await?;
@@ -117,7 +132,10 @@ async fn nodes_share_a_replicated_variable() -> Result<()> {
 
     cluster.nodes.pop();
     let error = start_error(&deployment, &cluster).await;
-    assert!(error.ends_with("needs a node: add `sensor(south)` to the cluster"), "{error}");
+    assert!(
+        error.ends_with("needs a node: add `sensor(south)` to the cluster"),
+        "{error}"
+    );
     Ok(())
 }
 
@@ -145,12 +163,36 @@ async fn keys_that_do_not_fit_the_cluster_are_reported() -> Result<()> {
     let keys = Keyring::new(both(), []);
     let cluster = sensors(&signing(keys.clone()))?;
     for (deployment, cluster, expected) in [
-        (signing(keys.clone()), cluster.clone().colocate("both", ids()), "those that do are `north`, `south`"),
-        (signing(Keyring::new(both().take(1), [])), cluster.clone(), "those that do are none"),
-        (signing(Keyring::new(both().take(1), public(&south, 2))), cluster.clone(), "public key of process south"),
-        (signing(Keyring::new(both(), public(&north, 3))), cluster.clone(), "public key of process north"),
-        (signing(Keyring::new(both(), public(&Atom::new("hub"), 3))), cluster.clone(), "hub, which no node runs"),
-        (with(move |sensor| sensor.certified::<_, i64, i64, bool>(&keys, [], 3)), cluster.clone(), "the quorum is 3"),
+        (
+            signing(keys.clone()),
+            cluster.clone().colocate("both", ids()),
+            "those that do are `north`, `south`",
+        ),
+        (
+            signing(Keyring::new(both().take(1), [])),
+            cluster.clone(),
+            "those that do are none",
+        ),
+        (
+            signing(Keyring::new(both().take(1), public(&south, 2))),
+            cluster.clone(),
+            "public key of process south",
+        ),
+        (
+            signing(Keyring::new(both(), public(&north, 3))),
+            cluster.clone(),
+            "public key of process north",
+        ),
+        (
+            signing(Keyring::new(both(), public(&Atom::new("hub"), 3))),
+            cluster.clone(),
+            "hub, which no node runs",
+        ),
+        (
+            with(move |sensor| sensor.certified::<_, i64, i64, bool>(&keys, [], 3)),
+            cluster.clone(),
+            "the quorum is 3",
+        ),
     ] {
         let error = start_error(&deployment, &cluster).await;
         assert!(error.contains(expected), "{error}");

@@ -24,7 +24,11 @@ struct Repeat {
 }
 
 fn repeat(id: i64, body: impl FnMut(&mut Section) -> StepResult<()> + Send + 'static) -> Repeat {
-    Repeat { id, body: Box::new(body), state: false }
+    Repeat {
+        id,
+        body: Box::new(body),
+        state: false,
+    }
 }
 
 impl Archetype for Repeat {
@@ -63,27 +67,50 @@ impl<T: MappingMacro<Index = i64, Read = i64, Write = i64> + Clone> Link for T {
 async fn step(link: &impl Link, id: i64, sent: &'static [i64], wanted: &'static [i64]) -> bool {
     let mut link = link.clone();
     let process = repeat(id, move |section| {
-        sent.iter().try_for_each(|message| link.write(section, &0, *message))?;
-        wanted.iter().try_for_each(|wanted| link.read(section, &0).and_then(|read| section.wait_for(read == *wanted)))
+        sent.iter()
+            .try_for_each(|message| link.write(section, &0, *message))?;
+        wanted.iter().try_for_each(|wanted| {
+            link.read(section, &0)
+                .and_then(|read| section.wait_for(read == *wanted))
+        })
     });
     Driver::new(process).step().await.unwrap() == Progress::Committed
 }
 
 async fn check_order(link: impl Link) {
-    for (id, sent) in [(1, &[11, 12]), (2, &[21, 22]), (1, &[13, 14]), (3, &[31, 32])] {
+    for (id, sent) in [
+        (1, &[11, 12]),
+        (2, &[21, 22]),
+        (1, &[13, 14]),
+        (3, &[31, 32]),
+    ] {
         assert!(step(&link, id, sent, &[]).await);
     }
-    assert!(!step(&link, 0, &[], &[12]).await && !step(&link, 0, &[], &[22]).await, "a sender's order holds");
+    assert!(
+        !step(&link, 0, &[], &[12]).await && !step(&link, 0, &[], &[22]).await,
+        "a sender's order holds"
+    );
     assert!(step(&link, 0, &[], &[31]).await);
     assert!(step(&link, 0, &[], &[21, 11, 32, 12]).await);
-    assert!(step(&link, 0, &[1, 2], &[1, 22]).await, "a step may read its own message first");
+    assert!(
+        step(&link, 0, &[1, 2], &[1, 22]).await,
+        "a step may read its own message first"
+    );
     assert!(step(&link, 0, &[], &[13, 14, 2]).await);
     assert!(!step(&link, 0, &[], &[13]).await);
 }
 
 #[tokio::test]
 async fn only_standard_links_fall_back_to_other_senders() {
-    let local = |delivery| Mailboxes::<i64, i64>::local([0], &MailboxConfig { delivery, ..MailboxConfig::default() });
+    let local = |delivery| {
+        Mailboxes::<i64, i64>::local(
+            [0],
+            &MailboxConfig {
+                delivery,
+                ..MailboxConfig::default()
+            },
+        )
+    };
     check_order(ReliableMailboxes::new(local(Delivery::Reliable)).unwrap()).await;
     check_order(LossyMailboxes::new(local(Delivery::Relaxed)).unwrap()).await;
     let fifo = local(Delivery::Reliable);
@@ -98,7 +125,9 @@ async fn a_branch_that_is_always_enabled_starves_no_sender() {
 
     let mut inbox = link.clone();
     let mut driver = Driver::new(repeat(0, move |section| match section.either(2) {
-        0 => inbox.read(section, &0).and_then(|message| section.wait_for(message == 21)),
+        0 => inbox
+            .read(section, &0)
+            .and_then(|message| section.wait_for(message == 21)),
         _ => Ok(()),
     }));
     for _ in 0..32 {
@@ -112,11 +141,26 @@ const MESSAGES: i64 = 60;
 
 /// Runs the node `id`. Each sends the numbers that equal its id modulo `SENDERS`, and node 0 accepts them only in order.
 async fn run_node(id: i64, finished: Arc<Notify>) -> anyhow::Result<()> {
-    let addresses: BTreeMap<_, _> = (0..SENDERS).map(|n| (n, SocketAddr::from(([10, 0, 1, n as u8], 7000)))).collect();
+    let addresses: BTreeMap<_, _> = (0..SENDERS)
+        .map(|n| (n, SocketAddr::from(([10, 0, 1, n as u8], 7000))))
+        .collect();
     let wal = Wal::open("node.wal", &WalConfig::default())?;
-    let (mut sent, mut received) = (Durable::new(&wal, "sent", id)?, Durable::new(&wal, "received", 0_i64)?);
-    let (listener, config) = (Listener::bind(addresses[&id]).await?, MailboxConfig::default());
-    let mut link = DurableMailboxes::new(Mailboxes::durable(Some(listener), [id], &addresses, &config, &wal, "net")?)?;
+    let (mut sent, mut received) = (
+        Durable::new(&wal, "sent", id)?,
+        Durable::new(&wal, "received", 0_i64)?,
+    );
+    let (listener, config) = (
+        Listener::bind(addresses[&id]).await?,
+        MailboxConfig::default(),
+    );
+    let mut link = DurableMailboxes::new(Mailboxes::durable(
+        Some(listener),
+        [id],
+        &addresses,
+        &config,
+        &wal,
+        "net",
+    )?)?;
     let (mut inbox, (mut done, report)) = (link.clone(), output(1));
     let mut node = Node::new();
     node.spawn(repeat(id, move |section| {
@@ -151,7 +195,12 @@ fn durable_messages_are_consumed_once_in_the_order_that_the_receiver_asks_for() 
     for seed in 0..20 {
         let (mut simulation, finished) = (Simulation::new(seed), Arc::new(Notify::new()));
         let during = std::time::Duration::from_millis(300);
-        simulation.faults(Faults { during, kills: 300.0, power_losses: 300.0, ..Faults::none() });
+        simulation.faults(Faults {
+            during,
+            kills: 300.0,
+            power_losses: 300.0,
+            ..Faults::none()
+        });
         for id in 0..SENDERS {
             let finished = finished.clone();
             simulation.node(format!("node {id}"), move || run_node(id, finished.clone()));

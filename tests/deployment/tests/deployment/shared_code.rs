@@ -20,7 +20,8 @@ Without(f, k) == [x \in DOMAIN f \ {{k}} |-> f[x]]
 }} *)
 ===="
     );
-    Compilation::new(Source::new("m.tla", text), &|_| None, Options::default()).with_specialized_operators(specializes)
+    Compilation::new(Source::new("m.tla", text), &|_| None, Options::default())
+        .with_specialized_operators(specializes)
 }
 
 const BOTH: &str = "jobs := F(jobs); running := F(running);";
@@ -44,17 +45,29 @@ fn an_operator_keeps_the_records_of_its_uses_apart() {
 
 #[test]
 fn the_output_has_one_copy_per_type() {
-    let chain: String = (1..=24).map(|n| format!("F{n}(f) == F{0}(F{0}(f))\n", n - 1)).collect();
-    let compilation = compile(&format!("F0(f) == Without(f, 1)\n{chain}F(f) == F24(f)"), &BOTH.repeat(2), true);
+    let chain: String = (1..=24)
+        .map(|n| format!("F{n}(f) == F{0}(F{0}(f))\n", n - 1))
+        .collect();
+    let compilation = compile(
+        &format!("F0(f) == Without(f, 1)\n{chain}F(f) == F24(f)"),
+        &BOTH.repeat(2),
+        true,
+    );
     assert_eq!(compilation.rust().unwrap().matches("fn without").count(), 2);
 }
 
 #[test]
 fn the_annotation_specializes_operators() {
-    assert_eq!(motley::Jobs { payload: 1 }.payload, motley::Running { token: 1 }.token);
+    assert_eq!(
+        motley::Jobs { payload: 1 }.payload,
+        motley::Running { token: 1 }.token
+    );
 }
 
 #[test]
 fn ids_of_mixed_types_share_a_macro_and_a_procedure() {
-    checker::<motley::Variables>(motley::Constants::checked()).run().unwrap().expect_no_violation();
+    checker::<motley::Variables>(motley::Constants::checked())
+        .run()
+        .unwrap()
+        .expect_no_violation();
 }

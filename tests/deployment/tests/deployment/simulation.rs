@@ -5,7 +5,9 @@ use std::io;
 use std::panic::catch_unwind;
 use std::time::Duration;
 
-use mpcal_check::simulation::{self, Failure, Fault, Faults, Run, SimulatedCluster, Simulation, Trigger, World};
+use mpcal_check::simulation::{
+    self, Failure, Fault, Faults, Run, SimulatedCluster, Simulation, Trigger, World,
+};
 use mpcal_check::Interpreted;
 use mpcal_compiler::{Compilation, Options, Source};
 use mpcal_runtime::standard::ClientHandle;
@@ -27,12 +29,21 @@ pub(crate) mod patrol {
 const SECOND: Duration = Duration::from_secs(1);
 
 pub(crate) fn interpreted(text: &str, configuration: &str) -> Interpreted {
-    let options = Options { configuration: Some(Source::new("model.cfg", configuration)), ..Options::default() };
-    Interpreted::new(&Compilation::new(Source::new("model.tla", text), &|_| None, options)).unwrap()
+    let options = Options {
+        configuration: Some(Source::new("model.cfg", configuration)),
+        ..Options::default()
+    };
+    Interpreted::new(&Compilation::new(
+        Source::new("model.tla", text),
+        &|_| None,
+        options,
+    ))
+    .unwrap()
 }
 
 fn bank_model(max_orders: u32, invariants: &str) -> Interpreted {
-    let configuration = format!("CONSTANTS MaxOrders = {max_orders} Unlucky = 13 INVARIANTS {invariants}");
+    let configuration =
+        format!("CONSTANTS MaxOrders = {max_orders} Unlucky = 13 INVARIANTS {invariants}");
     interpreted(include_str!("../../models/branches.tla"), &configuration)
 }
 
@@ -49,14 +60,31 @@ fn crashes() -> Faults {
 }
 
 /// Orders a payment from a branch of either version. Returns the branch's new balance, or `None` if it does not answer.
-pub(crate) async fn pay(cluster: &SimulatedCluster, from: i64, to: i64, amount: i64) -> Option<i64> {
+pub(crate) async fn pay(
+    cluster: &SimulatedCluster,
+    from: i64,
+    to: i64,
+    amount: i64,
+) -> Option<i64> {
     async fn call<Order: Data>(client: ClientHandle<Order, i64>, order: Value) -> Option<i64> {
-        client.call(Order::from_value(&order).unwrap(), SECOND / 4).await.ok()
+        client
+            .call(Order::from_value(&order).unwrap(), SECOND / 4)
+            .await
+            .ok()
     }
     let order = Value::record([("amount", Value::Int(amount)), ("to", Value::Int(to))]);
     match cluster.try_process::<branches::BranchHandle>(from) {
         Some(branch) => call(branch.orders().ok()?, order).await,
-        None => call(cluster.try_process::<branches_next::BranchHandle>(from)?.orders().ok()?, order).await,
+        None => {
+            call(
+                cluster
+                    .try_process::<branches_next::BranchHandle>(from)?
+                    .orders()
+                    .ok()?,
+                order,
+            )
+            .await
+        }
     }
 }
 
@@ -71,7 +99,9 @@ async fn pay_around(world: World, cluster: SimulatedCluster) -> Result<i64, &'st
     sleep(10 * SECOND).await;
     let mut total = 0;
     for id in 1..=3 {
-        total += pay(&cluster, id, id, 0).await.ok_or("a branch does not answer")?;
+        total += pay(&cluster, id, id, 0)
+            .await
+            .ok_or("a branch does not answer")?;
     }
     Ok(total)
 }
@@ -81,8 +111,15 @@ fn money_is_conserved_on_a_durable_link() {
     let model = bank_model(1000, "Conserved NoOverdraft");
     simulation::check(2, |mut simulation| {
         let cluster = simulation.deploy(&branches::deployment());
-        let run = simulation.faults(crashes()).invariants_of(&model).run(|world| pay_around(world, cluster));
-        assert!(run.outcome.as_ref().map_or(true, |total| *total == 300), "{:?}", run.outcome);
+        let run = simulation
+            .faults(crashes())
+            .invariants_of(&model)
+            .run(|world| pay_around(world, cluster));
+        assert!(
+            run.outcome.as_ref().map_or(true, |total| *total == 300),
+            "{:?}",
+            run.outcome
+        );
         run
     });
 }
@@ -90,25 +127,42 @@ fn money_is_conserved_on_a_durable_link() {
 /// Runs the bank without faults, and returns the reason why the run fails.
 fn bank_failure(model: &Interpreted, unlucky: i64) -> Failure {
     let mut simulation = Simulation::new(1);
-    let cluster = simulation.deploy(&branches::deployment().constants(branches::Constants::for_production(unlucky)));
-    simulation.faults(Faults::none()).invariants_of(model).run(|world| pay_around(world, cluster)).outcome.unwrap_err()
+    let cluster = simulation
+        .deploy(&branches::deployment().constants(branches::Constants::for_production(unlucky)));
+    simulation
+        .faults(Faults::none())
+        .invariants_of(model)
+        .run(|world| pay_around(world, cluster))
+        .outcome
+        .unwrap_err()
 }
 
 #[test]
 fn an_invariant_over_a_link_finds_lost_money() {
-    let Failure::Invariant(name, report) = bank_failure(&bank_model(1000, "Conserved"), 2) else { panic!("not found") };
+    let Failure::Invariant(name, report) = bank_failure(&bank_model(1000, "Conserved"), 2) else {
+        panic!("not found")
+    };
     assert_eq!(name, "Conserved");
-    assert!(report.contains("\n    net = ") && report.contains("\n    account = "), "{report}");
+    assert!(
+        report.contains("\n    net = ") && report.contains("\n    account = "),
+        "{report}"
+    );
 }
 
 #[test]
 fn requests_are_counted_and_replies_are_collected() {
     for invariant in ["FewOrders", "NoReceipt"] {
         let failure = bank_failure(&bank_model(1000, invariant), 13);
-        assert!(matches!(&failure, Failure::Invariant(name, _) if name == invariant), "{failure}");
+        assert!(
+            matches!(&failure, Failure::Invariant(name, _) if name == invariant),
+            "{failure}"
+        );
     }
     let failure = bank_failure(&bank_model(2, "FewOrders"), 13).to_string();
-    assert!(failure.starts_with("FewOrders reads orders, which counts the requests that remain"), "{failure}");
+    assert!(
+        failure.starts_with("FewOrders reads orders, which counts the requests that remain"),
+        "{failure}"
+    );
 }
 
 #[test]
@@ -116,22 +170,38 @@ fn a_message_leaves_the_link_when_a_crash_undoes_its_step() {
     let (model, mut simulation) = (bank_model(1000, "Conserved"), Simulation::new(1));
     let cluster = simulation.deploy(&branches::deployment());
     simulation.faults(Faults::none()).invariants_of(&model);
-    simulation.fault(SECOND, Fault::SlowDisk("branch-1".to_owned(), 2 * SECOND, 2 * SECOND));
-    simulation.fault(5 * SECOND / 2, Fault::PowerLoss("branch-1".to_owned(), SECOND));
+    simulation.fault(
+        SECOND,
+        Fault::SlowDisk("branch-1".to_owned(), 2 * SECOND, 2 * SECOND),
+    );
+    simulation.fault(
+        5 * SECOND / 2,
+        Fault::PowerLoss("branch-1".to_owned(), SECOND),
+    );
     let run = simulation.run(|world| async move {
         sleep(2 * SECOND).await;
         let order = |branch: branches::BranchHandle| {
             let cluster = &cluster;
             async move {
-                assert_eq!(pay(cluster, 1, 2, 7).await, None, "the receipt waits for the disk");
+                assert_eq!(
+                    pay(cluster, 1, 2, 7).await,
+                    None,
+                    "the receipt waits for the disk"
+                );
                 assert_eq!(branch.account().unwrap().load().balance, 93);
                 pending::<()>().await;
             }
         };
-        assert_eq!(cluster.with_process(1, order).await, None, "the crash cancels the work");
+        assert_eq!(
+            cluster.with_process(1, order).await,
+            None,
+            "the crash cancels the work"
+        );
         world.healed().await;
         cluster.process::<branches::BranchHandle>(1).await;
-        pay(&cluster, 1, 1, 0).await.ok_or("the branch does not answer")
+        pay(&cluster, 1, 1, 0)
+            .await
+            .ok_or("the branch does not answer")
     });
     assert_eq!(run.outcome, Ok(100));
 }
@@ -142,15 +212,25 @@ fn a_rolling_upgrade_adds_fields_without_losing_money() {
     simulation::check(2, |mut simulation| {
         let cluster = simulation.deploy(&branches::deployment());
         simulation.upgrade_deployment(&cluster, &branches_next::deployment());
-        let run = simulation.faults(crashes()).invariants_of(&model).run(|world| async move {
-            assert_eq!(pay_around(world, cluster.clone()).await?, 300);
-            pay(&cluster, 3, 1, 0).await;
-            let branch: branches_next::BranchHandle = cluster.process(1).await;
-            branch.account().unwrap().wait_for(|account| account.payer == 3).await;
-            Ok::<_, &str>(())
-        });
+        let run = simulation
+            .faults(crashes())
+            .invariants_of(&model)
+            .run(|world| async move {
+                assert_eq!(pay_around(world, cluster.clone()).await?, 300);
+                pay(&cluster, 3, 1, 0).await;
+                let branch: branches_next::BranchHandle = cluster.process(1).await;
+                branch
+                    .account()
+                    .unwrap()
+                    .wait_for(|account| account.payer == 3)
+                    .await;
+                Ok::<_, &str>(())
+            });
         let is_apart = |pair: &[simulation::Upgrade]| pair[0].at + pair[0].downtime <= pair[1].at;
-        assert!(run.outcome.is_err() || run.upgrades.len() == 3 && run.upgrades.windows(2).all(is_apart));
+        assert!(
+            run.outcome.is_err()
+                || run.upgrades.len() == 3 && run.upgrades.windows(2).all(is_apart)
+        );
         run
     });
 }
@@ -159,7 +239,10 @@ fn a_rolling_upgrade_adds_fields_without_losing_money() {
 fn an_upgrade_keeps_the_clusters_data_and_must_take_place() {
     let run = |waits: bool| {
         let mut simulation = Simulation::new(1);
-        let layout = branches::deployment().loopback(7000).unwrap().data("elsewhere");
+        let layout = branches::deployment()
+            .loopback(7000)
+            .unwrap()
+            .data("elsewhere");
         let cluster = simulation.deploy_cluster(&branches::deployment(), &layout);
         simulation.upgrade_deployment(&cluster, &branches::deployment());
         let workload = |world: World| async move {
@@ -174,7 +257,9 @@ fn an_upgrade_keeps_the_clusters_data_and_must_take_place() {
         simulation.faults(Faults::none()).run(workload).outcome
     };
     assert_eq!(run(true), Ok(()));
-    assert!(matches!(run(false), Err(Failure::Unchecked(message)) if message.contains("before branch-")));
+    assert!(
+        matches!(run(false), Err(Failure::Unchecked(message)) if message.contains("before branch-"))
+    );
 }
 
 #[test]
@@ -184,20 +269,38 @@ fn an_upgrade_to_other_archetypes_cannot_be_checked() {
     let other = patrol::deployment().call_archive(|_| async { Ok(true) });
     let layout = other.loopback(7100).unwrap();
     simulation.upgrade_at(SECOND, "branch-3", move || other.run_node(&layout, "guard"));
-    let run = simulation.faults(Faults::none()).invariants_of(&model).run(|_| async move {
-        pay(&cluster, 1, 2, 1).await;
-        sleep(2 * SECOND).await;
-        io::Result::Ok(())
-    });
-    assert!(matches!(run.outcome, Err(Failure::Unchecked(message)) if message.contains("runs no archetype")));
+    let run = simulation
+        .faults(Faults::none())
+        .invariants_of(&model)
+        .run(|_| async move {
+            pay(&cluster, 1, 2, 1).await;
+            sleep(2 * SECOND).await;
+            io::Result::Ok(())
+        });
+    assert!(
+        matches!(run.outcome, Err(Failure::Unchecked(message)) if message.contains("runs no archetype"))
+    );
 }
 
 fn patrol(invariants: &str, seed: u64) -> Run<()> {
-    let model = interpreted(include_str!("../../models/patrol.tla"), &format!("INVARIANTS {invariants}"));
-    let (deployment, mut simulation) =
-        (patrol::deployment().call_archive(|_| async { Ok(true) }), Simulation::new(seed));
-    simulation.deploy_cluster(&deployment, &deployment.loopback(7000).unwrap().timer("timer", SECOND / 5));
-    simulation.faults(crashes()).fault(5 * SECOND, Fault::Kill("guard".to_owned(), SECOND));
+    let model = interpreted(
+        include_str!("../../models/patrol.tla"),
+        &format!("INVARIANTS {invariants}"),
+    );
+    let (deployment, mut simulation) = (
+        patrol::deployment().call_archive(|_| async { Ok(true) }),
+        Simulation::new(seed),
+    );
+    simulation.deploy_cluster(
+        &deployment,
+        &deployment
+            .loopback(7000)
+            .unwrap()
+            .timer("timer", SECOND / 5),
+    );
+    simulation
+        .faults(crashes())
+        .fault(5 * SECOND, Fault::Kill("guard".to_owned(), SECOND));
     simulation.invariants_of(&model).run(|world| async move {
         world.healed().await;
         sleep(3 * SECOND).await;
@@ -208,23 +311,39 @@ fn patrol(invariants: &str, seed: u64) -> Run<()> {
 #[test]
 fn a_lossy_link_and_a_call_are_followed_across_losses_and_crashes() {
     for seed in 1..=2 {
-        assert_eq!(patrol("InTransitIsNew CallsWhileFiling TimerIsStateless", seed).outcome, Ok(()), "seed {seed}");
+        assert_eq!(
+            patrol("InTransitIsNew CallsWhileFiling TimerIsStateless", seed).outcome,
+            Ok(()),
+            "seed {seed}"
+        );
     }
 }
 
 #[test]
 fn each_standard_macro_changes_its_variable() {
-    for invariant in ["NothingInTransit", "NeverCalls", "NeverGranted", "NeverDown"] {
+    for invariant in [
+        "NothingInTransit",
+        "NeverCalls",
+        "NeverGranted",
+        "NeverDown",
+    ] {
         let outcome = patrol(invariant, 1).outcome;
-        assert!(matches!(&outcome, Err(Failure::Invariant(name, _)) if name == invariant), "{invariant}: {outcome:?}");
+        assert!(
+            matches!(&outcome, Err(Failure::Invariant(name, _)) if name == invariant),
+            "{invariant}: {outcome:?}"
+        );
     }
 }
 
 #[test]
 fn an_invariant_over_a_budget_fails_the_run() {
-    let Err(Failure::Unchecked(message)) = patrol("HasBudget", 1).outcome else { panic!("the budget has a value") };
+    let Err(Failure::Unchecked(message)) = patrol("HasBudget", 1).outcome else {
+        panic!("the budget has a value")
+    };
     assert!(
-        message.starts_with("HasBudget reads faults, which only the mapping macro `LossyLink` changes"),
+        message.starts_with(
+            "HasBudget reads faults, which only the mapping macro `LossyLink` changes"
+        ),
         "{message}"
     );
 }
@@ -251,18 +370,29 @@ fn shrinking_keeps_only_the_upgrade_that_fails() {
         })
     });
     let report = *panic.unwrap_err().downcast::<String>().unwrap();
-    let plan: Vec<_> = report.lines().skip_while(|line| *line != "fault plan after shrinking:").collect();
-    assert!(plan.len() == 3 && plan[1].contains("s  b is upgraded to version 2 and restarts after"), "{report}");
+    let plan: Vec<_> = report
+        .lines()
+        .skip_while(|line| *line != "fault plan after shrinking:")
+        .collect();
+    assert!(
+        plan.len() == 3 && plan[1].contains("s  b is upgraded to version 2 and restarts after"),
+        "{report}"
+    );
 }
 
 #[test]
 fn an_ambush_with_a_count_of_zero_hits_nothing() {
     let mut simulation = Simulation::new(1);
     let cluster = simulation.deploy(&branches::deployment());
-    simulation.faults(Faults::none()).fault(Duration::ZERO, Fault::Ambush(Trigger::AfterFlush, 0, 5 * SECOND));
+    simulation.faults(Faults::none()).fault(
+        Duration::ZERO,
+        Fault::Ambush(Trigger::AfterFlush, 0, 5 * SECOND),
+    );
     let run = simulation.run(|_| async move {
         sleep(SECOND).await;
-        pay(&cluster, 1, 2, 1).await.ok_or("the branch does not answer")
+        pay(&cluster, 1, 2, 1)
+            .await
+            .ok_or("the branch does not answer")
     });
     assert_eq!(run.outcome, Ok(99));
 }

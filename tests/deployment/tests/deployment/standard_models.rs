@@ -14,9 +14,14 @@ use mpcal_check::{Interpreted, Report, SearchOptions, Verdict};
 fn check(name: &str, edits: &[(&str, &str)]) -> Report {
     let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("../fixtures/checked");
     let files = ["tla", "cfg"].map(|extension| format!("{name}.{extension}"));
-    let mut texts = files.clone().map(|file| fs::read_to_string(fixtures.join(file)).expect("the fixture exists"));
+    let mut texts = files
+        .clone()
+        .map(|file| fs::read_to_string(fixtures.join(file)).expect("the fixture exists"));
     for (from, to) in edits {
-        assert!(texts.iter().any(|text| text.contains(from)), "{name} does not contain `{from}`");
+        assert!(
+            texts.iter().any(|text| text.contains(from)),
+            "{name} does not contain `{from}`"
+        );
         texts = texts.map(|text| text.replace(from, to));
     }
     let mut options = SearchOptions::default();
@@ -25,15 +30,21 @@ fn check(name: &str, edits: &[(&str, &str)]) -> Report {
     for (file, text) in files.iter().zip(texts) {
         fs::write(directory.path().join(file), text).expect("the file can be written");
     }
-    let compilation = Config::new().compilation(&directory.path().join(&files[0])).expect("the files exist");
-    let system = Interpreted::new(&compilation).unwrap_or_else(|e| panic!("{e}: {:?}", compilation.diagnostics()));
+    let compilation = Config::new()
+        .compilation(&directory.path().join(&files[0]))
+        .expect("the files exist");
+    let system = Interpreted::new(&compilation)
+        .unwrap_or_else(|e| panic!("{e}: {:?}", compilation.diagnostics()));
     system.check(&options, &|_| {}).expect("the search runs")
 }
 
 #[track_caller]
 fn assert_holds(name: &str, edits: &[(&str, &str)], states: u64) {
     let report = check(name, edits);
-    assert!(matches!(report.verdict, Verdict::Holds) && !report.incomplete, "{report}");
+    assert!(
+        matches!(report.verdict, Verdict::Holds) && !report.incomplete,
+        "{report}"
+    );
     assert_eq!(report.distinct, states);
 }
 
@@ -43,42 +54,79 @@ fn assert_violates(name: &str, edits: &[(&str, &str)], property: &str) {
     let report = check(name, edits);
     let violated = match &report.verdict {
         Verdict::Holds => "nothing".to_owned(),
-        Verdict::Violated(failure, _) => failure.as_ref().map_or("deadlock".to_owned(), ToString::to_string),
+        Verdict::Violated(failure, _) => failure
+            .as_ref()
+            .map_or("deadlock".to_owned(), ToString::to_string),
         Verdict::Unmet(name, ..) => name.to_string(),
     };
     assert!(violated.contains(property), "{report}");
 }
 
-const LOSSY: [(&str, &str); 2] = [("via ReliableLink", "via LossyLink(ref faults)"), ("ReliableLink", "LossyLink")];
-const REORDERING: [(&str, &str); 2] =
-    [("via ReliableLink", "via ReorderingLink(ref faults)"), ("ReliableLink", "ReorderingLink")];
+const LOSSY: [(&str, &str); 2] = [
+    ("via ReliableLink", "via LossyLink(ref faults)"),
+    ("ReliableLink", "LossyLink"),
+];
+const REORDERING: [(&str, &str); 2] = [
+    ("via ReliableLink", "via ReorderingLink(ref faults)"),
+    ("ReliableLink", "ReorderingLink"),
+];
 
 #[test]
 fn links_order_the_messages_of_one_sender_only() {
     for link in ["ReliableLink", "DurableLink"] {
         assert_holds("overtake", &[("ReliableLink", link)], 13);
-        assert_violates("overtake", &[("ReliableLink", link), ("PerSender AtMostOnce", "AcrossSenders")], "Across");
+        assert_violates(
+            "overtake",
+            &[
+                ("ReliableLink", link),
+                ("PerSender AtMostOnce", "AcrossSenders"),
+            ],
+            "Across",
+        );
     }
 }
 
 #[test]
 fn a_lossy_link_loses_messages_within_its_budget() {
     assert_violates("overtake", &LOSSY, "AllArrive");
-    assert_holds("overtake", &[LOSSY[0], LOSSY[1], ("MaxFaults = 1", "MaxFaults = 0")], 13);
+    assert_holds(
+        "overtake",
+        &[LOSSY[0], LOSSY[1], ("MaxFaults = 1", "MaxFaults = 0")],
+        13,
+    );
 }
 
 #[test]
 fn a_reordering_link_reorders_duplicates_and_loses() {
-    let only = |invariant| [REORDERING[0], REORDERING[1], ("INVARIANTS PerSender AtMostOnce", invariant)];
+    let only = |invariant| {
+        [
+            REORDERING[0],
+            REORDERING[1],
+            ("INVARIANTS PerSender AtMostOnce", invariant),
+        ]
+    };
     assert_violates("overtake", &only("INVARIANT PerSender"), "PerSender");
     assert_violates("overtake", &only("INVARIANT AtMostOnce"), "AtMostOnce");
     assert_violates("overtake", &only(""), "AllArrive");
-    assert_holds("overtake", &[REORDERING[0], REORDERING[1], ("MaxFaults = 1", "MaxFaults = 0")], 13);
+    assert_holds(
+        "overtake",
+        &[
+            REORDERING[0],
+            REORDERING[1],
+            ("MaxFaults = 1", "MaxFaults = 0"),
+        ],
+        13,
+    );
 }
 
 #[test]
 fn a_bounded_link_blocks_a_step_that_sends_too_much() {
-    let bounded = |clause| [("via ReliableLink", clause), ("ReliableLink", "BoundedLink")];
+    let bounded = |clause| {
+        [
+            ("via ReliableLink", clause),
+            ("ReliableLink", "BoundedLink"),
+        ]
+    };
     assert_violates("overtake", &bounded("via BoundedLink(1)"), "AllArrive");
     assert_holds("overtake", &bounded("via BoundedLink(2)"), 13);
 }
@@ -86,14 +134,25 @@ fn a_bounded_link_blocks_a_step_that_sends_too_much() {
 #[test]
 fn retransmission_is_live_despite_losses_early_timeouts_and_crashes() {
     assert_holds("tally", &[], 465);
-    assert_violates("tally", &[("await timeout;", "await FALSE;")], "AllAnswered");
+    assert_violates(
+        "tally",
+        &[("await timeout;", "await FALSE;")],
+        "AllAnswered",
+    );
 }
 
 #[test]
 fn an_early_timeout_causes_a_duplicate() {
-    let naive = [("m.number > last", "TRUE"), ("MaxLosses = 2", "MaxLosses = 0")];
+    let naive = [
+        ("m.number > last", "TRUE"),
+        ("MaxLosses = 2", "MaxLosses = 0"),
+    ];
     assert_violates("tally", &naive, "AddedOnce");
-    assert_holds("tally", &[naive[0], naive[1], ("MaxEarly = 1", "MaxEarly = 0")], 27);
+    assert_holds(
+        "tally",
+        &[naive[0], naive[1], ("MaxEarly = 1", "MaxEarly = 0")],
+        27,
+    );
 }
 
 #[test]
@@ -104,7 +163,11 @@ fn a_crash_loses_a_variable_that_is_not_durable() {
 #[test]
 fn a_failure_detector_ends_the_wait_for_a_crashed_worker() {
     assert_holds("scatter", &[], 504);
-    assert_violates("scatter", &[("await suspected[w];", "await FALSE;")], "deadlock");
+    assert_violates(
+        "scatter",
+        &[("await suspected[w];", "await FALSE;")],
+        "deadlock",
+    );
 }
 
 #[test]
@@ -126,7 +189,11 @@ fn a_lossy_broadcast_may_miss_a_receiver() {
 #[test]
 fn a_lease_is_exclusive_only_if_both_sides_follow_the_protocol() {
     assert_holds("tenure", &[], 874);
-    assert_violates("tenure", &[("granted := m.round = round;", "granted := TRUE;")], "Exclusive");
+    assert_violates(
+        "tenure",
+        &[("granted := m.round = round;", "granted := TRUE;")],
+        "Exclusive",
+    );
     assert_violates("tenure", &[("await expired;", "skip;")], "Exclusive");
     assert_violates("tenure", &[("expired := TRUE;", "")], "Exclusive");
 }

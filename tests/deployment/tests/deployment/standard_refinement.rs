@@ -14,8 +14,8 @@ use mpcal_runtime::resource::{
     Delivery, Dummy, FailureDetector, FailureDetectorConfig, MailboxConfig, Mailboxes, Monitor,
 };
 use mpcal_runtime::standard::{
-    CallConfig, ClientHandle, Countdown, DurableMailboxes, GrantorTimer, HolderTimer, LeaseConfig, LossyMailboxes,
-    NoCrash, Own, ReliableMailboxes, RequestQueue, Service,
+    CallConfig, ClientHandle, Countdown, DurableMailboxes, GrantorTimer, HolderTimer, LeaseConfig,
+    LossyMailboxes, NoCrash, Own, ReliableMailboxes, RequestQueue, Service,
 };
 use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::MappingMacro;
@@ -37,17 +37,28 @@ const AMPLE: i64 = 100;
 
 /// Returns a test of `T` that runs a few cases, or ten times as many in the nightly tier.
 fn test<T: MappingMacro>(budget: i64) -> RefinementTest<Variables, T> {
-    RefinementTest::new(Constants { budget }).cases(if std::env::var_os("MPCAL_NIGHTLY").is_some() { 120 } else { 12 })
+    RefinementTest::new(Constants { budget }).cases(
+        if std::env::var_os("MPCAL_NIGHTLY").is_some() {
+            120
+        } else {
+            12
+        },
+    )
 }
 
 #[track_caller]
 fn assert_passes(summary: RefinementSummary) {
-    assert!(summary.open * 10 <= summary.explained && summary.sections as u64 > summary.explained, "{summary}");
+    assert!(
+        summary.open * 10 <= summary.explained && summary.sections as u64 > summary.explained,
+        "{summary}"
+    );
 }
 
 #[track_caller]
 fn assert_fails(outcome: Result<RefinementSummary, RefinementViolation>, expected: &str) {
-    let message = outcome.expect_err("the resource must be rejected").to_string();
+    let message = outcome
+        .expect_err("the resource must be rejected")
+        .to_string();
     assert!(message.contains(expected), "{message}");
 }
 
@@ -57,14 +68,29 @@ fn opened<R>(resource: R) -> Ready<io::Result<R>> {
 
 /// Returns the simulated address of each process.
 fn addresses() -> BTreeMap<i64, SocketAddr> {
-    (1..=3).map(|id| (id, SocketAddr::from(([10, 0, 0, id as u8], 7000)))).collect()
+    (1..=3)
+        .map(|id| (id, SocketAddr::from(([10, 0, 0, id as u8], 7000))))
+        .collect()
 }
 
 async fn mailboxes(id: i64, delivery: Delivery) -> io::Result<Mailboxes<i64, i64>> {
     // Relaxed mailboxes are small, so that they do drop messages.
-    let inbox_capacity = if delivery == Delivery::Relaxed { 3 } else { 1024 };
-    let config = MailboxConfig { delivery, inbox_capacity, ..MailboxConfig::default() };
-    Mailboxes::open(Some(Listener::bind(addresses()[&id]).await?), [id], &addresses(), &config)
+    let inbox_capacity = if delivery == Delivery::Relaxed {
+        3
+    } else {
+        1024
+    };
+    let config = MailboxConfig {
+        delivery,
+        inbox_capacity,
+        ..MailboxConfig::default()
+    };
+    Mailboxes::open(
+        Some(Listener::bind(addresses()[&id]).await?),
+        [id],
+        &addresses(),
+        &config,
+    )
 }
 
 async fn reliable(id: i64) -> io::Result<ReliableMailboxes<i64, i64>> {
@@ -76,9 +102,19 @@ async fn lossy(id: i64) -> io::Result<LossyMailboxes<i64, i64>> {
 }
 
 async fn durable(id: i64) -> io::Result<DurableMailboxes<i64, i64>> {
-    let (listener, wal) = (Listener::bind(addresses()[&id]).await?, Wal::open("node.wal", &WalConfig::default())?);
+    let (listener, wal) = (
+        Listener::bind(addresses()[&id]).await?,
+        Wal::open("node.wal", &WalConfig::default())?,
+    );
     let config = MailboxConfig::default();
-    DurableMailboxes::new(Mailboxes::durable(Some(listener), [id], &addresses(), &config, &wal, "net")?)
+    DurableMailboxes::new(Mailboxes::durable(
+        Some(listener),
+        [id],
+        &addresses(),
+        &config,
+        &wal,
+        "net",
+    )?)
 }
 
 #[test]
@@ -91,58 +127,103 @@ fn only_selective_mailboxes_refine_reliable_link_under_guards() {
     let guarded = || test::<ReliableLinkOverReliable>(0).with_guards();
     assert_passes(guarded().check_nodes(reliable));
 
-    let first_in_first_out = guarded().cases(200).try_nodes(|id| mailboxes(id, Delivery::Reliable));
-    assert_fails(first_in_first_out, "with a guard that rejects some values; this is blocked forever");
+    let first_in_first_out = guarded()
+        .cases(200)
+        .try_nodes(|id| mailboxes(id, Delivery::Reliable));
+    assert_fails(
+        first_in_first_out,
+        "with a guard that rejects some values; this is blocked forever",
+    );
 }
 
 #[test]
 fn reliable_mailboxes_refine_bounded_link_until_it_is_full() {
-    assert_passes(test::<BoundedLinkOverBounded>(0).never_full().check_nodes(reliable));
+    assert_passes(
+        test::<BoundedLinkOverBounded>(0)
+            .never_full()
+            .check_nodes(reliable),
+    );
 }
 
 #[test]
 fn durable_mailboxes_refine_durable_link_across_crashes() {
-    assert_passes(test::<DurableLinkOverDurable>(0).with_crashes().check_nodes(durable));
+    assert_passes(
+        test::<DurableLinkOverDurable>(0)
+            .with_crashes()
+            .check_nodes(durable),
+    );
 }
 
 #[test]
 fn reliable_mailboxes_do_not_refine_durable_link_across_crashes() {
-    assert_fails(test::<DurableLinkOverDurable>(0).with_crashes().cases(300).try_nodes(reliable), "does not refine");
+    assert_fails(
+        test::<DurableLinkOverDurable>(0)
+            .with_crashes()
+            .cases(300)
+            .try_nodes(reliable),
+        "does not refine",
+    );
 }
 
 #[test]
 fn lossy_mailboxes_refine_lossy_link_across_crashes() {
-    assert_passes(test::<LossyLinkOverLossy>(AMPLE).with_crashes().check_nodes(lossy));
+    assert_passes(
+        test::<LossyLinkOverLossy>(AMPLE)
+            .with_crashes()
+            .check_nodes(lossy),
+    );
 }
 
 #[test]
 fn lossy_mailboxes_refine_reordering_link() {
-    assert_passes(test::<ReorderingLinkOverReordering>(AMPLE).one_access_per_step().check_nodes(lossy));
+    assert_passes(
+        test::<ReorderingLinkOverReordering>(AMPLE)
+            .one_access_per_step()
+            .check_nodes(lossy),
+    );
 }
 
 #[test]
 fn broadcasts_refine_their_macros() {
-    assert_passes(test::<BroadcastOverReliable>(0).check_nodes(async |id| reliable(id).await.map(|l| l.broadcast())));
+    assert_passes(
+        test::<BroadcastOverReliable>(0)
+            .check_nodes(async |id| reliable(id).await.map(|l| l.broadcast())),
+    );
     let open = async |id| lossy(id).await.map(|link| link.broadcast());
     assert_passes(test::<LossyBroadcastOverLossy>(AMPLE).check_nodes(open));
 }
 
 #[test]
 fn lossy_mailboxes_do_not_refine_reliable_link() {
-    assert_fails(test::<ReliableLinkOverReliable>(0).cases(200).try_nodes(lossy), "does not refine");
+    assert_fails(
+        test::<ReliableLinkOverReliable>(0)
+            .cases(200)
+            .try_nodes(lossy),
+        "does not refine",
+    );
 }
 
 #[test]
 fn a_countdown_refines_the_timers_and_may_fire_early() {
     let countdown = || Countdown::new(Duration::from_millis(100));
-    assert_passes(test::<TimerOverTimer>(0).with_crashes().check_nodes(move |_: i64| opened(countdown())));
+    assert_passes(
+        test::<TimerOverTimer>(0)
+            .with_crashes()
+            .check_nodes(move |_: i64| opened(countdown())),
+    );
     let open = move |id: i64| opened(Own::new(id, countdown()));
     assert_passes(test::<TimeoutOverTimeout>(AMPLE).check_nodes(open));
-    assert_fails(test::<TimeoutOverTimeout>(0).try_nodes(open), "a read returned TRUE");
+    assert_fails(
+        test::<TimeoutOverTimeout>(0).try_nodes(open),
+        "a read returned TRUE",
+    );
 }
 
 fn test_detector(budget: i64, cases: u64) -> Result<RefinementSummary, RefinementViolation> {
-    let config = FailureDetectorConfig { interval: Duration::from_millis(400), ..FailureDetectorConfig::default() };
+    let config = FailureDetectorConfig {
+        interval: Duration::from_millis(400),
+        ..FailureDetectorConfig::default()
+    };
     let mut test = test::<FailureDetectorOverDown>(budget).cases(cases);
     for (id, address) in addresses() {
         test = test.with_node(format!("monitor {id}"), move || async move {
@@ -161,17 +242,31 @@ fn heartbeats_refine_failure_detector() {
 #[test]
 fn a_detector_that_suspects_live_processes_needs_a_budget() {
     let suspicious = |_: i64| opened(Dummy::<i64, _>::new(true));
-    assert_fails(test::<FailureDetectorOverDown>(0).try_nodes(suspicious), "a read returned TRUE");
+    assert_fails(
+        test::<FailureDetectorOverDown>(0).try_nodes(suspicious),
+        "a read returned TRUE",
+    );
 }
 
 #[test]
 fn lease_timers_refine_their_macros() {
     let holder = |_: i64| opened(HolderTimer::new(&LeaseConfig::default()));
-    assert_passes(test::<LeaseOverLeases>(AMPLE).with_crashes().check_nodes(holder));
+    assert_passes(
+        test::<LeaseOverLeases>(AMPLE)
+            .with_crashes()
+            .check_nodes(holder),
+    );
     let grantor = |_: i64| opened(GrantorTimer::new(&LeaseConfig::default()));
-    assert_passes(test::<LeaseGrantOverLeases>(AMPLE).with_crashes().check_nodes(grantor));
+    assert_passes(
+        test::<LeaseGrantOverLeases>(AMPLE)
+            .with_crashes()
+            .check_nodes(grantor),
+    );
     let forever = |_: i64| opened(Dummy::<(), _>::new(true));
-    assert_fails(test::<LeaseOverLeases>(AMPLE).try_nodes(forever), "a read returned TRUE");
+    assert_fails(
+        test::<LeaseOverLeases>(AMPLE).try_nodes(forever),
+        "a read returned TRUE",
+    );
 }
 
 /// Returns the requests of a client that sends `request` again and again.
@@ -191,7 +286,10 @@ fn a_client_handle_refines_requests_and_replies() {
     assert_passes(test::<RequestsOverRequests>(0).check_nodes(repeated));
     let replies = |_: i64| opened(ClientHandle::<i64, i64>::new(4).replies());
     assert_passes(test::<RepliesOverReplies>(0).check_nodes(replies));
-    assert_fails(test::<RequestsOverRequests>(0).try_nodes(|_: i64| repeated(4)), "a read returned 4");
+    assert_fails(
+        test::<RequestsOverRequests>(0).try_nodes(|_: i64| repeated(4)),
+        "a read returned 4",
+    );
 }
 
 /// Returns a service that multiplies 1 by `factor`, fails for 2, and never answers 3.
@@ -208,27 +306,52 @@ fn multiplier(factor: i64) -> Service<i64> {
 
 #[test]
 fn a_service_refines_call() {
-    let calls = |budget| test::<CallOverService>(budget).one_access_per_step().cases(30);
+    let calls = |budget| {
+        test::<CallOverService>(budget)
+            .one_access_per_step()
+            .cases(30)
+    };
     assert_passes(calls(AMPLE).check_nodes(|_: i64| opened(multiplier(2).caller())));
-    assert_fails(calls(0).try_nodes(|_: i64| opened(multiplier(2).caller())), "but the macro yields");
-    assert_fails(calls(AMPLE).try_nodes(|_: i64| opened(multiplier(3).caller())), "value |-> 3");
+    assert_fails(
+        calls(0).try_nodes(|_: i64| opened(multiplier(2).caller())),
+        "but the macro yields",
+    );
+    assert_fails(
+        calls(AMPLE).try_nodes(|_: i64| opened(multiplier(3).caller())),
+        "value |-> 3",
+    );
 }
 
 #[test]
 fn a_durable_caller_refines_call_across_crashes() {
-    let open = async |_: i64| multiplier(2).durable_caller(&Wal::open("node.wal", &WalConfig::default())?, "service");
-    assert_passes(test::<CallOverService>(AMPLE).one_access_per_step().with_crashes().check_nodes(open));
+    let open = async |_: i64| {
+        multiplier(2).durable_caller(&Wal::open("node.wal", &WalConfig::default())?, "service")
+    };
+    assert_passes(
+        test::<CallOverService>(AMPLE)
+            .one_access_per_step()
+            .with_crashes()
+            .check_nodes(open),
+    );
 }
 
 #[test]
 fn no_crash_refines_crash() {
     assert_passes(test::<CrashOverCrash>(0).check(NoCrash::new));
-    assert_fails(test::<CrashOverCrash>(0).try_nodes(|_: i64| opened(Dummy::new(true))), "a read returned TRUE");
+    assert_fails(
+        test::<CrashOverCrash>(0).try_nodes(|_: i64| opened(Dummy::new(true))),
+        "a read returned TRUE",
+    );
 }
 
 /// No execution of the macro reads a negative time, but the search cannot exhaust the executions to prove that.
 #[test]
 fn an_inconclusive_test_fails() {
-    let test = RefinementTest::<unbounded::Variables, unbounded::ClockOverClock>::new(unbounded::Constants {});
-    assert_fails(test.cases(3).try_nodes(|_: i64| opened(Dummy::new(-1))), "is inconclusive in");
+    let test = RefinementTest::<unbounded::Variables, unbounded::ClockOverClock>::new(
+        unbounded::Constants {},
+    );
+    assert_fails(
+        test.cases(3).try_nodes(|_: i64| opened(Dummy::new(-1))),
+        "is inconclusive in",
+    );
 }

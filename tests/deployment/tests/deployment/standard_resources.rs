@@ -11,8 +11,8 @@ use mpcal_runtime::conformance::{check, commit, Behaviour, Source, Subject};
 use mpcal_runtime::host;
 use mpcal_runtime::resource::{AnswerError, Delivery, Durable, MailboxConfig, Mailboxes, Shared};
 use mpcal_runtime::standard::{
-    CallConfig, Caller, ClientHandle, Countdown, DurableMailboxes, GrantorTimer, HolderTimer, LeaseConfig,
-    LossyMailboxes, Own, ReliableMailboxes, Service,
+    CallConfig, Caller, ClientHandle, Countdown, DurableMailboxes, GrantorTimer, HolderTimer,
+    LeaseConfig, LossyMailboxes, Own, ReliableMailboxes, Service,
 };
 use mpcal_runtime::value::Value;
 use mpcal_runtime::wal::{Wal, WalConfig};
@@ -31,11 +31,20 @@ async fn write<R: MappingMacro<Index = ()>>(resource: &mut R, value: R::Write) -
 
 #[track_caller]
 fn assert_error<T: std::fmt::Debug>(result: StepResult<T>, expected: &str) {
-    assert!(matches!(&result, Err(Abort::Fatal(error)) if error.to_string().contains(expected)), "{result:?}");
+    assert!(
+        matches!(&result, Err(Abort::Fatal(error)) if error.to_string().contains(expected)),
+        "{result:?}"
+    );
 }
 
 fn local(delivery: Delivery) -> Mailboxes<i64, i64> {
-    Mailboxes::local([1, 2], &MailboxConfig { delivery, ..MailboxConfig::default() })
+    Mailboxes::local(
+        [1, 2],
+        &MailboxConfig {
+            delivery,
+            ..MailboxConfig::default()
+        },
+    )
 }
 
 fn twice<R: Clone>(resource: R) -> (R, R) {
@@ -45,11 +54,32 @@ fn twice<R: Clone>(resource: R) -> (R, R) {
 #[test]
 fn links_and_own_conform() {
     let make = || twice(ReliableMailboxes::new(local(Delivery::Reliable)).unwrap());
-    check(&Subject { name: "reliable", make, index: 1, values: [1, 2], behaviour: Behaviour::Queue }).unwrap();
+    check(&Subject {
+        name: "reliable",
+        make,
+        index: 1,
+        values: [1, 2],
+        behaviour: Behaviour::Queue,
+    })
+    .unwrap();
     let make = || twice(LossyMailboxes::new(local(Delivery::Relaxed)).unwrap());
-    check(&Subject { name: "lossy", make, index: 1, values: [1, 2], behaviour: Behaviour::Queue }).unwrap();
+    check(&Subject {
+        name: "lossy",
+        make,
+        index: 1,
+        values: [1, 2],
+        behaviour: Behaviour::Queue,
+    })
+    .unwrap();
     let make = || twice(Own::new(1_i64, Shared::new(0_i64)));
-    check(&Subject { name: "Own", make, index: 1, values: [1, 2], behaviour: Behaviour::Variable }).unwrap();
+    check(&Subject {
+        name: "Own",
+        make,
+        index: 1,
+        values: [1, 2],
+        behaviour: Behaviour::Variable,
+    })
+    .unwrap();
 }
 
 #[tokio::test(start_paused = true)]
@@ -62,35 +92,76 @@ async fn requests_and_the_grantor_timer_conform() {
         client.send(n as i64).await;
         n as i64
     };
-    Source { name: "RequestQueue", make, index: (), change, behaviour: Behaviour::Queue }.check().await.unwrap();
+    Source {
+        name: "RequestQueue",
+        make,
+        index: (),
+        change,
+        behaviour: Behaviour::Queue,
+    }
+    .check()
+    .await
+    .unwrap();
 
     let make = async || ((), GrantorTimer::new(&LeaseConfig::default()));
     let change = async |(): &mut (), _| {
         sleep(3 * SECOND).await;
         true
     };
-    Source { name: "GrantorTimer", make, index: (), change, behaviour: Behaviour::Variable }.check().await.unwrap();
+    Source {
+        name: "GrantorTimer",
+        make,
+        index: (),
+        change,
+        behaviour: Behaviour::Variable,
+    }
+    .check()
+    .await
+    .unwrap();
 }
 
 #[test]
 fn a_link_rejects_mailboxes_with_another_delivery() {
-    let error = ReliableMailboxes::new(local(Delivery::Relaxed)).err().unwrap();
-    assert!(error.to_string().contains("needs reliable delivery, but the mailboxes have relaxed"), "{error}");
+    let error = ReliableMailboxes::new(local(Delivery::Relaxed))
+        .err()
+        .unwrap();
+    assert!(
+        error
+            .to_string()
+            .contains("needs reliable delivery, but the mailboxes have relaxed"),
+        "{error}"
+    );
     assert!(LossyMailboxes::new(local(Delivery::Reliable)).is_err());
-    assert!(DurableMailboxes::new(local(Delivery::Durable)).is_err(), "local mailboxes have no log");
+    assert!(
+        DurableMailboxes::new(local(Delivery::Durable)).is_err(),
+        "local mailboxes have no log"
+    );
 }
 
 #[tokio::test]
 async fn a_broadcast_reaches_each_receiver() {
     let mut link = ReliableMailboxes::new(local(Delivery::Reliable)).unwrap();
-    write(&mut link.broadcast(), [(1, 10), (2, 20)].into_iter().collect()).await.unwrap();
-    assert_eq!(commit(|section| Ok((link.read(section, &1)?, link.read(section, &2)?))).await.unwrap(), (10, 20));
+    write(
+        &mut link.broadcast(),
+        [(1, 10), (2, 20)].into_iter().collect(),
+    )
+    .await
+    .unwrap();
+    assert_eq!(
+        commit(|section| Ok((link.read(section, &1)?, link.read(section, &2)?)))
+            .await
+            .unwrap(),
+        (10, 20)
+    );
 }
 
 #[tokio::test]
 async fn own_rejects_another_index() {
     let mut own = Own::new(1_i64, Shared::new(0_i64));
-    assert_error(commit(|section| own.read(section, &2)).await, "index 2 was accessed");
+    assert_error(
+        commit(|section| own.read(section, &2)).await,
+        "index 2 was accessed",
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -102,9 +173,14 @@ async fn a_countdown_restarts_when_a_step_commits_that_saw_it_fire() {
     assert!(!read(&mut timer).await.unwrap());
     for _ in 0..2 {
         sleep(3 * SECOND).await;
-        let aborted = commit(|section| timer.read(section, &()).and(Err::<(), _>(Abort::Retry))).await;
+        let aborted =
+            commit(|section| timer.read(section, &()).and(Err::<(), _>(Abort::Retry))).await;
         assert!(aborted.is_err());
-        assert!(commit(|section| Ok(timer.read(section, &())? && timer.read(section, &())?)).await.unwrap());
+        assert!(
+            commit(|section| Ok(timer.read(section, &())? && timer.read(section, &())?))
+                .await
+                .unwrap()
+        );
         assert!(!read(&mut timer).await.unwrap());
     }
     assert_error(write(&mut timer, false).await, "never stops");
@@ -119,11 +195,20 @@ async fn the_holder_stops_relying_on_a_lease_before_the_grantor_is_free() {
     write(&mut holder, true).await.unwrap();
     write(&mut grantor, true).await.unwrap();
     // The holder's 2 s / 1.1 end after 1818 ms.
-    for (millis, holds, has_expired) in
-        [(1810, true, false), (10, false, false), (170, false, false), (20, false, true)]
-    {
+    for (millis, holds, has_expired) in [
+        (1810, true, false),
+        (10, false, false),
+        (170, false, false),
+        (20, false, true),
+    ] {
         sleep(Duration::from_millis(millis)).await;
-        assert_eq!((read(&mut holder).await.unwrap(), read(&mut grantor).await.unwrap()), (holds, has_expired));
+        assert_eq!(
+            (
+                read(&mut holder).await.unwrap(),
+                read(&mut grantor).await.unwrap()
+            ),
+            (holds, has_expired)
+        );
     }
 }
 
@@ -133,10 +218,14 @@ async fn a_reply_answers_the_request_that_was_read_last() {
     let (mut requests, mut replies) = (client.requests(), client.replies());
     let server = async {
         sleep(SECOND).await;
-        let (_ignored, number) = (read(&mut requests).await.unwrap(), read(&mut requests).await.unwrap());
+        let (_ignored, number) = (
+            read(&mut requests).await.unwrap(),
+            read(&mut requests).await.unwrap(),
+        );
         write(&mut replies, 2 * number).await.unwrap();
     };
-    let (first, second, ()) = tokio::join!(biased; client.call(1, 5 * SECOND), client.call(2, 5 * SECOND), server);
+    let (first, second, ()) =
+        tokio::join!(biased; client.call(1, 5 * SECOND), client.call(2, 5 * SECOND), server);
     assert_eq!((first, second), (Err(AnswerError::TimedOut), Ok(4)));
 }
 
@@ -189,8 +278,14 @@ async fn the_model_sees_results_failures_and_timeouts() {
         write(&mut caller, seconds).await.unwrap();
         assert!(matches!(read(&mut caller).await, Err(Abort::Retry)));
         service.idle().await;
-        assert_eq!(read(&mut caller).await.unwrap().field("status"), Ok(&Value::Str(status.into())));
-        assert!(matches!(read(&mut caller).await, Err(Abort::Retry)), "a result is read once");
+        assert_eq!(
+            read(&mut caller).await.unwrap().field("status"),
+            Ok(&Value::Str(status.into()))
+        );
+        assert!(
+            matches!(read(&mut caller).await, Err(Abort::Retry)),
+            "a result is read once"
+        );
     }
 }
 
@@ -201,14 +296,22 @@ async fn a_new_call_discards_the_result_of_the_previous_one() {
     write(&mut caller, 3).await.unwrap();
     write(&mut caller, 1).await.unwrap();
     service.idle().await;
-    assert_eq!(read(&mut caller).await.unwrap().field("value"), Ok(&Value::Int(1)));
+    assert_eq!(
+        read(&mut caller).await.unwrap().field("value"),
+        Ok(&Value::Int(1))
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn calls_obey_the_concurrency_limit() {
     let (service, started) = sleeper(2);
-    let (mut many, mut other) = (service.caller::<i64, Value>(), service.caller::<(), Value>());
-    commit(|section| (1..=3).try_for_each(|index| many.write(section, &index, 2))).await.unwrap();
+    let (mut many, mut other) = (
+        service.caller::<i64, Value>(),
+        service.caller::<(), Value>(),
+    );
+    commit(|section| (1..=3).try_for_each(|index| many.write(section, &index, 2)))
+        .await
+        .unwrap();
     sleep(SECOND).await;
     assert_eq!(started.load(Ordering::Relaxed), 2);
     assert!(matches!(write(&mut other, 1).await, Err(Abort::Retry)));
@@ -221,7 +324,12 @@ async fn calls_obey_the_concurrency_limit() {
 async fn a_step_that_fails_starts_no_call() {
     let (service, started) = sleeper(1);
     let mut caller: Caller<(), _, Value> = service.caller();
-    let both = commit(|section| caller.write(section, &(), 1).and_then(|()| caller.read(section, &()))).await;
+    let both = commit(|section| {
+        caller
+            .write(section, &(), 1)
+            .and_then(|()| caller.read(section, &()))
+    })
+    .await;
     assert_error(both, "put a label before the read");
     sleep(5 * SECOND).await;
     assert_eq!(started.load(Ordering::Relaxed), 0);
@@ -238,14 +346,18 @@ fn a_call_starts_only_after_its_step_is_durable() {
         let service = move || {
             let (seen, counted) = (seen.clone(), counted.clone());
             Service::new(&CallConfig::default(), move |number: i64| {
-                counted.fetch_add(i64::from(seen.fetch_max(number, Ordering::Relaxed) >= number), Ordering::Relaxed);
+                counted.fetch_add(
+                    i64::from(seen.fetch_max(number, Ordering::Relaxed) >= number),
+                    Ordering::Relaxed,
+                );
                 pending::<io::Result<bool>>()
             })
         };
         simulation.node("n", move || {
             let mut caller: Caller<(), _, Value> = service().caller();
             async move {
-                let mut count = Durable::new(&Wal::open("n.wal", &WalConfig::default())?, "count", 0_i64)?;
+                let mut count =
+                    Durable::new(&Wal::open("n.wal", &WalConfig::default())?, "count", 0_i64)?;
                 for _ in 0..10 {
                     let step = commit(|section| {
                         let number = count.read(section, &())? + 1;
@@ -264,9 +376,14 @@ fn a_call_starts_only_after_its_step_is_durable() {
         simulation.run(|world| async move {
             world.healed().await;
             sleep(10 * SECOND).await;
-            match (highest.load(Ordering::Relaxed), repeats.load(Ordering::Relaxed)) {
+            match (
+                highest.load(Ordering::Relaxed),
+                repeats.load(Ordering::Relaxed),
+            ) {
                 (11.., 0) => Ok(()),
-                (highest, repeats) => Err(format!("the highest call was {highest}, and {repeats} were repeated")),
+                (highest, repeats) => Err(format!(
+                    "the highest call was {highest}, and {repeats} were repeated"
+                )),
             }
         })
     });

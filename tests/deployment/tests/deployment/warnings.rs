@@ -23,7 +23,10 @@ struct Text(Arc<Mutex<String>>);
 
 impl io::Write for Text {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.lock().unwrap().push_str(&String::from_utf8_lossy(bytes));
+        self.0
+            .lock()
+            .unwrap()
+            .push_str(&String::from_utf8_lossy(bytes));
         Ok(bytes.len())
     }
 
@@ -36,9 +39,15 @@ impl Warnings {
     pub fn capture() -> Self {
         let text = Text::default();
         let writer = text.clone();
-        let subscriber = tracing_subscriber::fmt().with_max_level(Level::WARN).with_writer(move || writer.clone());
+        let subscriber = tracing_subscriber::fmt()
+            .with_max_level(Level::WARN)
+            .with_writer(move || writer.clone());
         let _second = Dispatch::new(tracing::subscriber::NoSubscriber::new());
-        Self { text, _guard: tracing::subscriber::set_default(subscriber.finish()), _second }
+        Self {
+            text,
+            _guard: tracing::subscriber::set_default(subscriber.finish()),
+            _second,
+        }
     }
 
     pub fn text(&self) -> String {
@@ -52,6 +61,10 @@ impl Warnings {
                 tokio::time::sleep(Duration::from_millis(1)).await;
             }
         };
-        assert!(tokio::time::timeout(LIMIT, logged).await.is_ok(), "`{part}` is missing from:\n{}", self.text());
+        assert!(
+            tokio::time::timeout(LIMIT, logged).await.is_ok(),
+            "`{part}` is missing from:\n{}",
+            self.text()
+        );
     }
 }

@@ -31,7 +31,12 @@ pub(super) enum Jvm {
 impl Jvm {
     fn flags(self) -> &'static [&'static str] {
         match self {
-            Self::QuickStart => &["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto", "-XX:-UsePerfData"],
+            Self::QuickStart => &[
+                "-XX:TieredStopAtLevel=1",
+                "-XX:+UseSerialGC",
+                "-Xshare:auto",
+                "-XX:-UsePerfData",
+            ],
             Self::Recommended => &["-XX:+UseParallelGC"],
         }
     }
@@ -60,27 +65,51 @@ impl Checkers {
         ignores_cache: bool,
     ) -> Result<Self> {
         let mut hasher = DefaultHasher::new();
-        for jar in [RECENT_JAR, OVERRIDES].iter().filter_map(|name| inputs.get(name)) {
-            fs::read(jar).with_context(|| format!("cannot read {}", jar.display()))?.hash(&mut hasher);
+        for jar in [RECENT_JAR, OVERRIDES]
+            .iter()
+            .filter_map(|name| inputs.get(name))
+        {
+            fs::read(jar)
+                .with_context(|| format!("cannot read {}", jar.display()))?
+                .hash(&mut hasher);
         }
         fs::create_dir_all(&runs)?;
         fs::create_dir_all(&cache)?;
-        let ours = runs.join("mpcal-build").with_extension(env::consts::EXE_EXTENSION);
+        let ours = runs
+            .join("mpcal-build")
+            .with_extension(env::consts::EXE_EXTENSION);
         fs::copy(checker, &ours).with_context(|| format!("cannot copy {}", checker.display()))?;
-        Ok(Self { ours, inputs, runs, run_count: AtomicUsize::new(0), cache, ignores_cache, tlc_hash: hasher.finish() })
+        Ok(Self {
+            ours,
+            inputs,
+            runs,
+            run_count: AtomicUsize::new(0),
+            cache,
+            ignores_cache,
+            tlc_hash: hasher.finish(),
+        })
     }
 
     /// Returns the path of an input that the step has declared.
     pub(super) fn input(&self, name: &str) -> &Path {
-        Path::new(self.inputs.get(name).expect("a step uses only the inputs that it declares"))
+        Path::new(
+            self.inputs
+                .get(name)
+                .expect("a step uses only the inputs that it declares"),
+        )
     }
 
     /// Checks `model` with `mpcal-build as-tlc`.
     pub(super) fn ours(&self, model: &Model, limit: Duration) -> Result<Outcome> {
         self.check(model, limit, |temporary| {
             let mut command = Command::new(&self.ours);
-            command.env(LIBRARY, self.input(LIBRARY)).env("NO_COLOR", "1");
-            command.args(["as-tlc", COMPOSITION, "-metadir"]).arg(temporary.join("states")).args(&model.flags);
+            command
+                .env(LIBRARY, self.input(LIBRARY))
+                .env("NO_COLOR", "1");
+            command
+                .args(["as-tlc", COMPOSITION, "-metadir"])
+                .arg(temporary.join("states"))
+                .args(&model.flags);
             command
         })
     }
@@ -99,23 +128,42 @@ impl Checkers {
 
     /// Checks `model` with TLC, unless the cache has a result that is valid for `limit`.
     pub(super) fn tlc(&self, model: &Model, jvm: Jvm, limit: Duration) -> Result<Outcome> {
-        ensure!(!model.runs_commands()?, "{} runs commands, so it must not be given to TLC", model.name);
+        ensure!(
+            !model.runs_commands()?,
+            "{} runs commands, so it must not be given to TLC",
+            model.name
+        );
         let (entry, seconds) = (self.cache_entry(model, jvm)?, limit.as_secs_f64());
-        let cached = fs::read(&entry).ok().and_then(|bytes| serde_json::from_slice::<Outcome>(&bytes).ok());
+        let cached = fs::read(&entry)
+            .ok()
+            .and_then(|bytes| serde_json::from_slice::<Outcome>(&bytes).ok());
         match cached.filter(|_| !self.ignores_cache) {
             Some(cached) if cached.seconds >= seconds => {
-                return Ok(Outcome { is_timeout: true, seconds, is_cached: true, ..Outcome::default() });
+                return Ok(Outcome {
+                    is_timeout: true,
+                    seconds,
+                    is_cached: true,
+                    ..Outcome::default()
+                });
             }
-            Some(cached) if !cached.is_timeout => return Ok(Outcome { is_cached: true, ..cached }),
+            Some(cached) if !cached.is_timeout => {
+                return Ok(Outcome {
+                    is_cached: true,
+                    ..cached
+                })
+            }
             _ => {}
         }
         let class_path = self.class_path()?;
         let outcome = self.check(model, limit, |temporary| {
             let mut java = Command::new("java");
             // TLC unpacks the standard modules into the temporary directory, so concurrent runs cannot share one.
-            java.args(jvm.flags()).arg(format!("-Djava.io.tmpdir={}", temporary.display()));
+            java.args(jvm.flags())
+                .arg(format!("-Djava.io.tmpdir={}", temporary.display()));
             java.args([COMPOSITION, "-cp"]).arg(&class_path);
-            java.args(["tlc2.TLC", "-noGenerateSpecTE", "-metadir"]).arg(temporary.join("states")).args(&model.flags);
+            java.args(["tlc2.TLC", "-noGenerateSpecTE", "-metadir"])
+                .arg(temporary.join("states"))
+                .args(&model.flags);
             java
         })?;
         // A crash may be caused by the machine, for example by a lack of memory.
@@ -126,12 +174,22 @@ impl Checkers {
     }
 
     /// Translates the PlusCal algorithm in the model's root module with `pcal.trans`.
-    pub(super) fn translate(&self, model: &Model, flags: &[String], limit: Duration) -> Result<Outcome> {
+    pub(super) fn translate(
+        &self,
+        model: &Model,
+        flags: &[String],
+        limit: Duration,
+    ) -> Result<Outcome> {
         let class_path = self.class_path()?;
         let (outcome, _) = self.execute(limit, |_| {
             let mut java = Command::new("java");
-            java.args(Jvm::QuickStart.flags()).arg("-cp").arg(&class_path).arg("pcal.trans");
-            java.args(flags).arg(&model.module).current_dir(&model.directory);
+            java.args(Jvm::QuickStart.flags())
+                .arg("-cp")
+                .arg(&class_path)
+                .arg("pcal.trans");
+            java.args(flags)
+                .arg(&model.module)
+                .current_dir(&model.directory);
             java
         })?;
         Ok(outcome)
@@ -139,32 +197,62 @@ impl Checkers {
 
     /// Returns the directories of modules for TLC and tla-mc. `mpcal-build` has the CommunityModules built in.
     fn libraries(&self) -> impl Iterator<Item = PathBuf> + '_ {
-        [LIBRARY, COMMUNITY].into_iter().flat_map(|name| env::split_paths(self.input(name)))
+        [LIBRARY, COMMUNITY]
+            .into_iter()
+            .flat_map(|name| env::split_paths(self.input(name)))
     }
 
     /// Returns TLC's class path, which has the libraries too, as in the CI of tlaplus/Examples.
     fn class_path(&self) -> Result<OsString> {
         let [tools, overrides] = [RECENT_JAR, OVERRIDES].map(|name| self.input(name).to_owned());
-        Ok(env::join_paths([tools].into_iter().chain(self.libraries()).chain([overrides]))?)
+        Ok(env::join_paths(
+            [tools]
+                .into_iter()
+                .chain(self.libraries())
+                .chain([overrides]),
+        )?)
     }
 
     /// Returns the file that caches TLC's result. Its name is a hash of the jars, the flags and the model's files.
     fn cache_entry(&self, model: &Model, jvm: Jvm) -> Result<PathBuf> {
         let mut hasher = DefaultHasher::new();
-        (self.tlc_hash, jvm.flags(), &model.flags, &model.module, model.modules()?).hash(&mut hasher);
-        self.libraries().for_each(|directory| directory.hash(&mut hasher));
-        for path in model.files.iter().map(|(_, path)| path).chain([&model.configuration]) {
+        (
+            self.tlc_hash,
+            jvm.flags(),
+            &model.flags,
+            &model.module,
+            model.modules()?,
+        )
+            .hash(&mut hasher);
+        self.libraries()
+            .for_each(|directory| directory.hash(&mut hasher));
+        for path in model
+            .files
+            .iter()
+            .map(|(_, path)| path)
+            .chain([&model.configuration])
+        {
             fs::read(model.directory.join(path)).ok().hash(&mut hasher);
         }
         Ok(self.cache.join(format!("{:016x}.json", hasher.finish())))
     }
 
     /// Adds the arguments that all checkers share to a command, and runs it.
-    fn check(&self, model: &Model, limit: Duration, command: impl FnOnce(&Path) -> Command) -> Result<Outcome> {
+    fn check(
+        &self,
+        model: &Model,
+        limit: Duration,
+        command: impl FnOnce(&Path) -> Command,
+    ) -> Result<Outcome> {
         let (outcome, _) = self.execute(limit, |temporary| {
             let mut command = command(temporary);
-            command.args(["-workers", "1", "-config"]).arg(&model.configuration).arg(&model.module);
-            command.envs(model.files.iter().cloned()).current_dir(&model.directory);
+            command
+                .args(["-workers", "1", "-config"])
+                .arg(&model.configuration)
+                .arg(&model.module);
+            command
+                .envs(model.files.iter().cloned())
+                .current_dir(&model.directory);
             command
         })?;
         Ok(outcome)
@@ -172,28 +260,51 @@ impl Checkers {
 
     /// Runs a command for at most `limit`, and returns its outcome and output. `command` receives a temporary
     /// directory, which is removed afterwards.
-    pub(super) fn execute(&self, limit: Duration, command: impl FnOnce(&Path) -> Command) -> Result<(Outcome, String)> {
-        let temporary = self.runs.join(self.run_count.fetch_add(1, Ordering::Relaxed).to_string());
+    pub(super) fn execute(
+        &self,
+        limit: Duration,
+        command: impl FnOnce(&Path) -> Command,
+    ) -> Result<(Outcome, String)> {
+        let temporary = self
+            .runs
+            .join(self.run_count.fetch_add(1, Ordering::Relaxed).to_string());
         fs::create_dir_all(&temporary)?;
         let (mut command, log) = (command(&temporary), temporary.join("output"));
         let file = File::create(&log)?;
-        command.env("TMPDIR", &temporary).stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file);
+        command
+            .env("TMPDIR", &temporary)
+            .stdin(Stdio::null())
+            .stdout(file.try_clone()?)
+            .stderr(file);
         let start = Instant::now();
-        let mut child = command.spawn().with_context(|| format!("cannot run {command:?}"))?;
+        let mut child = command
+            .spawn()
+            .with_context(|| format!("cannot run {command:?}"))?;
         let status = loop {
             match child.try_wait()? {
                 Some(status) => break Some(status),
-                None if start.elapsed() >= limit => break child.kill().and_then(|()| child.wait()).map(|_| None)?,
-                // The interval keeps the error of the measured time below one percent, or one millisecond.
-                None => {
-                    thread::sleep((start.elapsed() / 100).clamp(Duration::from_millis(1), Duration::from_millis(100)))
+                None if start.elapsed() >= limit => {
+                    break child.kill().and_then(|()| child.wait()).map(|_| None)?
                 }
+                // The interval keeps the error of the measured time below one percent, or one millisecond.
+                None => thread::sleep(
+                    (start.elapsed() / 100)
+                        .clamp(Duration::from_millis(1), Duration::from_millis(100)),
+                ),
             }
         };
         let seconds = start.elapsed().min(limit).as_secs_f64();
         let output = read_lossy(&log)?;
         fs::remove_dir_all(temporary)?;
         let code = status.and_then(|status| status.code());
-        Ok((Outcome { code, is_timeout: status.is_none(), seconds, ..Outcome::parse(&output) }, output))
+        Ok((
+            Outcome {
+                code,
+                is_timeout: status.is_none(),
+                seconds,
+                ..Outcome::parse(&output)
+            },
+            output,
+        ))
     }
 }

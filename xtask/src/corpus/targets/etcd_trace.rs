@@ -16,9 +16,13 @@ use crate::corpus::inputs::RAFT;
 pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     let (directory, limit) = (session.copy(RAFT, "tla")?, session.limit(7200));
     let example = events(&read_lossy(&directory.join("example.ndjson"))?);
-    let mut traces = vec![("damaged", damage(&example)?, false), ("example", example, true)];
+    let mut traces = vec![
+        ("damaged", damage(&example)?, false),
+        ("example", example, true),
+    ];
     session.select(&mut traces, |(name, ..)| name)?;
-    let (mut figures, mut wrong, mut judges, mut is_fast) = (Vec::new(), Vec::new(), Vec::new(), true);
+    let (mut figures, mut wrong, mut judges, mut is_fast) =
+        (Vec::new(), Vec::new(), Vec::new(), true);
     for (name, lines, is_valid) in traces {
         let file = format!("{name}.ndjson");
         fs::write(directory.join(&file), lines.join("\n") + "\n")?;
@@ -34,13 +38,22 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
         println!("{name} trace: {ours:#}");
         let tlc = session.checkers.tlc(&model, Jvm::Recommended, limit)?;
         println!("{name} trace: TLC: {tlc:#}");
-        ensure!(tlc.verdict().is_conclusive(), "TLC has no verdict on the {name} trace: {tlc:#}");
-        ensure!(is_valid || tlc.verdict() != Verdict::Success, "TLC accepts the damaged trace");
+        ensure!(
+            tlc.verdict().is_conclusive(),
+            "TLC has no verdict on the {name} trace: {tlc:#}"
+        );
+        ensure!(
+            is_valid || tlc.verdict() != Verdict::Success,
+            "TLC accepts the damaged trace"
+        );
         if !ours.agrees_with(&tlc) {
             wrong.push(format!("{name} trace: {ours:#}; TLC: {tlc:#}"));
         }
         is_fast &= ratio(&ours, &tlc) >= 10.0;
-        figures.push(format!("{name}: {:.1} × ({ours}; TLC: {tlc})", ratio(&ours, &tlc)));
+        figures.push(format!(
+            "{name}: {:.1} × ({ours}; TLC: {tlc})",
+            ratio(&ours, &tlc)
+        ));
         judges.push(tlc);
     }
     print_list("Results that differ from TLC's", &wrong);
@@ -55,7 +68,10 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
 
 /// Returns the lines of a log without the logger's prefix and sorted by timestamp, as etcd's `validate.sh` does.
 fn events(log: &str) -> Vec<String> {
-    let mut lines: Vec<_> = log.lines().filter_map(|line| Some(line[line.find('{')?..].to_owned())).collect();
+    let mut lines: Vec<_> = log
+        .lines()
+        .filter_map(|line| Some(line[line.find('{')?..].to_owned()))
+        .collect();
     lines.sort_by_cached_key(|line| line.splitn(3, ':').nth(2).map(str::to_owned));
     lines
 }
@@ -64,10 +80,14 @@ fn events(log: &str) -> Vec<String> {
 fn damage(lines: &[String]) -> Result<Vec<String>> {
     let mut lines = lines.to_vec();
     let half = lines.len() / 2;
-    let line = lines[half..].iter_mut().find(|line| line.contains(r#""name":"Commit""#));
+    let line = lines[half..]
+        .iter_mut()
+        .find(|line| line.contains(r#""name":"Commit""#));
     let line = line.context("the second half of the example trace has no commit")?;
     let mut record: Value = serde_json::from_str(line)?;
-    let length = record["event"]["log"].as_u64().context("a commit event has no log length")?;
+    let length = record["event"]["log"]
+        .as_u64()
+        .context("a commit event has no log length")?;
     record["event"]["state"]["commit"] = (length + 1).into();
     *line = record.to_string();
     Ok(lines)

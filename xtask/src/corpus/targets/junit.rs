@@ -22,11 +22,20 @@ pub(super) struct JunitTest {
 pub(super) fn parse(class: &str, source: &str) -> Option<JunitTest> {
     let tokens = java_tokens(source);
     let after = |pattern: &[&str]| {
-        Some(&tokens[tokens.windows(pattern.len()).position(|found| found == pattern)? + pattern.len()..])
+        Some(
+            &tokens[tokens
+                .windows(pattern.len())
+                .position(|found| found == pattern)?
+                + pattern.len()..],
+        )
     };
     let parent = *after(&["class", class, "extends"])?.first()?;
     let mut constants = BTreeMap::from([("separator", "/".to_owned())]);
-    for (index, _) in tokens.windows(3).enumerate().filter(|(_, found)| matches!(found, ["String", _, "="])) {
+    for (index, _) in tokens
+        .windows(3)
+        .enumerate()
+        .filter(|(_, found)| matches!(found, ["String", _, "="]))
+    {
         let value = tokens[index + 3..].split(|token| *token == ";").next()?;
         constants.extend(string(value, &constants).map(|value| (tokens[index + 1], value)));
     }
@@ -34,7 +43,10 @@ pub(super) fn parse(class: &str, source: &str) -> Option<JunitTest> {
     for argument in after(&["super", "("]).map(list).unwrap_or_default() {
         match argument {
             ["new", "String", "[", "]", "{", items @ ..] => {
-                flags = list(items).iter().filter_map(|item| string(item, &constants)).collect();
+                flags = list(items)
+                    .iter()
+                    .filter_map(|item| string(item, &constants))
+                    .collect();
             }
             _ => names.push(string(argument, &constants)),
         }
@@ -48,7 +60,12 @@ pub(super) fn parse(class: &str, source: &str) -> Option<JunitTest> {
     if after(&["checkDeadLock", "(", ")", "{", "return", "true"]).is_none() {
         flags.push("-deadlock".to_owned());
     }
-    Some(JunitTest { module, directory, flags, translation })
+    Some(JunitTest {
+        module,
+        directory,
+        flags,
+        translation,
+    })
 }
 
 /// Splits the tokens after an opening bracket at the commas, up to the matching closing bracket.
@@ -85,7 +102,10 @@ fn string(tokens: &[&str], constants: &BTreeMap<&str, String>) -> Option<String>
 fn java_tokens(source: &str) -> Vec<&str> {
     let (mut tokens, mut rest) = (Vec::new(), source.trim_start());
     while let Some(first) = rest.chars().next() {
-        let through = |end: &str| rest.find(end).map_or(rest.len(), |offset| offset + end.len());
+        let through = |end: &str| {
+            rest.find(end)
+                .map_or(rest.len(), |offset| offset + end.len())
+        };
         let (length, is_token) = match first {
             '/' if rest.starts_with("//") => (through("\n"), false),
             '/' if rest.starts_with("/*") => (through("*/"), false),
@@ -111,13 +131,26 @@ mod tests {
     fn reads_the_arguments_of_the_constructor() {
         let source = r#"class T extends ModelCheckerTestCase { static final String NAME = "M"; // super("Old")
             T() { super(NAME, "a" + File.separator + "b", new String[] { "-config", NAME + "2.cfg" }, Status.OK); } }"#;
-        let flags = ["-config", "M2.cfg", "-deadlock"].map(str::to_owned).to_vec();
-        let expected = JunitTest { module: "M".into(), directory: "a/b".into(), flags, translation: None };
+        let flags = ["-config", "M2.cfg", "-deadlock"]
+            .map(str::to_owned)
+            .to_vec();
+        let expected = JunitTest {
+            module: "M".into(),
+            directory: "a/b".into(),
+            flags,
+            translation: None,
+        };
         assert_eq!(parse("T", source), Some(expected));
     }
 
     #[test]
     fn ignores_a_test_whose_first_argument_is_not_a_string() {
-        assert_eq!(parse("T", r#"class T extends Replay { T() { super(Other.class, "directory"); } }"#), None);
+        assert_eq!(
+            parse(
+                "T",
+                r#"class T extends Replay { T() { super(Other.class, "directory"); } }"#
+            ),
+            None
+        );
     }
 }

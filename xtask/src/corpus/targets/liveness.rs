@@ -44,24 +44,44 @@ Arrives == a = 0 ~> a = K - 1
 pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     let (mut models, limit) = (examples::models(session)?, session.limit(600));
     models.retain(|(model, _)| {
-        read_lossy(&model.directory.join(&model.configuration)).is_ok_and(|text| text.contains("PROPERT"))
+        read_lossy(&model.directory.join(&model.configuration))
+            .is_ok_and(|text| text.contains("PROPERT"))
     });
     let [mut table, mut wrong, mut slow, mut left_out] = [const { Vec::new() }; 4];
     let (mut ratios, mut judges) = (Vec::new(), Vec::new());
     for (index, (model, entry)) in models.iter().enumerate() {
-        let (name, progress) = (&model.name, format!("[{}/{}] {}", index + 1, models.len(), model.name));
-        if entry.seconds().is_some_and(|seconds| seconds > 2 * limit.as_secs()) || model.runs_commands()? {
-            left_out.push(format!("{name}: runs commands, or takes twice the time limit according to its manifest"));
+        let (name, progress) = (
+            &model.name,
+            format!("[{}/{}] {}", index + 1, models.len(), model.name),
+        );
+        if entry
+            .seconds()
+            .is_some_and(|seconds| seconds > 2 * limit.as_secs())
+            || model.runs_commands()?
+        {
+            left_out.push(format!(
+                "{name}: runs commands, or takes twice the time limit according to its manifest"
+            ));
             continue;
         }
         if model.is_random()? {
-            left_out.push(format!("{name}: its states differ between checkers, and between runs"));
+            left_out.push(format!(
+                "{name}: its states differ between checkers, and between runs"
+            ));
             continue;
         }
         let tlc = session.checkers.tlc(model, Jvm::Recommended, limit)?;
         if !tlc.has_liveness || !tlc.verdict().is_conclusive() || tlc.seconds < MIN_TLC_SECONDS {
-            println!("{progress}: not counted; TLC: {tlc}{}", if tlc.has_liveness { "" } else { ", no liveness" });
-            left_out.extend((!tlc.verdict().is_conclusive()).then(|| format!("{name}: TLC: {tlc:#}")));
+            println!(
+                "{progress}: not counted; TLC: {tlc}{}",
+                if tlc.has_liveness {
+                    ""
+                } else {
+                    ", no liveness"
+                }
+            );
+            left_out
+                .extend((!tlc.verdict().is_conclusive()).then(|| format!("{name}: TLC: {tlc:#}")));
             continue;
         }
         let ours = session.checkers.ours(model, limit)?;
@@ -73,7 +93,10 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
             slow.push(format!("{name}: {ours}; TLC: {tlc}"));
         }
         let distinct = tlc.distinct.unwrap_or(0);
-        table.push(format!("| {name} | {distinct} | {:.2} s | {:.2} s | {ratio:.1} |", ours.seconds, tlc.seconds));
+        table.push(format!(
+            "| {name} | {distinct} | {:.2} s | {:.2} s | {ratio:.1} |",
+            ours.seconds, tlc.seconds
+        ));
         ratios.push((ratio, name));
         judges.push(tlc);
     }
@@ -86,7 +109,8 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     print_list("Below 10 × TLC", &slow);
     print_list("Results that differ from TLC's", &wrong);
     let worst = ratios.iter().min_by(|a, b| a.0.total_cmp(&b.0));
-    let &(worst, worst_name) = worst.context("TLC checks liveness for 5 s or more on none of the selected models")?;
+    let &(worst, worst_name) =
+        worst.context("TLC checks liveness for 5 s or more on none of the selected models")?;
     let (median, _) = median(ratios, |(ratio, _)| *ratio);
     Ok(Row {
         subject: "liveness models that take TLC 5 s or more",
@@ -105,24 +129,53 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
 /// Checks a graph without cycles and one that is a single strongly connected component, and measures the peak memory.
 pub(super) fn run_memory(session: &Session<'_>) -> Result<Row> {
     let (options, directory) = (session.options, session.scratch.join("dials"));
-    let size = (2_u64..).find(|size| size.pow(5) >= options.states).expect("the number of states is bounded");
+    let size = (2_u64..)
+        .find(|size| size.pow(5) >= options.states)
+        .expect("the number of states is bounded");
     let state_count = size.pow(5);
     fs::create_dir_all(&directory)?;
     fs::write(directory.join("Dials.tla"), MODULE)?;
     let mut shapes = vec![("acyclic", "FALSE"), ("connected", "TRUE")];
     session.select(&mut shapes, |(name, _)| *name)?;
-    let (mut results, mut is_correct, mut is_small) = (Vec::new(), true, state_count >= TARGET_STATES);
+    let (mut results, mut is_correct, mut is_small) =
+        (Vec::new(), true, state_count >= TARGET_STATES);
     for (name, wraps) in shapes {
-        let configuration = format!("SPECIFICATION Spec\nCONSTANTS K = {size} Wraps = {wraps}\nPROPERTY Arrives\n");
+        let configuration =
+            format!("SPECIFICATION Spec\nCONSTANTS K = {size} Wraps = {wraps}\nPROPERTY Arrives\n");
         fs::write(directory.join("Dials.cfg"), configuration)?;
         let mut command = Command::new(&session.checkers.ours);
-        command.args(["verify", "Dials.tla", "--allow-deadlock", "--memory", &options.memory]).current_dir(&directory);
+        command
+            .args([
+                "verify",
+                "Dials.tla",
+                "--allow-deadlock",
+                "--memory",
+                &options.memory,
+            ])
+            .current_dir(&directory);
         let start = Instant::now();
-        let (output, peak) = watch(name, &mut command, &directory.join("output"), session.limit(3600))?;
-        let usage = format!("{} MB, {:.1} s", peak / 1_000_000, start.elapsed().as_secs_f64());
-        let expected = [format!(" {state_count} distinct"), "no error was found; checked: Arrives".to_owned()];
-        let holds = output.as_ref().map(|output| expected.iter().all(|part| output.contains(part)));
-        let verdict = holds.map_or("timeout", |holds| if holds { "holds" } else { "WRONG RESULT" });
+        let (output, peak) = watch(
+            name,
+            &mut command,
+            &directory.join("output"),
+            session.limit(3600),
+        )?;
+        let usage = format!(
+            "{} MB, {:.1} s",
+            peak / 1_000_000,
+            start.elapsed().as_secs_f64()
+        );
+        let expected = [
+            format!(" {state_count} distinct"),
+            "no error was found; checked: Arrives".to_owned(),
+        ];
+        let holds = output
+            .as_ref()
+            .map(|output| expected.iter().all(|part| output.contains(part)));
+        let verdict = holds.map_or(
+            "timeout",
+            |holds| if holds { "holds" } else { "WRONG RESULT" },
+        );
         println!("{name}: {verdict}, {usage}\n{}", output.unwrap_or_default());
         results.push(format!("{name}: {verdict}, {usage}"));
         is_correct &= holds != Some(false);
@@ -131,18 +184,34 @@ pub(super) fn run_memory(session: &Session<'_>) -> Result<Row> {
     Ok(Row {
         subject: "the memory of a liveness check",
         target: "50 million states within 2 GB",
-        measured: format!("{state_count} states, --memory {}; {}", options.memory, results.join("; ")),
+        measured: format!(
+            "{state_count} states, --memory {}; {}",
+            options.memory,
+            results.join("; ")
+        ),
         is_correct,
         is_fast: is_small,
     })
 }
 
 /// Runs `command` and reports its progress. Returns its output, or `None` after `limit`, and its peak memory in bytes.
-fn watch(name: &str, command: &mut Command, log: &Path, limit: Duration) -> Result<(Option<String>, u64)> {
-    peak_bytes(std::process::id()).context("measuring memory needs the /proc file system of Linux")?;
+fn watch(
+    name: &str,
+    command: &mut Command,
+    log: &Path,
+    limit: Duration,
+) -> Result<(Option<String>, u64)> {
+    peak_bytes(std::process::id())
+        .context("measuring memory needs the /proc file system of Linux")?;
     let file = File::create(log)?;
-    command.env("NO_COLOR", "1").stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file);
-    let mut child = command.spawn().with_context(|| format!("cannot run {command:?}"))?;
+    command
+        .env("NO_COLOR", "1")
+        .stdin(Stdio::null())
+        .stdout(file.try_clone()?)
+        .stderr(file);
+    let mut child = command
+        .spawn()
+        .with_context(|| format!("cannot run {command:?}"))?;
     let (start, mut next_report, mut peak) = (Instant::now(), REPORT_INTERVAL, 0);
     while child.try_wait()?.is_none() {
         peak = peak_bytes(child.id()).unwrap_or(peak);
@@ -152,11 +221,24 @@ fn watch(name: &str, command: &mut Command, log: &Path, limit: Duration) -> Resu
         }
         if start.elapsed() >= next_report {
             let output = read_lossy(log).unwrap_or_default();
-            println!("{name}: peak {} MB; {}", peak / 1_000_000, output.lines().last().unwrap_or_default());
+            println!(
+                "{name}: peak {} MB; {}",
+                peak / 1_000_000,
+                output.lines().last().unwrap_or_default()
+            );
             next_report += REPORT_INTERVAL;
         }
         sleep(Duration::from_millis(10));
     }
     let output = read_lossy(log)?;
-    Ok((Some(output.lines().filter(|line| !line.contains(" left")).collect::<Vec<_>>().join("\n")), peak))
+    Ok((
+        Some(
+            output
+                .lines()
+                .filter(|line| !line.contains(" left"))
+                .collect::<Vec<_>>()
+                .join("\n"),
+        ),
+        peak,
+    ))
 }

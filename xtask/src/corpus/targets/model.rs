@@ -30,7 +30,11 @@ impl Model {
         while let Some(path) = pending.pop() {
             if !modules.contains_key(&path) && self.directory.join(&path).is_file() {
                 let text = read_lossy(&self.directory.join(&path))?;
-                pending.extend(imports(&text).iter().map(|name| path.with_file_name(format!("{name}.tla"))));
+                pending.extend(
+                    imports(&text)
+                        .iter()
+                        .map(|name| path.with_file_name(format!("{name}.tla"))),
+                );
                 modules.insert(path, text);
             }
         }
@@ -45,12 +49,21 @@ impl Model {
 
     /// Returns `true` if the model's states may depend on random numbers or on the clock.
     pub(super) fn is_random(&self) -> Result<bool> {
-        self.mentions(&["RandomElement", "RandomSubset", "RandomSetOfSubsets", "JavaTime", "\"duration\""])
+        self.mentions(&[
+            "RandomElement",
+            "RandomSubset",
+            "RandomSetOfSubsets",
+            "JavaTime",
+            "\"duration\"",
+        ])
     }
 
     fn mentions(&self, prefixes: &[&str]) -> Result<bool> {
         let is_match = |word: &str| prefixes.iter().any(|prefix| word.starts_with(prefix));
-        Ok(self.modules()?.values().any(|text| tokens(text).iter().any(|token| is_match(token.text))))
+        Ok(self
+            .modules()?
+            .values()
+            .any(|text| tokens(text).iter().any(|token| is_match(token.text))))
     }
 }
 

@@ -30,8 +30,12 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     let originals = originals(session)?;
     let mut candidates = Vec::new();
     for model in &originals {
-        candidates
-            .extend(shuffled(model, seed)?.into_iter().enumerate().map(|(round, mutation)| (round, model, mutation)));
+        candidates.extend(
+            shuffled(model, seed)?
+                .into_iter()
+                .enumerate()
+                .map(|(round, mutation)| (round, model, mutation)),
+        );
     }
     candidates.sort_by_key(|(round, model, _)| (*round, hash((seed, round, &model.name))));
     let kept = root().join("target/corpus-mutants");
@@ -40,8 +44,14 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     for batch in candidates.chunks(BATCH_SIZE.min(wanted)) {
         let judged = session.map(batch, |_, (round, model, mutation)| {
             let label = format!("{}-{seed}-{round}", model.name.replace('/', "-"));
-            let mutant = write(model, mutation, &session.scratch.join("mutants").join(&label))?;
-            let tlc = session.checkers.tlc(&mutant, Jvm::QuickStart, MUTANT_LIMIT)?;
+            let mutant = write(
+                model,
+                mutation,
+                &session.scratch.join("mutants").join(&label),
+            )?;
+            let tlc = session
+                .checkers
+                .tlc(&mutant, Jvm::QuickStart, MUTANT_LIMIT)?;
             Ok((label, mutant, tlc))
         })?;
         for ((_, model, mutation), (label, mutant, tlc)) in batch.iter().zip(judged) {
@@ -53,7 +63,9 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
                 && (is_refuted || count - refuted_count < wanted / 2)
                 && (!is_error || error_count < wanted.div_ceil(10));
             // TLC refuses some temporal formulas that are well formed, and so has no verdict on them.
-            let is_refused = tlc.error.contains("Temporal formulas containing actions must be of forms");
+            let is_refused = tlc
+                .error
+                .contains("Temporal formulas containing actions must be of forms");
             if !tlc.verdict().is_conclusive() || is_refused || !has_room {
                 discarded_count += 1;
                 continue;
@@ -67,7 +79,11 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
             } else {
                 let copy = write(model, mutation, &kept.join(label))?;
                 let path = copy.directory.join(&copy.configuration);
-                let miss = format!("{}: {ours:#}; TLC: {tlc:#}; kept as {}", mutant.name, path.display());
+                let miss = format!(
+                    "{}: {ours:#}; TLC: {tlc:#}; kept as {}",
+                    mutant.name,
+                    path.display()
+                );
                 println!("[{count}/{wanted}] DIFFERS: {miss}");
                 misses.push(miss);
             }
@@ -103,12 +119,22 @@ fn originals(session: &Session<'_>) -> Result<Vec<Model>> {
         if model.runs_commands()? || model.is_random()? {
             return Ok(None);
         }
-        let tlc = session.checkers.tlc(model, Jvm::QuickStart, ORIGINAL_LIMIT)?;
-        println!("[{}/{}] original {}: TLC: {tlc}", index + 1, models.len(), model.name);
+        let tlc = session
+            .checkers
+            .tlc(model, Jvm::QuickStart, ORIGINAL_LIMIT)?;
+        println!(
+            "[{}/{}] original {}: TLC: {tlc}",
+            index + 1,
+            models.len(),
+            model.name
+        );
         Ok((tlc.verdict() == Verdict::Success && tlc.distinct > Some(1)).then(|| model.clone()))
     })?;
     let originals: Vec<_> = originals.into_iter().flatten().collect();
-    ensure!(!originals.is_empty(), "none of the selected models passes in TLC within {ORIGINAL_LIMIT:?}");
+    ensure!(
+        !originals.is_empty(),
+        "none of the selected models passes in TLC within {ORIGINAL_LIMIT:?}"
+    );
     Ok(originals)
 }
 
@@ -120,7 +146,12 @@ fn shuffled(model: &Model, seed: u64) -> Result<Vec<Mutation>> {
         let random = |index: usize| hash((seed, &model.name, kind as u8, index));
         let mut mutations: Vec<_> = mutations.into_iter().enumerate().collect();
         mutations.sort_by_key(|(index, _)| random(*index));
-        all.extend(mutations.into_iter().enumerate().map(|(turn, (_, mutation))| ((turn, random(!turn)), mutation)));
+        all.extend(
+            mutations
+                .into_iter()
+                .enumerate()
+                .map(|(turn, (_, mutation))| ((turn, random(!turn)), mutation)),
+        );
     }
     all.sort_by_key(|(order, _)| *order);
     Ok(all.into_iter().map(|(_, mutation)| mutation).collect())
@@ -138,12 +169,23 @@ fn write(model: &Model, mutation: &Mutation, directory: &Path) -> Result<Model> 
     let modules = model.modules()?;
     fs::create_dir_all(directory)?;
     for (path, text) in &modules {
-        let text = if *path == mutation.module { &mutation.apply(text) } else { text };
+        let text = if *path == mutation.module {
+            &mutation.apply(text)
+        } else {
+            text
+        };
         fs::write(directory.join(file_name(path)), text)?;
     }
-    fs::copy(model.directory.join(&model.configuration), directory.join(file_name(&model.configuration)))?;
+    fs::copy(
+        model.directory.join(&model.configuration),
+        directory.join(file_name(&model.configuration)),
+    )?;
     Ok(Model {
-        name: format!("{}, {}", model.name, mutation.describe(&modules[&mutation.module])),
+        name: format!(
+            "{}, {}",
+            model.name,
+            mutation.describe(&modules[&mutation.module])
+        ),
         directory: directory.to_owned(),
         module: file_name(&model.module),
         configuration: file_name(&model.configuration),

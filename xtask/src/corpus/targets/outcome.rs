@@ -68,25 +68,52 @@ pub(super) struct Outcome {
 impl Outcome {
     /// Reads the last counts and the first error from a checker's output.
     pub(super) fn parse(output: &str) -> Self {
-        let number = |word: &str| word.trim_end_matches('.').replace(',', "").parse::<u64>().ok();
-        let mut outcome = Self { has_liveness: output.contains("Implied-temporal checking"), ..Self::default() };
+        let number = |word: &str| {
+            word.trim_end_matches('.')
+                .replace(',', "")
+                .parse::<u64>()
+                .ok()
+        };
+        let mut outcome = Self {
+            has_liveness: output.contains("Implied-temporal checking"),
+            ..Self::default()
+        };
         for line in output.lines() {
             let words: Vec<_> = line.split(' ').take(10).collect();
             match words[..] {
                 [generated, "states", "generated,", distinct, "distinct", ..] => {
                     (outcome.generated, outcome.distinct) = (number(generated), number(distinct));
                 }
-                ["The", "depth", "of", "the", "complete", .., "is", depth] => outcome.depth = number(depth),
+                ["The", "depth", "of", "the", "complete", .., "is", depth] => {
+                    outcome.depth = number(depth)
+                }
                 _ => {}
             }
         }
         let is_error = |line: &str| {
-            ["Error", "error", "*** Error", "***Parse", "tla-mc:", "thread '"]
-                .iter()
-                .any(|start| line.starts_with(start))
+            [
+                "Error",
+                "error",
+                "*** Error",
+                "***Parse",
+                "tla-mc:",
+                "thread '",
+            ]
+            .iter()
+            .any(|start| line.starts_with(start))
         };
-        let lines = output.lines().skip_while(|line| !is_error(line)).map(str::trim).filter(|line| !line.is_empty());
-        outcome.error = lines.take(3).collect::<Vec<_>>().join(" ").chars().take(240).collect();
+        let lines = output
+            .lines()
+            .skip_while(|line| !is_error(line))
+            .map(str::trim)
+            .filter(|line| !line.is_empty());
+        outcome.error = lines
+            .take(3)
+            .collect::<Vec<_>>()
+            .join(" ")
+            .chars()
+            .take(240)
+            .collect();
         outcome
     }
 
@@ -101,7 +128,11 @@ impl Outcome {
             Some(12) => Verdict::Safety,
             Some(13) => Verdict::Liveness,
             Some(14) => Verdict::Assertion,
-            Some(255) if ["out of memory", "The search stopped"].iter().any(|text| self.error.contains(text)) => {
+            Some(255)
+                if ["out of memory", "The search stopped"]
+                    .iter()
+                    .any(|text| self.error.contains(text)) =>
+            {
                 Verdict::Crash
             }
             // TLC has no code of its own for many evaluation errors, such as those in the initial predicate.
@@ -115,7 +146,8 @@ impl Outcome {
     /// After a violation the count depends on the order of the search.
     pub(super) fn agrees_with(&self, other: &Self) -> bool {
         self.verdict() == other.verdict()
-            && (self.verdict() != Verdict::Success || self.distinct.unwrap_or(0) == other.distinct.unwrap_or(0))
+            && (self.verdict() != Verdict::Success
+                || self.distinct.unwrap_or(0) == other.distinct.unwrap_or(0))
     }
 }
 
@@ -126,9 +158,16 @@ impl fmt::Display for Outcome {
         if let Some(distinct) = self.distinct {
             write!(formatter, ", {distinct} states")?;
         }
-        write!(formatter, ", {:.2} s{}", self.seconds, if self.is_cached { " (cached)" } else { "" })?;
+        write!(
+            formatter,
+            ", {:.2} s{}",
+            self.seconds,
+            if self.is_cached { " (cached)" } else { "" }
+        )?;
         match self.code {
-            Some(code) if code != 0 && formatter.alternate() => write!(formatter, " [exit {code}: {}]", self.error),
+            Some(code) if code != 0 && formatter.alternate() => {
+                write!(formatter, " [exit {code}: {}]", self.error)
+            }
             _ => Ok(()),
         }
     }
@@ -146,13 +185,20 @@ mod tests {
              1,200 states generated, 34 distinct states found, 0 states left on queue.\n\
              The depth of the complete state graph search is 7.\n",
         );
-        assert_eq!((outcome.generated, outcome.distinct, outcome.depth), (Some(1200), Some(34), Some(7)));
+        assert_eq!(
+            (outcome.generated, outcome.distinct, outcome.depth),
+            (Some(1200), Some(34), Some(7))
+        );
         assert!(outcome.error.starts_with("Error: Deadlock reached."));
     }
 
     #[test]
     fn compares_counts_only_after_a_success() {
-        let outcome = |code, distinct| Outcome { code: Some(code), distinct: Some(distinct), ..Outcome::default() };
+        let outcome = |code, distinct| Outcome {
+            code: Some(code),
+            distinct: Some(distinct),
+            ..Outcome::default()
+        };
         assert!(outcome(12, 1).agrees_with(&outcome(12, 2)));
         assert!(!outcome(0, 1).agrees_with(&outcome(0, 2)));
         assert!(!outcome(12, 1).agrees_with(&outcome(13, 1)));

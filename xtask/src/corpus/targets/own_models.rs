@@ -31,15 +31,23 @@ struct Benchmark {
 }
 
 pub(super) fn run(session: &Session<'_>) -> Result<Row> {
-    let baseline = session.options.baseline.as_ref().context("own-models needs --baseline, an earlier mpcal-build")?;
-    let baseline = baseline.canonicalize().with_context(|| format!("cannot find {}", baseline.display()))?;
+    let baseline = session
+        .options
+        .baseline
+        .as_ref()
+        .context("own-models needs --baseline, an earlier mpcal-build")?;
+    let baseline = baseline
+        .canonicalize()
+        .with_context(|| format!("cannot find {}", baseline.display()))?;
     let mut benchmarks = benchmarks(session)?;
     session.select(&mut benchmarks, |benchmark| &benchmark.name)?;
-    let (mut ratios, mut slower, mut wrong, mut untimed) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let (mut ratios, mut slower, mut wrong, mut untimed) =
+        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for (index, benchmark) in benchmarks.iter().enumerate() {
         let measure = |program| benchmark.measure(session, program);
         let (mut ours, mut old) = (measure(&session.checkers.ours)?, measure(&baseline)?);
-        let is_slower = |ours: &Outcome, old: &Outcome| ours.seconds > old.seconds * TOLERANCE.0 + TOLERANCE.1;
+        let is_slower =
+            |ours: &Outcome, old: &Outcome| ours.seconds > old.seconds * TOLERANCE.0 + TOLERANCE.1;
         for _ in 1..ROUNDS {
             if is_slower(&ours, &old) && !ours.is_timeout {
                 ours.seconds = ours.seconds.min(measure(&session.checkers.ours)?.seconds);
@@ -47,7 +55,12 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
             }
         }
         let ratio = old.seconds / ours.seconds;
-        let line = format!("{}: {ratio:.2} ×; {}; baseline: {}", benchmark.name, describe(&ours), describe(&old));
+        let line = format!(
+            "{}: {ratio:.2} ×; {}; baseline: {}",
+            benchmark.name,
+            describe(&ours),
+            describe(&old)
+        );
         println!("[{}/{}] {line}", index + 1, benchmarks.len());
         if old.is_timeout || old.generated.is_none() {
             untimed.push(line);
@@ -63,7 +76,10 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     print_list("Results that differ from the baseline's", &wrong);
     let (count, worst) = (ratios.len(), ratios.iter().copied().reduce(f64::min));
     let figures = worst.map(|worst| {
-        format!(", median {:.2} × the baseline's speed, worst {worst:.2} ×", median(ratios, |ratio| *ratio))
+        format!(
+            ", median {:.2} × the baseline's speed, worst {worst:.2} ×",
+            median(ratios, |ratio| *ratio)
+        )
     });
     Ok(Row {
         subject: "our own and PGo's models",
@@ -83,10 +99,20 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
 fn benchmarks(session: &Session<'_>) -> Result<Vec<Benchmark>> {
     let mut benchmarks = Vec::new();
     for case in &CASES {
-        let Some(module) = case.prepare(Some(session.checkers.input(PGO)), &session.scratch)? else { continue };
-        let (configuration, flags) =
-            (module.with_extension("cfg"), format!("--allow-deadlock --max-states {}", case.max_states));
-        benchmarks.push(Benchmark { name: case.name.to_owned(), module, configuration, flags });
+        let Some(module) = case.prepare(Some(session.checkers.input(PGO)), &session.scratch)?
+        else {
+            continue;
+        };
+        let (configuration, flags) = (
+            module.with_extension("cfg"),
+            format!("--allow-deadlock --max-states {}", case.max_states),
+        );
+        benchmarks.push(Benchmark {
+            name: case.name.to_owned(),
+            module,
+            configuration,
+            flags,
+        });
     }
     for example in examples()? {
         let modules = models(&example)?;
@@ -94,7 +120,12 @@ fn benchmarks(session: &Session<'_>) -> Result<Vec<Benchmark>> {
             for configuration in configurations(module, modules.len() == 1)? {
                 let name = configuration.strip_prefix(root())?.display().to_string();
                 let flags = format!("--allow-deadlock --max-states {MAX_EXAMPLE_STATES}");
-                benchmarks.push(Benchmark { name, module: module.clone(), configuration, flags });
+                benchmarks.push(Benchmark {
+                    name,
+                    module: module.clone(),
+                    configuration,
+                    flags,
+                });
             }
         }
     }
@@ -106,14 +137,31 @@ impl Benchmark {
     fn measure(&self, session: &Session<'_>, program: &Path) -> Result<Outcome> {
         let (outcome, output) = session.checkers.execute(session.limit(600), |temporary| {
             let mut verify = Command::new(program);
-            verify.args(["verify", "--threads", "1", "--message-format", "json"]).args(self.flags.split(' '));
-            verify.arg("--config").arg(&self.configuration).arg(&self.module).current_dir(temporary);
+            verify
+                .args(["verify", "--threads", "1", "--message-format", "json"])
+                .args(self.flags.split(' '));
+            verify
+                .arg("--config")
+                .arg(&self.configuration)
+                .arg(&self.module)
+                .current_dir(temporary);
             verify
         })?;
-        let mut messages = output.lines().rev().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-        let report = messages.find(|message| message["complete"].is_boolean()).unwrap_or_default();
-        let distinct = report["distinct"].as_u64().filter(|_| report["complete"] == true);
-        Ok(Outcome { distinct, generated: report["generated"].as_u64(), ..outcome })
+        let mut messages = output
+            .lines()
+            .rev()
+            .filter_map(|line| serde_json::from_str::<Value>(line).ok());
+        let report = messages
+            .find(|message| message["complete"].is_boolean())
+            .unwrap_or_default();
+        let distinct = report["distinct"]
+            .as_u64()
+            .filter(|_| report["complete"] == true);
+        Ok(Outcome {
+            distinct,
+            generated: report["generated"].as_u64(),
+            ..outcome
+        })
     }
 }
 

@@ -79,14 +79,36 @@ impl<'a> Session<'a> {
         job_count: usize,
     ) -> Result<Self> {
         let checker = match &options.checker {
-            Some(path) => path.canonicalize().with_context(|| format!("cannot find {}", path.display()))?,
-            None => run(&mut cargo("build --release --locked --package mpcal-build --target-dir target"))
-                .map(|()| root().join("target/release/mpcal-build"))?,
+            Some(path) => path
+                .canonicalize()
+                .with_context(|| format!("cannot find {}", path.display()))?,
+            None => run(&mut cargo(
+                "build --release --locked --package mpcal-build --target-dir target",
+            ))
+            .map(|()| root().join("target/release/mpcal-build"))?,
         };
-        let cache = path::absolute(options.cache.clone().unwrap_or_else(|| root().join("target/corpus-cache")))?;
-        let scratch = root().join("target/corpus-scratch").join(process::id().to_string());
-        let checkers = Checkers::new(&checker, inputs, scratch.join("runs"), cache, options.ignore_cache)?;
-        Ok(Self { options, checkers, scratch, job_count })
+        let cache = path::absolute(
+            options
+                .cache
+                .clone()
+                .unwrap_or_else(|| root().join("target/corpus-cache")),
+        )?;
+        let scratch = root()
+            .join("target/corpus-scratch")
+            .join(process::id().to_string());
+        let checkers = Checkers::new(
+            &checker,
+            inputs,
+            scratch.join("runs"),
+            cache,
+            options.ignore_cache,
+        )?;
+        Ok(Self {
+            options,
+            checkers,
+            scratch,
+            job_count,
+        })
     }
 
     /// Returns the time limit for one run.
@@ -97,9 +119,13 @@ impl<'a> Session<'a> {
     /// Removes the items that `--only` and `--skip` leave out. Returns `Err` if none remains.
     pub(super) fn select<T>(&self, items: &mut Vec<T>, name: impl Fn(&T) -> &str) -> Result<()> {
         let Options { only, skip, .. } = self.options;
-        let matches = |item: &T, filters: &[String]| filters.iter().any(|filter| name(item).contains(filter));
+        let matches =
+            |item: &T, filters: &[String]| filters.iter().any(|filter| name(item).contains(filter));
         items.retain(|item| (only.is_empty() || matches(item, only)) && !matches(item, skip));
-        ensure!(!items.is_empty(), "no model matches --only {only:?} and --skip {skip:?}");
+        ensure!(
+            !items.is_empty(),
+            "no model matches --only {only:?} and --skip {skip:?}"
+        );
         Ok(())
     }
 
@@ -124,7 +150,9 @@ impl<'a> Session<'a> {
             let mut results = Vec::new();
             loop {
                 let index = next.fetch_add(1, Ordering::Relaxed);
-                let Some(item) = items.get(index) else { return results };
+                let Some(item) = items.get(index) else {
+                    return results;
+                };
                 let result = check(index, item);
                 if result.is_err() {
                     next.store(items.len(), Ordering::Relaxed);
@@ -134,7 +162,10 @@ impl<'a> Session<'a> {
         };
         let results: BTreeMap<_, _> = thread::scope(|scope| {
             let workers: Vec<_> = (0..self.job_count).map(|_| scope.spawn(work)).collect();
-            workers.into_iter().flat_map(|worker| worker.join().expect("a worker does not panic")).collect()
+            workers
+                .into_iter()
+                .flat_map(|worker| worker.join().expect("a worker does not panic"))
+                .collect()
         });
         results.into_values().collect()
     }
@@ -156,7 +187,10 @@ fn copy_tree(source: &Path, copy: &Path) -> Result<()> {
             copy_tree(&path, &target)?;
         } else {
             // Unlike `fs::copy`, this makes the copy of a read-only file writable.
-            fs::write(target, fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?)?;
+            fs::write(
+                target,
+                fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?,
+            )?;
         }
     }
     Ok(())

@@ -34,22 +34,39 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     let [mut table, mut wrong, mut slow, mut beaten, mut left_out] = [const { Vec::new() }; 5];
     let (mut ratios, mut judges, mut rival_count) = (Vec::new(), Vec::new(), 0);
     for (index, (model, entry)) in models.iter().enumerate() {
-        let (name, progress) = (&model.name, format!("[{}/{}] {}", index + 1, models.len(), model.name));
+        let (name, progress) = (
+            &model.name,
+            format!("[{}/{}] {}", index + 1, models.len(), model.name),
+        );
         // The manifests' times were measured with several workers, so such a model cannot finish with one.
-        if entry.seconds().is_some_and(|seconds| seconds > 2 * limit.as_secs()) || model.runs_commands()? {
-            left_out.push(format!("{name}: runs commands, or takes twice the time limit according to its manifest"));
+        if entry
+            .seconds()
+            .is_some_and(|seconds| seconds > 2 * limit.as_secs())
+            || model.runs_commands()?
+        {
+            left_out.push(format!(
+                "{name}: runs commands, or takes twice the time limit according to its manifest"
+            ));
             continue;
         }
         let tlc = session.checkers.tlc(model, Jvm::Recommended, limit)?;
         if !tlc.verdict().is_conclusive() || tlc.seconds < MIN_TLC_SECONDS {
             println!("{progress}: not counted; TLC: {tlc}");
-            left_out.extend((!tlc.verdict().is_conclusive()).then(|| format!("{name}: TLC: {tlc:#}")));
+            left_out
+                .extend((!tlc.verdict().is_conclusive()).then(|| format!("{name}: TLC: {tlc:#}")));
             continue;
         }
-        let (ours, rival) = (session.checkers.ours(model, limit)?, session.checkers.tla_mc(model, limit)?);
+        let (ours, rival) = (
+            session.checkers.ours(model, limit)?,
+            session.checkers.tla_mc(model, limit)?,
+        );
         // The states of a random model differ between checkers, and between runs.
         let is_comparable = ours.verdict() == tlc.verdict() && model.is_random()?;
-        let ratio = if is_comparable { tlc.seconds / ours.seconds } else { ratio(&ours, &tlc) };
+        let ratio = if is_comparable {
+            tlc.seconds / ours.seconds
+        } else {
+            ratio(&ours, &tlc)
+        };
         println!("{progress}: {ratio:.1} ×; {ours}; TLC: {tlc}; tla-mc: {rival}");
         if ratio == 0.0 && !ours.is_timeout {
             wrong.push(format!("{name}: {ours:#}; TLC: {tlc:#}"));
@@ -57,12 +74,17 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
             slow.push(format!("{name}: {ours}; TLC: {tlc}"));
         }
         // tla-mc has one exit code for all violations.
-        let rival_agrees = rival.agrees_with(&tlc) || (rival.code == Some(12) && matches!(tlc.code, Some(11..=14)));
+        let rival_agrees = rival.agrees_with(&tlc)
+            || (rival.code == Some(12) && matches!(tlc.code, Some(11..=14)));
         rival_count += usize::from(rival_agrees);
         if rival_agrees && (ratio == 0.0 || rival.seconds <= ours.seconds) {
             beaten.push(format!("{name}: {ours}; tla-mc: {rival}"));
         }
-        let rival = if rival_agrees { format!("{:.2} s", rival.seconds) } else { format!("({rival})") };
+        let rival = if rival_agrees {
+            format!("{:.2} s", rival.seconds)
+        } else {
+            format!("({rival})")
+        };
         let distinct = tlc.distinct.unwrap_or(0);
         table.push(format!(
             "| {name} | {distinct} | {:.2} s | {:.2} s | {ratio:.1} | {rival} |",
@@ -81,7 +103,8 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     print_list("tla-mc is faster", &beaten);
     print_list("Results that differ from TLC's", &wrong);
     let worst = ratios.iter().min_by(|a, b| a.0.total_cmp(&b.0));
-    let &(worst, worst_name) = worst.context("TLC finishes none of the selected models in 5 s or more")?;
+    let &(worst, worst_name) =
+        worst.context("TLC finishes none of the selected models in 5 s or more")?;
     let (median, _) = median(ratios, |(ratio, _)| *ratio);
     Ok(Row {
         subject: "models that take TLC 5 s or more",
@@ -102,20 +125,35 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
 pub(super) fn run_large(session: &Session<'_>) -> Result<Row> {
     let (models, limit) = (examples::models(session)?, session.limit(7200));
     let found = models.iter().find(|(model, _)| model.name == LARGE_MODEL);
-    let (model, entry) = found.with_context(|| format!("{LARGE_MODEL} is not among the selected models"))?;
+    let (model, entry) =
+        found.with_context(|| format!("{LARGE_MODEL} is not among the selected models"))?;
     let ours = session.checkers.ours(model, limit)?;
     println!("{LARGE_MODEL}: {ours:#}");
     let tlc = session.checkers.tlc(model, Jvm::Recommended, limit)?;
     println!("{LARGE_MODEL}: TLC: {tlc:#}");
-    ensure!(tlc.verdict().is_conclusive() || tlc.is_timeout, "TLC cannot check {LARGE_MODEL}");
+    ensure!(
+        tlc.verdict().is_conclusive() || tlc.is_timeout,
+        "TLC cannot check {LARGE_MODEL}"
+    );
     // If TLC times out, the manifest is the judge, and the ratio is a lower bound.
-    let is_correct = if tlc.is_timeout { entry.is_met_by(&ours) } else { ours.agrees_with(&tlc) };
-    let ratio = if is_correct { tlc.seconds / ours.seconds } else { 0.0 };
+    let is_correct = if tlc.is_timeout {
+        entry.is_met_by(&ours)
+    } else {
+        ours.agrees_with(&tlc)
+    };
+    let ratio = if is_correct {
+        tlc.seconds / ours.seconds
+    } else {
+        0.0
+    };
     let bound = if tlc.is_timeout { "at least " } else { "" };
     Ok(Row {
         subject: "MCKVSSafetyMedium",
         target: "10 × TLC",
-        measured: format!("{bound}{ratio:.1} ×: {ours}; TLC: {tlc}; {}", provenance([&tlc].into_iter())),
+        measured: format!(
+            "{bound}{ratio:.1} ×: {ours}; TLC: {tlc}; {}",
+            provenance([&tlc].into_iter())
+        ),
         is_correct,
         is_fast: ratio >= 10.0,
     })

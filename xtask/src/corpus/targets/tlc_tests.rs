@@ -19,8 +19,14 @@ use crate::corpus::inputs::TLAPLUS;
 const PROJECT: &str = "tlatools/org.lamport.tlatools";
 
 /// The flags that can change a verdict, with their number of arguments. The other flags of a test are dropped.
-const KEPT_FLAGS: [(&str, usize); 6] =
-    [("-deadlock", 0), ("-continue", 0), ("-lncheck", 1), ("-maxSetSize", 1), ("-inv", 1), ("-invlevel", 1)];
+const KEPT_FLAGS: [(&str, usize); 6] = [
+    ("-deadlock", 0),
+    ("-continue", 0),
+    ("-lncheck", 1),
+    ("-maxSetSize", 1),
+    ("-inv", 1),
+    ("-invlevel", 1),
+];
 
 const TAUTOLOGY: &str = "the property is a tautology, which TLC reports as an error";
 
@@ -109,11 +115,20 @@ impl Class {
 
 pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     let models = session.copy(TLAPLUS, &format!("{PROJECT}/test-model"))?;
-    let mut cases = cases(&session.checkers.input(TLAPLUS).join(PROJECT).join("test"), &models)?;
+    let mut cases = cases(
+        &session.checkers.input(TLAPLUS).join(PROJECT).join("test"),
+        &models,
+    )?;
     session.select(&mut cases, |case| &case.model.name)?;
     let results = session.map(&cases, |index, case| {
         let (class, details) = compare(session, case, index)?;
-        println!("[{}/{}] {}: {}: {details}", index + 1, cases.len(), case.model.name, class.name());
+        println!(
+            "[{}/{}] {}: {}: {details}",
+            index + 1,
+            cases.len(),
+            case.model.name,
+            class.name()
+        );
         Ok((class, format!("{}: {details}", case.model.name)))
     })?;
     let mut classes = BTreeMap::<Class, Vec<String>>::new();
@@ -150,11 +165,19 @@ fn compare(session: &Session<'_>, case: &Case, index: usize) -> Result<(Class, S
     let (mut model, limit) = (case.model.clone(), session.limit(30));
     let modules = model.modules()?;
     let has_override = |path: &PathBuf| {
-        ["class", "java", "jar"].iter().any(|extension| model.directory.join(path).with_extension(extension).exists())
-            || path.to_string_lossy().starts_with("UserModuleOverride")
+        ["class", "java", "jar"].iter().any(|extension| {
+            model
+                .directory
+                .join(path)
+                .with_extension(extension)
+                .exists()
+        }) || path.to_string_lossy().starts_with("UserModuleOverride")
     };
     let exclusions = [
-        (case.is_simulation, "a simulation, whose verdict depends on TLC's random numbers"),
+        (
+            case.is_simulation,
+            "a simulation, whose verdict depends on TLC's random numbers",
+        ),
         (modules.keys().any(has_override), "needs a Java override"),
         (model.runs_commands()?, "runs commands"),
     ];
@@ -165,7 +188,11 @@ fn compare(session: &Session<'_>, case: &Case, index: usize) -> Result<(Class, S
         // The translator rewrites files that other cases read.
         let directory = session.scratch.join("translated").join(index.to_string());
         fs::create_dir_all(&directory)?;
-        for path in modules.keys().chain([&model.configuration]).filter(|path| model.directory.join(path).exists()) {
+        for path in modules
+            .keys()
+            .chain([&model.configuration])
+            .filter(|path| model.directory.join(path).exists())
+        {
             fs::copy(model.directory.join(path), directory.join(path))?;
         }
         model.directory = directory;
@@ -179,11 +206,15 @@ fn compare(session: &Session<'_>, case: &Case, index: usize) -> Result<(Class, S
         return Ok((Class::Excluded, format!("TLC: {tlc:#}")));
     }
     let ours = session.checkers.ours(&model, limit)?;
-    let difference = DIFFERENCES.iter().find(|(name, verdict, _)| *name == model.name && *verdict == ours.verdict());
+    let difference = DIFFERENCES
+        .iter()
+        .find(|(name, verdict, _)| *name == model.name && *verdict == ours.verdict());
     let class = match (ours.verdict(), tlc.verdict()) {
         (Verdict::NotAccepted, Verdict::NotAccepted) => Class::BothRefuse,
         // TLC reports some faults of a specification or a configuration only as it starts the search.
-        (Verdict::NotAccepted, Verdict::EvaluationError) if tlc.distinct.is_none() => Class::BothRefuse,
+        (Verdict::NotAccepted, Verdict::EvaluationError) if tlc.distinct.is_none() => {
+            Class::BothRefuse
+        }
         (Verdict::Crash, _) => Class::Unfinished,
         (_, Verdict::NotAccepted) => Class::OnlyTlcRefuses,
         (Verdict::NotAccepted, _) => Class::NotAccepted,
@@ -208,12 +239,30 @@ fn cases(tests: &Path, models: &Path) -> Result<Vec<Case>> {
     let mut cases = Vec::new();
     for path in files_below(tests, "java")? {
         let class = path.file_stem().unwrap_or_default().to_string_lossy();
-        cases.extend(junit::parse(&class, &read_lossy(&path)?).and_then(|test| Case::new(test, models)));
+        cases.extend(
+            junit::parse(&class, &read_lossy(&path)?).and_then(|test| Case::new(test, models)),
+        );
     }
-    let covered: BTreeSet<_> = cases.iter().map(|case| case.model.directory.join(&case.model.configuration)).collect();
-    for path in files_below(models, "cfg")?.iter().filter(|path| !covered.contains(*path)) {
-        let module = path.strip_prefix(models)?.with_extension("").to_string_lossy().into_owned();
-        cases.extend(Case::new(JunitTest { module, ..JunitTest::default() }, models));
+    let covered: BTreeSet<_> = cases
+        .iter()
+        .map(|case| case.model.directory.join(&case.model.configuration))
+        .collect();
+    for path in files_below(models, "cfg")?
+        .iter()
+        .filter(|path| !covered.contains(*path))
+    {
+        let module = path
+            .strip_prefix(models)?
+            .with_extension("")
+            .to_string_lossy()
+            .into_owned();
+        cases.extend(Case::new(
+            JunitTest {
+                module,
+                ..JunitTest::default()
+            },
+            models,
+        ));
     }
     cases.sort_by(|a, b| (&a.model.name, a.is_simulation).cmp(&(&b.model.name, b.is_simulation)));
     cases.dedup_by(|a, b| a.model.name == b.model.name);
@@ -223,12 +272,15 @@ fn cases(tests: &Path, models: &Path) -> Result<Vec<Case>> {
 impl Case {
     /// Returns the case of a test, or `None` if its module does not exist. The name of the case is its command line.
     fn new(test: JunitTest, models: &Path) -> Option<Self> {
-        let relative =
-            Path::new(test.directory.trim_matches('/')).join(format!("{}.tla", test.module.trim_end_matches(".tla")));
+        let relative = Path::new(test.directory.trim_matches('/'))
+            .join(format!("{}.tla", test.module.trim_end_matches(".tla")));
         let path = Some(models.join(&relative)).filter(|path| path.is_file())?;
         let module = PathBuf::from(path.file_name()?);
-        let (mut configuration, mut flags, mut name) =
-            (module.with_extension("cfg"), Vec::new(), relative.display().to_string());
+        let (mut configuration, mut flags, mut name) = (
+            module.with_extension("cfg"),
+            Vec::new(),
+            relative.display().to_string(),
+        );
         for (index, flag) in test.flags.iter().enumerate() {
             if flag == "-config" {
                 configuration = Path::new(test.flags.get(index + 1)?).file_name()?.into();
@@ -249,11 +301,29 @@ impl Case {
             name += &format!(" {}", flag.replace('\n', " "));
         }
         if let Some(translation) = &test.translation {
-            name += &format!(" (after {})", [&["pcal.trans".to_owned()], &translation[..]].concat().join(" "));
+            name += &format!(
+                " (after {})",
+                [&["pcal.trans".to_owned()], &translation[..]]
+                    .concat()
+                    .join(" ")
+            );
         }
-        let is_simulation = test.flags.iter().any(|flag| flag == "-simulate" || flag == "-generate");
-        let model =
-            Model { name, directory: path.parent()?.to_owned(), module, configuration, flags, files: Vec::new() };
-        Some(Self { model, translation: test.translation, is_simulation })
+        let is_simulation = test
+            .flags
+            .iter()
+            .any(|flag| flag == "-simulate" || flag == "-generate");
+        let model = Model {
+            name,
+            directory: path.parent()?.to_owned(),
+            module,
+            configuration,
+            flags,
+            files: Vec::new(),
+        };
+        Some(Self {
+            model,
+            translation: test.translation,
+            is_simulation,
+        })
     }
 }

@@ -4,8 +4,8 @@
 
 /// The operators of several characters, longest first. Operators such as `\in` are recognized by their backslash.
 const OPERATORS: [&str; 25] = [
-    "-+->", "<=>", "|->", "...", ">>_", "/\\", "\\/", "==", "=>", "=<", "<=", ">=", "/=", "->", "<-", "<<", ">>", "<>",
-    "[]", "~>", "..", ":>", "@@", "::", "]_",
+    "-+->", "<=>", "|->", "...", ">>_", "/\\", "\\/", "==", "=>", "=<", "<=", ">=", "/=", "->",
+    "<-", "<<", ">>", "<>", "[]", "~>", "..", ":>", "@@", "::", "]_",
 ];
 
 /// A word, number, string or operator.
@@ -25,7 +25,8 @@ impl Token<'_> {
 
     /// Returns `true` for an identifier or keyword.
     pub(super) fn is_word(&self) -> bool {
-        self.text.starts_with(|first: char| first.is_ascii_alphabetic())
+        self.text
+            .starts_with(|first: char| first.is_ascii_alphabetic())
     }
 }
 
@@ -35,7 +36,9 @@ pub(super) fn tokens(text: &str) -> Vec<Token<'_>> {
     while let Some(first) = text[start..].chars().next() {
         let rest = &text[start..];
         let span = |from: usize, accepts: fn(char) -> bool| {
-            rest[from..].find(|next| !accepts(next)).map_or(rest.len(), |length| from + length)
+            rest[from..]
+                .find(|next| !accepts(next))
+                .map_or(rest.len(), |length| from + length)
         };
         start += if rest.starts_with("(*") {
             depth += 1;
@@ -54,14 +57,20 @@ pub(super) fn tokens(text: &str) -> Vec<Token<'_>> {
                 '=' if rest.starts_with("====") => span(0, |next| next == '='),
                 '\\' if !rest.starts_with("\\/") => span(1, |next| next.is_ascii_alphabetic()),
                 _ if rest.starts_with("WF_") || rest.starts_with("SF_") => 3,
-                _ if first.is_ascii_alphanumeric() => span(0, |next| next.is_ascii_alphanumeric() || next == '_'),
+                _ if first.is_ascii_alphanumeric() => {
+                    span(0, |next| next.is_ascii_alphanumeric() || next == '_')
+                }
                 _ => OPERATORS
                     .iter()
                     .find(|operator| rest.starts_with(**operator))
                     .map_or(first.len_utf8(), |operator| operator.len()),
             };
             let column = start - text[..start].rfind('\n').map_or(0, |newline| newline + 1);
-            tokens.push(Token { text: &rest[..length], start, column });
+            tokens.push(Token {
+                text: &rest[..length],
+                start,
+                column,
+            });
             length
         };
     }
@@ -84,7 +93,11 @@ pub(super) fn string_length(text: &str) -> usize {
 /// Returns the names of the modules that `text` extends or instantiates.
 pub(super) fn imports(text: &str) -> Vec<&str> {
     let (tokens, mut names) = (tokens(text), Vec::new());
-    for (index, token) in tokens.iter().enumerate().filter(|(_, token)| matches!(token.text, "EXTENDS" | "INSTANCE")) {
+    for (index, token) in tokens
+        .iter()
+        .enumerate()
+        .filter(|(_, token)| matches!(token.text, "EXTENDS" | "INSTANCE"))
+    {
         for pair in tokens[index + 1..].chunks(2) {
             names.push(pair[0].text);
             if token.text == "INSTANCE" || pair.get(1).is_none_or(|next| next.text != ",") {
@@ -103,11 +116,17 @@ mod tests {
     fn skips_comments_and_keeps_strings_whole() {
         let tokens = tokens("a (* b (* c *) *) /\\ \"(* \\\"\" \\* d\n\\in 1..WF_v");
         let texts: Vec<_> = tokens.iter().map(|token| token.text).collect();
-        assert_eq!(texts, ["a", "/\\", "\"(* \\\"\"", "\\in", "1", "..", "WF_", "v"]);
+        assert_eq!(
+            texts,
+            ["a", "/\\", "\"(* \\\"\"", "\\in", "1", "..", "WF_", "v"]
+        );
     }
 
     #[test]
     fn finds_extended_and_instantiated_modules() {
-        assert_eq!(imports("EXTENDS A, B\nI == INSTANCE C WITH x <- y, z <- y \\* INSTANCE D"), ["A", "B", "C"]);
+        assert_eq!(
+            imports("EXTENDS A, B\nI == INSTANCE C WITH x <- y, z <- y \\* INSTANCE D"),
+            ["A", "B", "C"]
+        );
     }
 }

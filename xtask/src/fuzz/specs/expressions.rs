@@ -81,7 +81,12 @@ pub(super) struct Expressions {
 
 impl Expressions {
     pub(super) fn new(seed: u64, planted: Option<u32>) -> Self {
-        Self { random: Rng::with_seed(seed), planted, count: 0, scope: Vec::new() }
+        Self {
+            random: Rng::with_seed(seed),
+            planted,
+            count: 0,
+            scope: Vec::new(),
+        }
     }
 
     /// Fills the holes of `template` with expressions that are nested at most `depth` levels deep.
@@ -118,7 +123,10 @@ impl Expressions {
 
         let is_leaf = depth == 0 || self.random.u8(..6) == 0;
         let is_generic = self.random.u8(..4) == 0;
-        let bound = self.random.choice(&self.scope).filter(|_| hole == "I" && self.random.bool());
+        let bound = self
+            .random
+            .choice(&self.scope)
+            .filter(|_| hole == "I" && self.random.bool());
         let templates = match (is_planted, is_leaf) {
             (true, _) if self.random.bool() => GENERIC_ERRORS,
             (true, _) => grammar.errors,
@@ -128,7 +136,8 @@ impl Expressions {
         };
 
         let templates: Vec<_> = templates.split(';').map(str::trim).collect();
-        let template = templates[self.random.usize(..templates.len())].replace("$T", &format!("${hole}"));
+        let template =
+            templates[self.random.usize(..templates.len())].replace("$T", &format!("${hole}"));
         let text = self.fill(&template, depth.saturating_sub(1));
         match (is_planted, text.chars().all(char::is_alphanumeric)) {
             (true, _) => format!("((* planted *) {text})"),

@@ -74,7 +74,8 @@ impl Case {
     fn add_behaviour(&mut self, random: &mut Rng) {
         let is_wide = random.u8(..40) == 0;
         self.features.extend(is_wide.then_some("a wide frontier"));
-        self.features.extend(self.is_mpcal.then_some("an MPCal block"));
+        self.features
+            .extend(self.is_mpcal.then_some("an MPCal block"));
 
         let copies = format!(r"copy \in 1..{}", if is_wide { WIDE } else { 1 });
         let initial = [
@@ -87,11 +88,17 @@ impl Case {
             &copies,
             pick(random, &["h = 1", r"h \in 0..2", r"h \in 0..1"]),
         ];
-        let actions: Vec<_> = (0..random.u8(2..5)).map(|_| Action::generate(random)).collect();
+        let actions: Vec<_> = (0..random.u8(2..5))
+            .map(|_| Action::generate(random))
+            .collect();
 
         self.module += &if self.is_mpcal {
             let variables = initial.join(", ");
-            let arms = actions.iter().map(Action::as_statement).collect::<Vec<_>>().join("\n    or ");
+            let arms = actions
+                .iter()
+                .map(Action::as_statement)
+                .collect::<Vec<_>>()
+                .join("\n    or ");
             format!(
                 "(* --mpcal M {{\n  variables {variables};\n  fair process (main = 0) {{ step: while (TRUE) {{\n    \
                  either {arms}\n  }} }}\n}} *)\n\\* BEGIN TRANSLATION\n\\* END TRANSLATION\n"
@@ -100,7 +107,15 @@ impl Case {
             let names = "x, y, s, r, owners, started, copy, h";
             let init = initial.join(r" /\ ") + pick(random, &["", "", r" /\ (x = 0 \/ $B)"]);
             let next: String = actions.iter().map(Action::as_disjunct).collect();
-            let fairness = pick(random, &["", "", r" /\ WF_x($B /\ x' = $I % 3)", r" /\ SF_vars($B /\ Next)"]);
+            let fairness = pick(
+                random,
+                &[
+                    "",
+                    "",
+                    r" /\ WF_x($B /\ x' = $I % 3)",
+                    r" /\ SF_vars($B /\ Next)",
+                ],
+            );
             format!(
                 "VARIABLES {names}\nvars == <<{names}>>\nInit == {init}\nNext ==\n{next}\
                  Spec == Init /\\ [][Next]_vars /\\ WF_vars(Next){fairness}\n"
@@ -110,25 +125,42 @@ impl Case {
 
     fn add_checks(&mut self, random: &mut Rng) {
         // `x >= 0` keeps an invariant from being a constant, which TLC treats as a part of the configuration.
-        let invariants = [r"x >= 0 /\ $B \in BOOLEAN", r"x >= 0 /\ $B \in BOOLEAN", r"x + y < 3 \/ $B"];
+        let invariants = [
+            r"x >= 0 /\ $B \in BOOLEAN",
+            r"x >= 0 /\ $B \in BOOLEAN",
+            r"x + y < 3 \/ $B",
+        ];
         self.define("INVARIANT", "Inv", pick(random, &invariants));
 
         if random.u8(..3) > 0 {
             self.define("CONSTRAINT", "Bound", pick(random, &BOUNDS));
             if random.u8(..3) == 0 {
-                self.module += &format!("Outside == Bound \\/ {}\n", pick(random, &["~started", "x + y < 2", "$B"]));
+                self.module += &format!(
+                    "Outside == Bound \\/ {}\n",
+                    pick(random, &["~started", "x + y < 2", "$B"])
+                );
                 self.configuration += "INVARIANT Outside\n";
             }
         }
         if random.u8(..3) == 0 {
-            let steps = ["h' # 2", "h' # y", "x' >= x", r"h' = 1 \/ $B", r"x' = x \/ $B'"];
+            let steps = [
+                "h' # 2",
+                "h' # y",
+                "x' >= x",
+                r"h' = 1 \/ $B",
+                r"x' = x \/ $B'",
+            ];
             self.define("ACTION_CONSTRAINT", "Step", pick(random, &steps));
         }
 
         let has_view = random.bool();
         if has_view {
             let extra = pick(random, &["", "", ", $I"]);
-            self.define("VIEW", "Visible", &format!("<<x, y, s, r, owners, started, copy{extra}>>"));
+            self.define(
+                "VIEW",
+                "Visible",
+                &format!("<<x, y, s, r, owners, started, copy{extra}>>"),
+            );
         }
         let has_symmetry = random.bool();
         if has_symmetry {
@@ -136,10 +168,18 @@ impl Case {
         }
 
         // Liveness checking is unsound on a reduced graph.
-        let properties = [r"[][$B \/ x' > x]_x", r"[][$B' \in BOOLEAN]_<<x, y>>", r"[]<>(x = 0 \/ $B)"];
+        let properties = [
+            r"[][$B \/ x' > x]_x",
+            r"[][$B' \in BOOLEAN]_<<x, y>>",
+            r"[]<>(x = 0 \/ $B)",
+        ];
         let property_count = if has_view || has_symmetry { 2 } else { 3 };
         if random.u8(..4) == 0 {
-            self.define("PROPERTY", "Prop", pick(random, &properties[..property_count]));
+            self.define(
+                "PROPERTY",
+                "Prop",
+                pick(random, &properties[..property_count]),
+            );
         }
         if random.u8(..5) > 0 {
             self.configuration += "CHECK_DEADLOCK FALSE\n";
@@ -177,7 +217,10 @@ impl Action {
                 updates.push((variable, pick(random, templates)));
             }
         }
-        Self { guard: pick(random, &["TRUE", "$B", "$B", r"p \notin owners"]), updates }
+        Self {
+            guard: pick(random, &["TRUE", "$B", "$B", r"p \notin owners"]),
+            updates,
+        }
     }
 
     fn as_disjunct(&self) -> String {
@@ -186,9 +229,14 @@ impl Action {
             text += &format!("     /\\ {variable}' = {value}\n");
         }
 
-        let is_unchanged = |variable: &&str| self.updates.iter().all(|(updated, _)| updated != variable);
-        let unchanged: Vec<_> =
-            UPDATES.iter().map(|(variable, _)| *variable).filter(is_unchanged).chain(["copy"]).collect();
+        let is_unchanged =
+            |variable: &&str| self.updates.iter().all(|(updated, _)| updated != variable);
+        let unchanged: Vec<_> = UPDATES
+            .iter()
+            .map(|(variable, _)| *variable)
+            .filter(is_unchanged)
+            .chain(["copy"])
+            .collect();
         text + &format!("     /\\ UNCHANGED <<{}>>\n", unchanged.join(", "))
     }
 

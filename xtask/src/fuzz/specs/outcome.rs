@@ -23,8 +23,13 @@ impl Outcome {
             // TLC exits with 0 after some evaluation errors.
             Some(0) if output.contains("Error: ") => Self::Error,
             Some(0) => {
-                let before = output.rsplit_once(" distinct states found").map_or("", |(before, _)| before);
-                let count = before.rsplit(' ').next().and_then(|count| count.parse().ok());
+                let before = output
+                    .rsplit_once(" distinct states found")
+                    .map_or("", |(before, _)| before);
+                let count = before
+                    .rsplit(' ')
+                    .next()
+                    .and_then(|count| count.parse().ok());
                 count.map_or(Self::Inconclusive, Self::Success)
             }
             Some(11) => Self::Deadlock,
@@ -37,9 +42,9 @@ impl Outcome {
     /// Classifies the exit code and the JSON report of `verify`. An error in the initial predicate has no report.
     pub(super) fn of_verify(code: Option<i32>, report: &Value) -> Self {
         match (code, report["error"].as_str()) {
-            (Some(0), None) if report["complete"] == true => {
-                report["distinct"].as_u64().map_or(Self::Inconclusive, Self::Success)
-            }
+            (Some(0), None) if report["complete"] == true => report["distinct"]
+                .as_u64()
+                .map_or(Self::Inconclusive, Self::Success),
             (Some(1), Some("deadlock")) => Self::Deadlock,
             (Some(1), Some(message)) if message.ends_with(" is violated") => Self::Violation,
             (Some(1), _) => Self::Error,

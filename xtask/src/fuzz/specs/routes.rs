@@ -49,8 +49,15 @@ impl Route {
         let first = self.verify(checker, directory, flags)?;
 
         if self == Self::Resuming && first.outcome == Outcome::Inconclusive {
-            let second = self.verify(checker, directory, "--threads 1 --checkpoint saved --resume")?;
-            return Ok(RouteResult { has_resumed: true, ..second });
+            let second = self.verify(
+                checker,
+                directory,
+                "--threads 1 --checkpoint saved --resume",
+            )?;
+            return Ok(RouteResult {
+                has_resumed: true,
+                ..second
+            });
         }
         Ok(first)
     }
@@ -61,15 +68,30 @@ impl Route {
         // Clearing huge pages is a large part of so short a run.
         command.env("MIMALLOC_ALLOW_THP", "0");
 
-        let output = command.args(arguments.split(' ')).current_dir(directory).output()?;
+        let output = command
+            .args(arguments.split(' '))
+            .current_dir(directory)
+            .output()?;
         let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        fs::write(directory.join(format!("{self:?}.txt")), [output.stdout, output.stderr].concat())?;
+        fs::write(
+            directory.join(format!("{self:?}.txt")),
+            [output.stdout, output.stderr].concat(),
+        )?;
 
         let mut warnings = report["warnings"].as_array().into_iter().flatten();
-        let has_warning =
-            warnings.any(|warning| matches!(warning["code"].as_str(), Some("tlc-difference" | "choose-order")));
+        let has_warning = warnings.any(|warning| {
+            matches!(
+                warning["code"].as_str(),
+                Some("tlc-difference" | "choose-order")
+            )
+        });
         let outcome = Outcome::of_verify(output.status.code(), &report);
-        Ok(RouteResult { route: self, outcome, has_warning, has_resumed: false })
+        Ok(RouteResult {
+            route: self,
+            outcome,
+            has_warning,
+            has_resumed: false,
+        })
     }
 }
 
@@ -77,6 +99,7 @@ impl RouteResult {
     /// Returns `true` if the result is TLC's. A search in another order than TLC's may find another failure first.
     pub(super) fn agrees_with(&self, expected: Outcome, case: &Case) -> bool {
         let has_tlc_order = self.route == Route::OneThread && !case.is_mpcal;
-        self.outcome == expected || (!has_tlc_order && self.outcome.is_failure() && expected.is_failure())
+        self.outcome == expected
+            || (!has_tlc_order && self.outcome.is_failure() && expected.is_failure())
     }
 }

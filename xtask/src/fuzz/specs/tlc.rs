@@ -24,7 +24,12 @@ pub(super) struct Tlc {
 
 impl Tlc {
     pub(super) fn new(jar: PathBuf, scratch: PathBuf) -> Self {
-        Self { jar, scratch, jvm: None, check_count: 0 }
+        Self {
+            jar,
+            scratch,
+            jvm: None,
+            check_count: 0,
+        }
     }
 
     /// Checks the specification in `directory` on the shared JVM.
@@ -32,33 +37,59 @@ impl Tlc {
         if self.check_count.is_multiple_of(CHECKS_PER_JVM) {
             self.stop();
             let mut java = self.java()?;
-            java.arg(root().join("xtask/java/Batch.java")).stdin(Stdio::piped()).stdout(Stdio::piped());
+            java.arg(root().join("xtask/java/Batch.java"))
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped());
             self.jvm = Some(java.spawn().context("cannot run java")?);
         }
         self.check_count += 1;
 
         let jvm = self.jvm.as_mut().expect("the first check starts a JVM");
-        writeln!(jvm.stdin.as_mut().expect("the input is piped"), "{}", directory.display())?;
+        writeln!(
+            jvm.stdin.as_mut().expect("the input is piped"),
+            "{}",
+            directory.display()
+        )?;
 
         let mut answer = String::new();
         BufReader::new(jvm.stdout.as_mut().expect("the output is piped")).read_line(&mut answer)?;
-        let code = answer.trim().parse().context("the JVM has ended without an answer")?;
-        Ok(Outcome::of_tlc(Some(code), &fs::read_to_string(directory.join("tlc.txt"))?))
+        let code = answer
+            .trim()
+            .parse()
+            .context("the JVM has ended without an answer")?;
+        Ok(Outcome::of_tlc(
+            Some(code),
+            &fs::read_to_string(directory.join("tlc.txt"))?,
+        ))
     }
 
     /// Checks the specification in `directory` with TLC's own command.
     pub(super) fn check_alone(&self, directory: &Path) -> Result<Outcome> {
-        let output = self.java()?.args(["tlc2.TLC", "-noGenerateSpecTE", "M"]).current_dir(directory).output()?;
+        let output = self
+            .java()?
+            .args(["tlc2.TLC", "-noGenerateSpecTE", "M"])
+            .current_dir(directory)
+            .output()?;
         fs::write(directory.join("tlc.txt"), &output.stdout)?;
-        Ok(Outcome::of_tlc(output.status.code(), &String::from_utf8_lossy(&output.stdout)))
+        Ok(Outcome::of_tlc(
+            output.status.code(),
+            &String::from_utf8_lossy(&output.stdout),
+        ))
     }
 
     fn java(&self) -> Result<Command> {
         fs::create_dir_all(&self.scratch)?;
 
         let mut java = Command::new("java");
-        java.args(["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:+DisableExplicitGC"]);
-        java.arg(format!("-Djava.io.tmpdir={}", self.scratch.display())).arg("-cp").arg(&self.jar);
+        java.args([
+            "-Xmx512m",
+            "-XX:+UseSerialGC",
+            "-XX:TieredStopAtLevel=1",
+            "-XX:+DisableExplicitGC",
+        ]);
+        java.arg(format!("-Djava.io.tmpdir={}", self.scratch.display()))
+            .arg("-cp")
+            .arg(&self.jar);
         Ok(java)
     }
 

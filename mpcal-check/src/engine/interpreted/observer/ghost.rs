@@ -68,7 +68,13 @@ struct JournalEntry {
 
 impl Ghosts {
     pub(super) fn add(&mut self, variable: ObservedVariable, initial: Value) {
-        self.variables.insert(variable, Ghost { value: Ok(initial), explanations: BTreeMap::new() });
+        self.variables.insert(
+            variable,
+            Ghost {
+                value: Ok(initial),
+                explanations: BTreeMap::new(),
+            },
+        );
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -80,8 +86,12 @@ impl Ghosts {
     }
 
     /// Returns each variable with its value, or with the reason why the value is unknown.
-    pub(super) fn values(&self) -> impl Iterator<Item = (ObservedVariable, &Result<Value, String>)> {
-        self.variables.iter().map(|(variable, ghost)| (*variable, &ghost.value))
+    pub(super) fn values(
+        &self,
+    ) -> impl Iterator<Item = (ObservedVariable, &Result<Value, String>)> {
+        self.variables
+            .iter()
+            .map(|(variable, ghost)| (*variable, &ghost.value))
     }
 
     /// Returns the other values that the links may have. Each differs from the link's value in one inbox.
@@ -89,12 +99,16 @@ impl Ghosts {
         let mut found = Vec::new();
         for (variable, ghost) in &self.variables {
             for (indices, explanations) in &ghost.explanations {
-                let (Ok(value), Value::Seq(indices)) = (&ghost.value, indices) else { continue };
+                let (Ok(value), Value::Seq(indices)) = (&ghost.value, indices) else {
+                    continue;
+                };
                 let indices: Vec<_> = indices.iter().cloned().collect();
 
                 found.extend(explanations.iter().skip(1).filter_map(|explanation| {
                     let mut whole = value.clone();
-                    entry(&mut whole, &indices).ok()?.clone_from(&explanation.inbox);
+                    entry(&mut whole, &indices)
+                        .ok()?
+                        .clone_from(&explanation.inbox);
                     Some((*variable, whole))
                 }));
             }
@@ -103,7 +117,12 @@ impl Ghosts {
     }
 
     /// Applies the `operations` of a step on `node`, which a crash undoes if it loses one of the `unflushed` records.
-    pub(super) fn apply(&mut self, node: &str, operations: Vec<Operation>, unflushed: Vec<LogPosition>) {
+    pub(super) fn apply(
+        &mut self,
+        node: &str,
+        operations: Vec<Operation>,
+        unflushed: Vec<LogPosition>,
+    ) {
         let is_kept = !(operations.is_empty() || unflushed.is_empty() && self.journal.is_empty());
         let before = is_kept.then(|| self.variables.clone());
         for operation in &operations {
@@ -125,10 +144,20 @@ impl Ghosts {
     /// Notes that a log is on disk up to `last`. If `is_end` is `true`, a crash has lost all its later records.
     pub(super) fn settle(&mut self, last: LogPosition, is_end: bool) {
         for entry in self.journal.iter_mut().filter(|entry| !entry.is_lost) {
-            entry.unflushed.retain(|position| position.log != last.log || position.record > last.record);
-            entry.is_lost = is_end && entry.unflushed.iter().any(|position| position.log == last.log);
+            entry
+                .unflushed
+                .retain(|position| position.log != last.log || position.record > last.record);
+            entry.is_lost = is_end
+                && entry
+                    .unflushed
+                    .iter()
+                    .any(|position| position.log == last.log);
         }
-        while self.journal.front().is_some_and(|entry| entry.unflushed.is_empty()) {
+        while self
+            .journal
+            .front()
+            .is_some_and(|entry| entry.unflushed.is_empty())
+        {
             self.journal.pop_front();
         }
     }
@@ -136,14 +165,18 @@ impl Ghosts {
     /// Undoes the steps of `node` that a crash has lost.
     pub(super) fn roll_back(&mut self, node: &str) {
         let is_undone = |entry: &JournalEntry| entry.is_lost && entry.node == node;
-        let Some(first) = self.journal.iter().position(is_undone) else { return };
+        let Some(first) = self.journal.iter().position(is_undone) else {
+            return;
+        };
         let later = self.journal.split_off(first);
         self.variables = later[0].before.clone();
         for entry in later.into_iter().filter(|entry| !is_undone(entry)) {
             let length = self.journal.len();
             self.apply(&entry.node, entry.operations, entry.unflushed);
             // Another node's lost step stays in effect until that node takes a step.
-            self.journal.range_mut(length..).for_each(|replayed| replayed.is_lost = entry.is_lost);
+            self.journal
+                .range_mut(length..)
+                .for_each(|replayed| replayed.is_lost = entry.is_lost);
         }
     }
 }
@@ -164,7 +197,13 @@ fn apply(
     operation: &Operation,
     has_upgrades: bool,
 ) -> Result<(), String> {
-    let Operation { standard, process, indices, action, .. } = operation;
+    let Operation {
+        standard,
+        process,
+        indices,
+        action,
+        ..
+    } = operation;
     let name = standard.name();
     let mut send = |whole: &mut Value, indices: &[Value], message: &Value| -> Result<(), String> {
         link::send(entry(whole, indices)?, process, message);
@@ -248,7 +287,9 @@ fn apply(
 /// Explains why a link's variable is unknown after `process` has received a `message` that its `inbox` does not offer.
 fn unexplained(link: Standard, process: &Value, message: &Value, inbox: &Value) -> String {
     let help = match link {
-        Standard::ReliableLink | Standard::BoundedLink => "if nodes crash, use `DurableLink` or `LossyLink`",
+        Standard::ReliableLink | Standard::BoundedLink => {
+            "if nodes crash, use `DurableLink` or `LossyLink`"
+        }
         _ => "bind it to the standard resource, and run every sender as a process of the model",
     };
     let (message, inbox, name) = (shortened(message), shortened(inbox), link.name());
@@ -258,7 +299,9 @@ fn unexplained(link: Standard, process: &Value, message: &Value, inbox: &Value) 
 /// Returns the part of `whole` that `indices` select.
 fn entry<'v>(whole: &'v mut Value, indices: &[Value]) -> Result<&'v mut Value, String> {
     indices.iter().try_fold(whole, |part, index| {
-        let missing = |_| format!("has no entry {index}: give the model's configuration the constants of the run");
+        let missing = |_| {
+            format!("has no entry {index}: give the model's configuration the constants of the run")
+        };
         value_index_mut(part, index).map_err(missing)
     })
 }
@@ -269,7 +312,8 @@ fn key(indices: &[Value]) -> Value {
 
 /// Applies `change` to a value that is a function.
 pub(super) fn edit(value: &mut Value, change: impl FnOnce(&mut Function<Value, Value>)) {
-    let mut entries = Function::from_value(&std::mem::replace(value, Value::Bool(false))).unwrap_or_default();
+    let mut entries =
+        Function::from_value(&std::mem::replace(value, Value::Bool(false))).unwrap_or_default();
     change(&mut entries);
     *value = Value::function(entries);
 }

@@ -33,7 +33,9 @@ impl Delivery {
     /// Returns the delivery of a standard macro, or `None` if the macro is not a link.
     pub(super) fn of(standard: Standard) -> Option<Self> {
         match standard {
-            Standard::ReliableLink | Standard::BoundedLink | Standard::DurableLink => Some(Self::Exact),
+            Standard::ReliableLink | Standard::BoundedLink | Standard::DurableLink => {
+                Some(Self::Exact)
+            }
             Standard::LossyLink => Some(Self::Lossy),
             Standard::ReorderingLink => Some(Self::Unordered),
             _ => None,
@@ -51,14 +53,20 @@ pub(super) struct Explanation {
 
 impl Explanation {
     pub(super) fn new(inbox: Value) -> Self {
-        Self { inbox, loss_count: 0 }
+        Self {
+            inbox,
+            loss_count: 0,
+        }
     }
 }
 
 pub(super) fn send(inbox: &mut Value, sender: &Value, message: &Value) {
     edit(inbox, |queues| match queues.get_mut(sender) {
         Some(Value::Seq(queue)) => queue.push(message.clone()),
-        _ => queues.insert(sender.clone(), Value::Seq([message.clone()].into_iter().collect())),
+        _ => queues.insert(
+            sender.clone(),
+            Value::Seq([message.clone()].into_iter().collect()),
+        ),
     });
 }
 
@@ -77,17 +85,30 @@ pub(super) fn receive(
     for Explanation { inbox, loss_count } in before {
         for (sender, queue) in function(inbox).unwrap_or_default().iter() {
             let Value::Seq(queue) = queue else { continue };
-            let reach = if delivery == Delivery::Exact { 1 } else { queue.len() };
+            let reach = if delivery == Delivery::Exact {
+                1
+            } else {
+                queue.len()
+            };
             // Taking the oldest of equal messages leaves every later read possible.
-            let Some(position) = queue.iter().take(reach).position(is_same) else { continue };
-            let mut rest = if delivery == Delivery::Unordered { queue.part(0, position) } else { Seq::new() };
+            let Some(position) = queue.iter().take(reach).position(is_same) else {
+                continue;
+            };
+            let mut rest = if delivery == Delivery::Unordered {
+                queue.part(0, position)
+            } else {
+                Seq::new()
+            };
             rest.append(&queue.part(position + 1, queue.len()));
             let mut inbox = inbox.clone();
             edit(&mut inbox, |queues| match rest.is_empty() {
                 true => queues.remove(&sender),
                 false => queues.insert(sender, Value::Seq(rest)),
             });
-            after.push(Explanation { inbox, loss_count: loss_count + position });
+            after.push(Explanation {
+                inbox,
+                loss_count: loss_count + position,
+            });
         }
     }
     after.sort_by(|one, other| (one.loss_count, &one.inbox).cmp(&(other.loss_count, &other.inbox)));
@@ -97,24 +118,40 @@ pub(super) fn receive(
         return after;
     }
     // No choice can make a later read impossible. A message that is not in transit is a duplicate.
-    after.into_iter().chain(before.iter().cloned()).take(1).collect()
+    after
+        .into_iter()
+        .chain(before.iter().cloned())
+        .take(1)
+        .collect()
 }
 
 /// Returns `true` if two values are equal, apart from record fields that only one of them has.
 fn is_converted(sent: &Value, received: &Value) -> bool {
-    let is_record =
-        |value: &Value| matches!(value, Value::Function(f) if f.keys().all(|key| matches!(key, Value::Str(_))));
+    let is_record = |value: &Value| matches!(value, Value::Function(f) if f.keys().all(|key| matches!(key, Value::Str(_))));
     match (sent, received) {
         (Value::Function(one), Value::Function(other)) => {
-            let (fewer, more) = if one.len() <= other.len() { (one, other) } else { (other, one) };
+            let (fewer, more) = if one.len() <= other.len() {
+                (one, other)
+            } else {
+                (other, one)
+            };
             (one.len() == other.len() || is_record(sent) && is_record(received))
-                && fewer.iter().all(|(key, value)| more.get(&key).is_some_and(|same| is_converted(value, same)))
+                && fewer.iter().all(|(key, value)| {
+                    more.get(&key).is_some_and(|same| is_converted(value, same))
+                })
         }
         (Value::Seq(one), Value::Seq(other)) => {
-            one.len() == other.len() && one.iter().zip(other.iter()).all(|(one, other)| is_converted(one, other))
+            one.len() == other.len()
+                && one
+                    .iter()
+                    .zip(other.iter())
+                    .all(|(one, other)| is_converted(one, other))
         }
         (Value::Set(one), Value::Set(other)) => {
-            one.len() == other.len() && one.iter().all(|one| other.iter().any(|other| is_converted(one, other)))
+            one.len() == other.len()
+                && one
+                    .iter()
+                    .all(|one| other.iter().any(|other| is_converted(one, other)))
         }
         _ => sent == received,
     }
@@ -127,9 +164,18 @@ mod tests {
     /// Sends each `(sender, message)`, receives `received`, and returns the possible inboxes.
     fn inboxes(delivery: Delivery, sent: &[(i64, i64)], received: &[i64]) -> Vec<String> {
         let mut inbox = Value::Seq(Seq::new());
-        sent.iter().for_each(|(sender, message)| send(&mut inbox, &Value::Int(*sender), &Value::Int(*message)));
-        let read = |before: Vec<_>, message: &i64| receive(&before, &Value::Int(*message), delivery, false);
-        received.iter().fold(vec![Explanation::new(inbox)], read).iter().map(|after| after.inbox.to_string()).collect()
+        sent.iter().for_each(|(sender, message)| {
+            send(&mut inbox, &Value::Int(*sender), &Value::Int(*message))
+        });
+        let read = |before: Vec<_>, message: &i64| {
+            receive(&before, &Value::Int(*message), delivery, false)
+        };
+        received
+            .iter()
+            .fold(vec![Explanation::new(inbox)], read)
+            .iter()
+            .map(|after| after.inbox.to_string())
+            .collect()
     }
 
     #[test]
@@ -145,6 +191,9 @@ mod tests {
         let sent = [(1, 7), (1, 8), (1, 9)];
         assert_eq!(inboxes(Delivery::Lossy, &sent, &[8]), ["<<<<9>>>>"]);
         assert!(inboxes(Delivery::Lossy, &sent, &[8, 7]).is_empty());
-        assert_eq!(inboxes(Delivery::Unordered, &sent, &[8, 8]), ["<<<<7, 9>>>>"]);
+        assert_eq!(
+            inboxes(Delivery::Unordered, &sent, &[8, 8]),
+            ["<<<<7, 9>>>>"]
+        );
     }
 }

@@ -98,7 +98,10 @@ impl ProgressCheck {
         sleep(period).await;
 
         let suspects = std::mem::take(&mut self.0.lock().suspects);
-        suspects.into_values().min_by_key(|failure| matches!(failure, Failure::Unchecked(_))).map_or(Ok(()), Err)
+        suspects
+            .into_values()
+            .min_by_key(|failure| matches!(failure, Failure::Unchecked(_)))
+            .map_or(Ok(()), Err)
     }
 }
 
@@ -111,14 +114,20 @@ impl fmt::Debug for ProgressCheck {
 impl Monitor {
     fn new(model: &Interpreted) -> Result<Self, String> {
         let observer = Observer::new(model.simulated()?)?;
-        let ModelContext { program, sources, .. } = &*model.shared;
-        let initial = program.initial().map_err(|fault| describe_fault(sources, &fault))?;
+        let ModelContext {
+            program, sources, ..
+        } = &*model.shared;
+        let initial = program
+            .initial()
+            .map_err(|fault| describe_fault(sources, &fault))?;
 
         Ok(Self {
             added_globals: initial[0].globals[observer.state.globals.len()..].to_vec(),
             observer,
             checked: model.shared.clone(),
-            with_opaque_values: program.has_opaque_sets().then(|| program.with_observed_opaque_values()),
+            with_opaque_values: program
+                .has_opaque_sets()
+                .then(|| program.with_observed_opaque_values()),
             running: BTreeSet::new(),
             crashed: BTreeSet::new(),
             suspects: BTreeMap::new(),
@@ -129,7 +138,10 @@ impl Monitor {
     fn begin_watch(&mut self) -> Result<(), Failure> {
         self.has_watched = true;
         if self.observer.nodes.is_empty() {
-            return Err(Failure::Unchecked(format!("no node runs a process of {}", self.checked.program.name())));
+            return Err(Failure::Unchecked(format!(
+                "no node runs a process of {}",
+                self.checked.program.name()
+            )));
         }
 
         for node in self.observer.nodes.clone().values() {
@@ -140,7 +152,9 @@ impl Monitor {
     }
 
     fn unable_to_wait(&self, processes: impl Iterator<Item = usize>) -> BTreeMap<usize, Failure> {
-        processes.filter_map(|process| Some((process, self.may_wait(process).err()?))).collect()
+        processes
+            .filter_map(|process| Some((process, self.may_wait(process).err()?)))
+            .collect()
     }
 
     /// Succeeds if the process can be blocked in some state of the model that agrees with the run.
@@ -148,15 +162,21 @@ impl Monitor {
         let down = &self.crashed - &self.running;
 
         // A process that has never started is suspected, unless it exists only in the model.
-        let absent: BTreeSet<_> =
-            (0..self.observer.state.processes.len()).filter(|peer| !self.running.contains(peer)).collect();
-        let verdict = self.may_wait_while_down(process, &down).or_else(|_| self.may_wait_while_down(process, &absent));
+        let absent: BTreeSet<_> = (0..self.observer.state.processes.len())
+            .filter(|peer| !self.running.contains(peer))
+            .collect();
+        let verdict = self
+            .may_wait_while_down(process, &down)
+            .or_else(|_| self.may_wait_while_down(process, &absent));
         if verdict.is_ok() || !self.crashed.contains(&process) {
             return verdict;
         }
 
         // A restarted failure detector also suspects the nodes that have finished and exited.
-        let finished = self.running.iter().filter(|peer| self.observer.state.processes[**peer].has_ended());
+        let finished = self
+            .running
+            .iter()
+            .filter(|peer| self.observer.state.processes[**peer].has_ended());
         self.may_wait_while_down(process, &finished.copied().chain(down).collect())
     }
 
@@ -171,8 +191,16 @@ impl Monitor {
     }
 
     /// Searches the environment's steps from `state` for a state in which the process has no step.
-    fn find_blocked_state(&self, process: usize, down: &BTreeSet<usize>, mut state: State) -> Result<(), Failure> {
-        let program = self.with_opaque_values.as_ref().unwrap_or(&self.checked.program);
+    fn find_blocked_state(
+        &self,
+        process: usize,
+        down: &BTreeSet<usize>,
+        mut state: State,
+    ) -> Result<(), Failure> {
+        let program = self
+            .with_opaque_values
+            .as_ref()
+            .unwrap_or(&self.checked.program);
         let budgets = self.budgets(process);
         let mut assumed = self.assume_worst(process, down, &mut state);
         for budget in &budgets {
@@ -186,7 +214,12 @@ impl Monitor {
         let mut pending = vec![state.globals];
         while let Some(globals) = pending.pop() {
             let successors = program.run(&globals, &state.processes[process]);
-            accessed.extend(successors.touched.iter().map(|at| ObservedVariable::Global(usize::from(*at))));
+            accessed.extend(
+                successors
+                    .touched
+                    .iter()
+                    .map(|at| ObservedVariable::Global(usize::from(*at))),
+            );
             self.require_observed(process, &accessed, &assumed)?;
 
             if let Some(fault) = successors.fault {
@@ -196,11 +229,18 @@ impl Monitor {
                 return Ok(());
             }
             if visited.len() > MAX_CHOICES {
-                return Err(self.unchecked(process, "its environment has too many choices: use smaller constants"));
+                return Err(self.unchecked(
+                    process,
+                    "its environment has too many choices: use smaller constants",
+                ));
             }
 
-            let staying = successors.ways.into_iter().filter(|step| step.process == state.processes[process]);
-            let reached = staying.filter_map(|step| self.after_environment_step(process, &globals, step, &budgets));
+            let staying = successors
+                .ways
+                .into_iter()
+                .filter(|step| step.process == state.processes[process]);
+            let reached = staying
+                .filter_map(|step| self.after_environment_step(process, &globals, step, &budgets));
             pending.extend(reached.filter(|next| visited.insert(next.clone())));
         }
         Err(self.hang(process, accessed.difference(&assumed).copied()))
@@ -218,9 +258,13 @@ impl Monitor {
         for (at, value) in step.globals {
             let at = usize::from(at);
             let variable = ObservedVariable::Global(at);
-            let is_lease = self.observer.standard_parameters(process).any(|(parameter, standard)| {
-                standard == Standard::Lease && ObservedVariable::behind(&parameter, process) == variable
-            });
+            let is_lease =
+                self.observer
+                    .standard_parameters(process)
+                    .any(|(parameter, standard)| {
+                        standard == Standard::Lease
+                            && ObservedVariable::behind(&parameter, process) == variable
+                    });
 
             if is_lease || self.is_added(variable) {
                 next[at] = value;
@@ -236,19 +280,33 @@ impl Monitor {
     }
 
     fn budgets(&self, process: usize) -> Vec<ObservedVariable> {
-        let is_standard = |name: &str| self.observer.standard_parameters(process).any(|(_, own)| own.name() == name);
+        let is_standard = |name: &str| {
+            self.observer
+                .standard_parameters(process)
+                .any(|(_, own)| own.name() == name)
+        };
         let ModelContext { program, first, .. } = &*self.observer.shared;
 
         let arguments = program.macro_arguments(&first[process]).into_iter();
-        arguments.filter(|(_, name)| is_standard(name)).map(|(at, _)| ObservedVariable::Global(at.into())).collect()
+        arguments
+            .filter(|(_, name)| is_standard(name))
+            .map(|(at, _)| ObservedVariable::Global(at.into()))
+            .collect()
     }
 
     /// Overwrites the variables of the process's resources that its steps do not determine, and returns them.
-    fn assume_worst(&self, process: usize, down: &BTreeSet<usize>, state: &mut State) -> BTreeSet<ObservedVariable> {
+    fn assume_worst(
+        &self,
+        process: usize,
+        down: &BTreeSet<usize>,
+        state: &mut State,
+    ) -> BTreeSet<ObservedVariable> {
         let mut assumed = BTreeSet::new();
         for (parameter, standard) in self.observer.standard_parameters(process) {
             let variable = ObservedVariable::behind(&parameter, process);
-            let Some(mut value) = variable.value(state) else { continue };
+            let Some(mut value) = variable.value(state) else {
+                continue;
+            };
 
             if standard == Standard::Requests {
                 fill(&mut value, parameter.index_count, &Value::Int(0));
@@ -256,7 +314,9 @@ impl Monitor {
                 fill(&mut value, parameter.index_count, &Value::Seq(Seq::new()));
             } else if standard == Standard::FailureDetector {
                 for peer in 0..state.processes.len() {
-                    if let Ok(is_down) = value_index_mut(&mut value, &self.observer.process_id(peer)) {
+                    if let Ok(is_down) =
+                        value_index_mut(&mut value, &self.observer.process_id(peer))
+                    {
                         *is_down = Value::Bool(down.contains(&peer));
                     }
                 }
@@ -284,7 +344,10 @@ impl Monitor {
         for (variable, why) in &self.observer.hidden {
             let is_own = matches!(variable, ObservedVariable::Of(owner, _) if *owner == process);
             if (is_own || accessed.contains(variable)) && !assumed.contains(variable) {
-                return Err(self.unchecked(process, &format!("it uses {}, which {why}", self.observer.name(*variable))));
+                return Err(self.unchecked(
+                    process,
+                    &format!("it uses {}, which {why}", self.observer.name(*variable)),
+                ));
             }
         }
         Ok(())
@@ -292,11 +355,20 @@ impl Monitor {
 
     fn unchecked(&self, process: usize, why: &str) -> Failure {
         let own = &self.observer.state.processes[process];
-        Failure::Unchecked(format!("cannot tell if {} may wait at {}: {why}", self.checked.name(own), own.label()))
+        Failure::Unchecked(format!(
+            "cannot tell if {} may wait at {}: {why}",
+            self.checked.name(own),
+            own.label()
+        ))
     }
 
     fn hang(&self, process: usize, accessed: impl Iterator<Item = ObservedVariable>) -> Failure {
-        let Observer { state, nodes, shared, .. } = &self.observer;
+        let Observer {
+            state,
+            nodes,
+            shared,
+            ..
+        } = &self.observer;
         let own = &state.processes[process];
 
         let mut text = format!("{} is stuck at {}", shared.name(own), own.label());
@@ -307,7 +379,11 @@ impl Monitor {
 
         for variable in accessed.filter(|variable| !self.is_added(*variable)) {
             let name = self.observer.name(variable);
-            text.extend(variable.value(state).map(|value| format!("\n    {name} = {}", shortened(&value))));
+            text.extend(
+                variable
+                    .value(state)
+                    .map(|value| format!("\n    {name} = {}", shortened(&value))),
+            );
         }
         Failure::Node(nodes[&process].clone(), text)
     }
@@ -315,10 +391,16 @@ impl Monitor {
 
 /// Sets each entry of a function with `depth` indices to `entry`.
 fn fill(value: &mut Value, depth: usize, entry: &Value) {
-    let Some(depth) = depth.checked_sub(1) else { return value.clone_from(entry) };
+    let Some(depth) = depth.checked_sub(1) else {
+        return value.clone_from(entry);
+    };
     edit(value, |entries| {
         for key in entries.keys().collect::<Vec<_>>() {
-            fill(entries.get_mut(&key).expect("the key is in the domain"), depth, entry);
+            fill(
+                entries.get_mut(&key).expect("the key is in the domain"),
+                depth,
+                entry,
+            );
         }
     });
 }
@@ -332,7 +414,9 @@ impl Observe for MonitorHandle {
 
     fn step(&mut self, node: &str, archetype: &Inspection) -> Result<(), Failure> {
         let monitor = &mut *self.0.lock();
-        let Some(process) = monitor.observer.find(archetype)? else { return Ok(()) };
+        let Some(process) = monitor.observer.find(archetype)? else {
+            return Ok(());
+        };
         monitor.observer.apply_starts(node);
         monitor.observer.apply_step(node, process, archetype);
 
@@ -345,7 +429,9 @@ impl Observe for MonitorHandle {
         if self.0.lock().has_watched {
             return Ok(());
         }
-        Err(Failure::Unchecked("progress was not checked: let the workload await `ProgressCheck::check`".to_owned()))
+        Err(Failure::Unchecked(
+            "progress was not checked: let the workload await `ProgressCheck::check`".to_owned(),
+        ))
     }
 
     fn needs_effects(&self) -> bool {
@@ -361,8 +447,19 @@ impl Observe for MonitorHandle {
     }
 
     fn crash(&mut self, node: &str) {
-        let Monitor { observer, running, crashed, .. } = &mut *self.0.lock();
-        crashed.extend(observer.nodes.iter().filter(|(_, own)| *own == node).map(|(process, _)| process));
+        let Monitor {
+            observer,
+            running,
+            crashed,
+            ..
+        } = &mut *self.0.lock();
+        crashed.extend(
+            observer
+                .nodes
+                .iter()
+                .filter(|(_, own)| *own == node)
+                .map(|(process, _)| process),
+        );
         running.retain(|process| observer.nodes.get(process).is_some_and(|own| own != node));
         observer.crash(node);
     }

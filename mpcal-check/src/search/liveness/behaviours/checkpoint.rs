@@ -11,20 +11,44 @@ type Header = (bool, Vec<Vec<u16>>, u32);
 
 /// Returns `true` if `ends` has the ends of `len` consecutive ranges that cover `0..total`.
 fn is_partition(bytes: &[u8], ends: Column, len: usize, total: u32) -> bool {
-    ends.len() as usize == len && ends.iter(bytes).is_sorted() && ends.iter(bytes).last().unwrap_or(0) == total
+    ends.len() as usize == len
+        && ends.iter(bytes).is_sorted()
+        && ends.iter(bytes).last().unwrap_or(0) == total
 }
 
 impl BehaviourGraph {
     /// Passes the graph to `write`, block by block.
     pub(crate) fn save(&self, write: &mut dyn FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
-        let labels = self.storage.labels.lock().all.iter().map(|label| label.to_vec()).collect();
-        let header: Header = (self.storage.keeps_successors, labels, self.pages.len() as u32);
+        let labels = self
+            .storage
+            .labels
+            .lock()
+            .all
+            .iter()
+            .map(|label| label.to_vec())
+            .collect();
+        let header: Header = (
+            self.storage.keeps_successors,
+            labels,
+            self.pages.len() as u32,
+        );
         write(&postcard::to_allocvec(&header).map_err(io::Error::other)?)?;
         for (page, flags) in self.pages.iter().zip(self.flags.chunks(PAGE)) {
             write(&flags[..page.len as usize])?;
             let linked = page.edges.as_ref().filter(|_| page.pending.is_none());
-            for blob in [Some(&page.keys), Some(&page.rows), Some(&page.successors), page.pending.as_ref(), linked] {
-                write(&blob.map(|blob| blob.read()).transpose()?.unwrap_or_default())?;
+            for blob in [
+                Some(&page.keys),
+                Some(&page.rows),
+                Some(&page.successors),
+                page.pending.as_ref(),
+                linked,
+            ] {
+                write(
+                    &blob
+                        .map(|blob| blob.read())
+                        .transpose()?
+                        .unwrap_or_default(),
+                )?;
             }
         }
         Ok(())
@@ -39,11 +63,15 @@ impl BehaviourGraph {
         read: &mut dyn FnMut() -> io::Result<Vec<u8>>,
         greatest: &mut [u32],
     ) -> io::Result<bool> {
-        let (keeps_successors, labels, page_count): Header = postcard::from_bytes(&read()?).map_err(|_| corrupt())?;
+        let (keeps_successors, labels, page_count): Header =
+            postcard::from_bytes(&read()?).map_err(|_| corrupt())?;
         if keeps_successors != self.storage.keeps_successors {
             return Ok(false);
         }
-        if !(0..).zip(&labels).all(|(id, label)| self.storage.labels.lock().intern(label) == id) {
+        if !(0..)
+            .zip(&labels)
+            .all(|(id, label)| self.storage.labels.lock().intern(label) == id)
+        {
             return Err(corrupt());
         }
         for _ in 0..page_count {
@@ -62,7 +90,9 @@ impl BehaviourGraph {
                 && flags.len() <= PAGE
                 && keys.len() == flags.len() * size_of::<Key>()
                 && is_partition(shape, ends, flags.len(), edge_count)
-                && own_labels.iter(shape).all(|label| (label as usize) < labels.len());
+                && own_labels
+                    .iter(shape)
+                    .all(|label| (label as usize) < labels.len());
             if !is_valid {
                 return Err(corrupt());
             }
@@ -77,8 +107,13 @@ impl BehaviourGraph {
                 keys: storage.states.put(&keys)?,
                 rows: storage.states.put(&rows)?,
                 successors: storage.states.put(&successors)?,
-                pending: (!pending.is_empty()).then(|| storage.pending.put(&pending)).transpose()?,
-                edges: pending.is_empty().then(|| storage.edges.put(&edges)).transpose()?,
+                pending: (!pending.is_empty())
+                    .then(|| storage.pending.put(&pending))
+                    .transpose()?,
+                edges: pending
+                    .is_empty()
+                    .then(|| storage.edges.put(&edges))
+                    .transpose()?,
             };
             self.add(&flags, page);
         }
@@ -91,7 +126,10 @@ fn raise_by_rows(rows: &[u8], len: usize, greatest: &mut [u32]) -> io::Result<()
     for group in 0..len.div_ceil(GROUP) {
         unpack_group(rows, len, group, greatest.len(), &mut states)?;
         for state in states.chunks_exact(greatest.len()) {
-            greatest.iter_mut().zip(state).for_each(|(greatest, id)| *greatest = (*greatest).max(*id));
+            greatest
+                .iter_mut()
+                .zip(state)
+                .for_each(|(greatest, id)| *greatest = (*greatest).max(*id));
         }
     }
     Ok(())
@@ -99,7 +137,9 @@ fn raise_by_rows(rows: &[u8], len: usize, greatest: &mut [u32]) -> io::Result<()
 
 fn raise_by_successors(bytes: &[u8], edge_count: u32, greatest: &mut [u32]) -> io::Result<()> {
     let [ends, components, values] = columns(bytes)?;
-    if components.len() != values.len() || !is_partition(bytes, ends, edge_count as usize, values.len()) {
+    if components.len() != values.len()
+        || !is_partition(bytes, ends, edge_count as usize, values.len())
+    {
         return Err(corrupt());
     }
     for (component, id) in components.iter(bytes).zip(values.iter(bytes)) {

@@ -50,13 +50,22 @@ impl Index {
 
     fn with_bytes(bytes: u64) -> Self {
         let slot_count = bytes as usize / size_of::<Slot>();
-        let chunk = |start: usize| (start..slot_count.min(start + CHUNK)).map(|_| Slot::default()).collect();
-        Self { chunks: (0..slot_count).step_by(CHUNK).map(chunk).collect(), slot_count, page_count: 0 }
+        let chunk = |start: usize| {
+            (start..slot_count.min(start + CHUNK))
+                .map(|_| Slot::default())
+                .collect()
+        };
+        Self {
+            chunks: (0..slot_count).step_by(CHUNK).map(chunk).collect(),
+            slot_count,
+            page_count: 0,
+        }
     }
 
     #[inline(always)]
     fn home(&self, key: &Key) -> usize {
-        ((u128::from(u64::from(key[0]) << 32 | u64::from(key[1])) * self.slot_count as u128) >> 64) as usize
+        ((u128::from(u64::from(key[0]) << 32 | u64::from(key[1])) * self.slot_count as u128) >> 64)
+            as usize
     }
 
     /// Probes the slots of each of `keys`, until `is_done` returns `true` for the key's position and a slot.
@@ -78,7 +87,8 @@ impl Index {
     fn insert_all(&self, keys: &[Key], first: usize) {
         self.probe_all(keys, |n, [state, middle, low]| {
             let id = (first + n + 1) as u32;
-            let is_taken = state.load(Relaxed) == 0 && state.compare_exchange(0, id, Relaxed, Relaxed).is_ok();
+            let is_taken =
+                state.load(Relaxed) == 0 && state.compare_exchange(0, id, Relaxed, Relaxed).is_ok();
             if is_taken {
                 middle.store(keys[n][1], Relaxed);
                 low.store(keys[n][2], Relaxed);
@@ -92,14 +102,17 @@ impl Index {
         let mut states = vec![MISSING; keys.len()];
         self.probe_all(keys, |n, [state, middle, low]| {
             states[n] = state.load(Relaxed).wrapping_sub(1);
-            states[n] == MISSING || (low.load(Relaxed) == keys[n][2] && middle.load(Relaxed) == keys[n][1])
+            states[n] == MISSING
+                || (low.load(Relaxed) == keys[n][2] && middle.load(Relaxed) == keys[n][1])
         });
         states
     }
 
     /// Links `page`, and returns `true`, if all of its targets are known or `is_forced` is `true`.
     fn link(&self, page: &mut Page, storage: &Storage, is_forced: bool) -> io::Result<bool> {
-        let Some(pending) = &page.pending else { return Ok(true) };
+        let Some(pending) = &page.pending else {
+            return Ok(true);
+        };
         let pending = pending.read()?;
         let [_, labels] = columns(&pending)?;
         let (shape, targets) = pending.split_at(labels.end());
@@ -144,8 +157,8 @@ impl BehaviourGraph {
         pool: &WorkerPool,
         should_stop: &dyn Fn() -> bool,
     ) -> io::Result<bool> {
-        let is_linked =
-            self.update_index(!is_final, pool, should_stop)? && self.link_pending(true, pool, should_stop)?;
+        let is_linked = self.update_index(!is_final, pool, should_stop)?
+            && self.link_pending(true, pool, should_stop)?;
         if is_final || self.index.bytes() > self.index_budget() {
             self.index = Index::default();
         }
@@ -157,12 +170,21 @@ impl BehaviourGraph {
     }
 
     /// Adds the new pages to the index. A full index is rebuilt from the pages, with spare room if `will_grow`.
-    fn update_index(&mut self, will_grow: bool, pool: &WorkerPool, should_stop: &dyn Fn() -> bool) -> io::Result<bool> {
+    fn update_index(
+        &mut self,
+        will_grow: bool,
+        pool: &WorkerPool,
+        should_stop: &dyn Fn() -> bool,
+    ) -> io::Result<bool> {
         let needed = Index::bytes_for(self.flags.len());
         if self.index.bytes() < needed {
             // The old table is freed first.
             self.index = Index::default();
-            let spare = if will_grow { self.index_budget().saturating_sub(needed).min(needed / 2) } else { 0 };
+            let spare = if will_grow {
+                self.index_budget().saturating_sub(needed).min(needed / 2)
+            } else {
+                0
+            };
             self.index = Index::with_bytes(needed + spare);
         }
         while self.index.page_count < self.pages.len() {
@@ -170,11 +192,18 @@ impl BehaviourGraph {
                 return Ok(false);
             }
             let (index, start) = (&self.index, self.index.page_count);
-            let end = self.pages.len().min(start + PAGES_PER_TASK * pool.thread_count());
-            let tasks = (start..).step_by(PAGES_PER_TASK).zip(self.pages[start..end].chunks(PAGES_PER_TASK));
+            let end = self
+                .pages
+                .len()
+                .min(start + PAGES_PER_TASK * pool.thread_count());
+            let tasks = (start..)
+                .step_by(PAGES_PER_TASK)
+                .zip(self.pages[start..end].chunks(PAGES_PER_TASK));
             let inserted = pool.map(tasks, |(first, pages)| {
                 let insert = |(at, page): (usize, &Page)| {
-                    page.keys.read().map(|bytes| index.insert_all(&keys(&bytes), at * PAGE))
+                    page.keys
+                        .read()
+                        .map(|bytes| index.insert_all(&keys(&bytes), at * PAGE))
                 };
                 (first..).zip(pages).try_for_each(insert)
             });
@@ -185,20 +214,36 @@ impl BehaviourGraph {
     }
 
     /// Links the pending pages in order. Unless `is_forced` is `true`, it stops at a page with an unknown target.
-    fn link_pending(&mut self, is_forced: bool, pool: &WorkerPool, should_stop: &dyn Fn() -> bool) -> io::Result<bool> {
+    fn link_pending(
+        &mut self,
+        is_forced: bool,
+        pool: &WorkerPool,
+        should_stop: &dyn Fn() -> bool,
+    ) -> io::Result<bool> {
         let (index, storage) = (&self.index, &*self.storage);
-        for round in self.pages[self.first_pending..].chunks_mut(PAGES_PER_TASK * pool.thread_count()) {
+        for round in
+            self.pages[self.first_pending..].chunks_mut(PAGES_PER_TASK * pool.thread_count())
+        {
             if should_stop() {
                 return Ok(false);
             }
             let linked = pool.map(round.chunks_mut(PAGES_PER_TASK), |pages| {
-                pages.iter_mut().try_fold(true, |goes_on, page| Ok(goes_on && index.link(page, storage, is_forced)?))
+                pages.iter_mut().try_fold(true, |goes_on, page| {
+                    Ok(goes_on && index.link(page, storage, is_forced)?)
+                })
             });
-            if linked.into_iter().collect::<io::Result<Vec<bool>>>()?.contains(&false) {
+            if linked
+                .into_iter()
+                .collect::<io::Result<Vec<bool>>>()?
+                .contains(&false)
+            {
                 break;
             }
         }
-        self.first_pending += self.pages[self.first_pending..].iter().take_while(|page| page.pending.is_none()).count();
+        self.first_pending += self.pages[self.first_pending..]
+            .iter()
+            .take_while(|page| page.pending.is_none())
+            .count();
         Ok(true)
     }
 }

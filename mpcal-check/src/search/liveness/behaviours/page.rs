@@ -38,7 +38,11 @@ pub(crate) type Key = [u32; 3];
 #[inline(always)]
 pub(crate) fn key_of(fingerprint: Fingerprint) -> Key {
     let bits = fingerprint.bits();
-    [(bits >> 96) as u32, (bits >> 64) as u32, (bits >> 32) as u32]
+    [
+        (bits >> 96) as u32,
+        (bits >> 64) as u32,
+        (bits >> 32) as u32,
+    ]
 }
 
 /// Decodes a list of fingerprints.
@@ -50,7 +54,10 @@ pub(super) fn keys(bytes: &[u8]) -> Vec<Key> {
 }
 
 pub(super) fn corrupt() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "a page of the graph for liveness checking is corrupt")
+    io::Error::new(
+        io::ErrorKind::InvalidData,
+        "a page of the graph for liveness checking is corrupt",
+    )
 }
 
 /// Returns the first `N` columns in `bytes`.
@@ -64,12 +71,27 @@ pub(super) fn columns<const N: usize>(bytes: &[u8]) -> io::Result<[Column; N]> {
 }
 
 /// Decodes the `group` with this index from the blob `rows` of a page with `len` states.
-pub(super) fn unpack_group(rows: &[u8], len: usize, group: usize, width: usize, out: &mut Vec<u32>) -> io::Result<()> {
+pub(super) fn unpack_group(
+    rows: &[u8],
+    len: usize,
+    group: usize,
+    width: usize,
+    out: &mut Vec<u32>,
+) -> io::Result<()> {
     let [ends] = columns(rows)?;
-    let Range { start, end } =
-        (group < ends.len() as usize).then(|| ends.range(rows, group as u32)).ok_or_else(corrupt)?;
-    let bytes = rows[ends.end()..].get(start as usize..end as usize).ok_or_else(corrupt)?.to_vec();
-    PackedStates { states: GROUP.min(len - group * GROUP), bytes }.unpack(width, out).ok_or_else(corrupt)
+    let Range { start, end } = (group < ends.len() as usize)
+        .then(|| ends.range(rows, group as u32))
+        .ok_or_else(corrupt)?;
+    let bytes = rows[ends.end()..]
+        .get(start as usize..end as usize)
+        .ok_or_else(corrupt)?
+        .to_vec();
+    PackedStates {
+        states: GROUP.min(len - group * GROUP),
+        bytes,
+    }
+    .unpack(width, out)
+    .ok_or_else(corrupt)
 }
 
 /// Up to [`PAGE`] states with their outgoing edges.
@@ -132,13 +154,21 @@ impl OpenPage {
         let mut pending = Vec::with_capacity(self.edges.len() * 14 + 1024);
         Column::write(self.ends.iter().copied(), &mut pending);
         Column::write(self.edges.iter().map(|edge| edge.label), &mut pending);
-        self.edges.iter().for_each(|edge| pending.extend_from_slice(bytemuck::cast_slice(&edge.target)));
+        self.edges
+            .iter()
+            .for_each(|edge| pending.extend_from_slice(bytemuck::cast_slice(&edge.target)));
         let page = Page {
             len: self.len() as u32,
             edge_count: self.edges.len() as u32,
-            keys: storage.states.put(bytemuck::cast_slice(self.keys.as_flattened()))?,
+            keys: storage
+                .states
+                .put(bytemuck::cast_slice(self.keys.as_flattened()))?,
             rows: storage.states.put(&self.packed_rows(storage.width))?,
-            successors: storage.states.put(&if storage.keeps_successors { self.successors() } else { Vec::new() })?,
+            successors: storage.states.put(&if storage.keeps_successors {
+                self.successors()
+            } else {
+                Vec::new()
+            })?,
             pending: Some(storage.pending.put(&pending)?),
             edges: None,
         };
@@ -151,7 +181,8 @@ impl OpenPage {
     }
 
     fn packed_rows(&self, width: usize) -> Vec<u8> {
-        let (mut padded, mut groups, mut ends, mut out) = (vec![0; width], Vec::new(), Vec::new(), Vec::new());
+        let (mut padded, mut groups, mut ends, mut out) =
+            (vec![0; width], Vec::new(), Vec::new(), Vec::new());
         for group in self.rows.chunks(GROUP * width) {
             padded.truncate(width);
             padded.extend_from_slice(group);

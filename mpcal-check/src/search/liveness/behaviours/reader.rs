@@ -6,7 +6,9 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::page::{columns, corrupt, unpack_group, Page, EXPANDED, GROUP, MAY_STUTTER, MUST_MOVE, PAGE};
+use super::page::{
+    columns, corrupt, unpack_group, Page, EXPANDED, GROUP, MAY_STUTTER, MUST_MOVE, PAGE,
+};
 use super::BehaviourGraph;
 use crate::collections::packed::Column;
 use crate::search::liveness::state_set::StateSet;
@@ -34,7 +36,12 @@ pub(crate) struct Step {
 impl Step {
     #[inline]
     pub(crate) fn stutter(from: u32) -> Self {
-        Self { from, to: from, edge: STUTTER, label: 0 }
+        Self {
+            from,
+            to: from,
+            edge: STUTTER,
+            label: 0,
+        }
     }
 
     #[inline]
@@ -67,7 +74,12 @@ impl Iterator for Steps<'_> {
     #[inline(always)]
     fn next(&mut self) -> Option<Step> {
         let (edge, bytes) = (self.edges.next()?, &*self.bytes);
-        Some(Step { from: self.from, to: self.targets.get(bytes, edge), edge, label: self.labels.get(bytes, edge) })
+        Some(Step {
+            from: self.from,
+            to: self.targets.get(bytes, edge),
+            edge,
+            label: self.labels.get(bytes, edge),
+        })
     }
 }
 
@@ -96,16 +108,26 @@ pub(crate) struct GraphReader<'g> {
 impl<'g> GraphReader<'g> {
     /// Creates a reader. Its caches are larger if `is_final` is `true`, because the search has then freed its memory.
     pub(crate) fn new(graph: &'g BehaviourGraph, is_final: bool) -> Self {
-        let (pages, bytes) = (&graph.pages, MIN_CACHE_BYTES.max(graph.storage.budget / if is_final { 3 } else { 16 }));
-        let fitting = MAX_DECODED_BYTES.min(bytes / 8) as usize / (GROUP * graph.storage.width * size_of::<u32>() + 32);
+        let (pages, bytes) = (
+            &graph.pages,
+            MIN_CACHE_BYTES.max(graph.storage.budget / if is_final { 3 } else { 16 }),
+        );
+        let fitting = MAX_DECODED_BYTES.min(bytes / 8) as usize
+            / (GROUP * graph.storage.width * size_of::<u32>() + 32);
         Self {
             graph,
             labels: graph.storage.labels.lock().all.clone(),
             resident: pages.iter().map(resident_edges).collect(),
-            edges: BlobCache::new(bytes / 8 * 5, pages.iter().filter_map(|page| page.edges.as_ref())),
+            edges: BlobCache::new(
+                bytes / 8 * 5,
+                pages.iter().filter_map(|page| page.edges.as_ref()),
+            ),
             rows: BlobCache::new(bytes / 8, pages.iter().map(|page| &page.rows)),
             successors: BlobCache::new(bytes / 8, pages.iter().map(|page| &page.successors)),
-            groups: RefCell::new(vec![(usize::MAX, Vec::new()); fitting.min(graph.flags.len() / GROUP).max(1)]),
+            groups: RefCell::new(vec![
+                (usize::MAX, Vec::new());
+                fitting.min(graph.flags.len() / GROUP).max(1)
+            ]),
         }
     }
 
@@ -127,7 +149,10 @@ impl<'g> GraphReader<'g> {
     /// another state.
     #[inline]
     pub(crate) fn is_expanded(&self, state: u32) -> bool {
-        self.graph.flags.get(state as usize).is_some_and(|flags| flags & EXPANDED != 0)
+        self.graph
+            .flags
+            .get(state as usize)
+            .is_some_and(|flags| flags & EXPANDED != 0)
     }
 
     /// Returns `Some(true)` if stuttering forever in `state` is fair, or `None` if the search has not decided that.
@@ -144,12 +169,24 @@ impl<'g> GraphReader<'g> {
             Some((bytes, parsed)) => (Bytes::Borrowed(bytes), parsed),
             None => self.load_edges(at)?,
         };
-        Ok(Steps { edges: ends.range(&bytes, from % PAGE as u32), bytes, labels, targets, from })
+        Ok(Steps {
+            edges: ends.range(&bytes, from % PAGE as u32),
+            bytes,
+            labels,
+            targets,
+            from,
+        })
     }
 
     /// Reads the edges of the page with index `at` through the cache, and returns them with their columns.
     fn load_edges(&self, at: usize) -> io::Result<(Bytes<'g>, [Column; 3])> {
-        let bytes = self.edges.read(at, self.graph.pages[at].edges.as_ref().expect("the graph is linked"))?;
+        let bytes = self.edges.read(
+            at,
+            self.graph.pages[at]
+                .edges
+                .as_ref()
+                .expect("the graph is linked"),
+        )?;
         let parsed = columns(&bytes)?;
         Ok((bytes, parsed))
     }
@@ -158,7 +195,11 @@ impl<'g> GraphReader<'g> {
     pub(crate) fn step(&self, from: u32, edge: u32) -> io::Result<Step> {
         match edge {
             STUTTER => Ok(Step::stutter(from)),
-            _ => self.steps(from)?.starting_at(edge).next().ok_or_else(corrupt),
+            _ => self
+                .steps(from)?
+                .starting_at(edge)
+                .next()
+                .ok_or_else(corrupt),
         }
     }
 
@@ -176,13 +217,20 @@ impl<'g> GraphReader<'g> {
 
     /// Returns the fairness conditions whose action has had a step.
     pub(crate) fn fair_actions(&self) -> BTreeSet<u16> {
-        self.labels.iter().flat_map(|label| label.iter().copied()).collect()
+        self.labels
+            .iter()
+            .flat_map(|label| label.iter().copied())
+            .collect()
     }
 
     /// Replaces the contents of `out` with the state vector of `state`.
     #[inline]
     pub(crate) fn row(&self, state: u32, out: &mut Vec<u32>) -> io::Result<()> {
-        let (state, width, mut groups) = (state as usize, self.graph.storage.width, self.groups.borrow_mut());
+        let (state, width, mut groups) = (
+            state as usize,
+            self.graph.storage.width,
+            self.groups.borrow_mut(),
+        );
         let slot = state / GROUP % groups.len();
         let (known, rows) = &mut groups[slot];
         if *known != state / GROUP {

@@ -50,7 +50,9 @@ impl Folder<'_, '_> {
             }
         });
         let is_closed = steps.iter().all(|step| {
-            let (Step::Let { bound, .. } | Step::Pick { bound, .. }) = step else { return true };
+            let (Step::Let { bound, .. } | Step::Pick { bound, .. }) = step else {
+                return true;
+            };
             self.has_field(*bound) || use_counts.get(bound) == self.stager.use_counts.get(bound)
         });
         let is_simple = matches!(steps, [step] if step.inner().is_empty());
@@ -71,30 +73,65 @@ impl Folder<'_, '_> {
         let mut steps = steps.to_vec();
         let parameters = self.parameters(expansion, &mut steps, env);
         let (own_state, mut inside) = (self.names.add_state(), env.clone());
-        for field in self.fields.iter().filter(|field| matches!(field.of, FreeName::Variable(_))) {
+        for field in self
+            .fields
+            .iter()
+            .filter(|field| matches!(field.of, FreeName::Variable(_)))
+        {
             field.read_from(&own_state.to_string(), &mut inside);
         }
-        inside.names.bounds.extend(parameters.iter().map(|p| (p.bound, ExprText::atom(p.name.to_string()))));
+        inside.names.bounds.extend(
+            parameters
+                .iter()
+                .map(|p| (p.bound, ExprText::atom(p.name.to_string()))),
+        );
         let body = self.term(&steps, skipped, inside, own_state);
 
-        let used = parameters.into_iter().filter(|p| body.use_count(p.name) > 0).map(|p| (p.name, p.argument));
-        let (parameters, arguments): (Vec<_>, Vec<_>) =
-            [(own_state, state.to_string())].into_iter().chain(used).unzip();
+        let used = parameters
+            .into_iter()
+            .filter(|p| body.use_count(p.name) > 0)
+            .map(|p| (p.name, p.argument));
+        let (parameters, arguments): (Vec<_>, Vec<_>) = [(own_state, state.to_string())]
+            .into_iter()
+            .chain(used)
+            .unzip();
         let text = self.stager.scoped(|stager| {
-            let head: Vec<_> = parameters.iter().map(|name| self.names.bind(stager, *name).to_string()).collect();
-            format!("({}) =={INDENT}{}", head.join(", "), self.names.print(stager, &body))
+            let head: Vec<_> = parameters
+                .iter()
+                .map(|name| self.names.bind(stager, *name).to_string())
+                .collect();
+            format!(
+                "({}) =={INDENT}{}",
+                head.join(", "),
+                self.names.print(stager, &body)
+            )
         });
         let key = (expansion.name, text);
-        let known = self.operators.iter().find(|operator| operator.key == key).map(|operator| operator.name.clone());
+        let known = self
+            .operators
+            .iter()
+            .find(|operator| operator.key == key)
+            .map(|operator| operator.name.clone());
         let name = known.unwrap_or_else(|| {
             let name = self.stager.fresh(&expansion.name).text;
             // A further operator for the same macro is described by the use that makes it differ.
-            let is_variant = expansion.is_call && self.operators.iter().any(|operator| operator.key.0 == key.0);
-            let lines =
-                if is_variant { harmless(vec![expansion.usage.clone()]) } else { expansion.description.clone() };
+            let is_variant = expansion.is_call
+                && self
+                    .operators
+                    .iter()
+                    .any(|operator| operator.key.0 == key.0);
+            let lines = if is_variant {
+                harmless(vec![expansion.usage.clone()])
+            } else {
+                expansion.description.clone()
+            };
             let comment = (!lines.is_empty()).then(|| pretty::comment(&lines));
             let definition = comment.unwrap_or_default() + &group(format!("{name}{}", key.1));
-            self.operators.push(Operator { name: name.clone(), definition, key });
+            self.operators.push(Operator {
+                name: name.clone(),
+                definition,
+                key,
+            });
             name
         });
         Term::call(&name, &parameters, &body, &arguments)
@@ -102,9 +139,19 @@ impl Folder<'_, '_> {
 
     /// Replaces the arguments of `expansion` in `steps` by parameters. Returns those, followed by a parameter for each
     /// other name that the folded block binds outside `steps`. `env` has the text of each name at the call.
-    fn parameters(&mut self, expansion: &Expansion, steps: &mut [Step], env: &StagingEnv) -> Vec<Parameter> {
-        let mut own: HashSet<_> = assigned_variables(&[steps]).into_iter().map(FreeName::Variable).collect();
-        each_expr(steps, &mut |e| own.extend(bound_by(e).into_iter().map(FreeName::Bound)));
+    fn parameters(
+        &mut self,
+        expansion: &Expansion,
+        steps: &mut [Step],
+        env: &StagingEnv,
+    ) -> Vec<Parameter> {
+        let mut own: HashSet<_> = assigned_variables(&[steps])
+            .into_iter()
+            .map(FreeName::Variable)
+            .collect();
+        each_expr(steps, &mut |e| {
+            own.extend(bound_by(e).into_iter().map(FreeName::Bound))
+        });
         for step in steps.iter() {
             step.each(&mut |step| {
                 if let Step::Let { bound, .. } | Step::Pick { bound, .. } = step {
@@ -114,12 +161,22 @@ impl Folder<'_, '_> {
         }
         // The model has no entries for parameters, so their ids follow its own.
         let model = &self.stager.lowered.model;
-        let mut declared: Vec<Option<Parameter>> = expansion.arguments.iter().map(|_| None).collect();
+        let mut declared: Vec<Option<Parameter>> =
+            expansion.arguments.iter().map(|_| None).collect();
         let mut parameter_for = |e: &Expr| {
-            let at = expansion.arguments.iter().position(|(_, span)| *span == e.span)?;
-            let is_operator =
-                matches!(e.kind, ExprKind::OperatorRef(_) | ExprKind::BuiltinRef(_) | ExprKind::Lambda(..));
-            if is_operator || free_names(e, &HashSet::new()).iter().any(|name| own.contains(name)) {
+            let at = expansion
+                .arguments
+                .iter()
+                .position(|(_, span)| *span == e.span)?;
+            let is_operator = matches!(
+                e.kind,
+                ExprKind::OperatorRef(_) | ExprKind::BuiltinRef(_) | ExprKind::Lambda(..)
+            );
+            if is_operator
+                || free_names(e, &HashSet::new())
+                    .iter()
+                    .any(|name| own.contains(name))
+            {
                 return None;
             }
             // A parameter cannot shadow a name from outside the block, and need not if that name is its argument.
@@ -127,7 +184,11 @@ impl Folder<'_, '_> {
             let argument = Some(self.stager.print(env, e)).filter(|argument| *argument != *stem)?;
             let parameter = declared[at].get_or_insert_with(|| {
                 let name = self.names.add(&stem);
-                Parameter { name, bound: BoundId((model.bounds.len() + name.0) as u32), argument: argument.clone() }
+                Parameter {
+                    name,
+                    bound: BoundId((model.bounds.len() + name.0) as u32),
+                    argument: argument.clone(),
+                }
             });
             (parameter.argument == argument).then_some(parameter.bound)
         };
@@ -136,8 +197,15 @@ impl Folder<'_, '_> {
         }
         let mut parameters: Vec<_> = declared.into_iter().flatten().collect();
         each_expr(steps, &mut |e| {
-            let ExprKind::Bound(bound) = e.kind else { return };
-            let Some(text) = env.names.bounds.get(&bound).filter(|text| names_in(&text.text).next().is_some()) else {
+            let ExprKind::Bound(bound) = e.kind else {
+                return;
+            };
+            let Some(text) = env
+                .names
+                .bounds
+                .get(&bound)
+                .filter(|text| names_in(&text.text).next().is_some())
+            else {
                 return;
             };
             if own.insert(FreeName::Bound(bound)) {
@@ -145,7 +213,11 @@ impl Folder<'_, '_> {
                     Some(outer_parameter) => self.names.stem(Name(outer_parameter)),
                     None => model.bound(bound).name,
                 };
-                parameters.push(Parameter { name: self.names.add(&stem), bound, argument: text.text.to_string() });
+                parameters.push(Parameter {
+                    name: self.names.add(&stem),
+                    bound,
+                    argument: text.text.to_string(),
+                });
             }
         });
         parameters
@@ -166,5 +238,7 @@ fn each_expr(steps: &[Step], f: &mut dyn FnMut(&Expr)) {
         f(e);
         false
     };
-    steps.iter().for_each(|step| step.each(&mut |step| step.each_expr(&mut |e| _ = e.any(&mut visit))));
+    steps
+        .iter()
+        .for_each(|step| step.each(&mut |step| step.each_expr(&mut |e| _ = e.any(&mut visit))));
 }

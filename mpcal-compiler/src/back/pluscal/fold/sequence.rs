@@ -49,7 +49,10 @@ pub(super) fn compose(items: Vec<Item>, last: Name, names: &mut Names) -> (Term,
         if let Item::Let(name, _) | Item::Pick(name, _) | Item::State(name, _) = &item {
             if let Some(at) = last_uses.remove(name).filter(|at| *at < stages.len()) {
                 term = chain(term, stages.drain(at..).rev(), names);
-                length = lengths.drain(at..).map(|stage| stage + COMPREHENSION_LENGTH).fold(length, usize::max);
+                length = lengths
+                    .drain(at..)
+                    .map(|stage| stage + COMPREHENSION_LENGTH)
+                    .fold(length, usize::max);
             }
         }
         length += match item {
@@ -64,12 +67,17 @@ pub(super) fn compose(items: Vec<Item>, last: Name, names: &mut Names) -> (Term,
             Item::Pick(name, set) => term.for_each(name, set),
             Item::Guard(condition) => term.guarded(condition),
             Item::State(name, state) if term.is(name) => state,
-            Item::State(name, state) if length <= MAX_STAGE_LENGTH && may_be_lazy(name, &state, &term) => {
+            Item::State(name, state)
+                if length <= MAX_STAGE_LENGTH && may_be_lazy(name, &state, &term) =>
+            {
                 term.define_state(name, state)
             }
             Item::State(name, states) => {
                 for used in term.uses.keys().filter(|used| **used != name) {
-                    last_uses.entry(*used).and_modify(|at| *at = stages.len().min(*at)).or_insert(stages.len());
+                    last_uses
+                        .entry(*used)
+                        .and_modify(|at| *at = stages.len().min(*at))
+                        .or_insert(stages.len());
                 }
                 stages.push((name, term));
                 lengths.push(std::mem::take(&mut length));
@@ -85,7 +93,9 @@ pub(super) fn compose(items: Vec<Item>, last: Name, names: &mut Names) -> (Term,
 fn may_be_lazy(name: Name, state: &Term, rest: &Term) -> bool {
     // Only the initial state uses no name, and it only copies variables.
     let may_hide_error = rest.has_guard && !state.uses.is_empty();
-    !state.is_set && !may_hide_error && rest.use_count(name).saturating_mul(state.cost) <= MAX_EVALUATIONS
+    !state.is_set
+        && !may_hide_error
+        && rest.use_count(name).saturating_mul(state.cost) <= MAX_EVALUATIONS
 }
 
 /// Returns the states that result from passing those of `first` through `stages`.
@@ -94,12 +104,21 @@ pub(super) fn chain(first: Term, stages: impl Iterator<Item = Stage>, names: &mu
     for (name, stage) in stages {
         let mut set = term.into_set();
         if !(set.is_short(SHORT_WIDTH) && stage.is_short(SHORT_WIDTH)) {
-            let named = names.add(&set.callee().map_or("states".to_owned(), |callee| format!("after{callee}")));
-            definitions.push((named, std::mem::replace(&mut set, Term::text(named.to_string(), true))));
+            let named = names.add(
+                &set.callee()
+                    .map_or("states".to_owned(), |callee| format!("after{callee}")),
+            );
+            definitions.push((
+                named,
+                std::mem::replace(&mut set, Term::text(named.to_string(), true)),
+            ));
         }
         let has_guard = set.has_guard;
         term = stage.for_each(name, set);
         term.has_guard = has_guard;
     }
-    definitions.into_iter().rev().fold(term, |term, (name, set)| term.define(name, set))
+    definitions
+        .into_iter()
+        .rev()
+        .fold(term, |term, (name, set)| term.define(name, set))
 }

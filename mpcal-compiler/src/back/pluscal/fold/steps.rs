@@ -39,7 +39,8 @@ struct Sequence {
 
 impl Sequence {
     fn push(&mut self, item: Item) {
-        self.items.extend(self.comments.drain(..).map(Item::Comment));
+        self.items
+            .extend(self.comments.drain(..).map(Item::Comment));
         self.nesting = match item {
             Item::State(..) => 0,
             Item::Pick(..) | Item::Guard(_) => self.nesting + 1,
@@ -55,10 +56,16 @@ impl Sequence {
     /// Adds the clause `!path = value`, which assigns the field `of`.
     fn update(&mut self, of: FreeName, path: &str, value: &str) {
         if self.pending.is_empty() {
-            self.items.extend(self.comments.drain(..).map(Item::Comment));
+            self.items
+                .extend(self.comments.drain(..).map(Item::Comment));
         }
-        let comments: String = self.comments.drain(..).map(|lines| pretty::comment(&lines)).collect();
-        self.pending.push((of, group(comments + &update(path, value))));
+        let comments: String = self
+            .comments
+            .drain(..)
+            .map(|lines| pretty::comment(&lines))
+            .collect();
+        self.pending
+            .push((of, group(comments + &update(path, value))));
         self.assigned.insert(of);
     }
 }
@@ -81,10 +88,24 @@ impl Folder<'_, '_> {
         state: Name,
     ) -> (Vec<Item>, Name) {
         let (items, assigned, pending, inlined, comments) = Default::default();
-        let mut list = Sequence { items, env, state, assigned, pending, inlined, comments, nesting: 0 };
+        let mut list = Sequence {
+            items,
+            env,
+            state,
+            assigned,
+            pending,
+            inlined,
+            comments,
+            nesting: 0,
+        };
         let (marks, mut rest) = (&self.stager.lowered.marks, steps);
         'steps: while let Some(step) = rest.first() {
-            for (n, mark) in marks.of_step(step).iter().enumerate().skip(std::mem::take(&mut skipped)) {
+            for (n, mark) in marks
+                .of_step(step)
+                .iter()
+                .enumerate()
+                .skip(std::mem::take(&mut skipped))
+            {
                 if let Mark::Expansion(expansion) = mark {
                     let (own, after) = rest.split_at(expansion.step_count.clamp(1, rest.len()));
                     if self.is_operator(expansion, own) {
@@ -96,7 +117,8 @@ impl Folder<'_, '_> {
                         continue 'steps;
                     }
                 }
-                list.comments.extend(Some(mark.lines()).filter(|lines| !lines.is_empty()));
+                list.comments
+                    .extend(Some(mark.lines()).filter(|lines| !lines.is_empty()));
             }
             self.step(step, &mut list);
             rest = &rest[1..];
@@ -111,7 +133,13 @@ impl Folder<'_, '_> {
     }
 
     /// Returns the outcome of `steps`, with the arguments of [`items`](Self::items).
-    pub(super) fn term(&mut self, steps: &[Step], skipped: usize, env: StagingEnv, state: Name) -> Term {
+    pub(super) fn term(
+        &mut self,
+        steps: &[Step],
+        skipped: usize,
+        env: StagingEnv,
+        state: Name,
+    ) -> Term {
         let (items, last) = self.items(steps, skipped, env, state);
         let (first, stages) = compose(items, last, &mut self.names);
         chain(first, stages.into_iter(), &mut self.names)
@@ -130,7 +158,12 @@ impl Folder<'_, '_> {
             list.inlined.clear();
         }
         match step {
-            Step::Assign { variable, path, value, .. } => self.assign(FreeName::Variable(*variable), path, value, list),
+            Step::Assign {
+                variable,
+                path,
+                value,
+                ..
+            } => self.assign(FreeName::Variable(*variable), path, value, list),
             Step::Let { bound, value, .. } if self.has_field(*bound) => {
                 self.assign(FreeName::Bound(*bound), &[], value, list);
             }
@@ -146,24 +179,43 @@ impl Folder<'_, '_> {
                 list.push(Item::Let(name, value));
             }
             Step::Pick { bound, set } => {
-                let may_be_empty = !matches!(&set.kind, ExprKind::Set(elements) if !elements.is_empty());
+                let may_be_empty =
+                    !matches!(&set.kind, ExprKind::Set(elements) if !elements.is_empty());
                 let mut set = Term::text(self.stager.text(&list.env, set).as_operand(6), true);
                 set.has_guard = may_be_empty;
                 let name = self.bind(*bound, list);
                 list.push(Item::Pick(name, set));
-                if let Some(field) = self.fields.iter().find(|field| field.of == FreeName::Bound(*bound)) {
-                    list.update(field.of, &format!(".{}", field.name), &format!("<<{name}>>"));
+                if let Some(field) = self
+                    .fields
+                    .iter()
+                    .find(|field| field.of == FreeName::Bound(*bound))
+                {
+                    list.update(
+                        field.of,
+                        &format!(".{}", field.name),
+                        &format!("<<{name}>>"),
+                    );
                 }
             }
-            Step::Await(Expr { kind: ExprKind::Bool(true), .. }) => list.comments.clear(),
+            Step::Await(Expr {
+                kind: ExprKind::Bool(true),
+                ..
+            }) => list.comments.clear(),
             Step::Await(e) => list.push(Item::Guard(self.stager.print(&list.env, e))),
             Step::Assert(e) => {
-                let arguments = [self.stager.print(&list.env, e), "\"an assertion of the model fails\"".to_owned()];
+                let arguments = [
+                    self.stager.print(&list.env, e),
+                    "\"an assertion of the model fails\"".to_owned(),
+                ];
                 list.push(Item::Guard(format!("Assert({})", pretty::list(arguments))));
             }
-            Step::Print(e) => list.push(Item::Guard(format!("PrintT({})", self.stager.print(&list.env, e)))),
+            Step::Print(e) => list.push(Item::Guard(format!(
+                "PrintT({})",
+                self.stager.print(&list.env, e)
+            ))),
             Step::If(condition, yes, no) => {
-                let [yes, no] = [yes, no].map(|arm| self.term(arm, 0, list.env.clone(), list.state));
+                let [yes, no] =
+                    [yes, no].map(|arm| self.term(arm, 0, list.env.clone(), list.state));
                 if yes.is(list.state) && no.is(list.state) {
                     return list.comments.clear();
                 }
@@ -171,32 +223,47 @@ impl Folder<'_, '_> {
                 self.push_state(list, term, std::slice::from_ref(step));
             }
             Step::Either(arms) => {
-                let arms = arms.iter().map(|arm| self.term(arm, 0, list.env.clone(), list.state)).collect();
+                let arms = arms
+                    .iter()
+                    .map(|arm| self.term(arm, 0, list.env.clone(), list.state))
+                    .collect();
                 self.push_state(list, Term::union(arms), std::slice::from_ref(step));
             }
             // Lowering has eliminated these steps.
-            Step::Read { .. } | Step::Write { .. } | Step::AssignMapped { .. } | Step::Yield(_) => {}
+            Step::Read { .. } | Step::Write { .. } | Step::AssignMapped { .. } | Step::Yield(_) => {
+            }
         }
     }
 
     pub(super) fn has_field(&self, bound: BoundId) -> bool {
-        self.fields.iter().any(|field| field.of == FreeName::Bound(bound))
+        self.fields
+            .iter()
+            .any(|field| field.of == FreeName::Bound(bound))
     }
 
     fn may_inline(&self, bound: BoundId, value: &Expr) -> bool {
-        let is_used_once = self.stager.use_counts.get(&bound).is_none_or(|count| *count <= 1);
+        let is_used_once = self
+            .stager
+            .use_counts
+            .get(&bound)
+            .is_none_or(|count| *count <= 1);
         !self.has_field(bound) && (is_used_once || is_name_or_literal(value))
     }
 
     fn bind(&mut self, bound: BoundId, list: &mut Sequence) -> Name {
         let name = self.names.add(&self.stager.lowered.model.bound(bound).name);
-        list.env.names.bounds.insert(bound, ExprText::atom(name.to_string()));
+        list.env
+            .names
+            .bounds
+            .insert(bound, ExprText::atom(name.to_string()));
         name
     }
 
     /// Adds the clause that assigns `value` to the part at `path` of the field `of`.
     fn assign(&mut self, of: FreeName, path: &[PathStep], value: &Expr, list: &mut Sequence) {
-        let Some(at) = self.fields.iter().position(|field| field.of == of) else { return };
+        let Some(at) = self.fields.iter().position(|field| field.of == of) else {
+            return;
+        };
         // A part of a tagged value is assigned by rebuilding the value, which reads it.
         if self.fields[at].encoding == Encoding::Tagged && !path.is_empty() && list.is_pending(of) {
             self.flush(list);
@@ -209,7 +276,11 @@ impl Folder<'_, '_> {
             Encoding::Optional => list.update(of, &whole, &format!("<<{value}>>")),
             Encoding::Tagged => {
                 let old = format!("{}{}", list.state, field.path());
-                let value = if path.is_empty() { value } else { except(&old, [update(&path, &value)]) };
+                let value = if path.is_empty() {
+                    value
+                } else {
+                    except(&old, [update(&path, &value)])
+                };
                 self.tag_count += 1;
                 list.update(of, &whole, &format!("<<{}, {value}>>", self.tag_count));
             }
@@ -222,7 +293,11 @@ impl Folder<'_, '_> {
             return;
         }
         let clauses: Vec<_> = list.pending.drain(..).map(|(_, clause)| clause).collect();
-        let text = group(format!("[{} EXCEPT{INDENT}{}]", list.state, clauses.join(&format!(",{INDENT}"))));
+        let text = group(format!(
+            "[{} EXCEPT{INDENT}{}]",
+            list.state,
+            clauses.join(&format!(",{INDENT}"))
+        ));
         let comments = std::mem::take(&mut list.comments);
         self.push_state(list, Term::text(text, false), &[]);
         list.comments = comments;
@@ -235,7 +310,11 @@ impl Folder<'_, '_> {
 
     /// Adds the outcome of `steps` as the next state.
     fn push_state(&mut self, list: &mut Sequence, term: Term, steps: &[Step]) {
-        list.assigned.extend(assigned_variables(&[steps]).into_iter().map(FreeName::Variable));
+        list.assigned.extend(
+            assigned_variables(&[steps])
+                .into_iter()
+                .map(FreeName::Variable),
+        );
         for step in steps {
             if let Step::Let { bound, .. } | Step::Pick { bound, .. } = step {
                 list.assigned.insert(FreeName::Bound(*bound));
@@ -243,7 +322,11 @@ impl Folder<'_, '_> {
         }
         list.state = self.names.add_state();
         list.push(Item::State(list.state, term));
-        for field in self.fields.iter().filter(|field| list.assigned.contains(&field.of)) {
+        for field in self
+            .fields
+            .iter()
+            .filter(|field| list.assigned.contains(&field.of))
+        {
             field.read_from(&list.state.to_string(), &mut list.env);
         }
     }

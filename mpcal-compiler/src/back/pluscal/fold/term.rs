@@ -32,7 +32,10 @@ impl fmt::Display for Name {
 
 /// Returns the names whose placeholders occur in `text`, once per occurrence.
 pub(super) fn names_in(text: &str) -> impl Iterator<Item = Name> + '_ {
-    text.split(PLACEHOLDER).skip(1).step_by(2).filter_map(|number| number.parse().ok().map(Name))
+    text.split(PLACEHOLDER)
+        .skip(1)
+        .step_by(2)
+        .filter_map(|number| number.parse().ok().map(Name))
 }
 
 /// A state or a set of states.
@@ -71,20 +74,28 @@ impl Shape {
         match self {
             Shape::Text(text) | Shape::Call(_, text) => Some(text),
             Shape::Singleton(inner) => inner.text(),
-            Shape::Let(..) | Shape::If(..) | Shape::Each { .. } | Shape::Union(_) | Shape::Commented(..) => None,
+            Shape::Let(..)
+            | Shape::If(..)
+            | Shape::Each { .. }
+            | Shape::Union(_)
+            | Shape::Commented(..) => None,
         }
     }
 
     /// Returns the text of the only element of this set, if it is a singleton whose element has no structure.
     fn only_state(&self) -> Option<&str> {
-        let Shape::Singleton(state) = self else { return None };
+        let Shape::Singleton(state) = self else {
+            return None;
+        };
         state.text()
     }
 
     /// Returns the set of this state alone.
     fn into_singleton(self) -> Shape {
         self.under_comments(|shape| match shape {
-            Shape::Let(definitions, body) => Shape::Let(definitions, Box::new(body.into_singleton())),
+            Shape::Let(definitions, body) => {
+                Shape::Let(definitions, Box::new(body.into_singleton()))
+            }
             shape => Shape::Singleton(Box::new(shape)),
         })
     }
@@ -92,7 +103,9 @@ impl Shape {
     /// Applies `wrap` below the comments, which so stay in front.
     fn under_comments(self, wrap: impl FnOnce(Shape) -> Shape) -> Shape {
         match self {
-            Shape::Commented(lines, inner) => Shape::Commented(lines, Box::new(inner.under_comments(wrap))),
+            Shape::Commented(lines, inner) => {
+                Shape::Commented(lines, Box::new(inner.under_comments(wrap)))
+            }
             shape => wrap(shape),
         }
     }
@@ -101,18 +114,40 @@ impl Shape {
 impl Term {
     /// Returns the term with the given text, which may also be a value or a condition.
     pub(super) fn text(text: String, is_set: bool) -> Self {
-        let weight = if text.contains(" \\in ") { TYPICAL_SET_SIZE } else { 1 };
+        let weight = if text.contains(" \\in ") {
+            TYPICAL_SET_SIZE
+        } else {
+            1
+        };
         let mut uses = HashMap::new();
         names_in(&text).for_each(|name| *uses.entry(name).or_default() += weight);
-        Self { shape: Shape::Text(text), is_set, has_guard: false, uses, cost: 1 }
+        Self {
+            shape: Shape::Text(text),
+            is_set,
+            has_guard: false,
+            uses,
+            cost: 1,
+        }
     }
 
     /// Returns a call of the operator `name`, whose parameters are `parameters` and whose body is `body`.
-    pub(super) fn call(name: &Rc<str>, parameters: &[Name], body: &Term, arguments: &[String]) -> Self {
+    pub(super) fn call(
+        name: &Rc<str>,
+        parameters: &[Name],
+        body: &Term,
+        arguments: &[String],
+    ) -> Self {
         let shape = Shape::Call(name.clone(), format!("{name}({})", pretty::list(arguments)));
-        let mut call = Self { shape, uses: HashMap::new(), ..*body };
+        let mut call = Self {
+            shape,
+            uses: HashMap::new(),
+            ..*body
+        };
         for (parameter, argument) in parameters.iter().zip(arguments) {
-            call.include(&Term::text(argument.clone(), false), body.use_count(*parameter).max(1));
+            call.include(
+                &Term::text(argument.clone(), false),
+                body.use_count(*parameter).max(1),
+            );
         }
         call
     }
@@ -128,7 +163,9 @@ impl Term {
 
     /// Returns `true` if the term has no structure, and at most `width` characters.
     pub(super) fn is_short(&self, width: usize) -> bool {
-        self.shape.text().is_some_and(|text| flat(text).chars().count() <= width)
+        self.shape
+            .text()
+            .is_some_and(|text| flat(text).chars().count() <= width)
     }
 
     /// Returns the name of the operator if the term is one call, perhaps under a condition or for each state of a set.
@@ -141,7 +178,11 @@ impl Term {
                 | Shape::Commented(_, inner)
                 | Shape::Each { body: inner, .. }
                 | Shape::Let(_, inner) => inner,
-                Shape::If(_, yes, no) if no.text().is_some_and(|text| !text.contains(['(', '['])) => yes,
+                Shape::If(_, yes, no)
+                    if no.text().is_some_and(|text| !text.contains(['(', '['])) =>
+                {
+                    yes
+                }
                 Shape::Text(_) | Shape::If(..) | Shape::Union(_) => return None,
             };
         }
@@ -160,7 +201,11 @@ impl Term {
         if self.is_set {
             return self;
         }
-        Self { shape: self.shape.into_singleton(), is_set: true, ..self }
+        Self {
+            shape: self.shape.into_singleton(),
+            is_set: true,
+            ..self
+        }
     }
 
     pub(super) fn commented(self, lines: Vec<String>) -> Self {
@@ -178,7 +223,9 @@ impl Term {
 
     /// Returns `LET name == value IN self`, or `self` if it does not use `name`.
     pub(super) fn define(mut self, name: Name, value: Term) -> Self {
-        let Some(count) = self.uses.remove(&name) else { return self };
+        let Some(count) = self.uses.remove(&name) else {
+            return self;
+        };
         self.include(&value, count);
         self.cost = self.cost.max(value.cost);
         let (mut definitions, body) = match self.shape {
@@ -191,8 +238,14 @@ impl Term {
             shape => (VecDeque::new(), shape),
         };
         definitions.push_front((name, value));
-        earlier.into_iter().rev().for_each(|definition| definitions.push_front(definition));
-        Self { shape: Shape::Let(definitions, body), ..self }
+        earlier
+            .into_iter()
+            .rev()
+            .for_each(|definition| definitions.push_front(definition));
+        Self {
+            shape: Shape::Let(definitions, body),
+            ..self
+        }
     }
 
     /// Defines a state like [`define`](Self::define), but passes it to a call directly if only that call uses it.
@@ -200,7 +253,9 @@ impl Term {
         let count = self.use_count(name);
         self.cost = self.cost.max(state.cost.saturating_mul(count));
         match (&mut self.shape, &state.shape) {
-            (Shape::Call(_, call), Shape::Text(text)) if names_in(call).filter(|n| *n == name).count() == 1 => {
+            (Shape::Call(_, call), Shape::Text(text))
+                if names_in(call).filter(|n| *n == name).count() == 1 =>
+            {
                 *call = call.replace(&name.to_string(), text);
                 self.uses.remove(&name);
                 self.include(&state, count);
@@ -215,24 +270,49 @@ impl Term {
         self.uses.remove(&name);
         self.include(&set, 1);
         let (cost, is_union, set) = (self.cost.max(set.cost), self.is_set, Box::new(set.shape));
-        let shape = self.shape.under_comments(|body| Shape::Each { name, set, body: Box::new(body), is_union });
-        Self { shape, is_set: true, cost, ..self }
+        let shape = self.shape.under_comments(|body| Shape::Each {
+            name,
+            set,
+            body: Box::new(body),
+            is_union,
+        });
+        Self {
+            shape,
+            is_set: true,
+            cost,
+            ..self
+        }
     }
 
     /// Returns `IF condition THEN yes ELSE no`.
     pub(super) fn branch(condition: String, yes: Term, no: Term) -> Self {
-        let (mut term, no) = if yes.is_set || no.is_set { (yes.into_set(), no.into_set()) } else { (yes, no) };
+        let (mut term, no) = if yes.is_set || no.is_set {
+            (yes.into_set(), no.into_set())
+        } else {
+            (yes, no)
+        };
         for (name, uses) in no.uses {
-            term.uses.entry(name).and_modify(|most| *most = uses.max(*most)).or_insert(uses);
+            term.uses
+                .entry(name)
+                .and_modify(|most| *most = uses.max(*most))
+                .or_insert(uses);
         }
         term.include(&Term::text(condition.clone(), false), 1);
         let shape = Shape::If(condition, Box::new(term.shape), Box::new(no.shape));
-        Self { shape, has_guard: term.has_guard || no.has_guard, cost: term.cost.max(no.cost), ..term }
+        Self {
+            shape,
+            has_guard: term.has_guard || no.has_guard,
+            cost: term.cost.max(no.cost),
+            ..term
+        }
     }
 
     /// Returns the states of `self` if `condition` holds, and no state otherwise.
     pub(super) fn guarded(self, condition: String) -> Self {
-        Self { has_guard: true, ..Self::branch(condition, self, Self::text("{}".to_owned(), true)) }
+        Self {
+            has_guard: true,
+            ..Self::branch(condition, self, Self::text("{}".to_owned(), true))
+        }
     }
 
     /// Returns the union of the states of `arms`.
@@ -242,7 +322,10 @@ impl Term {
             term.include(arm, 1);
             term.cost = term.cost.max(arm.cost);
         }
-        Self { shape: Shape::Union(arms.into_iter().map(|arm| arm.into_set().shape).collect()), ..term }
+        Self {
+            shape: Shape::Union(arms.into_iter().map(|arm| arm.into_set().shape).collect()),
+            ..term
+        }
     }
 }
 
@@ -256,7 +339,10 @@ pub(super) struct Names {
 
 impl Names {
     pub(super) fn new(state: &str) -> Self {
-        Self { state: Symbol::from(state), spellings: Vec::new() }
+        Self {
+            state: Symbol::from(state),
+            spellings: Vec::new(),
+        }
     }
 
     pub(super) fn add(&mut self, stem: &str) -> Name {
@@ -287,15 +373,23 @@ impl Names {
     fn spell(&self, text: &str) -> String {
         let spelling = |number: &str| self.spellings.get(number.parse::<usize>().ok()?);
         let parts = text.split(PLACEHOLDER).enumerate();
-        parts.map(|(n, part)| spelling(part).filter(|_| n % 2 == 1).map_or(part, |name| &**name)).collect()
+        parts
+            .map(|(n, part)| {
+                spelling(part)
+                    .filter(|_| n % 2 == 1)
+                    .map_or(part, |name| &**name)
+            })
+            .collect()
     }
 
     fn shape(&mut self, stager: &mut Stager<'_>, shape: &Shape) -> String {
         match shape {
             Shape::Text(text) | Shape::Call(_, text) => self.spell(text),
             Shape::Let(definitions, body) => stager.scoped(|stager| {
-                let list: Vec<_> =
-                    definitions.iter().map(|(name, value)| self.definition(stager, *name, value)).collect();
+                let list: Vec<_> = definitions
+                    .iter()
+                    .map(|(name, value)| self.definition(stager, *name, value))
+                    .collect();
                 group(format!(
                     "LET {}{LINE}IN {}",
                     group(list.join(&pretty::BREAK.to_string())),
@@ -313,32 +407,52 @@ impl Names {
                 }
                 group(text + &group(format!("ELSE{INDENT}{}", self.shape(stager, otherwise))))
             }
-            Shape::Each { name, set, body, is_union } => {
+            Shape::Each {
+                name,
+                set,
+                body,
+                is_union,
+            } => {
                 let set = self.operand(stager, set);
-                let (name, body) = stager.scoped(|stager| (self.bind(stager, *name), self.shape(stager, body)));
+                let (name, body) =
+                    stager.scoped(|stager| (self.bind(stager, *name), self.shape(stager, body)));
                 let union = if *is_union { "UNION " } else { "" };
-                format!("{union}{{{}}}", group(format!("{body}{LINE}: {name} \\in {set}")))
+                format!(
+                    "{union}{{{}}}",
+                    group(format!("{body}{LINE}: {name} \\in {set}"))
+                )
             }
             Shape::Singleton(state) => format!("{{{}}}", self.shape(stager, state)),
             Shape::Union(arms) if arms.iter().all(|arm| arm.only_state().is_some()) => {
-                let states: Vec<_> = arms.iter().filter_map(Shape::only_state).map(|text| self.spell(text)).collect();
+                let states: Vec<_> = arms
+                    .iter()
+                    .filter_map(Shape::only_state)
+                    .map(|text| self.spell(text))
+                    .collect();
                 format!("{{{}}}", pretty::list(states))
             }
             Shape::Union(arms) => {
                 let arms: Vec<_> = arms.iter().map(|arm| self.operand(stager, arm)).collect();
                 group(arms.join(&format!("{LINE}\\cup ")))
             }
-            Shape::Commented(lines, inner) => group(pretty::comment(lines) + &self.shape(stager, inner)),
+            Shape::Commented(lines, inner) => {
+                group(pretty::comment(lines) + &self.shape(stager, inner))
+            }
         }
     }
 
     /// Prints a set as the operand of an infix operator.
     fn operand(&mut self, stager: &mut Stager<'_>, shape: &Shape) -> String {
         match shape {
-            Shape::Text(_) | Shape::Call(..) | Shape::Singleton(_) | Shape::Each { is_union: false, .. } => {
-                self.shape(stager, shape)
+            Shape::Text(_)
+            | Shape::Call(..)
+            | Shape::Singleton(_)
+            | Shape::Each {
+                is_union: false, ..
+            } => self.shape(stager, shape),
+            Shape::Commented(lines, inner) => {
+                group(pretty::comment(lines) + &self.operand(stager, inner))
             }
-            Shape::Commented(lines, inner) => group(pretty::comment(lines) + &self.operand(stager, inner)),
             Shape::Let(..) | Shape::If(..) | Shape::Each { .. } | Shape::Union(_) => {
                 format!("({})", self.shape(stager, shape))
             }

@@ -34,13 +34,36 @@ pub(super) struct Read {
 
 impl Lowerer<'_, '_> {
     /// Appends the steps of `read` to `out`. Returns `true` if they also stand for `next`, the step after the read.
-    pub(super) fn read(&mut self, frame: &VariableMap, read: Read, next: Option<&Step>, out: &mut Vec<Step>) -> bool {
-        let Read { bound, parameter, indices, span } = read;
-        let Some(target) = frame.refs.get(&parameter).copied() else { return false };
-        let substitute = self.lowered.model.substitute(bound, target.variable, target.mapping);
-        let Some(mapping) = substitute.map(|substitute| substitute.mapping).or(target.mapping) else {
+    pub(super) fn read(
+        &mut self,
+        frame: &VariableMap,
+        read: Read,
+        next: Option<&Step>,
+        out: &mut Vec<Step>,
+    ) -> bool {
+        let Read {
+            bound,
+            parameter,
+            indices,
+            span,
+        } = read;
+        let Some(target) = frame.refs.get(&parameter).copied() else {
+            return false;
+        };
+        let substitute = self
+            .lowered
+            .model
+            .substitute(bound, target.variable, target.mapping);
+        let Some(mapping) = substitute
+            .map(|substitute| substitute.mapping)
+            .or(target.mapping)
+        else {
             let value = self.indexed_variable(target.variable, &indices, span);
-            out.push(Step::Let { bound, value, author: false });
+            out.push(Step::Let {
+                bound,
+                value,
+                author: false,
+            });
             return false;
         };
         let body = self.normal.mapping_macros[mapping.index()].read.clone();
@@ -49,7 +72,10 @@ impl Lowerer<'_, '_> {
             Some(Purpose::Hold) => "Hold",
             Some(Purpose::Discard) => "Discard",
         };
-        let (start, mut expansion) = (out.len(), self.expansion(mapping, verb, parameter, &indices));
+        let (start, mut expansion) = (
+            out.len(),
+            self.expansion(mapping, verb, parameter, &indices),
+        );
         let indices = self.bind_unstable(indices, "index", &body, target.variable, out);
         let mut renamed = HashMap::new();
         let is_read = |e: &Expr| matches!(e.kind, ExprKind::Bound(b) if b == bound);
@@ -57,33 +83,60 @@ impl Lowerer<'_, '_> {
             Some((Step::Yield(value), before)) if !before.iter().any(has_yield) => Some(value),
             _ => None,
         };
-        let awaited = next.and_then(|next| awaited_value(next, bound)).filter(|_| yields_booleans(&body));
+        let awaited = next
+            .and_then(|next| awaited_value(next, bound))
+            .filter(|_| yields_booleans(&body));
         let yields = match (awaited, only_yield.map(|value| &value.kind), next) {
             (Some(wanted), ..) => YieldTarget::Await(wanted),
-            (_, Some(ExprKind::Bound(own)), Some(Step::Let { bound, value, author: true })) if is_read(value) => {
+            (
+                _,
+                Some(ExprKind::Bound(own)),
+                Some(Step::Let {
+                    bound,
+                    value,
+                    author: true,
+                }),
+            ) if is_read(value) => {
                 renamed.insert(*own, *bound);
                 YieldTarget::None
             }
             (_, Some(_), _) => YieldTarget::Bind(bound),
             (_, None, _) => YieldTarget::Assign(self.read_temporary(bound, span)),
         };
-        let mut copy = Instantiation { cx: self, target: target.variable, indices, value: None, renamed, yields };
+        let mut copy = Instantiation {
+            cx: self,
+            target: target.variable,
+            indices,
+            value: None,
+            renamed,
+            yields,
+        };
         let (steps, yields) = (copy.steps(&body), copy.yields);
         if awaited.is_some() {
             out.extend(without_blocked_branches(steps));
             if out.len() == start {
-                out.push(Step::Await(self.lowered.model.expr(ExprKind::Bool(true), span)));
+                out.push(Step::Await(
+                    self.lowered.model.expr(ExprKind::Bool(true), span),
+                ));
             }
         } else {
             out.extend(steps);
         }
         expansion.step_count = out.len() - start;
         if !matches!(out[start..], [] | [Step::Let { .. }]) {
-            self.lowered.marks.add(&mut self.lowered.model, &mut out[start], vec![Mark::Expansion(expansion)]);
+            self.lowered.marks.add(
+                &mut self.lowered.model,
+                &mut out[start],
+                vec![Mark::Expansion(expansion)],
+            );
         }
         if let YieldTarget::Assign(temporary) = yields {
             let value = self.lowered.model.expr(ExprKind::Variable(temporary), span);
-            out.push(Step::Let { bound, value, author: false });
+            out.push(Step::Let {
+                bound,
+                value,
+                author: false,
+            });
         }
         matches!(yields, YieldTarget::Await(_) | YieldTarget::None)
     }
@@ -92,23 +145,45 @@ impl Lowerer<'_, '_> {
     fn read_temporary(&mut self, bound: BoundId, span: Span) -> VariableId {
         let (model, kind) = (&mut self.lowered.model, VariableKind::Local);
         let name = model.bound(bound).name;
-        model.variables.push(Variable { name, span, kind, initial: Initial::None, is_durable: false });
+        model.variables.push(Variable {
+            name,
+            span,
+            kind,
+            initial: Initial::None,
+            is_durable: false,
+        });
         let temporary = VariableId(model.variables.len() as u32 - 1);
         self.lowered.read_temporaries.insert(temporary);
         temporary
     }
 
     /// Describes an access to `parameter[indices]`. `verb` names its kind. The caller sets the number of steps.
-    fn expansion(&self, mapping: MappingMacroId, verb: &str, parameter: VariableId, indices: &[Expr]) -> Expansion {
+    fn expansion(
+        &self,
+        mapping: MappingMacroId,
+        verb: &str,
+        parameter: VariableId,
+        indices: &[Expr],
+    ) -> Expansion {
         let model = &self.lowered.model;
-        let (mapping, parameter) = (&model.mapping_macros[mapping.index()], model.variable(parameter).name);
+        let (mapping, parameter) = (
+            &model.mapping_macros[mapping.index()],
+            model.variable(parameter).name,
+        );
         let (name, block) = (mapping.name, verb.to_lowercase());
-        let path: String = indices.iter().map(|e| format!("[{}]", quote(self.sources, e.span))).collect();
-        let mut description = vec![format!("A {block} of `{parameter}` via the mapping macro {name}.")];
+        let path: String = indices
+            .iter()
+            .map(|e| format!("[{}]", quote(self.sources, e.span)))
+            .collect();
+        let mut description = vec![format!(
+            "A {block} of `{parameter}` via the mapping macro {name}."
+        )];
         if mapping.standard.is_none() {
             // The span is that of the macro's name, which the keywords precede.
             let file = self.sources.file(mapping.span);
-            let line = file.text[..file.range(mapping.span).start].rfind('\n').map_or(0, |at| at + 1);
+            let line = file.text[..file.range(mapping.span).start]
+                .rfind('\n')
+                .map_or(0, |at| at + 1);
             description.extend(comments::above(self.sources, file.span(line..line)));
         }
         Expansion {
@@ -116,7 +191,10 @@ impl Lowerer<'_, '_> {
             is_call: false,
             usage: format!("{verb} {parameter}{path} via {name}"),
             description: harmless(description),
-            arguments: indices.iter().map(|e| (Symbol::from("index"), e.span)).collect(),
+            arguments: indices
+                .iter()
+                .map(|e| (Symbol::from("index"), e.span))
+                .collect(),
             step_count: 0,
         }
     }
@@ -131,15 +209,28 @@ impl Lowerer<'_, '_> {
         (span, group): (Span, Option<u32>),
         out: &mut Vec<Step>,
     ) {
-        let Some(target) = frame.refs.get(&parameter).copied() else { return };
+        let Some(target) = frame.refs.get(&parameter).copied() else {
+            return;
+        };
         let Some(mapping) = target.mapping else {
             let path = indices.into_iter().map(PathStep::Index).collect();
-            out.push(Step::Assign { variable: target.variable, path, value, group, span });
+            out.push(Step::Assign {
+                variable: target.variable,
+                path,
+                value,
+                group,
+                span,
+            });
             return;
         };
         let body = self.normal.mapping_macros[mapping.index()].write.clone();
-        let (start, mut expansion) = (out.len(), self.expansion(mapping, "Write", parameter, &indices));
-        expansion.arguments.push((Symbol::from("value"), value.span));
+        let (start, mut expansion) = (
+            out.len(),
+            self.expansion(mapping, "Write", parameter, &indices),
+        );
+        expansion
+            .arguments
+            .push((Symbol::from("value"), value.span));
         let indices = self.bind_unstable(indices, "index", &body, target.variable, out);
         let value = match count_value_uses(&body) {
             0 => None,
@@ -148,7 +239,9 @@ impl Lowerer<'_, '_> {
                 self.lowered.write_values.insert(bound);
                 Some(name)
             }
-            _ => self.bind_unstable(vec![value], "value", &body, target.variable, out).pop(),
+            _ => self
+                .bind_unstable(vec![value], "value", &body, target.variable, out)
+                .pop(),
         };
         let mut copy = Instantiation {
             cx: self,
@@ -162,7 +255,11 @@ impl Lowerer<'_, '_> {
         out.extend(steps);
         expansion.step_count = out.len() - start;
         if let Some(first) = out.get_mut(start) {
-            self.lowered.marks.add(&mut self.lowered.model, first, vec![Mark::Expansion(expansion)]);
+            self.lowered.marks.add(
+                &mut self.lowered.model,
+                first,
+                vec![Mark::Expansion(expansion)],
+            );
         }
     }
 
@@ -180,18 +277,34 @@ impl Lowerer<'_, '_> {
         target: VariableId,
         out: &mut Vec<Step>,
     ) -> Vec<Expr> {
-        let simple = body.iter().all(|s| matches!(s, Step::Await(_) | Step::Yield(_)));
+        let simple = body
+            .iter()
+            .all(|s| matches!(s, Step::Await(_) | Step::Yield(_)));
         let mut assigned = assigned_variables(&[body]);
         assigned.push(target);
-        let is_safe = |e: &Expr| is_stable(e) || simple || is_path(e) && !assigned.iter().any(|v| mentions(e, *v));
-        list.into_iter().map(|e| if is_safe(&e) { e } else { self.bind_value(name, e, out).1 }).collect()
+        let is_safe = |e: &Expr| {
+            is_stable(e) || simple || is_path(e) && !assigned.iter().any(|v| mentions(e, *v))
+        };
+        list.into_iter()
+            .map(|e| {
+                if is_safe(&e) {
+                    e
+                } else {
+                    self.bind_value(name, e, out).1
+                }
+            })
+            .collect()
     }
 
     /// Appends a step that binds `value` to a new name. Returns the name's id and an expression that refers to it.
     fn bind_value(&mut self, name: &str, value: Expr, out: &mut Vec<Step>) -> (BoundId, Expr) {
         let span = value.span;
         let bound = self.lowered.model.new_bound(name, span, 0);
-        out.push(Step::Let { bound, value, author: false });
+        out.push(Step::Let {
+            bound,
+            value,
+            author: false,
+        });
         (bound, self.lowered.model.expr(ExprKind::Bound(bound), span))
     }
 
@@ -204,7 +317,10 @@ impl Lowerer<'_, '_> {
     ) -> Expr {
         let mut e = self.lowered.model.expr(ExprKind::Variable(variable), span);
         for i in indices {
-            e = self.lowered.model.expr(ExprKind::Index(Box::new(e), Box::new(i.clone())), span);
+            e = self
+                .lowered
+                .model
+                .expr(ExprKind::Index(Box::new(e), Box::new(i.clone())), span);
         }
         e
     }
@@ -221,16 +337,22 @@ fn is_path(e: &Expr) -> bool {
 /// Returns the value of `read` that `step` waits for, if `step` is `await read` or `await ~read`.
 fn awaited_value(step: &Step, read: BoundId) -> Option<bool> {
     let is_read = |e: &Expr| matches!(e.kind, ExprKind::Bound(b) if b == read);
-    let Step::Await(condition) = step else { return None };
+    let Step::Await(condition) = step else {
+        return None;
+    };
     match &condition.kind {
-        ExprKind::Builtin(op, operands) if op.id == Op::Not => operands.iter().all(is_read).then_some(false),
+        ExprKind::Builtin(op, operands) if op.id == Op::Not => {
+            operands.iter().all(is_read).then_some(false)
+        }
         _ => is_read(condition).then_some(true),
     }
 }
 
 /// Returns `true` if every path through `body` has one `yield`, as its last step, and yields `TRUE` or `FALSE`.
 fn yields_booleans(body: &[Step]) -> bool {
-    let Some((last, before)) = body.split_last() else { return false };
+    let Some((last, before)) = body.split_last() else {
+        return false;
+    };
     let ends = match last {
         Step::Yield(value) => matches!(value.kind, ExprKind::Bool(_)),
         Step::If(..) | Step::Either(_) => last.inner().into_iter().all(yields_booleans),
@@ -242,10 +364,19 @@ fn yields_booleans(body: &[Step]) -> bool {
 /// Simplifies an `either` at the end of `steps` by removing the branches that only test names and then block.
 fn without_blocked_branches(mut steps: Vec<Step>) -> Vec<Step> {
     let is_blocked = |arm: &[Step]| {
-        arm.iter().all(|step| matches!(step, Step::Await(e) if is_name_or_literal(e)))
-            && matches!(arm.last(), Some(Step::Await(Expr { kind: ExprKind::Bool(false), .. })))
+        arm.iter()
+            .all(|step| matches!(step, Step::Await(e) if is_name_or_literal(e)))
+            && matches!(
+                arm.last(),
+                Some(Step::Await(Expr {
+                    kind: ExprKind::Bool(false),
+                    ..
+                }))
+            )
     };
-    let Some(Step::Either(arms)) = steps.last_mut() else { return steps };
+    let Some(Step::Either(arms)) = steps.last_mut() else {
+        return steps;
+    };
     if !arms.iter().all(|arm| is_blocked(arm)) {
         arms.retain(|arm| !is_blocked(arm));
     }

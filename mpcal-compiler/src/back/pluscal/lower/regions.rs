@@ -19,7 +19,9 @@ pub(super) struct StartedRegions {
 impl Lowerer<'_, '_> {
     /// Returns the regions around `statement` that no earlier step of the body was in, outermost first.
     pub(super) fn enter(&mut self, statement: Option<RegionId>) -> Vec<RegionId> {
-        let around = statement.into_iter().flat_map(|id| self.lowered.model.regions.ancestors(id));
+        let around = statement
+            .into_iter()
+            .flat_map(|id| self.lowered.model.regions.ancestors(id));
         let mut entered: Vec<_> = around.take_while(|id| self.entered.insert(*id)).collect();
         entered.reverse();
         entered
@@ -36,18 +38,31 @@ impl Lowerer<'_, '_> {
             started.positions.insert(id, started.list.len());
             started.list.push((id, range.clone()));
         }
-        for id in statement.into_iter().flat_map(|id| self.lowered.model.regions.ancestors(id)) {
-            let Some(at) = started.positions.get(&id) else { break };
+        for id in statement
+            .into_iter()
+            .flat_map(|id| self.lowered.model.regions.ancestors(id))
+        {
+            let Some(at) = started.positions.get(&id) else {
+                break;
+            };
             started.list[*at].1.end = range.end;
         }
     }
 
     /// Marks the first step of each region that starts in `steps`.
     pub(super) fn mark_regions(&mut self, started: StartedRegions, steps: &mut [Step]) {
-        let regions: Vec<_> = started.list.into_iter().filter(|(_, range)| !range.is_empty()).collect();
+        let regions: Vec<_> = started
+            .list
+            .into_iter()
+            .filter(|(_, range)| !range.is_empty())
+            .collect();
         for together in regions.chunk_by(|(_, a), (_, b)| a.start == b.start) {
             let marks = self.marks(together.iter().map(|(id, range)| (*id, range.len())));
-            self.lowered.marks.add(&mut self.lowered.model, &mut steps[together[0].1.start], marks);
+            self.lowered.marks.add(
+                &mut self.lowered.model,
+                &mut steps[together[0].1.start],
+                marks,
+            );
         }
     }
 
@@ -57,16 +72,26 @@ impl Lowerer<'_, '_> {
         for (id, step_count) in regions {
             let region = self.lowered.model.regions.get(id);
             // The comment that starts a branch is also above the branch's first statement.
-            let is_new = |mark: &Mark| marks.last().is_none_or(|last| !last.lines().ends_with(&mark.lines()));
+            let is_new = |mark: &Mark| {
+                marks
+                    .last()
+                    .is_none_or(|last| !last.lines().ends_with(&mark.lines()))
+            };
             marks.extend(Mark::comment(self.sources, region).filter(is_new));
-            let RegionKind::Macro(call) = &region.kind else { continue };
+            let RegionKind::Macro(call) = &region.kind else {
+                continue;
+            };
             let heading = format!("Macro {}", call.name);
             let mut description = comments::above(self.sources, call.declaration);
             match description.first_mut() {
                 Some(first) => *first = format!("{heading}: {first}"),
                 None => description.push(heading),
             }
-            let arguments: Vec<_> = call.arguments.iter().map(|(_, span)| quote(self.sources, *span)).collect();
+            let arguments: Vec<_> = call
+                .arguments
+                .iter()
+                .map(|(_, span)| quote(self.sources, *span))
+                .collect();
             let usage = format!("Macro {}({})", call.name, arguments.join(", "));
             marks.push(Mark::Expansion(Expansion {
                 name: call.name,

@@ -17,19 +17,36 @@ impl Emitter<'_> {
     /// Generates `deployment()` and its result, the type `name`.
     pub(super) fn deployment_type(&self, name: &Ident, instances: &[Instance<'_>]) -> TokenStream {
         let mut seen = HashSet::new();
-        let slots = instances.iter().flat_map(|instance| instance.slots.iter().map(move |slot| (instance, slot)));
-        let slots: Vec<_> = slots.filter(|(_, slot)| seen.insert(&slot.binding)).collect();
-        let binds = slots.iter().map(|(instance, slot)| self.bind_method(instance, slot));
-        let calls = slots.iter().filter(|(_, slot)| slot.standard == Some(Standard::Call));
+        let slots = instances
+            .iter()
+            .flat_map(|instance| instance.slots.iter().map(move |slot| (instance, slot)));
+        let slots: Vec<_> = slots
+            .filter(|(_, slot)| seen.insert(&slot.binding))
+            .collect();
+        let binds = slots
+            .iter()
+            .map(|(instance, slot)| self.bind_method(instance, slot));
+        let calls = slots
+            .iter()
+            .filter(|(_, slot)| slot.standard == Some(Standard::Call));
         let calls = calls.map(|(_, slot)| self.call_method(slot));
         let mut seen = HashSet::new();
-        let paired =
-            instances.iter().filter_map(Instance::client).filter(|(requests, _)| seen.insert(&requests.binding));
-        let unpairs: Vec<_> = paired.map(|(requests, replies)| self.unpair_method(requests, replies)).collect();
-        let values = instances.iter().flat_map(|instance| instance.values.iter().map(move |value| (instance, value)));
+        let paired = instances
+            .iter()
+            .filter_map(Instance::client)
+            .filter(|(requests, _)| seen.insert(&requests.binding));
+        let unpairs: Vec<_> = paired
+            .map(|(requests, replies)| self.unpair_method(requests, replies))
+            .collect();
+        let values = instances
+            .iter()
+            .flat_map(|instance| instance.values.iter().map(move |value| (instance, value)));
         let sets = values.map(|(instance, value)| self.set_method(instance, value));
         let serves = instances.iter().map(|instance| serve_method(instance));
-        let doc = format!(" The nodes of `{}`, with the bindings and services that the program adds.", self.model.name);
+        let doc = format!(
+            " The nodes of `{}`, with the bindings and services that the program adds.",
+            self.model.name
+        );
         quote! {
             /// Returns the definition of the model's nodes. Add the bindings that it leaves open, and call `main`.
             pub fn deployment() -> #name {
@@ -52,25 +69,39 @@ impl Emitter<'_> {
 
     /// Generates the trait bounds on the resource that the program may supply for `slot`.
     pub(super) fn resource_bounds(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> TokenStream {
-        let (index, read) = (self.index_type(&slot.types.indices), self.rust_type(&slot.types.read));
+        let (index, read) = (
+            self.index_type(&slot.types.indices),
+            self.rust_type(&slot.types.read),
+        );
         let write = self.rust_type(&slot.types.write);
         let marker = slot.mapping.map_or(quote!(rt::PlainVariable), |id| {
             let name = self.marker_name(id);
             quote!(#name)
         });
         match slot.accepts_unindexed(instance) {
-            true => quote!(#marker<Index: rt::wiring::OwnIndex<#index>, Read = #read, Write = #write>),
+            true => {
+                quote!(#marker<Index: rt::wiring::OwnIndex<#index>, Read = #read, Write = #write>)
+            }
             false => quote!(#marker<Index = #index, Read = #read, Write = #write>),
         }
     }
 
     fn bind_method(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> TokenStream {
         let (method, binding) = (format_ident!("bind_{}", slot.binding), &slot.binding);
-        let (id, bounds) = (self.rust_type(instance.id_type), self.resource_bounds(instance, slot));
+        let (id, bounds) = (
+            self.rust_type(instance.id_type),
+            self.resource_bounds(instance, slot),
+        );
         let parameter = self.model.variable(slot.parameter).name;
-        let mut doc = match (slot.mapping.map(|id| self.model.mapping_macros[id.index()].name), slot.standard) {
+        let mut doc = match (
+            slot.mapping
+                .map(|id| self.model.mapping_macros[id.index()].name),
+            slot.standard,
+        ) {
             (None, _) => format!(" Replaces the storage of the plain variable `{parameter}`."),
-            (Some(mapping), Some(_)) => format!(" Replaces the standard resource of `{parameter}`, a `{mapping}`."),
+            (Some(mapping), Some(_)) => {
+                format!(" Replaces the standard resource of `{parameter}`, a `{mapping}`.")
+            }
             (Some(mapping), None) => {
                 format!(" Supplies the resource of `{parameter}`, which is mapped via `{mapping}`.")
             }
@@ -96,13 +127,18 @@ impl Emitter<'_> {
     fn call_method(&self, slot: &Slot<'_>) -> TokenStream {
         let (method, binding) = (format_ident!("call_{}", slot.binding), &slot.binding);
         let result = match &slot.types.read {
-            Type::Record(id) => self.types.records[*id].fields.iter().find(|(name, _)| &***name == "value"),
+            Type::Record(id) => self.types.records[*id]
+                .fields
+                .iter()
+                .find(|(name, _)| &***name == "value"),
             _ => None,
         };
         let result = self.rust_type(result.map_or(&Type::Value, |(_, result)| result));
         let argument = self.rust_type(&slot.types.write);
-        let doc =
-            format!(" Supplies the service that a write to `{}` calls.", self.model.variable(slot.parameter).name);
+        let doc = format!(
+            " Supplies the service that a write to `{}` calls.",
+            self.model.variable(slot.parameter).name
+        );
         quote! {
             #[doc = #doc]
             #[must_use]
@@ -116,8 +152,12 @@ impl Emitter<'_> {
     }
 
     fn unpair_method(&self, requests: &Slot<'_>, replies: &Slot<'_>) -> TokenStream {
-        let (method, binding) = (format_ident!("unpair_{}", requests.binding), &requests.binding);
-        let [requests, replies] = [requests, replies].map(|slot| self.model.variable(slot.parameter).name);
+        let (method, binding) = (
+            format_ident!("unpair_{}", requests.binding),
+            &requests.binding,
+        );
+        let [requests, replies] =
+            [requests, replies].map(|slot| self.model.variable(slot.parameter).name);
         let doc =
             format!(" Binds `{requests}` and `{replies}` to separate queues, instead of pairing them in a client.");
         quote! {
@@ -131,8 +171,14 @@ impl Emitter<'_> {
 
     fn set_method(&self, instance: &Instance<'_>, value: &ValueParameter) -> TokenStream {
         let (name, method) = (&value.method, ident(&value.method));
-        let (id, t) = (self.rust_type(instance.id_type), self.stored_type(value.parameter));
-        let (parameter, process) = (self.model.variable(value.parameter).name, instance.process.name);
+        let (id, t) = (
+            self.rust_type(instance.id_type),
+            self.stored_type(value.parameter),
+        );
+        let (parameter, process) = (
+            self.model.variable(value.parameter).name,
+            instance.process.name,
+        );
         let doc = format!(" Replaces the argument `{parameter}` of each process `{process}`, given the process's id.");
         quote! {
             #[doc = #doc]
@@ -147,8 +193,15 @@ impl Emitter<'_> {
     pub(super) fn handle_type(&self, instance: &Instance<'_>) -> TokenStream {
         let (name, process) = (&instance.handle, &*instance.process.name);
         let id = self.rust_type(instance.id_type);
-        let doc = self.origin(&format!("A handle to a running process `{process}`"), instance.process.span);
-        let mut methods: Vec<_> = instance.slots.iter().filter_map(|slot| self.accessor(instance, slot)).collect();
+        let doc = self.origin(
+            &format!("A handle to a running process `{process}`"),
+            instance.process.span,
+        );
+        let mut methods: Vec<_> = instance
+            .slots
+            .iter()
+            .filter_map(|slot| self.accessor(instance, slot))
+            .collect();
         methods.extend(self.further_accessors(instance));
         let methods = (!methods.is_empty()).then(|| quote!(impl #name { #(#methods)* }));
         quote! {
@@ -162,22 +215,39 @@ impl Emitter<'_> {
 
     /// Generates the methods that return the durable local variables, and the sender of unpaired requests.
     fn further_accessors(&self, instance: &Instance<'_>) -> Vec<TokenStream> {
-        let taken: Vec<_> = instance.slots.iter().map(|slot| self.resource_name(slot.parameter).to_string()).collect();
+        let taken: Vec<_> = instance
+            .slots
+            .iter()
+            .map(|slot| self.resource_name(slot.parameter).to_string())
+            .collect();
         let mut names = NameSet::of(&[&taken.iter().map(String::as_str).collect::<Vec<_>>()]);
         let archetype = &self.model.archetypes[instance.process.archetype.index()];
         let mut methods = Vec::new();
-        for local in archetype.locals.iter().filter(|id| self.model.variable(**id).is_durable && !archetype.is_durable)
+        for local in archetype
+            .locals
+            .iter()
+            .filter(|id| self.model.variable(**id).is_durable && !archetype.is_durable)
         {
             let (name, t) = (&*self.model.variable(*local).name, self.stored_type(*local));
             let method = ident(&names.take(&snake(name), "_local"));
             let doc = format!(" Returns the durable local variable `{name}`.");
-            methods.push(accessor_method(&doc, &method, &quote!(rt::deploy::Variable<#t>), name));
+            methods.push(accessor_method(
+                &doc,
+                &method,
+                &quote!(rt::deploy::Variable<#t>),
+                name,
+            ));
         }
         if let Some((requests, _)) = instance.client() {
-            let (name, t) = (&*self.model.variable(requests.parameter).name, self.rust_type(&requests.types.read));
+            let (name, t) = (
+                &*self.model.variable(requests.parameter).name,
+                self.rust_type(&requests.types.read),
+            );
             let method = ident(&names.take(&format!("{}_sender", snake(name)), ""));
-            let doc =
-                format!(" Returns the sender of `{name}`. Fails unless `unpair_{}` was called.", requests.binding);
+            let doc = format!(
+                " Returns the sender of `{name}`. Fails unless `unpair_{}` was called.",
+                requests.binding
+            );
             let (_, sender) = requests.request_handles();
             methods.push(accessor_method(&doc, &method, &quote!(#sender<#t>), name));
         }
@@ -187,12 +257,22 @@ impl Emitter<'_> {
     /// Generates the method that returns the handle of a parameter's default resource, if that has one.
     fn accessor(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> Option<TokenStream> {
         let name = &*self.model.variable(slot.parameter).name;
-        let (read, write) = (self.rust_type(&slot.types.read), self.rust_type(&slot.types.write));
+        let (read, write) = (
+            self.rust_type(&slot.types.read),
+            self.rust_type(&slot.types.write),
+        );
         let (client, sender) = slot.request_handles();
         let (doc, handle) = match (slot.mapping, slot.standard, instance.client()) {
             (None, ..) => {
-                let (part, stored) = match slot.keys.as_deref().filter(|_| slot.types.indices.len() == 1) {
-                    Some([_]) => ("the process's entry of ", self.rust_type(&slot.usage.stored)),
+                let (part, stored) = match slot
+                    .keys
+                    .as_deref()
+                    .filter(|_| slot.types.indices.len() == 1)
+                {
+                    Some([_]) => (
+                        "the process's entry of ",
+                        self.rust_type(&slot.usage.stored),
+                    ),
                     Some(_) => return None,
                     None if self.is_slot(slot.usage.variable) => {
                         let whole = self.rust_type(&self.whole_type(slot.usage));
@@ -200,28 +280,44 @@ impl Emitter<'_> {
                     }
                     None => ("", self.rust_type(&self.whole_type(slot.usage))),
                 };
-                (format!(" Returns {part}the variable `{name}`."), quote!(rt::deploy::Variable<#stored>))
+                (
+                    format!(" Returns {part}the variable `{name}`."),
+                    quote!(rt::deploy::Variable<#stored>),
+                )
             }
             (_, Some(Standard::Requests), Some((_, replies))) => {
-                let (reply, partner) =
-                    (self.rust_type(&replies.types.write), self.model.variable(replies.parameter).name);
-                let doc = format!(" Returns the client that sends `{name}` and waits for `{partner}`.");
+                let (reply, partner) = (
+                    self.rust_type(&replies.types.write),
+                    self.model.variable(replies.parameter).name,
+                );
+                let doc =
+                    format!(" Returns the client that sends `{name}` and waits for `{partner}`.");
                 (doc, quote!(#client<#read, #reply>))
             }
-            (_, Some(Standard::Requests), None) => {
-                (format!(" Returns the sender of `{name}`."), quote!(#sender<#read>))
-            }
-            (_, Some(Standard::Replies), None) => {
-                (format!(" Returns the receiver of `{name}`."), quote!(rt::wiring::OutputReceiver<#write>))
-            }
+            (_, Some(Standard::Requests), None) => (
+                format!(" Returns the sender of `{name}`."),
+                quote!(#sender<#read>),
+            ),
+            (_, Some(Standard::Replies), None) => (
+                format!(" Returns the receiver of `{name}`."),
+                quote!(rt::wiring::OutputReceiver<#write>),
+            ),
             (_, Some(Standard::Replies), Some((requests, _))) => (
-                format!(" Returns the receiver of `{name}` after `unpair_{}`.", requests.binding),
+                format!(
+                    " Returns the receiver of `{name}` after `unpair_{}`.",
+                    requests.binding
+                ),
                 quote!(rt::wiring::OutputReceiver<#write>),
             ),
             _ => return None,
         };
         let doc = format!("{doc} Fails if the program has replaced the resource.");
-        Some(accessor_method(&doc, &self.resource_name(slot.parameter), &handle, name))
+        Some(accessor_method(
+            &doc,
+            &self.resource_name(slot.parameter),
+            &handle,
+            name,
+        ))
     }
 }
 
@@ -236,8 +332,10 @@ fn accessor_method(doc: &str, method: &Ident, handle: &TokenStream, name: &str) 
 
 fn serve_method(instance: &Instance<'_>) -> TokenStream {
     let (method, handle) = (ident(&instance.serve), &instance.handle);
-    let doc =
-        format!(" Runs `service` as a task beside each process `{}`. An error stops the node.", instance.process.name);
+    let doc = format!(
+        " Runs `service` as a task beside each process `{}`. An error stops the node.",
+        instance.process.name
+    );
     quote! {
         #[doc = #doc]
         #[must_use]

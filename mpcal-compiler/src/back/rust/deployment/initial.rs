@@ -26,7 +26,9 @@ fn needs_domain(standard: Standard, has_fixed_keys: bool) -> bool {
         Standard::FailureDetector => true,
         Standard::ReliableLink | Standard::BoundedLink | Standard::DurableLink => !has_fixed_keys,
         Standard::LossyLink | Standard::ReorderingLink => !has_fixed_keys,
-        Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => !has_fixed_keys,
+        Standard::Timer | Standard::Timeout | Standard::Lease | Standard::LeaseGrant => {
+            !has_fixed_keys
+        }
         Standard::Broadcast | Standard::LossyBroadcast | Standard::Crash => false,
         Standard::Requests | Standard::Replies | Standard::Call => false,
     }
@@ -37,12 +39,23 @@ pub(in crate::back::rust) fn domains<'m>(model: &'m Model, normal: &'m Normal) -
     let mut found = Vec::new();
     for process in &model.processes {
         let parameters = &model.archetypes[process.archetype.index()].parameters;
-        for ((parameter, argument), mapping) in parameters.iter().zip(&process.arguments).zip(&process.mappings) {
-            let Some(standard) = mapping.and_then(|id| model.mapping_macros[id.index()].standard) else { continue };
+        for ((parameter, argument), mapping) in parameters
+            .iter()
+            .zip(&process.arguments)
+            .zip(&process.mappings)
+        {
+            let Some(standard) = mapping.and_then(|id| model.mapping_macros[id.index()].standard)
+            else {
+                continue;
+            };
             let fixed = uses::fixed_variables(model, normal, process.archetype);
             let accesses = uses::accesses(model, normal, process.archetype, *parameter);
-            let keyed = accesses.iter().filter(|access| !access.is_write || super::delivery(standard).is_none());
-            let has_fixed_keys = keyed.flat_map(|access| &access.indices).all(|index| uses::is_fixed(index, &fixed));
+            let keyed = accesses
+                .iter()
+                .filter(|access| !access.is_write || super::delivery(standard).is_none());
+            let has_fixed_keys = keyed
+                .flat_map(|access| &access.indices)
+                .all(|index| uses::is_fixed(index, &fixed));
             if needs_domain(standard, has_fixed_keys) {
                 found.extend(initial_value(model, argument));
             }
@@ -69,7 +82,10 @@ impl Slot<'_> {
 
     /// Returns `true` if the default resource needs the domain of the variable's initial value.
     pub(super) fn needs_domain(&self) -> bool {
-        !self.types.indices.is_empty() && self.standard.is_some_and(|kind| needs_domain(kind, self.keys.is_some()))
+        !self.types.indices.is_empty()
+            && self
+                .standard
+                .is_some_and(|kind| needs_domain(kind, self.keys.is_some()))
     }
 }
 
@@ -90,10 +106,15 @@ impl Emitter<'_> {
         let mut setup = TokenStream::new();
         let mut values = quote!(let values = #name::new(constants)?;);
         let mut parameter = None;
-        if instances.iter().flat_map(|instance| &instance.slots).any(Slot::may_run_in_memory) {
+        if instances
+            .iter()
+            .flat_map(|instance| &instance.slots)
+            .any(Slot::may_run_in_memory)
+        {
             let all = ident(&type_names.take("MacroVariables", ""));
             items = self.values_struct(&all, &self.needed_fields(instances, true));
-            setup = quote!(let variables = node.macro_variables::<Self, _>(|| #all::new(constants))?;);
+            setup =
+                quote!(let variables = node.macro_variables::<Self, _>(|| #all::new(constants))?;);
             parameter = Some(quote!(variables: Option<#all>,));
             values = quote! {
                 let values = match &variables {
@@ -121,12 +142,18 @@ impl Emitter<'_> {
             }
         });
         let argument = parameter.map(|_| quote!(variables,));
-        (items, quote!(#setup #values values.wire(#argument constants, node)))
+        (
+            items,
+            quote!(#setup #values values.wire(#argument constants, node)),
+        )
     }
 
     /// Generates the struct `name`, whose constructor evaluates the initial values of `fields`.
     fn values_struct(&self, name: &Ident, fields: &[(VariableId, VariableField)]) -> TokenStream {
-        let (names, types): (Vec<_>, Vec<_>) = fields.iter().map(|(_, field)| (&field.name, &field.field_type)).unzip();
+        let (names, types): (Vec<_>, Vec<_>) = fields
+            .iter()
+            .map(|(_, field)| (&field.name, &field.field_type))
+            .unzip();
         let initializers = fields.iter().map(|(_, field)| field.initializer());
         let values = fields.iter().map(|(id, VariableField { initial, .. })| {
             if !initial.fails() {
@@ -162,10 +189,11 @@ impl Emitter<'_> {
     ) -> (TokenStream, TokenStream) {
         let mut declarations = TokenStream::new();
         for mirror in &self.model.observed.mirrors {
-            let is_reader =
-                |slot: &Slot<'_>| slot.may_run_in_memory() && globals_of(slot.usage).contains(&mirror.global);
-            let is_written =
-                mirror.covers(instance.position) && all.iter().flat_map(|other| &other.slots).any(is_reader);
+            let is_reader = |slot: &Slot<'_>| {
+                slot.may_run_in_memory() && globals_of(slot.usage).contains(&mirror.global)
+            };
+            let is_written = mirror.covers(instance.position)
+                && all.iter().flat_map(|other| &other.slots).any(is_reader);
             let name = &self.model.variable(mirror.global).name;
 
             if is_written || instance.slots.iter().any(is_reader) {
@@ -175,33 +203,55 @@ impl Emitter<'_> {
             if is_written {
                 let field = self.name(name);
                 let part = self.mirrored_part(instance.position, mirror);
-                archetype =
-                    quote!(rt::Mirrored::on_node(#archetype, variables.as_ref().map(|all| &all.#field), #part)?);
+                archetype = quote!(rt::Mirrored::on_node(#archetype, variables.as_ref().map(|all| &all.#field), #part)?);
             }
         }
         (declarations, archetype)
     }
 
     /// Returns the variables whose initial values a node needs, in declaration order.
-    fn needed_fields(&self, instances: &[Instance<'_>], is_in_memory: bool) -> Vec<(VariableId, VariableField)> {
+    fn needed_fields(
+        &self,
+        instances: &[Instance<'_>],
+        is_in_memory: bool,
+    ) -> Vec<(VariableId, VariableField)> {
         let runs_macro = |slot: &Slot<'_>| is_in_memory && slot.may_run_in_memory();
         let (mut globals, mut exprs, mut own) = (HashSet::new(), Vec::new(), Vec::new());
-        for Instance { position, process, slots, .. } in instances {
+        for Instance {
+            position,
+            process,
+            slots,
+            ..
+        } in instances
+        {
             let parameters = &self.model.archetypes[process.archetype.index()].parameters;
-            let values = parameters.iter().zip(&process.arguments).filter(|(parameter, _)| self.is_value(**parameter));
+            let values = parameters
+                .iter()
+                .zip(&process.arguments)
+                .filter(|(parameter, _)| self.is_value(**parameter));
             exprs.extend(values.filter_map(|(_, argument)| initial_value(self.model, argument)));
-            for slot in slots.iter().filter(|slot| slot.mapping.is_none() || slot.needs_domain() || runs_macro(slot)) {
+            for slot in slots
+                .iter()
+                .filter(|slot| slot.mapping.is_none() || slot.needs_domain() || runs_macro(slot))
+            {
                 globals.extend(slot.global);
                 exprs.extend(initial_value(self.model, slot.argument));
                 if let Argument::Value(e) = slot.argument {
-                    let field = self.own_variable(*position, process, slot.parameter, slot.mapping, e);
+                    let field =
+                        self.own_variable(*position, process, slot.parameter, slot.mapping, e);
                     own.extend(field.map(|field| (slot.parameter, field)));
                 }
             }
 
-            for global in slots.iter().filter(|slot| runs_macro(slot)).flat_map(|slot| globals_of(slot.usage)) {
+            for global in slots
+                .iter()
+                .filter(|slot| runs_macro(slot))
+                .flat_map(|slot| globals_of(slot.usage))
+            {
                 globals.insert(global);
-                if let Initial::Value(e) | Initial::Element(e) = &self.model.variable(global).initial {
+                if let Initial::Value(e) | Initial::Element(e) =
+                    &self.model.variable(global).initial
+                {
                     exprs.push(e);
                 }
             }
@@ -213,13 +263,27 @@ impl Emitter<'_> {
             e.each_child(&mut |child| pending.push(child));
         });
         let all = self.model.globals.iter().zip(self.globals());
-        all.filter(|(id, _)| globals.contains(*id)).map(|(id, field)| (*id, field)).chain(own).collect()
+        all.filter(|(id, _)| globals.contains(*id))
+            .map(|(id, field)| (*id, field))
+            .chain(own)
+            .collect()
     }
 
     /// Generates the optional resource that runs the mapping macro of `slot` in memory.
     pub(super) fn in_memory(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> TokenStream {
-        let Instance { position, process, scope, .. } = instance;
-        let resource = self.process_argument((*position, process), slot.parameter, slot.argument, slot.mapping, scope);
+        let Instance {
+            position,
+            process,
+            scope,
+            ..
+        } = instance;
+        let resource = self.process_argument(
+            (*position, process),
+            slot.parameter,
+            slot.argument,
+            slot.mapping,
+            scope,
+        );
         let resource = replace_self(quote!(#resource), &ident("all"));
         quote!(if let Some(all) = &variables { Some(#resource) } else { None })
     }
@@ -228,7 +292,9 @@ impl Emitter<'_> {
 fn replace_self(tokens: TokenStream, name: &Ident) -> TokenStream {
     let replace = |token| match token {
         TokenTree::Ident(word) if word == "self" => TokenTree::Ident(name.clone()),
-        TokenTree::Group(group) => Group::new(group.delimiter(), replace_self(group.stream(), name)).into(),
+        TokenTree::Group(group) => {
+            Group::new(group.delimiter(), replace_self(group.stream(), name)).into()
+        }
         other => other,
     };
     tokens.into_iter().map(replace).collect()

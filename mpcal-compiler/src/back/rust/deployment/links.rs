@@ -14,15 +14,25 @@ use crate::ir::types::Type;
 
 impl Emitter<'_> {
     /// Generates the method calls that bind a link.
-    pub(super) fn link(&self, instance: &Instance<'_>, slot: &Slot<'_>, all: &[Instance<'_>]) -> TokenStream {
+    pub(super) fn link(
+        &self,
+        instance: &Instance<'_>,
+        slot: &Slot<'_>,
+        all: &[Instance<'_>],
+    ) -> TokenStream {
         let inboxes = self.inboxes(instance, slot);
         let storage = &instance.storage;
-        let computed = storage.parameter(slot.parameter).and_then(|link| link.computed_inbox(&storage.fixed));
+        let computed = storage
+            .parameter(slot.parameter)
+            .and_then(|link| link.computed_inbox(&storage.fixed));
         let anywhere = computed.map(|_| quote!(anywhere().));
 
         let types = self.link_of(slot, all).0;
         let delivery = slot.delivery();
-        match self.capacity(slot).map(|capacity| self.owned(capacity, &Type::Int, &instance.scope)) {
+        match self
+            .capacity(slot)
+            .map(|capacity| self.owned(capacity, &Type::Int, &instance.scope))
+        {
             Some(capacity) => quote!(#inboxes #anywhere bounded_link::<#types>(|| Ok(#capacity))),
             None => quote!(#inboxes #anywhere link::<#types>(#delivery)),
         }
@@ -31,14 +41,18 @@ impl Emitter<'_> {
     /// Generates the call that declares the indices of all inboxes: the domain of the link's initial value.
     fn inboxes(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> Option<TokenStream> {
         let global = slot.global?;
-        let Initial::Value(initial) = &self.model.variable(global).initial else { return None };
+        let Initial::Value(initial) = &self.model.variable(global).initial else {
+            return None;
+        };
         if !self.is_known_at_start(initial) {
             return None;
         }
 
         // The domain alone makes for shorter code.
         let (e, t) = match &initial.kind {
-            ExprKind::Function(bindings, _) if bindings.len() == 1 && bindings[0].names.len() == 1 => {
+            ExprKind::Function(bindings, _)
+                if bindings.len() == 1 && bindings[0].names.len() == 1 =>
+            {
                 (&*bindings[0].set, self.type_of(&bindings[0].set))
             }
             _ => (initial, self.types.variables[global.index()].clone()),
@@ -51,7 +65,9 @@ impl Emitter<'_> {
     /// Returns the argument of a `BoundedLink`, if a node can evaluate it.
     fn capacity<'m>(&self, slot: &Slot<'m>) -> Option<&'m Expr> {
         // The expansion of a macro starts by binding its argument.
-        let (Standard::BoundedLink, Step::Let { value, .. }) = (slot.standard?, slot.usage.write.first()?) else {
+        let (Standard::BoundedLink, Step::Let { value, .. }) =
+            (slot.standard?, slot.usage.write.first()?)
+        else {
             return None;
         };
         self.is_known_at_start(value).then_some(value)

@@ -13,14 +13,21 @@ use crate::ir::storage::{Delivery, ParameterStorage};
 
 impl Slot<'_> {
     fn request_sets(&self) -> Option<RequestSets<'_>> {
-        RequestSets::in_block(&self.usage.read).filter(|_| self.standard == Some(Standard::Requests))
+        RequestSets::in_block(&self.usage.read)
+            .filter(|_| self.standard == Some(Standard::Requests))
     }
 
     /// Returns the types of the parameter's handle when it is paired with replies, and when it is not.
     pub(super) fn request_handles(&self) -> (TokenStream, TokenStream) {
         match self.request_sets().and_then(|sets| sets.test) {
-            Some(_) => (quote!(rt::wiring::CheckedClient), quote!(rt::wiring::CheckedSender)),
-            None => (quote!(rt::wiring::ClientHandle), quote!(rt::wiring::InputSender)),
+            Some(_) => (
+                quote!(rt::wiring::CheckedClient),
+                quote!(rt::wiring::CheckedSender),
+            ),
+            None => (
+                quote!(rt::wiring::ClientHandle),
+                quote!(rt::wiring::InputSender),
+            ),
         }
     }
 }
@@ -33,22 +40,37 @@ impl Emitter<'_> {
         slot: &Slot<'_>,
         all: &[Instance<'_>],
     ) -> Option<TokenStream> {
-        let mut facts = self.request_filter(instance, slot, &slot.request_sets()?).unwrap_or_default();
+        let mut facts = self
+            .request_filter(instance, slot, &slot.request_sets()?)
+            .unwrap_or_default();
 
         // A process must not take a request that was checked only for another one.
         let is_specific = |other: &Slot<'_>| {
-            let sets = other.request_sets().into_iter().flat_map(|sets| [Some(sets.choices), sets.test]);
-            let uses_self = sets.flatten().any(|set| set.any(&mut |e| matches!(e.kind, ExprKind::SelfId)));
+            let sets = other
+                .request_sets()
+                .into_iter()
+                .flat_map(|sets| [Some(sets.choices), sets.test]);
+            let uses_self = sets
+                .flatten()
+                .any(|set| set.any(&mut |e| matches!(e.kind, ExprKind::SelfId)));
             uses_self || other.mapping != slot.mapping
         };
         let mut slots = all.iter().flat_map(|instance| &instance.slots);
-        if slots.any(|other| other.global == slot.global && other.standard == slot.standard && is_specific(other)) {
+        if slots.any(|other| {
+            other.global == slot.global && other.standard == slot.standard && is_specific(other)
+        }) {
             facts.extend(quote!(.private()));
         }
 
         if let Some(reply) = overlap::find(self.model, self.normal, &instance.storage) {
-            let links: Vec<_> = instance.storage.parameters.iter().filter_map(ParameterStorage::delivery).collect();
-            let has_only_durable_links = !links.is_empty() && links.iter().all(|link| *link == Delivery::Durable);
+            let links: Vec<_> = instance
+                .storage
+                .parameters
+                .iter()
+                .filter_map(ParameterStorage::delivery)
+                .collect();
+            let has_only_durable_links =
+                !links.is_empty() && links.iter().all(|link| *link == Delivery::Durable);
             let keeps_all_calls = instance.storage.is_durable || has_only_durable_links;
 
             // A durable count of open calls never returns to 0 if a crash loses one of them, and late replies are then
@@ -61,18 +83,34 @@ impl Emitter<'_> {
     }
 
     /// Generates the test for the accepted requests, which are either declared or the only ones that cannot fail.
-    fn request_filter(&self, instance: &Instance<'_>, slot: &Slot<'_>, sets: &RequestSets<'_>) -> Option<TokenStream> {
+    fn request_filter(
+        &self,
+        instance: &Instance<'_>,
+        slot: &Slot<'_>,
+        sets: &RequestSets<'_>,
+    ) -> Option<TokenStream> {
         let inferred = || {
             let index = indices::find(self.source, self.model, self.normal, slot.mapping?)?;
             index.needs_choices.then_some(sets.choices)
         };
         let accepted = sets.accepted().or_else(inferred)?;
-        let ExprKind::Bound(bound) = sets.request.kind else { return None };
+        let ExprKind::Bound(bound) = sets.request.kind else {
+            return None;
+        };
 
         let mut scope = instance.scope.clone();
-        let submitted = Code::new(rust!(__request), ValueCategory::Ref, slot.types.read.clone());
-        scope.bounds.insert(bound, self.coerce(submitted, &self.types.bounds[bound.index()]));
-        let test = self.membership(sets.request, accepted, &scope).into_result();
+        let submitted = Code::new(
+            rust!(__request),
+            ValueCategory::Ref,
+            slot.types.read.clone(),
+        );
+        scope.bounds.insert(
+            bound,
+            self.coerce(submitted, &self.types.bounds[bound.index()]),
+        );
+        let test = self
+            .membership(sets.request, accepted, &scope)
+            .into_result();
 
         let id = &self.temporaries.id;
         let own_id = (!instance.id_type.is_copy()).then(|| quote!(let #id = #id.clone();));

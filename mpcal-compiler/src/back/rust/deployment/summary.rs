@@ -14,8 +14,16 @@ pub(crate) struct ParameterUse {
 }
 
 impl ParameterUse {
-    pub(crate) fn of(model: &Model, normal: &Normal, archetype: ArchetypeId, parameter: VariableId) -> Self {
-        let (all, fixed) = (accesses(model, normal, archetype, parameter), fixed_variables(model, normal, archetype));
+    pub(crate) fn of(
+        model: &Model,
+        normal: &Normal,
+        archetype: ArchetypeId,
+        parameter: VariableId,
+    ) -> Self {
+        let (all, fixed) = (
+            accesses(model, normal, archetype, parameter),
+            fixed_variables(model, normal, archetype),
+        );
         Self {
             is_read: all.iter().any(|access| !access.is_write),
             is_written: all.iter().any(|access| access.is_write),

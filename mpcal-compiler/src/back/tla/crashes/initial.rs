@@ -15,10 +15,18 @@ use crate::ir::resolved::{Expr, ExprKind, Initial, VariableId, VariableKind};
 
 /// Returns the variables that some step of `lowered` assigns.
 pub(super) fn assigned_variables(lowered: &LoweredAlgorithm) -> HashSet<VariableId> {
-    let in_procedures = lowered.procedures.iter().flat_map(|procedure| &procedure.sections);
+    let in_procedures = lowered
+        .procedures
+        .iter()
+        .flat_map(|procedure| &procedure.sections);
     let mut assigned = HashSet::new();
 
-    for section in lowered.processes.iter().flat_map(|process| &process.sections).chain(in_procedures) {
+    for section in lowered
+        .processes
+        .iter()
+        .flat_map(|process| &process.sections)
+        .chain(in_procedures)
+    {
         section.block.each_step(&mut |step| {
             if let Step::Assign { variable, .. } = step {
                 assigned.insert(*variable);
@@ -48,7 +56,9 @@ impl CrashPrinter<'_> {
 
         for mentioned in mentioned_variables(e) {
             let variable = owner.map_or(mentioned, |instance| instance.copy_of(mentioned));
-            let Some(&(name, shape)) = self.translator.variables.get(&variable) else { continue };
+            let Some(&(name, shape)) = self.translator.variables.get(&variable) else {
+                continue;
+            };
             let index = shape.index("[self]");
 
             let text = if let Some(constant) = self.initial_value(variable) {
@@ -62,15 +72,32 @@ impl CrashPrinter<'_> {
             names.variables.insert(mentioned, text);
         }
 
-        if let Some(changing) = current.into_iter().find(|variable| self.assigned.contains(variable)) {
+        if let Some(changing) = current
+            .into_iter()
+            .find(|variable| self.assigned.contains(variable))
+        {
             let changing = lowered.model.variable(changing);
             self.out.push(
-                Diagnostic::error("restart", e.span, "a crash cannot restore this initial value")
-                    .and(changing.span, format!("it needs the initial value of `{}`, which changes", changing.name))
-                    .help("compute it from constants, or from variables that no step assigns"),
+                Diagnostic::error(
+                    "restart",
+                    e.span,
+                    "a crash cannot restore this initial value",
+                )
+                .and(
+                    changing.span,
+                    format!(
+                        "it needs the initial value of `{}`, which changes",
+                        changing.name
+                    ),
+                )
+                .help("compute it from constants, or from variables that no step assigns"),
             );
         }
-        ExprPrinter { model: &lowered.model, names: &names }.text(e)
+        ExprPrinter {
+            model: &lowered.model,
+            names: &names,
+        }
+        .text(e)
     }
 
     /// Returns the use of an operator for the initial value of `variable`, or `None` if that value is not constant.
@@ -85,13 +112,19 @@ impl CrashPrinter<'_> {
             Initial::None => "defaultInitValue".to_owned(),
             Initial::Element(_) => return None,
             Initial::Value(e) => {
-                let is_constant = mentioned_variables(e).into_iter().all(|other| self.initial_value(other).is_some());
+                let is_constant = mentioned_variables(e)
+                    .into_iter()
+                    .all(|other| self.initial_value(other).is_some());
                 if !is_constant || !self.read_by_operators(e).is_empty() {
                     return None;
                 }
 
                 let name = self.variable(variable);
-                let parameter = if declared.kind == VariableKind::Global { "" } else { "(self)" };
+                let parameter = if declared.kind == VariableKind::Global {
+                    ""
+                } else {
+                    "(self)"
+                };
                 let head = self.name(&format!("{name}AtStart")) + parameter;
                 let value = self.at_start(e, None).text.to_string();
                 self.define(&format!("The initial value of `{name}`."), &head, value);
@@ -109,13 +142,20 @@ impl CrashPrinter<'_> {
         match &self.translator.lowered.model.variable(variable).initial {
             Initial::None => ("defaultInitValue".to_owned(), None),
             Initial::Value(e) => (self.at_start(e, None).as_operand(ATOM), None),
-            Initial::Element(set) => (self.name("chosen"), Some(self.at_start(set, None).as_operand(ATOM))),
+            Initial::Element(set) => (
+                self.name("chosen"),
+                Some(self.at_start(set, None).as_operand(ATOM)),
+            ),
         }
     }
 
     /// Returns the global variables that `e` reads through operators.
     fn read_by_operators(&self, e: &Expr) -> Vec<VariableId> {
         let globals = self.translator.lowered.model.globals_of_operators();
-        referenced_operators(e).iter().flat_map(|id| &globals[id.index()]).copied().collect()
+        referenced_operators(e)
+            .iter()
+            .flat_map(|id| &globals[id.index()])
+            .copied()
+            .collect()
     }
 }

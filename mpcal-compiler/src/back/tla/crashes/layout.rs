@@ -17,34 +17,64 @@ impl CrashPrinter<'_> {
         self.define("The processes that run on nodes.", &processes, ids);
 
         let parts = self.claimed_parts(|claim| claim.is_written);
-        self.define("The variables, entries and inboxes that a node changes.", &format!("{stores}({node})"), parts);
+        self.define(
+            "The variables, entries and inboxes that a node changes.",
+            &format!("{stores}({node})"),
+            parts,
+        );
 
         let nodes = match self.crashes.nodes {
             // TLA+ has no literal for a model value, so the ids are selected by their text.
             Some(nodes) => list(nodes.iter().map(|ids| {
-                let quoted = ids.iter().map(|id| format!("\"{}\"", id.replace('\\', "\\\\").replace('"', "\\\"")));
-                format!("{{self \\in {processes} : ToString(self) \\in {{{}}}}}", list(quoted))
+                let quoted = ids
+                    .iter()
+                    .map(|id| format!("\"{}\"", id.replace('\\', "\\\\").replace('"', "\\\"")));
+                format!(
+                    "{{self \\in {processes} : ToString(self) \\in {{{}}}}}",
+                    list(quoted)
+                )
             })),
-            None => format!("{}({{self}}) : self \\in {processes}", self.define_closure()),
+            None => format!(
+                "{}({{self}}) : self \\in {processes}",
+                self.define_closure()
+            ),
         };
-        self.define("The nodes, each as the set of its processes.", &layout, format!("{{{nodes}}}"));
+        self.define(
+            "The nodes, each as the set of its processes.",
+            &layout,
+            format!("{{{nodes}}}"),
+        );
     }
 
     /// Defines the operator that extends a set of processes to the smallest node with them, and returns its name.
     fn define_closure(&mut self) -> String {
-        let [processes, stores, uses, shares, closure] =
-            ["NodeProcesses", "NodeStores", "NodeUses", "NodeShares", "NodeOf"].map(|wanted| self.name(wanted));
+        let [processes, stores, uses, shares, closure] = [
+            "NodeProcesses",
+            "NodeStores",
+            "NodeUses",
+            "NodeShares",
+            "NodeOf",
+        ]
+        .map(|wanted| self.name(wanted));
         let [node, peer, stored, used, tied] =
             ["node", "peer", "stored", "used", "tied"].map(|wanted| self.name(wanted));
 
         let parts = self.claimed_parts(|_| true);
-        self.define("The parts that a node changes or reads.", &format!("{uses}({node})"), parts);
+        self.define(
+            "The parts that a node changes or reads.",
+            &format!("{uses}({node})"),
+            parts,
+        );
 
         let overlap = hang(
             &format!("\\E {stored} \\in {stores}({node}), {used} \\in {uses}({peer}) :"),
             &format!("{stored} = {used} \\/ {stored} = <<{used}[1]>> \\/ {used} = <<{stored}[1]>>"),
         );
-        self.define("One node changes a part that another uses.", &format!("{shares}({node}, {peer})"), overlap);
+        self.define(
+            "One node changes a part that another uses.",
+            &format!("{shares}({node}, {peer})"),
+            overlap,
+        );
 
         let is_tied = format!("{shares}({node}, {{self}}) \\/ {shares}({{self}}, {node})");
         let body = group(format!(
@@ -52,7 +82,11 @@ impl CrashPrinter<'_> {
              IN IF {tied} = {{}} THEN {node} ELSE {closure}({node} \\cup {tied})"
         ));
         let head = format!("RECURSIVE {closure}(_)\n{closure}({node})");
-        self.define("The smallest node that has the given processes.", &head, body);
+        self.define(
+            "The smallest node that has the given processes.",
+            &head,
+            body,
+        );
         closure
     }
 
@@ -61,10 +95,17 @@ impl CrashPrinter<'_> {
         let mut sets = Vec::new();
         for instance in self.instances {
             let claims = instance.storage.claims(&self.crashes.storage);
-            let own: Vec<_> = claims.into_iter().filter(is_wanted).map(|claim| self.parts(instance, &claim)).collect();
+            let own: Vec<_> = claims
+                .into_iter()
+                .filter(is_wanted)
+                .map(|claim| self.parts(instance, &claim))
+                .collect();
 
             if !own.is_empty() {
-                sets.push(union_over(&union(own), &format!("self \\in {}", self.on_node([instance]))));
+                sets.push(union_over(
+                    &union(own),
+                    &format!("self \\in {}", self.on_node([instance])),
+                ));
             }
         }
         union(sets)
@@ -80,7 +121,9 @@ impl CrashPrinter<'_> {
             Part::Entries(keys) => {
                 let mut parts = Vec::new();
                 for key in keys {
-                    let indices = key.iter().map(|index| self.at_start(index, Some(instance)).text);
+                    let indices = key
+                        .iter()
+                        .map(|index| self.at_start(index, Some(instance)).text);
                     let part = format!("<<{name}, {}>>", list(indices));
                     if !parts.contains(&part) {
                         parts.push(part);
@@ -93,14 +136,25 @@ impl CrashPrinter<'_> {
                 let inboxes = self.entries(&link, 1);
                 inboxes.union(format!("{{{}}}", inboxes.key(&name)))
             }
-            Part::OwnInboxes { index_count, has_tuple_keys, is_only_reader } => {
+            Part::OwnInboxes {
+                index_count,
+                has_tuple_keys,
+                is_only_reader,
+            } => {
                 let link = self.initial_value(claim.global).unwrap_or(variable);
                 let inboxes = self.entries(&link, *index_count);
-                let mut is_own = format!("{}{} = self", inboxes.indices[0], if *has_tuple_keys { "[1]" } else { "" });
+                let mut is_own = format!(
+                    "{}{} = self",
+                    inboxes.indices[0],
+                    if *has_tuple_keys { "[1]" } else { "" }
+                );
                 if *is_only_reader {
                     is_own = format!("{} = {{self}} \\/ {is_own}", instance.ids);
                 }
-                inboxes.union(conditional(&[(is_own, format!("{{{}}}", inboxes.key(&name)))], "{}"))
+                inboxes.union(conditional(
+                    &[(is_own, format!("{{{}}}", inboxes.key(&name)))],
+                    "{}",
+                ))
             }
         }
     }

@@ -18,23 +18,44 @@ impl CrashPrinter<'_> {
             }
         }
 
-        let volatile: Vec<_> = self.instances.iter().filter(|instance| !instance.storage.is_durable).collect();
+        let volatile: Vec<_> = self
+            .instances
+            .iter()
+            .filter(|instance| !instance.storage.is_durable)
+            .collect();
         if volatile.is_empty() {
             return;
         }
         let restarted = self.on_node(volatile.iter().copied());
 
         let procedures = &self.translator.lowered.procedures;
-        for variable in procedures.iter().flat_map(|own| own.parameters.iter().chain(&own.variables)) {
+        for variable in procedures
+            .iter()
+            .flat_map(|own| own.parameters.iter().chain(&own.variables))
+        {
             self.reset_entries(*variable, &restarted);
         }
         if !procedures.is_empty() {
-            self.assign("stack".into(), &by_process("stack", &[(format!("self \\in {restarted}"), "<<>>".to_owned())]));
+            self.assign(
+                "stack".into(),
+                &by_process(
+                    "stack",
+                    &[(format!("self \\in {restarted}"), "<<>>".to_owned())],
+                ),
+            );
         }
 
         let start = |instance: &Instance<'_>| {
-            let label = instance.lowered.sections.first().map(|section| section.label).unwrap_or_default();
-            (format!("self \\in {}", self.on_node([instance])), format!("\"{label}\""))
+            let label = instance
+                .lowered
+                .sections
+                .first()
+                .map(|section| section.label)
+                .unwrap_or_default();
+            (
+                format!("self \\in {}", self.on_node([instance])),
+                format!("\"{label}\""),
+            )
         };
         let starts: Vec<_> = volatile.into_iter().map(start).collect();
         self.assign("pc".into(), &by_process("pc", &starts));
@@ -45,13 +66,23 @@ impl CrashPrinter<'_> {
             return self.reset_entries(variable, &self.on_node([instance]));
         };
         let lowered = self.translator.lowered;
-        let id = ExprPrinter { model: &lowered.model, names: &lowered.names }.print(id);
+        let id = ExprPrinter {
+            model: &lowered.model,
+            names: &lowered.names,
+        }
+        .print(id);
 
         let name = self.variable(variable);
         let (initial, choices) = self.initializer(variable);
-        let value = conditional(&[(format!("self \\in {}", self.name("node")), initial)], &name);
+        let value = conditional(
+            &[(format!("self \\in {}", self.name("node")), initial)],
+            &name,
+        );
         let update = self.update_with_choice(name, &value, choices);
-        self.updates.push((name, TlaFormula::Scoped(format!("\\E self \\in {{{id}}} :").into(), Box::new(update))));
+        self.updates.push((
+            name,
+            TlaFormula::Scoped(format!("\\E self \\in {{{id}}} :").into(), Box::new(update)),
+        ));
     }
 
     /// Resets the entries of the processes `restarted` in a variable that has one entry for each process.
@@ -63,17 +94,27 @@ impl CrashPrinter<'_> {
         }
 
         let value = by_process(&name, &[(format!("self \\in {restarted}"), initial)]);
-        let update = self.update_with_choice(name, &value, choices.map(|set| format!("[{restarted} -> {set}]")));
+        let update = self.update_with_choice(
+            name,
+            &value,
+            choices.map(|set| format!("[{restarted} -> {set}]")),
+        );
         self.updates.push((name, update));
     }
 
     /// Returns `variable' = value`, for any choice of an [initializer](Self::initializer) among `choices`.
-    pub(super) fn update_with_choice(&self, variable: Symbol, value: &str, choices: Option<String>) -> TlaFormula {
+    pub(super) fn update_with_choice(
+        &self,
+        variable: Symbol,
+        value: &str,
+        choices: Option<String>,
+    ) -> TlaFormula {
         let update = TlaFormula::plain(hang(&format!("{variable}' ="), value));
         match choices {
-            Some(set) => {
-                TlaFormula::Scoped(format!("\\E {} \\in {set} :", self.name("chosen")).into(), Box::new(update))
-            }
+            Some(set) => TlaFormula::Scoped(
+                format!("\\E {} \\in {set} :", self.name("chosen")).into(),
+                Box::new(update),
+            ),
             None => update,
         }
     }
@@ -81,5 +122,8 @@ impl CrashPrinter<'_> {
 
 /// Returns `variable` with a new entry for each process `self` that satisfies the condition of one of `arms`.
 fn by_process(variable: &str, arms: &[(String, String)]) -> String {
-    function(&format!("self \\in DOMAIN {variable}"), &conditional(arms, &format!("{variable}[self]")))
+    function(
+        &format!("self \\in DOMAIN {variable}"),
+        &conditional(arms, &format!("{variable}[self]")),
+    )
 }

@@ -23,11 +23,24 @@ pub(crate) fn wrapper(
     crashes: &Crashes<'_>,
     out: &mut Diagnostics,
 ) -> Option<[String; 2]> {
-    let (lowered, scope) =
-        crate::back::pluscal::prepare(sources, file, modules, model, normal, TargetLanguage::PlusCal, out)?;
-    let [module, instance] = ["PlusCalTranslation", "PlusCal"].map(|wanted| free_name(&lowered, &scope, wanted));
+    let (lowered, scope) = crate::back::pluscal::prepare(
+        sources,
+        file,
+        modules,
+        model,
+        normal,
+        TargetLanguage::PlusCal,
+        out,
+    )?;
+    let [module, instance] =
+        ["PlusCalTranslation", "PlusCal"].map(|wanted| free_name(&lowered, &scope, wanted));
 
-    let defined = file.block.definition_spans.iter().map(|span| copy(sources.model(), *span)).collect();
+    let defined = file
+        .block
+        .definition_spans
+        .iter()
+        .map(|span| copy(sources.model(), *span))
+        .collect();
     let mut translator = Translator::new(sources, &lowered, defined);
 
     // `pcal.trans` has its own rule for omitting a constant `pc`, and the instance needs every variable that it declares.
@@ -49,8 +62,14 @@ pub(crate) fn wrapper(
 /// Defines each action of a label, a procedure or a process as that of `instance`.
 fn imported_actions(translator: &Translator<'_>, instance: &str) -> MappedText {
     let lowered = translator.lowered;
-    let procedures = lowered.procedures.iter().map(|own| (own.name, &own.sections, None));
-    let processes = lowered.processes.iter().map(|own| (own.name, &own.sections, Some(own)));
+    let procedures = lowered
+        .procedures
+        .iter()
+        .map(|own| (own.name, &own.sections, None));
+    let processes = lowered
+        .processes
+        .iter()
+        .map(|own| (own.name, &own.sections, Some(own)));
 
     let mut text = MappedText::default();
     for (name, sections, process) in procedures.chain(processes) {

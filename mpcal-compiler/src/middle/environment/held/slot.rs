@@ -41,7 +41,11 @@ impl Continuation {
     fn new(model: &Model, Split { before, after, .. }: Split<'_>) -> Self {
         let mut used = HashSet::new();
         let mut collect = |e: &Expr| {
-            used.extend(if let ExprKind::Bound(bound) = e.kind { Some(bound) } else { None });
+            used.extend(if let ExprKind::Bound(bound) = e.kind {
+                Some(bound)
+            } else {
+                None
+            });
             false
         };
         for step in &after {
@@ -49,7 +53,9 @@ impl Continuation {
         }
 
         let live_name = |step: &Step| {
-            let (Step::Let { bound, .. } | Step::Pick { bound, .. } | Step::Read { bound, .. }) = step else {
+            let (Step::Let { bound, .. } | Step::Pick { bound, .. } | Step::Read { bound, .. }) =
+                step
+            else {
                 return None;
             };
             used.get(bound).copied()
@@ -57,10 +63,15 @@ impl Continuation {
 
         let mut live: Vec<(Symbol, BoundId)> = Vec::new();
         for bound in before.iter().filter_map(live_name) {
-            let is_free = |name: &str| name != HOLD && live.iter().all(|(field, _)| **field != *name);
+            let is_free =
+                |name: &str| name != HOLD && live.iter().all(|(field, _)| **field != *name);
             live.push((fresh_name(&model.bound(bound).name, is_free).into(), bound));
         }
-        Self { before, live, after }
+        Self {
+            before,
+            live,
+            after,
+        }
     }
 }
 
@@ -68,10 +79,24 @@ impl Slot<'_> {
     /// Returns a block that runs the `read` block up to any `hold()` and fills the slot. It blocks if the slot is full.
     pub(super) fn hold(self, builder: &mut Builder<'_>) -> Vec<Step> {
         let mut arms = Vec::new();
-        for (number, Continuation { before: mut arm, live, .. }) in (1..).zip(self.continuations(builder)) {
+        for (
+            number,
+            Continuation {
+                before: mut arm,
+                live,
+                ..
+            },
+        ) in (1..).zip(self.continuations(builder))
+        {
             let mut fields = vec![(HOLD.into(), builder.expr(ExprKind::Int(number)))];
-            fields.extend(live.into_iter().map(|(field, bound)| (field, builder.expr(ExprKind::Bound(bound)))));
-            fields.extend(self.is_counted(builder).then(|| (COUNT.into(), builder.expr(ExprKind::MappedVariable))));
+            fields.extend(
+                live.into_iter()
+                    .map(|(field, bound)| (field, builder.expr(ExprKind::Bound(bound)))),
+            );
+            fields.extend(
+                self.is_counted(builder)
+                    .then(|| (COUNT.into(), builder.expr(ExprKind::MappedVariable))),
+            );
 
             let answer = builder.expr(ExprKind::Record(fields));
             arm.push(self.update(builder, Some(answer)));
@@ -81,7 +106,11 @@ impl Slot<'_> {
 
         let is_full = self.is_full(builder);
         let mut steps = vec![Step::Await(builder.apply(Op::Not, vec![is_full]))];
-        steps.extend(if arms.len() == 1 { arms.remove(0) } else { vec![Step::Either(arms)] });
+        steps.extend(if arms.len() == 1 {
+            arms.remove(0)
+        } else {
+            vec![Step::Either(arms)]
+        });
         steps.push(Step::Yield(builder.expr(ExprKind::Bool(true))));
         steps
     }
@@ -93,14 +122,21 @@ impl Slot<'_> {
 
         let mut resumed = Vec::new();
         for (number, Continuation { live, after, .. }) in (1..).zip(self.continuations(builder)) {
-            let restore = |(field, bound)| Step::Let { bound, value: self.field(builder, field), author: true };
+            let restore = |(field, bound)| Step::Let {
+                bound,
+                value: self.field(builder, field),
+                author: true,
+            };
             let mut arm: Vec<_> = live.into_iter().map(restore).collect();
             arm.extend(is_consumed.then(|| self.clear(builder)));
             arm.extend(after);
             builder.refresh(&mut arm);
 
             if number > 1 {
-                let operands = vec![self.field(builder, HOLD.into()), builder.expr(ExprKind::Int(number))];
+                let operands = vec![
+                    self.field(builder, HOLD.into()),
+                    builder.expr(ExprKind::Int(number)),
+                ];
                 arm = vec![Step::If(builder.apply(Op::Equal, operands), arm, resumed)];
             }
             resumed = arm;
@@ -138,7 +174,10 @@ impl Slot<'_> {
             return has_entry;
         }
 
-        let operands = vec![self.field(builder, COUNT.into()), builder.expr(ExprKind::MappedVariable)];
+        let operands = vec![
+            self.field(builder, COUNT.into()),
+            builder.expr(ExprKind::MappedVariable),
+        ];
         let is_current = builder.apply(Op::Equal, operands);
         builder.expr(ExprKind::And(vec![has_entry, is_current]))
     }
@@ -148,7 +187,14 @@ impl Slot<'_> {
     fn update(self, builder: &mut Builder<'_>, answer: Option<Expr>) -> Step {
         let own = vec![self.key(builder)];
         let operands = vec![self.keys(builder), builder.expr(ExprKind::Set(own))];
-        let keys = builder.apply(if answer.is_some() { Op::Union } else { Op::Difference }, operands);
+        let keys = builder.apply(
+            if answer.is_some() {
+                Op::Union
+            } else {
+                Op::Difference
+            },
+            operands,
+        );
 
         let reader = builder.bound("reader");
         let table = builder.expr(ExprKind::Variable(self.table));
@@ -157,10 +203,18 @@ impl Slot<'_> {
         if let Some(answer) = answer {
             let operands = vec![builder.expr(ExprKind::Bound(reader)), self.key(builder)];
             let is_own = builder.apply(Op::Equal, operands);
-            entry = builder.expr(ExprKind::If(Box::new(is_own), Box::new(answer), Box::new(entry)));
+            entry = builder.expr(ExprKind::If(
+                Box::new(is_own),
+                Box::new(answer),
+                Box::new(entry),
+            ));
         }
 
-        let binding = Binding { names: vec![reader], tuple: false, set: Box::new(keys) };
+        let binding = Binding {
+            names: vec![reader],
+            tuple: false,
+            set: Box::new(keys),
+        };
         let value = builder.expr(ExprKind::Function(vec![binding], Box::new(entry)));
         builder.assign(self.table, value)
     }

@@ -37,14 +37,23 @@ impl<'t> ClusterOutline<'t> {
 
         let nodes = document.nodes(&source)?;
         let settings = document.settings(&source)?;
-        Ok(Self { source, document, nodes, settings, plan: Plan::default() })
+        Ok(Self {
+            source,
+            document,
+            nodes,
+            settings,
+            plan: Plan::default(),
+        })
     }
 
     /// Calls `visit` with the name and the untyped value of each constant that the file sets.
     ///
     /// # Errors
     /// Fails if a value is malformed, or if `visit` fails. The error has the value's location.
-    pub fn each_constant(&self, mut visit: impl FnMut(&str, &Value) -> Result<(), String>) -> Result<()> {
+    pub fn each_constant(
+        &self,
+        mut visit: impl FnMut(&str, &Value) -> Result<(), String>,
+    ) -> Result<()> {
         for (name, given) in &self.document.constants {
             let value = json::read::<Value>(given.get_ref()).map_err(|error| error.to_string());
             let visited = value.and_then(|value| visit(name.get_ref(), &value));
@@ -59,13 +68,27 @@ impl<'t> ClusterOutline<'t> {
     }
 
     /// Records that the process at position `process` uses the entry `key` of `variable`, or all of it.
-    pub fn add_claim(&mut self, process: usize, variable: &'static str, key: Option<Value>, is_written: bool) {
-        self.plan.claims.entry(variable).or_default().push(Claim { process, key, is_written });
+    pub fn add_claim(
+        &mut self,
+        process: usize,
+        variable: &'static str,
+        key: Option<Value>,
+        is_written: bool,
+    ) {
+        self.plan.claims.entry(variable).or_default().push(Claim {
+            process,
+            key,
+            is_written,
+        });
     }
 
     /// Adds a resource. It accepts all settings, because the program may bind it.
     pub fn add_resource(&mut self, name: &'static str) {
-        self.plan.resources.entry(name).or_default().extend(ResourceSettings::ALL);
+        self.plan
+            .resources
+            .entry(name)
+            .or_default()
+            .extend(ResourceSettings::ALL);
     }
 
     /// Returns the position of each process's node, or `None` for a process that no node runs.
@@ -73,14 +96,23 @@ impl<'t> ClusterOutline<'t> {
     /// # Errors
     /// Fails if a node would refuse the file for this model.
     pub fn place(&self) -> Result<Vec<Option<usize>>> {
-        self.plan.place(&self.nodes, &self.settings).map_err(|fault| self.document.locate(&self.source, fault))
+        self.plan
+            .place(&self.nodes, &self.settings)
+            .map_err(|fault| self.document.locate(&self.source, fault))
     }
 
     /// Returns the number of one sender's unread messages at which the link over `variable` may be full.
     #[must_use]
     pub fn capacity(&self, variable: &str) -> usize {
-        let Settings { resources, mailboxes, .. } = &self.settings;
-        let own = resources.get(variable).and_then(|resource| resource.capacity);
-        own.unwrap_or(mailboxes.inbox_capacity.min(mailboxes.outbox_capacity)).min(mailboxes.max_messages)
+        let Settings {
+            resources,
+            mailboxes,
+            ..
+        } = &self.settings;
+        let own = resources
+            .get(variable)
+            .and_then(|resource| resource.capacity);
+        own.unwrap_or(mailboxes.inbox_capacity.min(mailboxes.outbox_capacity))
+            .min(mailboxes.max_messages)
     }
 }

@@ -28,31 +28,46 @@ static WRITTEN: Mutex<BTreeMap<(Vec<u8>, SocketAddr), Address>> = Mutex::new(BTr
 
 /// Records that `socket` stands for `address` as the address of the mailbox `index`.
 pub(super) fn remember<K: Data>(index: &K, socket: SocketAddr, address: &Address) {
-    WRITTEN.lock().insert((encode(index), socket), address.clone());
+    WRITTEN
+        .lock()
+        .insert((encode(index), socket), address.clone());
 }
 
 /// Returns the address for which `socket` stands as the address of the mailbox `index`.
 pub(super) fn recall<K: Data>(index: &K, socket: SocketAddr) -> Address {
-    WRITTEN.lock().get(&(encode(index), socket)).cloned().unwrap_or_else(|| socket.into())
+    WRITTEN
+        .lock()
+        .get(&(encode(index), socket))
+        .cloned()
+        .unwrap_or_else(|| socket.into())
 }
 
 /// Resolves all `addresses` concurrently, and returns the first socket address of each, or else a placeholder.
 pub(super) fn resolve_now(addresses: BTreeSet<&Address>) -> BTreeMap<Address, SocketAddr> {
-    let queries: Vec<_> = addresses.into_iter().map(|address| (address, unconstrained(address.resolve()))).collect();
+    let queries: Vec<_> = addresses
+        .into_iter()
+        .map(|address| (address, unconstrained(address.resolve())))
+        .collect();
     let (start, mut sockets) = (Instant::now(), BTreeMap::new());
     for (address, mut query) in queries {
         // The caller is synchronous, and may or may not be inside a tokio runtime.
         let found = loop {
             match (&mut query).now_or_never() {
                 Some(found) => break found.map_err(|error| error.to_string()),
-                None if start.elapsed() >= RESOLVE_LIMIT => break Err(format!("resolving {address} takes long")),
+                None if start.elapsed() >= RESOLVE_LIMIT => {
+                    break Err(format!("resolving {address} takes long"))
+                }
                 None => std::thread::sleep(Duration::from_millis(1)),
             }
         };
-        let found =
-            found.inspect_err(|reason| host::log_warning(&format!("{reason}; will try again when it is needed")));
+        let found = found.inspect_err(|reason| {
+            host::log_warning(&format!("{reason}; will try again when it is needed"))
+        });
         let first = found.ok().and_then(|found| found.first().copied());
-        sockets.insert(address.clone(), first.unwrap_or_else(|| placeholder(address)));
+        sockets.insert(
+            address.clone(),
+            first.unwrap_or_else(|| placeholder(address)),
+        );
     }
     sockets
 }
@@ -60,16 +75,25 @@ pub(super) fn resolve_now(addresses: BTreeSet<&Address>) -> BTreeMap<Address, So
 /// Returns one spelling for all addresses in `sockets` that lead to the same place as `address`, preferably a name.
 ///
 /// Mailboxes open a connection for each spelling, and two connections to one node would supersede each other.
-pub(super) fn canonical<'a>(address: &'a Address, sockets: &'a BTreeMap<Address, SocketAddr>) -> &'a Address {
+pub(super) fn canonical<'a>(
+    address: &'a Address,
+    sockets: &'a BTreeMap<Address, SocketAddr>,
+) -> &'a Address {
     let place = (sockets.get(address), address.channel_name());
     // Names sort after IP addresses.
-    sockets.keys().rfind(|other| (sockets.get(*other), other.channel_name()) == place).unwrap_or(address)
+    sockets
+        .keys()
+        .rfind(|other| (sockets.get(*other), other.channel_name()) == place)
+        .unwrap_or(address)
 }
 
 fn placeholder(address: &Address) -> SocketAddr {
     let mut hasher = DefaultHasher::new();
     address.hash(&mut hasher);
-    SocketAddr::from((Ipv6Addr::from_bits(DISCARD_PREFIX | u128::from(hasher.finish())), address.port()))
+    SocketAddr::from((
+        Ipv6Addr::from_bits(DISCARD_PREFIX | u128::from(hasher.finish())),
+        address.port(),
+    ))
 }
 
 /// Returns `true` if `socket` stands for a name that did not resolve.

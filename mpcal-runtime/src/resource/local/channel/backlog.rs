@@ -65,7 +65,14 @@ impl<T: Data> Backlog<T> {
         });
 
         let watchdog = Watchdog(host::spawn(state.clone().watch(name)));
-        (Self { output, state, _watchdog: Arc::new(watchdog) }, receiver)
+        (
+            Self {
+                output,
+                state,
+                _watchdog: Arc::new(watchdog),
+            },
+            receiver,
+        )
     }
 }
 
@@ -110,7 +117,11 @@ impl<T: Data> BacklogState<T> {
             let version = self.queue.core().version();
             host::sleep(STALL).await;
             if self.queue.core().version() == version && self.length() >= self.capacity {
-                let effect = if self.has_reader() { "the process waits" } else { "the oldest are dropped" };
+                let effect = if self.has_reader() {
+                    "the process waits"
+                } else {
+                    "the oldest are dropped"
+                };
                 tracing::warn!(
                     "nothing reads {name}, so {effect} once there are {limit}: receive them from the handle"
                 );
@@ -160,13 +171,25 @@ mod tests {
     async fn a_slow_reader_loses_nothing() {
         let (mut backlog, receiver) = Backlog::<i64>::open("replies".to_owned(), 1);
         let state = backlog.state.clone();
-        let mut can_write = || backlog.write(&mut Section::new(Value::Int(1)), &(), 0).is_ok();
-        let push = |count: usize| (0..).take(count).try_for_each(|value| state.queue.try_push(value)).unwrap();
+        let mut can_write = || {
+            backlog
+                .write(&mut Section::new(Value::Int(1)), &(), 0)
+                .is_ok()
+        };
+        let push = |count: usize| {
+            (0..)
+                .take(count)
+                .try_for_each(|value| state.queue.try_push(value))
+                .unwrap()
+        };
         state.is_stalled.store(true);
 
         push(state.limit() + 1);
         state.trim();
-        assert!(can_write(), "a channel without a reader drops values instead");
+        assert!(
+            can_write(),
+            "a channel without a reader drops values instead"
+        );
         assert_eq!(receiver.receive().await, 1);
 
         push(2);

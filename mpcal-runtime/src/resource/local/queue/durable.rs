@@ -19,7 +19,12 @@ impl<M> QueueState<M> {
     }
 
     /// Raises `watermarks` to the message at `position`, and returns the message's sender and sequence number.
-    fn advance(&self, watermarks: &mut Watermarks, staged: &QueueStaging<M>, position: usize) -> (u64, u64) {
+    fn advance(
+        &self,
+        watermarks: &mut Watermarks,
+        staged: &QueueStaging<M>,
+        position: usize,
+    ) -> (u64, u64) {
         let entry = self.messages.get(position);
         let (sender, number) = match entry.and_then(|entry| entry.origin.as_ref()) {
             Some((origin, number)) => (origin.sender(), *number),
@@ -57,7 +62,10 @@ impl<M> Queue<M> {
         let state = self.state.lock();
         let mut messages = StoredMessages::new();
         for entry in state.messages.iter().filter(|entry| entry.origin.is_none()) {
-            messages.entry(entry.sender).or_default().push_back(entry.encoded.clone());
+            messages
+                .entry(entry.sender)
+                .or_default()
+                .push_back(entry.encoded.clone());
         }
         (state.last.clone(), messages)
     }

@@ -29,18 +29,38 @@ impl<M> QueueState<M> {
     /// Returns the position of each sender's oldest message that the section has not received yet, oldest first.
     fn heads(&self, staged: &QueueStaging<M>) -> SmallVec<[usize; 8]> {
         let own = staged.delivered.iter().map(|_| staged.sender);
-        let senders = self.messages.iter().map(|message| message.sender).chain(own);
+        let senders = self
+            .messages
+            .iter()
+            .map(|message| message.sender)
+            .chain(own);
         let mut seen = std::collections::BTreeSet::new();
-        let is_head = |(position, sender): &(usize, u64)| !staged.has_taken(*position) && seen.insert(*sender);
-        let most = self.counts.max_senders().saturating_add(staged.delivered.len());
-        senders.enumerate().filter(is_head).take(most).map(|(position, _)| position).collect()
+        let is_head = |(position, sender): &(usize, u64)| {
+            !staged.has_taken(*position) && seen.insert(*sender)
+        };
+        let most = self
+            .counts
+            .max_senders()
+            .saturating_add(staged.delivered.len());
+        senders
+            .enumerate()
+            .filter(is_head)
+            .take(most)
+            .map(|(position, _)| position)
+            .collect()
     }
 
     /// Removes the messages that a committing section has consumed.
     pub(super) fn remove_taken(&mut self, staged: &mut QueueStaging<M>) {
-        staged.positions().for_each(|position| self.counts.remove(self.messages[position].sender));
+        staged
+            .positions()
+            .for_each(|position| self.counts.remove(self.messages[position].sender));
         staged.selected.sort_unstable();
-        staged.selected.iter().rev().for_each(|position| drop(self.messages.remove(*position)));
+        staged
+            .selected
+            .iter()
+            .rev()
+            .for_each(|position| drop(self.messages.remove(*position)));
         (staged.selected.len()..staged.taken).for_each(|_| drop(self.messages.pop_front()));
         self.taken += staged.taken as u64;
     }
@@ -48,7 +68,10 @@ impl<M> QueueState<M> {
 
 impl<M: Clone + Send + Sync + 'static> Queue<M> {
     /// Receives the oldest message of any one sender. Blocks the section if there is no message.
-    pub(in crate::resource) fn receive_from_any(self: &Arc<Self>, section: &mut Section) -> StepResult<M> {
+    pub(in crate::resource) fn receive_from_any(
+        self: &Arc<Self>,
+        section: &mut Section,
+    ) -> StepResult<M> {
         if section.is_selective() {
             let staged = section.stage(self);
             let count = self.state.lock().heads(staged).len();
@@ -67,7 +90,11 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
     }
 
     /// Receives the message at index `choice` among the senders' oldest messages.
-    pub(super) fn receive_head(&self, staged: &mut QueueStaging<M>, choice: usize) -> StepResult<M> {
+    pub(super) fn receive_head(
+        &self,
+        staged: &mut QueueStaging<M>,
+        choice: usize,
+    ) -> StepResult<M> {
         let state = self.state.lock();
         staged.seen_taken.get_or_insert(state.taken);
         let Some(&position) = state.heads(staged).get(choice) else {

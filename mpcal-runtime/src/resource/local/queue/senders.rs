@@ -20,7 +20,10 @@ impl SenderCounts {
 
     #[inline]
     pub(super) fn remove(&mut self, sender: u64) {
-        let Some(Entry::Occupied(mut count)) = self.0.as_mut().map(|counts| counts.entry(sender)) else { return };
+        let Some(Entry::Occupied(mut count)) = self.0.as_mut().map(|counts| counts.entry(sender))
+        else {
+            return;
+        };
         *count.get_mut() -= 1;
         if *count.get() == 0 {
             count.remove();
@@ -29,7 +32,9 @@ impl SenderCounts {
 
     /// Returns the number of messages from `sender`, or `None` if the senders share the capacity.
     pub(super) fn get(&self, sender: u64) -> Option<usize> {
-        self.0.as_ref().map(|counts| counts.get(&sender).copied().unwrap_or(0))
+        self.0
+            .as_ref()
+            .map(|counts| counts.get(&sender).copied().unwrap_or(0))
     }
 
     /// Returns an upper bound on the number of senders that have messages.
@@ -41,9 +46,16 @@ impl SenderCounts {
 impl<M> QueueState<M> {
     /// Returns the number of messages that the section's process has in the queue once the section commits.
     pub(super) fn own_count(&self, staged: &QueueStaging<M>) -> usize {
-        let is_own = |position: &usize| self.messages.get(*position).is_none_or(|entry| entry.sender == staged.sender);
+        let is_own = |position: &usize| {
+            self.messages
+                .get(*position)
+                .is_none_or(|entry| entry.sender == staged.sender)
+        };
         let consumed = staged.positions().filter(is_own).count();
-        let queued = self.counts.get(staged.sender).unwrap_or(self.messages.len());
+        let queued = self
+            .counts
+            .get(staged.sender)
+            .unwrap_or(self.messages.len());
 
         (queued + staged.delivered.len()).saturating_sub(consumed)
     }
@@ -55,7 +67,10 @@ impl<M> Queue<M> {
         let state = &mut *self.state.lock();
         if state.counts.0.is_none() {
             state.counts.0 = Some(BTreeMap::new());
-            state.messages.iter().for_each(|entry| state.counts.add(entry.sender));
+            state
+                .messages
+                .iter()
+                .for_each(|entry| state.counts.add(entry.sender));
         }
     }
 

@@ -61,7 +61,11 @@ impl Consents {
     }
 
     /// Records the messages of one connection until it fails. Keeps at most `limit` watches.
-    pub(super) async fn receive(&self, mut stream: impl AsyncRead + Unpin, limit: usize) -> io::Result<()> {
+    pub(super) async fn receive(
+        &self,
+        mut stream: impl AsyncRead + Unpin,
+        limit: usize,
+    ) -> io::Result<()> {
         loop {
             let id = WatchId(stream.read_u64().await?);
             let consents = stream.read_u8().await? != 0;

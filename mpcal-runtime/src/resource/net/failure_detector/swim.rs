@@ -66,7 +66,10 @@ impl Identity for SwimIdentity {
     type Addr = SocketAddr;
 
     fn renew(&self) -> Option<Self> {
-        Some(Self { address: self.address, generation: self.generation + 1 })
+        Some(Self {
+            address: self.address,
+            generation: self.generation + 1,
+        })
     }
 
     fn addr(&self) -> SocketAddr {
@@ -108,12 +111,26 @@ impl<K: Data> FailureDetector<K> {
     /// # Panics
     /// Panics if called outside a tokio runtime.
     #[must_use]
-    pub fn swim_with_peers(socket: impl Into<DatagramSocket>, me: &K, peers: &Peers<K>, config: &SwimConfig) -> Self {
+    pub fn swim_with_peers(
+        socket: impl Into<DatagramSocket>,
+        me: &K,
+        peers: &Peers<K>,
+        config: &SwimConfig,
+    ) -> Self {
         let (socket, me, config) = (socket.into(), me.clone(), config.clone());
         Self::start(peers, |suspected| async move {
-            let view = View { me, suspected, processes: Mutex::default(), up: Mutex::default() };
+            let view = View {
+                me,
+                suspected,
+                processes: Mutex::default(),
+                up: Mutex::default(),
+            };
             view.follow(&config);
-            futures_util::future::join(view.resolve_names(config.period), run(socket, &view, &config)).await;
+            futures_util::future::join(
+                view.resolve_names(config.period),
+                run(socket, &view, &config),
+            )
+            .await;
         })
     }
 }
@@ -140,9 +157,15 @@ impl<K: Data> View<K> {
         let (book, mut processes) = (self.suspected.peers.to_map(), self.processes.lock());
         processes.retain(|index, peer| book.get(index) == Some(&peer.address));
         for (index, address) in book {
-            let (sockets, grace) =
-                (Vec::from_iter(address.socket_addr()), host::after(config.period + config.suspicion));
-            processes.entry(index).or_insert(SwimPeer { address, sockets, grace: Some(grace) });
+            let (sockets, grace) = (
+                Vec::from_iter(address.socket_addr()),
+                host::after(config.period + config.suspicion),
+            );
+            processes.entry(index).or_insert(SwimPeer {
+                address,
+                sockets,
+                grace: Some(grace),
+            });
         }
         drop(processes);
         self.suspected.suspect_removed();
@@ -151,25 +174,50 @@ impl<K: Data> View<K> {
     /// Returns this process's entry and those of the processes that are not up.
     fn missing(&self) -> Vec<(K, Address, Vec<SocketAddr>)> {
         let (processes, up) = (self.processes.lock(), self.up.lock());
-        let missing = processes.iter().filter(|(_, peer)| !peer.sockets.iter().any(|socket| up.contains(socket)));
-        missing.map(|(index, peer)| (index.clone(), peer.address.clone(), peer.sockets.clone())).collect()
+        let missing = processes
+            .iter()
+            .filter(|(_, peer)| !peer.sockets.iter().any(|socket| up.contains(socket)));
+        missing
+            .map(|(index, peer)| (index.clone(), peer.address.clone(), peer.sockets.clone()))
+            .collect()
     }
 
     fn own_address(&self) -> Option<SocketAddr> {
-        self.processes.lock().get(&self.me)?.sockets.iter().min().copied()
+        self.processes
+            .lock()
+            .get(&self.me)?
+            .sockets
+            .iter()
+            .min()
+            .copied()
     }
 
     async fn resolve_names(&self, period: Duration) {
         loop {
-            let names = self.missing().into_iter().filter(|(_, address, _)| address.socket_addr().is_none());
-            join_all(names.map(|(index, address, _)| self.resolve(index, address)).collect::<Vec<_>>()).await;
+            let names = self
+                .missing()
+                .into_iter()
+                .filter(|(_, address, _)| address.socket_addr().is_none());
+            join_all(
+                names
+                    .map(|(index, address, _)| self.resolve(index, address))
+                    .collect::<Vec<_>>(),
+            )
+            .await;
             host::sleep(period).await;
         }
     }
 
     async fn resolve(&self, index: K, address: Address) {
-        let Ok(Ok(sockets)) = host::timeout(RESOLVE_TIME, address.resolve()).await else { return };
-        if let Some(peer) = self.processes.lock().get_mut(&index).filter(|peer| peer.address == address) {
+        let Ok(Ok(sockets)) = host::timeout(RESOLVE_TIME, address.resolve()).await else {
+            return;
+        };
+        if let Some(peer) = self
+            .processes
+            .lock()
+            .get_mut(&index)
+            .filter(|peer| peer.address == address)
+        {
             peer.sockets = sockets;
         }
     }
@@ -249,11 +297,18 @@ async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfi
             view.publish();
         }
     };
-    let (Ok(seed), Ok(id)) = (host::random_bytes(), host::unique()) else { return };
+    let (Ok(seed), Ok(id)) = (host::random_bytes(), host::unique()) else {
+        return;
+    };
     let mut guard = DatagramGuard::new(config.secret.clone(), id);
     // A restarted process needs a higher generation. This assumes that no process starts twice in one millisecond.
-    let since = host::time_of_day().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let process = SwimIdentity { address, generation: since.as_millis() as u64 };
+    let since = host::time_of_day()
+        .duration_since(UNIX_EPOCH)
+        .unwrap_or_default();
+    let process = SwimIdentity {
+        address,
+        generation: since.as_millis() as u64,
+    };
     let size = NonZeroU32::new(view.processes.lock().len() as u32).unwrap_or(NonZeroU32::MIN);
     let mut protocol = foca::Config::new_lan(size);
     protocol.probe_period = config.period;
@@ -275,11 +330,27 @@ async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfi
             if let Some(moved) = view.own_address().filter(|own| *own != address) {
                 address = moved;
                 let generation = foca.identity().generation + 1;
-                let _ = foca.change_identity(SwimIdentity { address, generation }, &mut effects);
+                let _ = foca.change_identity(
+                    SwimIdentity {
+                        address,
+                        generation,
+                    },
+                    &mut effects,
+                );
             }
-            for (_, _, sockets) in view.missing().into_iter().filter(|(index, ..)| *index != view.me) {
+            for (_, _, sockets) in view
+                .missing()
+                .into_iter()
+                .filter(|(index, ..)| *index != view.me)
+            {
                 for address in sockets {
-                    let _ = foca.announce(SwimIdentity { address, generation: 0 }, &mut effects);
+                    let _ = foca.announce(
+                        SwimIdentity {
+                            address,
+                            generation: 0,
+                        },
+                        &mut effects,
+                    );
                 }
             }
             view.publish();
@@ -294,8 +365,20 @@ async fn run<K: Data>(socket: DatagramSocket, view: &View<K>, config: &SwimConfi
                 }
             }
         }
-        apply_effects(effects, &socket, &mut guard, view, &mut timers, &mut timer_count).await;
-        let next = timers.peek().map_or(announce_at, |Reverse(ScheduledTimer(at, ..))| (*at).min(announce_at));
+        apply_effects(
+            effects,
+            &socket,
+            &mut guard,
+            view,
+            &mut timers,
+            &mut timer_count,
+        )
+        .await;
+        let next = timers
+            .peek()
+            .map_or(announce_at, |Reverse(ScheduledTimer(at, ..))| {
+                (*at).min(announce_at)
+            });
         tokio::select! {
             biased;
             () = host::sleep_until(next) => {}
@@ -333,7 +416,11 @@ async fn apply_effects<K: Data>(
     }
     for (after, timer) in effects.timers {
         *timer_count += 1;
-        timers.push(Reverse(ScheduledTimer(host::now() + after, *timer_count, timer)));
+        timers.push(Reverse(ScheduledTimer(
+            host::now() + after,
+            *timer_count,
+            timer,
+        )));
     }
     for (to, data) in effects.send {
         for datagram in guard.seal(data) {

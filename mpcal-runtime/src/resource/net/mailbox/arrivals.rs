@@ -58,16 +58,23 @@ enum Stage {
 
 impl<'n> Arrivals<'n> {
     pub(super) fn new(destination: Destination<'n>) -> Self {
-        Self { destination, partial: BTreeMap::new(), backlogs: BTreeMap::new() }
+        Self {
+            destination,
+            partial: BTreeMap::new(),
+            backlogs: BTreeMap::new(),
+        }
     }
 
     /// Handles a message that fits in one frame.
     pub(super) fn on_message(&mut self, to: u32, sequence: u64, payload: &[u8]) -> io::Result<()> {
-        let Some(charge) = self.destination.endpoint.unread.charge(payload.len()) else { return Ok(()) };
+        let Some(charge) = self.destination.endpoint.unread.charge(payload.len()) else {
+            return Ok(());
+        };
         if self.backlogs.contains_key(&(to, false)) {
             return self.enqueue(to, Some(sequence), charge, payload.to_vec());
         }
-        self.destination.deliver(to, Some(sequence), &charge, Content::Encoded(payload))
+        self.destination
+            .deliver(to, Some(sequence), &charge, Content::Encoded(payload))
     }
 
     /// Handles one chunk, which starts at `offset` in a message of `total` bytes.
@@ -82,14 +89,21 @@ impl<'n> Arrivals<'n> {
         let lane = (to, sequence.is_none());
         if offset == 0 {
             self.partial.remove(&lane);
-            self.partial.insert(lane, self.destination.begin(to, sequence, total)?);
+            self.partial
+                .insert(lane, self.destination.begin(to, sequence, total)?);
         }
         let continues = |partial: &&mut PartialMessage| {
-            (partial.sequence, partial.total as u64, partial.bytes.len() as u64) == (sequence, total, offset)
+            (
+                partial.sequence,
+                partial.total as u64,
+                partial.bytes.len() as u64,
+            ) == (sequence, total, offset)
                 && bytes.len() <= partial.total - partial.bytes.len()
         };
         let Some(partial) = self.partial.get_mut(&lane).filter(continues) else {
-            return Err(violation(format!("the chunk at byte {offset} of {total} does not continue its message")));
+            return Err(violation(format!(
+                "the chunk at byte {offset} of {total} does not continue its message"
+            )));
         };
         partial.bytes.extend_from_slice(bytes);
         if partial.bytes.len() < partial.total {
@@ -97,7 +111,9 @@ impl<'n> Arrivals<'n> {
         }
         let bytes = std::mem::take(&mut partial.bytes);
         self.partial.remove(&lane);
-        let Some(charge) = self.destination.endpoint.unread.charge(bytes.len()) else { return Ok(()) };
+        let Some(charge) = self.destination.endpoint.unread.charge(bytes.len()) else {
+            return Ok(());
+        };
         if bytes.len() > MAX_INLINE_DECODE || self.backlogs.contains_key(&(to, false)) {
             return self.enqueue(to, sequence, charge, bytes);
         }
@@ -105,21 +121,33 @@ impl<'n> Arrivals<'n> {
             // An earlier bulk message is still being decoded.
             return Ok(());
         }
-        self.destination.deliver(to, sequence, &charge, Content::Encoded(&bytes))
+        self.destination
+            .deliver(to, sequence, &charge, Content::Encoded(&bytes))
     }
 
-    fn enqueue(&mut self, to: u32, sequence: Option<u64>, charge: Charge, bytes: Vec<u8>) -> io::Result<()> {
+    fn enqueue(
+        &mut self,
+        to: u32,
+        sequence: Option<u64>,
+        charge: Charge,
+        bytes: Vec<u8>,
+    ) -> io::Result<()> {
         // A bulk message may be overtaken, but must not overtake.
         if sequence.is_none() && self.backlogs.contains_key(&(to, true)) {
             return Ok(());
         }
         let is_bulk = sequence.is_none() && !self.backlogs.contains_key(&(to, false));
         let config = &self.destination.endpoint.config;
-        let (backlog, window) = (self.backlogs.entry((to, is_bulk)).or_default(), config.inbox_capacity.max(1));
+        let (backlog, window) = (
+            self.backlogs.entry((to, is_bulk)).or_default(),
+            config.inbox_capacity.max(1),
+        );
         if backlog.len() < window {
             backlog.push_back((sequence, charge, Stage::Encoded(bytes)));
         } else if config.delivery.is_reliable() {
-            return Err(violation(format!("peer exceeded its send window of {window} messages")));
+            return Err(violation(format!(
+                "peer exceeded its send window of {window} messages"
+            )));
         }
         Ok(())
     }
@@ -133,19 +161,30 @@ impl<'n> Arrivals<'n> {
             while let Some((sequence, charge, stage)) = backlog.front_mut() {
                 match stage {
                     Stage::Encoded(bytes) if bytes.len() > MAX_INLINE_DECODE => {
-                        let (inbox, bytes) = (self.destination.inbox(to)?.clone(), std::mem::take(bytes));
+                        let (inbox, bytes) =
+                            (self.destination.inbox(to)?.clone(), std::mem::take(bytes));
                         let (done, decoding) = oneshot::channel();
-                        run_apart("mpcal-message", async move { drop(done.send(inbox.decode(&bytes))) })?;
+                        run_apart("mpcal-message", async move {
+                            drop(done.send(inbox.decode(&bytes)))
+                        })?;
                         *stage = Stage::Decoding(decoding);
                         continue;
                     }
                     Stage::Encoded(bytes) => {
-                        self.destination.deliver(to, *sequence, charge, Content::Encoded(bytes))?
+                        self.destination
+                            .deliver(to, *sequence, charge, Content::Encoded(bytes))?
                     }
                     Stage::Decoding(decoding) => {
-                        let Poll::Ready(decoded) = Pin::new(decoding).poll(cx) else { break };
+                        let Poll::Ready(decoded) = Pin::new(decoding).poll(cx) else {
+                            break;
+                        };
                         let decoded = decoded.map_err(io::Error::other)??;
-                        self.destination.deliver(to, *sequence, charge, Content::Decoded(decoded))?;
+                        self.destination.deliver(
+                            to,
+                            *sequence,
+                            charge,
+                            Content::Decoded(decoded),
+                        )?;
                     }
                 }
                 backlog.pop_front();
@@ -158,7 +197,11 @@ impl<'n> Arrivals<'n> {
 
 impl Destination<'_> {
     fn inbox(&self, to: u32) -> io::Result<&Arc<dyn Inbox>> {
-        let inbox = self.endpoint.inboxes.get(to as usize).map(|(_, inbox)| inbox);
+        let inbox = self
+            .endpoint
+            .inboxes
+            .get(to as usize)
+            .map(|(_, inbox)| inbox);
         inbox.ok_or_else(|| unserved(to))
     }
 
@@ -166,35 +209,68 @@ impl Destination<'_> {
     fn begin(&self, to: u32, sequence: Option<u64>, total: u64) -> io::Result<PartialMessage> {
         self.inbox(to)?;
         if sequence.is_none() && self.endpoint.config.delivery.is_reliable() {
-            return Err(violation("peer sent a bulk message, although delivery is not relaxed"));
+            return Err(violation(
+                "peer sent a bulk message, although delivery is not relaxed",
+            ));
         }
         let most = self.endpoint.versions.own.max_message;
-        let size = usize::try_from(total).ok().filter(|_| total <= most && most > 0).ok_or_else(|| {
-            violation(format!("peer sent a message of {total} bytes in chunks, but `max_message` is {most}"))
-        })?;
+        let size = usize::try_from(total)
+            .ok()
+            .filter(|_| total <= most && most > 0)
+            .ok_or_else(|| {
+                violation(format!(
+                    "peer sent a message of {total} bytes in chunks, but `max_message` is {most}"
+                ))
+            })?;
         let mut bytes = Vec::new();
         bytes.try_reserve_exact(size).map_err(|_| {
-            violation(format!("there is no memory for a message of {total} bytes: lower `max_message`"))
+            violation(format!(
+                "there is no memory for a message of {total} bytes: lower `max_message`"
+            ))
         })?;
-        Ok(PartialMessage { sequence, total: size, bytes })
+        Ok(PartialMessage {
+            sequence,
+            total: size,
+            bytes,
+        })
     }
 
     /// Appends a message to the inbox at index `to`. A bulk message has no sequence number.
-    fn deliver(&self, to: u32, sequence: Option<u64>, charge: &Charge, content: Content<'_>) -> io::Result<()> {
+    fn deliver(
+        &self,
+        to: u32,
+        sequence: Option<u64>,
+        charge: &Charge,
+        content: Content<'_>,
+    ) -> io::Result<()> {
         let (inbox, config) = (self.inbox(to)?, &self.endpoint.config);
-        if config.delivery.is_reliable() && self.endpoint.message_count.load(Ordering::Relaxed) >= config.max_messages {
+        if config.delivery.is_reliable()
+            && self.endpoint.message_count.load(Ordering::Relaxed) >= config.max_messages
+        {
             return Err(violation(format!(
                 "the inboxes are full with {} messages: consume messages faster or raise `max_messages`",
                 config.max_messages
             )));
         }
         let (session, connection, sender) = (&*self.session, self.connection, self.sender);
-        inbox
-            .accept(content, &Envelope { config, session, connection, sender, position: to as usize, sequence, charge })
+        inbox.accept(
+            content,
+            &Envelope {
+                config,
+                session,
+                connection,
+                sender,
+                position: to as usize,
+                sequence,
+                charge,
+            },
+        )
     }
 }
 
 /// Returns the error for a message to an inbox that does not exist, or on a connection that should carry none.
 pub(super) fn unserved(to: u32) -> io::Error {
-    violation(format!("peer sent a message to inbox #{to}, which this connection does not serve"))
+    violation(format!(
+        "peer sent a message to inbox #{to}, which this connection does not serve"
+    ))
 }

@@ -143,7 +143,11 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     /// All other nodes must use durable mailboxes too.
     pub fn durable(mut self, wal: &Wal, name: &str) -> Self {
         self.config.delivery = Delivery::Durable;
-        self.log = Some(MailboxWal { wal: wal.clone(), name: name.to_owned(), process: None });
+        self.log = Some(MailboxWal {
+            wal: wal.clone(),
+            name: name.to_owned(),
+            process: None,
+        });
         self
     }
 
@@ -176,17 +180,28 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
 
     /// Gives each of the `local` processes its own queues. The link has `member_count` processes in the whole cluster.
     pub(crate) fn senders(self, local: BTreeSet<String>, member_count: usize) -> Self {
-        Self { senders: local, member_count, ..self }
+        Self {
+            senders: local,
+            member_count,
+            ..self
+        }
     }
 
     /// Declares the smallest bound that a write will have, so that receivers do not delay its acknowledgement.
     pub(crate) fn smallest_bound(self, smallest_bound: Option<usize>) -> Self {
-        Self { smallest_bound, ..self }
+        Self {
+            smallest_bound,
+            ..self
+        }
     }
 
     /// Accepts messages for the mailboxes whose nodes are still `absent`, and for those that no process reads.
     pub(crate) fn unreachable(self, absent: Vec<K>, unread: BTreeSet<K>) -> Self {
-        Self { absent, unread, ..self }
+        Self {
+            absent,
+            unread,
+            ..self
+        }
     }
 
     /// Returns the ids of the processes that get an endpoint of their own.
@@ -196,13 +211,21 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         }
 
         // The outboxes of an earlier layout may still hold messages.
-        let mut processes: BTreeSet<_> = self.log.iter().flat_map(MailboxWal::stored_processes).collect();
+        let mut processes: BTreeSet<_> = self
+            .log
+            .iter()
+            .flat_map(MailboxWal::stored_processes)
+            .collect();
 
         // Receivers recognize the node's own endpoint by its log or by its inboxes.
         let is_anonymous = self.log.is_none() && self.local.is_empty();
         let has_peers = self.member_count > self.senders.len();
         if has_peers && (self.senders.len() > 1 || is_anonymous) {
-            let limit = self.config.max_connections.max(MailboxConfig::default().max_connections) / 4;
+            let limit = self
+                .config
+                .max_connections
+                .max(MailboxConfig::default().max_connections)
+                / 4;
             processes.extend(self.senders.iter().take(limit).cloned());
 
             let count = self.senders.len();
@@ -220,14 +243,20 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     /// Returns a builder for the endpoint through which only the process `id` sends.
     fn for_process(&self, id: String) -> Self {
         let process = Some(id);
-        let log =
-            |log: &MailboxWal| MailboxWal { wal: log.wal.clone(), name: log.name.clone(), process: process.clone() };
+        let log = |log: &MailboxWal| MailboxWal {
+            wal: log.wal.clone(),
+            name: log.name.clone(),
+            process: process.clone(),
+        };
         Self {
             local: self.local.clone(),
             peers: self.peers.clone(),
             log: self.log.as_ref().map(log),
             upgrades: self.upgrades.clone(),
-            routes: RouteOptions { process, ..self.routes.clone() },
+            routes: RouteOptions {
+                process,
+                ..self.routes.clone()
+            },
             smallest_bound: self.smallest_bound,
             absent: self.absent.clone(),
             ..Self::new(&self.config)
@@ -251,15 +280,35 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     /// endpoints. Starting writes to the log, so it comes after everything that can refuse stored messages.
     fn recover(self) -> io::Result<Starter<K, M>> {
         let recover = |id: String| Ok((hash_process(&id), self.for_process(id).recover()?));
-        let separate: Vec<_> = self.separate_processes().into_iter().map(recover).collect::<io::Result<_>>()?;
+        let separate: Vec<_> = self
+            .separate_processes()
+            .into_iter()
+            .map(recover)
+            .collect::<io::Result<_>>()?;
 
-        let Self { mut config, listener, mut local, peers, log, upgrades, routes: options, is_bulk, .. } = self;
+        let Self {
+            mut config,
+            listener,
+            mut local,
+            peers,
+            log,
+            upgrades,
+            routes: options,
+            is_bulk,
+            ..
+        } = self;
         let process = options.process.as_deref().map(hash_process);
-        let send_limit = config.outbox_capacity.min(self.smallest_bound.unwrap_or(usize::MAX));
+        let send_limit = config
+            .outbox_capacity
+            .min(self.smallest_bound.unwrap_or(usize::MAX));
         config.max_connections = config.max_connections.max(2 * self.member_count);
         let mut senders = Senders {
             is_alone: self.senders.len() == 1,
-            unread: self.unread.into_iter().map(|index| (index, OnceLock::new())).collect(),
+            unread: self
+                .unread
+                .into_iter()
+                .map(|index| (index, OnceLock::new()))
+                .collect(),
             capacity: config.inbox_capacity,
             ..Senders::default()
         };
@@ -270,28 +319,41 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
         if is_bulk.is_some() && delivery.is_reliable() {
-            let message = format!("bulk messages may be dropped, but delivery is {delivery}: use relaxed delivery");
+            let message = format!(
+                "bulk messages may be dropped, but delivery is {delivery}: use relaxed delivery"
+            );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
         let mut versions = Versions::new::<K, M>(&config, upgrades);
         if options.limits.max_message > 0 {
             versions.own.max_message = options.limits.max_message.max(config.max_frame) as u64;
         }
-        let unread = UnreadBytes::new(options.limits.max_unread.filter(|_| !delivery.is_reliable()));
+        let unread = UnreadBytes::new(
+            options
+                .limits
+                .max_unread
+                .filter(|_| !delivery.is_reliable()),
+        );
 
         let book = peers.to_map();
         let routes = Arc::new(Routes::new::<M>(peers, local.clone(), log, options));
         routes.open_outboxes(&book, &config)?;
-        self.absent.into_iter().try_for_each(|index| routes.open_absent(index, &config))?;
+        self.absent
+            .into_iter()
+            .try_for_each(|index| routes.open_absent(index, &config))?;
 
         // The inboxes belong to the node's own endpoint.
         if process.is_some() {
             local.clear();
         }
-        let inbox = |index: K| open_inbox(&index, &config, routes.log()).map(|inbox| (index, inbox));
-        let inboxes: Vec<(K, Arc<Queue<M>>)> = local.into_iter().map(inbox).collect::<io::Result<_>>()?;
+        let inbox =
+            |index: K| open_inbox(&index, &config, routes.log()).map(|inbox| (index, inbox));
+        let inboxes: Vec<(K, Arc<Queue<M>>)> =
+            local.into_iter().map(inbox).collect::<io::Result<_>>()?;
         if !self.senders.is_empty() {
-            inboxes.iter().for_each(|(_, inbox)| inbox.separate_senders());
+            inboxes
+                .iter()
+                .for_each(|(_, inbox)| inbox.separate_senders());
         }
 
         Ok(Box::new(move || {
@@ -304,7 +366,10 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
                 session: host::unique()?,
                 process,
                 send_limit,
-                inboxes: inboxes.iter().map(|(index, inbox)| (wire::encode(index), inbox.clone() as _)).collect(),
+                inboxes: inboxes
+                    .iter()
+                    .map(|(index, inbox)| (wire::encode(index), inbox.clone() as _))
+                    .collect(),
                 links: Mutex::default(),
                 members: Arc::default(),
                 sessions: Mutex::default(),
@@ -324,9 +389,13 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
             routes.link(&book, &endpoint, &tasks);
             if let Some(listener) = listener {
                 listener.reserve_for(&endpoint.members);
-                tasks.lock().spawn(host::boxed_task(endpoint.clone().listen(listener)));
+                tasks
+                    .lock()
+                    .spawn(host::boxed_task(endpoint.clone().listen(listener)));
             }
-            let follow = routes.clone().follow(endpoint.clone(), Arc::downgrade(&tasks));
+            let follow = routes
+                .clone()
+                .follow(endpoint.clone(), Arc::downgrade(&tasks));
             tasks.lock().spawn(host::boxed_task(follow));
             Ok(Mailboxes::new(MailboxesInner {
                 inboxes,
@@ -354,15 +423,28 @@ fn open_inbox<K: Data, M: Message>(
     match log {
         None => Ok(Arc::new(Queue::measured(capacity, length))),
         Some(log) => log.claim::<M, _>(&format!("at {name}"), |store, recovered| {
-            let decoded = recovered.messages.into_iter().flat_map(|(sender, messages)| {
-                messages.into_iter().map(move |bytes| Some((sender, wire::decode(&bytes)?, bytes)))
-            });
+            let decoded = recovered
+                .messages
+                .into_iter()
+                .flat_map(|(sender, messages)| {
+                    messages
+                        .into_iter()
+                        .map(move |bytes| Some((sender, wire::decode(&bytes)?, bytes)))
+                });
             let other = || {
-                let message = format!("the log holds messages of another type for mailbox {name}: add a migration");
+                let message = format!(
+                    "the log holds messages of another type for mailbox {name}: add a migration"
+                );
                 io::Error::new(io::ErrorKind::InvalidData, message)
             };
             let messages: Vec<(_, M, _)> = decoded.collect::<Option<_>>().ok_or_else(other)?;
-            Ok(Queue::with_store(capacity, length, Some(store), recovered.taken, messages))
+            Ok(Queue::with_store(
+                capacity,
+                length,
+                Some(store),
+                recovered.taken,
+                messages,
+            ))
         }),
     }
 }

@@ -190,21 +190,40 @@ impl<'n> Connection<'n> {
             Err(reason) => return Err(handshake.refuse(&reason).await),
         };
         endpoint.wait_until_durable().await;
-        let points: Vec<ResumePoint> = session.sources.iter().map(|source| source.resume_point()).collect();
-        let window = endpoint.config.inbox_capacity.min(remote.outbox_capacity as usize) as u64;
+        let points: Vec<ResumePoint> = session
+            .sources
+            .iter()
+            .map(|source| source.resume_point())
+            .collect();
+        let window = endpoint
+            .config
+            .inbox_capacity
+            .min(remote.outbox_capacity as usize) as u64;
         let arrivals = number.map(|connection| {
-            Arrivals::new(Destination { endpoint, session: session.clone(), connection, sender: remote.sender() })
+            Arrivals::new(Destination {
+                endpoint,
+                session: session.clone(),
+                connection,
+                sender: remote.sender(),
+            })
         });
         let incoming = number.map(|number| ReceiveHalf::new(session, number, window, &points));
         let theirs = handshake.resume(points).await?;
         let outgoing = match send_guard {
-            Some((peer, send_guard)) => {
-                Some(SendHalf::resume(peer, send_guard, remote, handshake.max_message(), &theirs, translator)?)
-            }
+            Some((peer, send_guard)) => Some(SendHalf::resume(
+                peer,
+                send_guard,
+                remote,
+                handshake.max_message(),
+                &theirs,
+                translator,
+            )?),
             None => None,
         };
         let mut reader = handshake.reader;
-        reader.decoder_mut().set_max_frame_length(endpoint.config.max_frame);
+        reader
+            .decoder_mut()
+            .set_max_frame_length(endpoint.config.max_frame);
         Ok(Self {
             endpoint,
             reader,
@@ -274,7 +293,11 @@ impl<'n> Connection<'n> {
     /// Makes the connection's timers wake the current task when they expire. The waker is registered again only if it
     /// has changed, so most polls of the connection merely check whether a timer has expired.
     fn start_timers(&mut self, cx: &mut Context<'_>) {
-        if self.waker.as_ref().is_some_and(|waker| waker.will_wake(cx.waker())) {
+        if self
+            .waker
+            .as_ref()
+            .is_some_and(|waker| waker.will_wake(cx.waker()))
+        {
             return;
         }
         self.waker = Some(cx.waker().clone());
@@ -373,15 +396,24 @@ impl<'n> Connection<'n> {
     /// Sends a heartbeat if the connection has been idle, and fails if the peer has been silent for too long.
     fn poll_heartbeat(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
         while self.heartbeat_timer.is_elapsed() {
-            self.heartbeat_timer.reset(now() + self.endpoint.config.heartbeat);
+            self.heartbeat_timer
+                .reset(now() + self.endpoint.config.heartbeat);
             self.heartbeat_timer.wake(cx);
             // A large frame can take long to arrive, so progress within a frame counts as a sign of life.
             let partial_bytes = self.reader.read_buffer().len();
-            let received = std::mem::take(&mut self.received) || partial_bytes != self.partial_bytes;
+            let received =
+                std::mem::take(&mut self.received) || partial_bytes != self.partial_bytes;
             self.partial_bytes = partial_bytes;
-            self.silence = if received { Duration::ZERO } else { self.silence + self.endpoint.config.heartbeat };
+            self.silence = if received {
+                Duration::ZERO
+            } else {
+                self.silence + self.endpoint.config.heartbeat
+            };
             if self.silence > self.silence_limit {
-                let message = format!("peer has sent no message or heartbeat for {:?}", self.silence);
+                let message = format!(
+                    "peer has sent no message or heartbeat for {:?}",
+                    self.silence
+                );
                 return Err(io::Error::new(io::ErrorKind::TimedOut, message));
             }
             if !std::mem::take(&mut self.wrote) && self.out.is_empty() {
@@ -394,7 +426,12 @@ impl<'n> Connection<'n> {
 }
 
 impl ReceiveHalf {
-    fn new(session: Arc<ReceiverSession>, number: u64, window: u64, points: &[ResumePoint]) -> Self {
+    fn new(
+        session: Arc<ReceiverSession>,
+        number: u64,
+        window: u64,
+        points: &[ResumePoint],
+    ) -> Self {
         Self {
             acked: points.iter().map(|point| point.taken).collect(),
             ack_batch: (window / 4).max(1),
@@ -417,7 +454,11 @@ impl ReceiveHalf {
             return;
         }
         let is_overdue = self.timer_runs && self.timer.is_elapsed();
-        let due = self.ack_batch.min(if out.is_empty() { ACK_THRESHOLD } else { PIGGYBACK_THRESHOLD });
+        let due = self.ack_batch.min(if out.is_empty() {
+            ACK_THRESHOLD
+        } else {
+            PIGGYBACK_THRESHOLD
+        });
         let (mut is_delayed, mut blocked) = (false, None);
         let Self { session, acked, .. } = self;
         self.positions.retain(|position| {
@@ -425,7 +466,13 @@ impl ReceiveHalf {
             let (taken, barrier) = session.sources[*position as usize].ack_point();
             let unacked = taken.saturating_sub(*acked);
             if unacked >= due || (is_overdue && unacked > 0) {
-                wire::put(out, &Frame::Ack { mailbox: *position, sequence: taken });
+                wire::put(
+                    out,
+                    &Frame::Ack {
+                        mailbox: *position,
+                        sequence: taken,
+                    },
+                );
                 *acked = taken;
             }
             session.sources[*position as usize].record_acknowledged(*acked);
@@ -475,7 +522,11 @@ impl SendHalf {
                 Some(remote_position) => {
                     let refused = |reason| io::Error::new(io::ErrorKind::ConnectionRefused, reason);
                     outbox.check(points[remote_position]).map_err(refused)?;
-                    outbox.resume(points[remote_position], remote.max_frame as usize, max_message);
+                    outbox.resume(
+                        points[remote_position],
+                        remote.max_frame as usize,
+                        max_message,
+                    );
                 }
                 None => {
                     tracing::warn!(
@@ -486,22 +537,47 @@ impl SendHalf {
                     )
                 }
             }
-            remote_positions.push(remote_position.and_then(|remote_position| u32::try_from(remote_position).ok()));
+            remote_positions.push(
+                remote_position.and_then(|remote_position| u32::try_from(remote_position).ok()),
+            );
         }
         let positions = (0..peer.outboxes.len() as u32).collect();
         let window = u64::from(remote.window).max(1);
-        Ok(Self { peer, _send_guard: send_guard, remote_positions, window, translator, positions, flush: None })
+        Ok(Self {
+            peer,
+            _send_guard: send_guard,
+            remote_positions,
+            window,
+            translator,
+            positions,
+            flush: None,
+        })
     }
 
     /// Appends frames for queued messages to `out`. Returns `true` if more messages are ready than fit in one batch.
     fn write_frames(&mut self, out: &mut BytesMut, cx: &mut Context<'_>) -> bool {
         self.peer.notify.take_ready(&mut self.positions);
         let (mut more, mut blocked, had_room) = (false, None, out.len() < WRITE_BATCH);
-        let Self { peer, remote_positions, window, translator, .. } = self;
+        let Self {
+            peer,
+            remote_positions,
+            window,
+            translator,
+            ..
+        } = self;
         self.positions.retain(|position| {
-            let Some(remote_position) = remote_positions[*position as usize] else { return false };
-            let target = Target { to: remote_position, window: *window, translator: translator.as_ref() };
-            match peer.outboxes[*position as usize].1.write_frames(&target, WRITE_BATCH, out) {
+            let Some(remote_position) = remote_positions[*position as usize] else {
+                return false;
+            };
+            let target = Target {
+                to: remote_position,
+                window: *window,
+                translator: translator.as_ref(),
+            };
+            match peer.outboxes[*position as usize]
+                .1
+                .write_frames(&target, WRITE_BATCH, out)
+            {
                 SendStatus::Idle => return false,
                 SendStatus::More => more = true,
                 SendStatus::AwaitingFlush(marks) => blocked = Some(marks),
@@ -519,9 +595,15 @@ impl SendHalf {
     /// Handles the peer's acknowledgement of all messages up to `sequence` in one inbox. `mailbox` is an index into the
     /// peer's list of inboxes.
     fn on_ack(&mut self, mailbox: u32, sequence: u64) -> io::Result<()> {
-        let position = self.remote_positions.iter().position(|remote_position| *remote_position == Some(mailbox));
-        let unsent =
-            || violation(format!("peer acknowledged message {sequence} to inbox #{mailbox}, which was not sent"));
+        let position = self
+            .remote_positions
+            .iter()
+            .position(|remote_position| *remote_position == Some(mailbox));
+        let unsent = || {
+            violation(format!(
+                "peer acknowledged message {sequence} to inbox #{mailbox}, which was not sent"
+            ))
+        };
         let position = position.ok_or_else(unsent)?;
         let outbox: &Outbox = &self.peer.outboxes[position].1;
         if !outbox.has_sent(sequence) {

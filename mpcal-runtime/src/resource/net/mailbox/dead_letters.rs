@@ -34,7 +34,10 @@ fn received<M: Message>(
     link: &str,
     index: &impl Data,
 ) -> Vec<(String, M)> {
-    let messages = section.staged(inbox).map(|staged| inbox.received(staged)).unwrap_or_default();
+    let messages = section
+        .staged(inbox)
+        .map(|staged| inbox.received(staged))
+        .unwrap_or_default();
     let identify = |(origin, message)| {
         let key = wire::encode(&(link, index.to_value(), origin, &message));
         (format!("{:016x}", xxh3_64(&key)), message)
@@ -50,7 +53,9 @@ impl DeadLetters {
         inbox: &Arc<Queue<M>>,
         index: &impl Data,
     ) -> Option<(String, M)> {
-        received(section, inbox, &self.link, index).into_iter().find(|(id, _)| self.ids.contains(id))
+        received(section, inbox, &self.link, index)
+            .into_iter()
+            .find(|(id, _)| self.ids.contains(id))
     }
 
     /// Sets each dead letter aside once it is the oldest message of its sender.
@@ -70,7 +75,9 @@ impl DeadLetters {
                     }
                 }
                 Err(Abort::Fatal(error)) => {
-                    tracing::error!("cannot set a message aside, so it stays in its inbox: {error}");
+                    tracing::error!(
+                        "cannot set a message aside, so it stays in its inbox: {error}"
+                    );
                     return;
                 }
             }
@@ -86,7 +93,12 @@ impl DeadLetters {
         inbox.receive_from_any(section)?;
         let (id, message) = self.find(section, inbox, index).ok_or(Abort::Retry)?;
 
-        let text = format!("{}[{}] := {}\n", self.link, index.to_value(), message.to_value());
+        let text = format!(
+            "{}[{}] := {}\n",
+            self.link,
+            index.to_value(),
+            message.to_value()
+        );
         let directory = self.directory.display().to_string();
         let saved = self.save(&id, &text, &wire::encode(&message.to_value()));
         saved.map_err(|error| Error::Resource(format!("cannot write to {directory}: {error}")))?;
@@ -103,7 +115,10 @@ impl DeadLetters {
         disk.create_directory(&self.directory)?;
 
         for (extension, bytes) in [("txt", text.as_bytes()), ("bin", encoded)] {
-            let mut file = disk.open(&self.directory.join(format!("{id}.{extension}")), Access::Create)?;
+            let mut file = disk.open(
+                &self.directory.join(format!("{id}.{extension}")),
+                Access::Create,
+            )?;
             file.write_all(bytes)?;
             file.sync()?;
         }
@@ -116,7 +131,13 @@ impl DeadLetters {
 impl<K: Data, M: Data> Mailboxes<K, M> {
     /// Moves the messages with the given `ids` from the inboxes of the durable link `link` to files in `directory`.
     pub(crate) fn set_aside(&self, link: String, ids: Vec<String>, directory: PathBuf) {
-        let letters = self.inner.dead_letters.get_or_init(|| Arc::new(DeadLetters { link, ids, directory }));
+        let letters = self.inner.dead_letters.get_or_init(|| {
+            Arc::new(DeadLetters {
+                link,
+                ids,
+                directory,
+            })
+        });
         for (index, inbox) in &self.inner.inboxes {
             let watch = letters.clone().watch(index.clone(), inbox.clone());
             self.inner.tasks.lock().spawn(host::boxed_task(watch));
@@ -124,11 +145,18 @@ impl<K: Data, M: Data> Mailboxes<K, M> {
     }
 
     /// Returns the id and a description of each message that `section` has received from the durable link `link`.
-    pub(crate) fn describe_received(&self, section: &mut Section, link: &str) -> Vec<(String, String)> {
+    pub(crate) fn describe_received(
+        &self,
+        section: &mut Section,
+        link: &str,
+    ) -> Vec<(String, String)> {
         let mut described = Vec::new();
         for (index, inbox) in &self.inner.inboxes {
             for (id, message) in received(section, inbox, link, index) {
-                described.push((id, format!("{} from `{link}[{}]`", message.to_value(), index.to_value())));
+                described.push((
+                    id,
+                    format!("{} from `{link}[{}]`", message.to_value(), index.to_value()),
+                ));
             }
         }
         described

@@ -24,7 +24,9 @@ use super::versions::Versions;
 use super::wire::{self, PeerInfo};
 use super::MailboxConfig;
 use crate::base::error::panic_text;
-use crate::host::{self, sleep, timeout, HandshakeStage, Listener, Members, PendingHandshakes, Stream, Warnings};
+use crate::host::{
+    self, sleep, timeout, HandshakeStage, Listener, Members, PendingHandshakes, Stream, Warnings,
+};
 
 /// The reason for refusing a node that a peer's name leads to, but that is not that peer.
 const WRONG_NODE: &str =
@@ -90,7 +92,9 @@ impl Endpoint {
             if let Err(error) = self.connect_once(link, first_address, send_guard).await {
                 peer.connection_lost();
                 if error.kind() == io::ErrorKind::ConnectionRefused {
-                    peer.outboxes.iter().for_each(|(_, outbox)| outbox.record_refusal());
+                    peer.outboxes
+                        .iter()
+                        .for_each(|(_, outbox)| outbox.record_refusal());
                 }
 
                 tracing::debug!(address = %peer.address, %error, "cannot connect to a mailbox peer");
@@ -98,18 +102,33 @@ impl Endpoint {
                 first_address = first_address.wrapping_add(1);
             }
             // Reset the backoff only if messages got through, so that a connection that keeps breaking also backs off.
-            failures = if peer.progress() > before { 0 } else { (failures + 1).min(6) };
+            failures = if peer.progress() > before {
+                0
+            } else {
+                (failures + 1).min(6)
+            };
             sleep(self.config.reconnect_after * (1 << failures)).await;
         }
     }
 
     /// Connects to a peer and serves the connection until it breaks or the peer moves. Returns `Err` if connecting or
     /// [`serve`](Self::serve) fails.
-    async fn connect_once(&self, link: &Link, first_address: usize, send_guard: SendGuard) -> io::Result<()> {
+    async fn connect_once(
+        &self,
+        link: &Link,
+        first_address: usize,
+        send_guard: SendGuard,
+    ) -> io::Result<()> {
         let (peer, limit, start) = (&link.peer, self.config.handshake_timeout, host::now());
-        let too_slow =
-            |_| io::Error::new(io::ErrorKind::NotFound, "resolving its name timed out: check the DNS server");
-        let sockets = timeout(limit, peer.address.resolve()).await.map_err(too_slow)??;
+        let too_slow = |_| {
+            io::Error::new(
+                io::ErrorKind::NotFound,
+                "resolving its name timed out: check the DNS server",
+            )
+        };
+        let sockets = timeout(limit, peer.address.resolve())
+            .await
+            .map_err(too_slow)??;
         let connecting = peer.address.connect_resolved(sockets, first_address);
         let (stream, to) = timeout(limit.saturating_sub(host::now() - start), connecting).await??;
         let traffic = Arc::new(Traffic::default());
@@ -119,16 +138,21 @@ impl Endpoint {
                 let (reader, writer) = traffic.observe(halves);
                 let (role, channel) = (ConnectionRole::Connects, peer.address.channel_name());
                 let mut handshake =
-                    Handshake::begin(reader, writer, role, channel, &self.config, &self.versions).await?;
+                    Handshake::begin(reader, writer, role, channel, &self.config, &self.versions)
+                        .await?;
                 handshake.send_info(&self.info(true)).await?;
                 let remote = handshake.authenticate().await?;
                 // A stale name may lead to another node, whose traffic would hide from `moved_from` that it is wrong.
-                let hosts_none = !peer.outboxes.iter().any(|(index, _)| remote.mailboxes.contains(index));
+                let hosts_none = !peer
+                    .outboxes
+                    .iter()
+                    .any(|(index, _)| remote.mailboxes.contains(index));
                 if hosts_none && peer.address.socket_addr().is_none() {
                     return Err(handshake.refuse(WRONG_NODE).await);
                 }
                 handshake.warn_if_outdated(&peer.address);
-                Connection::establish(self, handshake, &remote, Some((peer.clone(), send_guard))).await
+                Connection::establish(self, handshake, &remote, Some((peer.clone(), send_guard)))
+                    .await
             })
             .await??;
             self.serve(connection, to).await
@@ -168,19 +192,30 @@ impl Endpoint {
             session: self.session,
             process: self.process,
             delivery: self.config.delivery,
-            incarnation: self.incarnations.as_ref().map(|incarnations| incarnations.own()),
+            incarnation: self
+                .incarnations
+                .as_ref()
+                .map(|incarnations| incarnations.own()),
             sends,
             heartbeat: u32::try_from(self.config.heartbeat.as_millis()).unwrap_or(u32::MAX),
             window: u32::try_from(self.config.inbox_capacity).unwrap_or(u32::MAX),
             outbox_capacity: u32::try_from(self.send_limit).unwrap_or(u32::MAX),
-            mailboxes: self.inboxes.iter().map(|(index, _)| index.clone()).collect(),
+            mailboxes: self
+                .inboxes
+                .iter()
+                .map(|(index, _)| index.clone())
+                .collect(),
         }
     }
 
     /// Checks that this node does not host too many mailboxes. The handshake lists all of them, and each handshake
     /// frame has a size limit.
     pub(super) fn check_size(&self) -> io::Result<()> {
-        let info_size = self.versions.write_info(&self.info(true), wire::VERSION).len() + wire::OVERHEAD;
+        let info_size = self
+            .versions
+            .write_info(&self.info(true), wire::VERSION)
+            .len()
+            + wire::OVERHEAD;
         let resume_size = self.inboxes.len() * wire::RESUME_POINT_SIZE;
         if info_size.max(resume_size) > self.config.max_frame.min(wire::MAX_HANDSHAKE_FRAME) {
             let (count, size) = (self.inboxes.len(), info_size.max(resume_size));
@@ -197,11 +232,25 @@ impl Endpoint {
 
     /// Warns about a connection error that the operator has to fix, such as a rejected handshake.
     fn warn(&self, error: &io::Error, peer: &dyn Display, is_member: bool) {
-        use io::ErrorKind::{ConnectionRefused, InvalidData, InvalidInput, NotFound, PermissionDenied, UnexpectedEof};
-        let kinds = [ConnectionRefused, InvalidData, InvalidInput, NotFound, PermissionDenied, UnexpectedEof];
+        use io::ErrorKind::{
+            ConnectionRefused, InvalidData, InvalidInput, NotFound, PermissionDenied, UnexpectedEof,
+        };
+        let kinds = [
+            ConnectionRefused,
+            InvalidData,
+            InvalidInput,
+            NotFound,
+            PermissionDenied,
+            UnexpectedEof,
+        ];
         if kinds.contains(&error.kind()) && error.get_ref().is_some() {
             let explained = transport::explain(error, &self.config);
-            self.warnings.warn("mailbox connection", peer, is_member, explained.as_ref().unwrap_or(error));
+            self.warnings.warn(
+                "mailbox connection",
+                peer,
+                is_member,
+                explained.as_ref().unwrap_or(error),
+            );
         }
     }
 
@@ -221,10 +270,17 @@ impl Endpoint {
                 }
             };
             while connections.try_join_next().is_some() {}
-            let (this, stage, channel) = (self.clone(), HandshakeStage::default(), listener.channel_name());
+            let (this, stage, channel) = (
+                self.clone(),
+                HandshakeStage::default(),
+                listener.channel_name(),
+            );
             let (reached, is_member) = (stage.clone(), self.members.recognizes(from.ip()));
             let task = connections.spawn(host::task(async move {
-                if let Err(error) = this.serve_accepted(stream, from, channel.as_deref(), &reached).await {
+                if let Err(error) = this
+                    .serve_accepted(stream, from, channel.as_deref(), &reached)
+                    .await
+                {
                     tracing::debug!(%from, %error, "inbound mailbox connection failed");
                     this.warn(&error, &from.ip(), is_member);
                 }
@@ -241,16 +297,28 @@ impl Endpoint {
         channel: Option<&str>,
         stage: &HandshakeStage,
     ) -> io::Result<()> {
-        let (limit, start, traffic) = (self.config.handshake_timeout, host::now(), Arc::new(Traffic::default()));
+        let (limit, start, traffic) = (
+            self.config.handshake_timeout,
+            host::now(),
+            Arc::new(Traffic::default()),
+        );
         let authenticated = timeout(limit, async {
             let halves = transport::accept(stream, from.ip(), &self.members, &self.config).await?;
             let (reader, writer) = traffic.observe(halves);
-            let mut handshake =
-                Handshake::begin(reader, writer, ConnectionRole::Accepts, channel, &self.config, &self.versions)
-                    .await?;
+            let mut handshake = Handshake::begin(
+                reader,
+                writer,
+                ConnectionRole::Accepts,
+                channel,
+                &self.config,
+                &self.versions,
+            )
+            .await?;
             stage.mark_hello_received();
             let remote = handshake.authenticate().await?;
-            let Some(permit) = ConnectionPermit::acquire(&self.accepted, self.config.max_connections) else {
+            let Some(permit) =
+                ConnectionPermit::acquire(&self.accepted, self.config.max_connections)
+            else {
                 let limit = self.config.max_connections;
                 let reason =
                     format!("the accepting node is at its limit of {limit} connections: raise `max_connections`");
@@ -264,14 +332,18 @@ impl Endpoint {
         let send_guard = link.as_ref().map(|link| link.peer.clone()).zip(send_guard);
         let served = async {
             let established = timeout(limit.saturating_sub(host::now() - start), async {
-                handshake.send_info(&self.info(send_guard.is_some())).await?;
+                handshake
+                    .send_info(&self.info(send_guard.is_some()))
+                    .await?;
                 Connection::establish(self, handshake, &remote, send_guard).await
             });
             let connection = established.await??;
             stage.mark_complete();
             self.serve(connection, from).await
         };
-        let Some(link) = link else { return served.await };
+        let Some(link) = link else {
+            return served.await;
+        };
         tokio::select! {
             biased;
             () = link.closed() => Ok(()),
@@ -285,7 +357,10 @@ impl Endpoint {
     /// On success, returns the peer's session, which is this node's record of the messages received from the peer. If
     /// the peer will send messages, also returns a serial number for the new connection. From then on, the peer's older
     /// connections may not deliver messages.
-    pub(super) fn admit(&self, remote: &PeerInfo) -> Result<(Arc<ReceiverSession>, Option<u64>), String> {
+    pub(super) fn admit(
+        &self,
+        remote: &PeerInfo,
+    ) -> Result<(Arc<ReceiverSession>, Option<u64>), String> {
         let mut sessions = self.sessions.lock();
         let sender = match (&self.incarnations, remote.incarnation) {
             (None, _) => remote.session,
@@ -294,14 +369,25 @@ impl Endpoint {
                 incarnation.identity
             }
             (Some(_), None) => {
-                return Err("handshake failed: a node with durable mailboxes sent no incarnation".to_owned())
+                return Err(
+                    "handshake failed: a node with durable mailboxes sent no incarnation"
+                        .to_owned(),
+                )
             }
         };
         let is_durable = self.incarnations.is_some();
-        let taken = self.inboxes.iter().map(|(_, inbox)| if is_durable { inbox.watermark(sender) } else { 0 });
+        let taken = self.inboxes.iter().map(|(_, inbox)| {
+            if is_durable {
+                inbox.watermark(sender)
+            } else {
+                0
+            }
+        });
         let session = sessions
             .get(sender, taken, &self.message_count)
-            .ok_or_else(|| format!("too many senders: a node can track at most {MAX_SESSIONS} active sessions"))?;
+            .ok_or_else(|| {
+                format!("too many senders: a node can track at most {MAX_SESSIONS} active sessions")
+            })?;
         let number = remote.sends.then(|| session.connect());
         Ok((session, number))
     }
@@ -327,7 +413,11 @@ impl Endpoint {
     fn claim_return_path(&self, remote: &PeerInfo, from: IpAddr) -> Option<(Arc<Link>, SendGuard)> {
         let is_theirs = |link: &&Arc<Link>| {
             self.members.is_at(&link.peer.address, from)
-                && link.peer.outboxes.iter().all(|(index, _)| remote.mailboxes.contains(index))
+                && link
+                    .peer
+                    .outboxes
+                    .iter()
+                    .all(|(index, _)| remote.mailboxes.contains(index))
         };
         let links = self.links.lock();
         let link = links.iter().find(is_theirs)?;

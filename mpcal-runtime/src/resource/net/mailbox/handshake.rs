@@ -67,7 +67,10 @@ impl<'c> Handshake<'c> {
         config: &'c MailboxConfig,
         versions: &'c Versions,
     ) -> io::Result<Self> {
-        let reader = FramedRead::new(reader, wire::codec(config.max_frame.min(wire::MAX_HANDSHAKE_FRAME)));
+        let reader = FramedRead::new(
+            reader,
+            wire::codec(config.max_frame.min(wire::MAX_HANDSHAKE_FRAME)),
+        );
         let mut nonce: Nonce = crate::host::random_bytes()?;
         nonce[..wire::NONCE_MARKER.len()].copy_from_slice(&wire::NONCE_MARKER);
         let (version, nonces) = (wire::VERSION, [nonce; 2]);
@@ -86,20 +89,35 @@ impl<'c> Handshake<'c> {
         };
         if role == ConnectionRole::Connects {
             let epoch = this.secret().epoch();
-            this.send(&Frame::Hello { magic: wire::MAGIC, nonce, epoch }).await?;
+            this.send(&Frame::Hello {
+                magic: wire::MAGIC,
+                nonce,
+                epoch,
+            })
+            .await?;
         }
         let answer = this.receive().await?;
-        this.nonces[1] = match (wire::read(&answer), role) {
-            (Some(Frame::Challenge { nonce }), ConnectionRole::Connects) => nonce,
-            (Some(Frame::Hello { magic: wire::MAGIC, nonce, epoch }), ConnectionRole::Accepts) => {
-                if epoch != this.secret().epoch() {
-                    return Err(this.refuse(OTHER_EPOCH).await);
+        this.nonces[1] =
+            match (wire::read(&answer), role) {
+                (Some(Frame::Challenge { nonce }), ConnectionRole::Connects) => nonce,
+                (
+                    Some(Frame::Hello {
+                        magic: wire::MAGIC,
+                        nonce,
+                        epoch,
+                    }),
+                    ConnectionRole::Accepts,
+                ) => {
+                    if epoch != this.secret().epoch() {
+                        return Err(this.refuse(OTHER_EPOCH).await);
+                    }
+                    nonce
                 }
-                nonce
-            }
-            (Some(Frame::Refused { reason }), _) => return Err(refused(reason)),
-            _ => return Err(violation("handshake failed: peer does not use the mailbox protocol: check its address")),
-        };
+                (Some(Frame::Refused { reason }), _) => return Err(refused(reason)),
+                _ => return Err(violation(
+                    "handshake failed: peer does not use the mailbox protocol: check its address",
+                )),
+            };
         if !this.nonces[1].starts_with(&wire::NONCE_MARKER) {
             this.version = wire::VERSION_5;
         }
@@ -128,8 +146,11 @@ impl<'c> Handshake<'c> {
             Some(Frame::Refused { reason }) => return Err(refused(reason)),
             _ => return Err(violation("handshake failed: expected a PeerInfo frame")),
         };
-        let other =
-            if self.role == ConnectionRole::Connects { ConnectionRole::Accepts } else { ConnectionRole::Connects };
+        let other = if self.role == ConnectionRole::Connects {
+            ConnectionRole::Accepts
+        } else {
+            ConnectionRole::Connects
+        };
         if !self.secret().verify(&self.mac_input(other, info), &mac) {
             let message = "peer failed authentication with this cluster's secret: give all nodes the same secret";
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
@@ -164,7 +185,10 @@ impl<'c> Handshake<'c> {
         let is_listed = self.version == wire::VERSION_5
             && self.role == ConnectionRole::Connects
             && remote.model.model != self.config.model.model;
-        if let (false, Err(reason)) = (is_listed, self.versions.check_model(self.config, remote, versions)) {
+        if let (false, Err(reason)) = (
+            is_listed,
+            self.versions.check_model(self.config, remote, versions),
+        ) {
             return Some(reason);
         }
         let (ours, theirs) = (self.config.delivery, remote.delivery);
@@ -175,13 +199,18 @@ impl<'c> Handshake<'c> {
     /// Switches both directions to authenticated records, if both nodes have sent their [`PeerInfo`] and one of them
     /// asks for it.
     fn authenticate_frames(&mut self) {
-        let (Some(ours), Some((theirs, peer))) = (&self.sent_info, &self.received_info) else { return };
+        let (Some(ours), Some((theirs, peer))) = (&self.sent_info, &self.received_info) else {
+            return;
+        };
         if self.version == wire::VERSION_5 || !(self.versions.own.wants_macs || peer.wants_macs) {
             return;
         }
         let [first_nonce, second_nonce] = self.by_role([&self.nonces[0], &self.nonces[1]]);
         let [first_info, second_info] = self.by_role([ours, theirs]);
-        let keys = self.secret().frame_keys("mpcal mailboxes 6", &[first_nonce, second_nonce, first_info, second_info]);
+        let keys = self.secret().frame_keys(
+            "mpcal mailboxes 6",
+            &[first_nonce, second_nonce, first_info, second_info],
+        );
         let [sending, receiving] = self.by_role(keys);
         let buffered = self.reader.read_buffer_mut().split();
         let reader = std::mem::replace(self.reader.get_mut(), Box::new(tokio::io::empty()));
@@ -202,9 +231,15 @@ impl<'c> Handshake<'c> {
     ///
     /// Returns `None` if messages need no translation. A type without a schema is assumed to equal the peer's.
     pub(super) async fn resolve_schemas(&mut self) -> io::Result<Option<Translator>> {
-        let theirs = self.received_info.as_ref().and_then(|(_, peer)| peer.fingerprint);
-        let differs = |ours: &&MessageSchema| theirs.is_some_and(|theirs| theirs != ours.fingerprint);
-        let Some(ours) = self.versions.schema.as_ref().filter(differs) else { return Ok(None) };
+        let theirs = self
+            .received_info
+            .as_ref()
+            .and_then(|(_, peer)| peer.fingerprint);
+        let differs =
+            |ours: &&MessageSchema| theirs.is_some_and(|theirs| theirs != ours.fingerprint);
+        let Some(ours) = self.versions.schema.as_ref().filter(differs) else {
+            return Ok(None);
+        };
         if ours.encoded.len() > MAX_SCHEMA {
             let reason = format!(
                 "the message types differ, and a schema exceeds {MAX_SCHEMA} bytes: stop all nodes for this upgrade"
@@ -212,9 +247,13 @@ impl<'c> Handshake<'c> {
             return Err(self.refuse(&reason).await);
         }
         let limit = self.reader.decoder().max_frame_length();
-        self.reader.decoder_mut().set_max_frame_length(MAX_SCHEMA + wire::OVERHEAD);
+        self.reader
+            .decoder_mut()
+            .set_max_frame_length(MAX_SCHEMA + wire::OVERHEAD);
         // The nodes take turns, because two large writes could block each other.
-        let own_frame = Frame::Schema { schema: &ours.encoded };
+        let own_frame = Frame::Schema {
+            schema: &ours.encoded,
+        };
         if self.role == ConnectionRole::Accepts {
             self.send(&own_frame).await?;
         }
@@ -236,13 +275,19 @@ impl<'c> Handshake<'c> {
 
     /// Returns the size in bytes of the largest message that the peer accepts in chunks, or 0 if it accepts no chunks.
     pub(super) fn max_message(&self) -> usize {
-        self.received_info.as_ref().map_or(0, |(_, peer)| usize::try_from(peer.max_message).unwrap_or(usize::MAX))
+        self.received_info.as_ref().map_or(0, |(_, peer)| {
+            usize::try_from(peer.max_message).unwrap_or(usize::MAX)
+        })
     }
 
     /// Logs a warning if the connection with `peer` uses wire version 5.
     pub(super) fn warn_if_outdated(&self, peer: &dyn std::fmt::Display) {
         if self.version == wire::VERSION_5 {
-            let risk = if self.versions.own.wants_macs { ", so its frames are not authenticated" } else { "" };
+            let risk = if self.versions.own.wants_macs {
+                ", so its frames are not authenticated"
+            } else {
+                ""
+            };
             log_warning(&format!(
                 "mailbox connection with {peer} uses wire version 5{risk}: upgrade that node, then remove `allow_wire_5`"
             ));
@@ -251,7 +296,10 @@ impl<'c> Handshake<'c> {
 
     /// Exchanges resume points with the peer: sends `points` for the local inboxes, and returns the points of the
     /// peer's inboxes. A resume point tells the sender which messages an inbox has already received and consumed.
-    pub(super) async fn resume(&mut self, points: Vec<ResumePoint>) -> io::Result<Vec<ResumePoint>> {
+    pub(super) async fn resume(
+        &mut self,
+        points: Vec<ResumePoint>,
+    ) -> io::Result<Vec<ResumePoint>> {
         self.send(&Frame::Resume { points }).await?;
         let frame = self.receive().await?;
         match wire::read(&frame) {
@@ -276,12 +324,19 @@ impl<'c> Handshake<'c> {
     /// lists the channel, the role, the connecting node's nonce, the accepting node's nonce and `info`.
     fn mac_input<'p>(&'p self, role: ConnectionRole, info: &'p [u8]) -> [&'p [u8]; 5] {
         let [first, second] = self.by_role([&self.nonces[0], &self.nonces[1]]);
-        let role: &[u8] = if role == ConnectionRole::Connects { b"connects" } else { b"accepts " };
+        let role: &[u8] = if role == ConnectionRole::Connects {
+            b"connects"
+        } else {
+            b"accepts "
+        };
         [self.channel.as_slice(), role, first, second, info]
     }
 
     fn secret(&self) -> Secret {
-        self.config.secret.clone().unwrap_or_else(|| Secret::new([]))
+        self.config
+            .secret
+            .clone()
+            .unwrap_or_else(|| Secret::new([]))
     }
 
     async fn send(&mut self, frame: &Frame<'_>) -> io::Result<()> {
@@ -320,8 +375,15 @@ async fn write(writer: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Resu
 
 /// Converts a peer's refusal into an error. The reason is untrusted, so it is sanitized and truncated for the log.
 fn refused(reason: &str) -> io::Error {
-    let reason: String = reason.chars().filter(|c| !c.is_control()).take(200).collect();
-    io::Error::new(io::ErrorKind::ConnectionRefused, format!("peer refused the connection: {reason}"))
+    let reason: String = reason
+        .chars()
+        .filter(|c| !c.is_control())
+        .take(200)
+        .collect();
+    io::Error::new(
+        io::ErrorKind::ConnectionRefused,
+        format!("peer refused the connection: {reason}"),
+    )
 }
 
 #[cfg(test)]
@@ -334,12 +396,20 @@ mod tests {
     async fn begin_both(connects: Secret, accepts: Secret) -> [io::Result<()>; 2] {
         let (near, far) = tokio::io::duplex(1 << 16);
         let side = |end, role, secret| async move {
-            let config = MailboxConfig { secret: Some(secret), ..MailboxConfig::default() };
+            let config = MailboxConfig {
+                secret: Some(secret),
+                ..MailboxConfig::default()
+            };
             let (reader, writer) = Stream::new(end).into_split();
             let versions = Versions::new::<i64, i64>(&config, Default::default());
-            Handshake::begin(reader, writer, role, None, &config, &versions).await.map(|_| ())
+            Handshake::begin(reader, writer, role, None, &config, &versions)
+                .await
+                .map(|_| ())
         };
-        let (near, far) = (side(near, ConnectionRole::Connects, connects), side(far, ConnectionRole::Accepts, accepts));
+        let (near, far) = (
+            side(near, ConnectionRole::Connects, connects),
+            side(far, ConnectionRole::Accepts, accepts),
+        );
         let (near, far) = tokio::join!(near, far);
         [near, far]
     }
@@ -355,9 +425,17 @@ mod tests {
                     io::ErrorKind::ConnectionRefused,
                     "errors of this kind are logged as warnings"
                 );
-                assert!(error.to_string().contains("give all nodes the latest secret"), "{error}");
+                assert!(
+                    error
+                        .to_string()
+                        .contains("give all nodes the latest secret"),
+                    "{error}"
+                );
             }
         }
-        assert!(begin_both(secret(2), secret(2)).await.iter().all(Result::is_ok));
+        assert!(begin_both(secret(2), secret(2))
+            .await
+            .iter()
+            .all(Result::is_ok));
     }
 }

@@ -62,10 +62,20 @@ impl<M: Message> Inbox for Queue<M> {
     }
 
     fn accept(&self, content: Content<'_>, envelope: &Envelope<'_>) -> io::Result<()> {
-        let Envelope { config, session, connection, sender, position, sequence, charge } = *envelope;
+        let Envelope {
+            config,
+            session,
+            connection,
+            sender,
+            position,
+            sequence,
+            charge,
+        } = *envelope;
         let message: M = match content {
             Content::Encoded(payload) => decode(payload)?,
-            Content::Decoded(message) => *message.downcast().expect("an inbox decodes its own type"),
+            Content::Decoded(message) => {
+                *message.downcast().expect("an inbox decodes its own type")
+            }
         };
         let source = &session.sources[position];
         let Some(sequence) = sequence.filter(|_| config.delivery.is_reliable()) else {
@@ -73,7 +83,13 @@ impl<M: Message> Inbox for Queue<M> {
             session.if_current(connection, |_| {
                 sequence.is_none_or(|sequence| source.arrive_relaxed(sequence))
                     && self
-                        .try_push_from(message, sender, sequence.unwrap_or(0), charge.origin(), config.max_messages)
+                        .try_push_from(
+                            message,
+                            sender,
+                            sequence.unwrap_or(0),
+                            charge.origin(),
+                            config.max_messages,
+                        )
                         .is_ok()
             });
             return Ok(());
@@ -94,19 +110,21 @@ fn decode<M: Message>(payload: &[u8]) -> io::Result<M> {
 }
 
 fn undecodable(expected: &str) -> io::Error {
-    violation(format!("cannot decode a message as `{expected}`: build both nodes with the same message type"))
+    violation(format!(
+        "cannot decode a message as `{expected}`: build both nodes with the same message type"
+    ))
 }
 
 /// Fails if the arrival of the message `sequence` violates the protocol. `None` stands for a superseded connection.
 fn check(arrival: Option<Arrival>, sequence: u64) -> io::Result<()> {
     match arrival {
         Some(Arrival::Next | Arrival::Duplicate) => Ok(()),
-        Some(Arrival::OutOfOrder { expected }) => {
-            Err(violation(format!("out-of-order message: expected sequence number {expected}, got {sequence}")))
-        }
-        Some(Arrival::WindowExceeded { window }) => {
-            Err(violation(format!("peer exceeded its send window of {window} messages")))
-        }
+        Some(Arrival::OutOfOrder { expected }) => Err(violation(format!(
+            "out-of-order message: expected sequence number {expected}, got {sequence}"
+        ))),
+        Some(Arrival::WindowExceeded { window }) => Err(violation(format!(
+            "peer exceeded its send window of {window} messages"
+        ))),
         None => Err(violation(SUPERSEDED)),
     }
 }

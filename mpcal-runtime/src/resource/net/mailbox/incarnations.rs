@@ -17,7 +17,9 @@ use serde::{Deserialize, Serialize};
 
 use super::persistence::MailboxWal;
 use crate::txn::cell::CellHeader;
-use crate::wal::{name_in_use, ChangeEmitter, Entry, FlushBarrier, LoggedResource, ResourceContent, Wal};
+use crate::wal::{
+    name_in_use, ChangeEmitter, Entry, FlushBarrier, LoggedResource, ResourceContent, Wal,
+};
 
 /// The maximum number of peers for which a node stores a restart counter (epoch). The limit keeps these counters from
 /// filling the disk.
@@ -69,20 +71,35 @@ impl Incarnations {
     /// [`flush_barrier`](Self::flush_barrier).
     pub(super) fn next(log: &MailboxWal) -> io::Result<Arc<Self>> {
         let other = || {
-            let message = format!("log entry `{}` does not hold durable mailboxes: use another name", log.name);
+            let message = format!(
+                "log entry `{}` does not hold durable mailboxes: use another name",
+                log.name
+            );
             io::Error::new(io::ErrorKind::InvalidData, message)
         };
         let (this, is_new) = log.wal.claim(&log.prefix(), |content| {
             let mut table = match content {
                 Some(content) => content.value().ok_or_else(other)?,
                 None => {
-                    let own = Incarnation { identity: crate::host::unique()?.max(1), epoch: 0 };
-                    EpochTable { own, others: BTreeMap::new() }
+                    let own = Incarnation {
+                        identity: crate::host::unique()?.max(1),
+                        epoch: 0,
+                    };
+                    EpochTable {
+                        own,
+                        others: BTreeMap::new(),
+                    }
                 }
             };
             table.own.epoch += 1;
             let (core, wal, name) = (CellHeader::new(), log.wal.clone(), log.prefix().into());
-            Ok(Arc::new(Self { core, wal, name, table: Mutex::new(table), processes: Mutex::default() }))
+            Ok(Arc::new(Self {
+                core,
+                wal,
+                name,
+                table: Mutex::new(table),
+                processes: Mutex::default(),
+            }))
         })?;
         if !is_new {
             return Err(name_in_use(&log.name));
@@ -115,9 +132,16 @@ impl Incarnations {
         let (mut table, mut processes) = (self.table.lock(), self.processes.lock());
         let known = table.others.get(&them.identity).copied();
         if them.identity == table.own.identity {
-            return Err(format!("both nodes use copies of log {:016x}: give each node its own log", them.identity));
+            return Err(format!(
+                "both nodes use copies of log {:016x}: give each node its own log",
+                them.identity
+            ));
         }
-        let is_other = || processes.get(&them.identity).is_some_and(|known| *known != process);
+        let is_other = || {
+            processes
+                .get(&them.identity)
+                .is_some_and(|known| *known != process)
+        };
         if known.is_some_and(|known| known > them.epoch || (known == them.epoch && is_other())) {
             return Err(format!(
                 "stale node: log {:016x} is at epoch {}, but another process has connected with it at epoch {}: \
@@ -128,7 +152,9 @@ impl Incarnations {
             ));
         }
         if known.is_none() && table.others.len() >= MAX_SENDERS {
-            return Err(format!("too many senders: durable mailboxes can track at most {MAX_SENDERS} peer logs"));
+            return Err(format!(
+                "too many senders: durable mailboxes can track at most {MAX_SENDERS} peer logs"
+            ));
         }
         processes.insert(them.identity, process);
         if known != Some(them.epoch) {
@@ -162,7 +188,8 @@ impl LoggedResource for Incarnations {
 
 impl Drop for Incarnations {
     fn drop(&mut self) {
-        self.wal.release(&self.name, || Some(ResourceContent::whole(&self.entry())));
+        self.wal
+            .release(&self.name, || Some(ResourceContent::whole(&self.entry())));
     }
 }
 
@@ -175,10 +202,24 @@ mod tests {
     fn stale_incarnation_is_refused() {
         let directory = tempfile::tempdir().unwrap();
         let wal = Wal::open(directory.path().join("wal"), &WalConfig::default()).unwrap();
-        let ours = Incarnations::next(&MailboxWal { wal, name: "net".to_owned(), process: None }).unwrap();
-        let admit = |epoch, process| ours.admit(Incarnation { identity: 1, epoch }, process).is_ok();
-        assert!(admit(2, 10) && admit(2, 10), "the same process may reconnect");
-        assert!(!admit(2, 11), "a second process with the same epoch is refused");
+        let ours = Incarnations::next(&MailboxWal {
+            wal,
+            name: "net".to_owned(),
+            process: None,
+        })
+        .unwrap();
+        let admit = |epoch, process| {
+            ours.admit(Incarnation { identity: 1, epoch }, process)
+                .is_ok()
+        };
+        assert!(
+            admit(2, 10) && admit(2, 10),
+            "the same process may reconnect"
+        );
+        assert!(
+            !admit(2, 11),
+            "a second process with the same epoch is refused"
+        );
         assert!(!admit(1, 12), "an older epoch is refused");
         assert!(admit(3, 13) && !admit(2, 10));
     }

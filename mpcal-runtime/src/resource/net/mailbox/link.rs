@@ -28,7 +28,11 @@ pub(super) struct Link {
 
 impl Link {
     pub(super) fn new(peer: Peer) -> Self {
-        Self { peer: Arc::new(peer), is_closed: AtomicBool::new(false), closing: Waiters::default() }
+        Self {
+            peer: Arc::new(peer),
+            is_closed: AtomicBool::new(false),
+            closing: Waiters::default(),
+        }
     }
 
     /// Ends the link's connections, and waits until none of them can use the outboxes any more.
@@ -40,7 +44,9 @@ impl Link {
 
     /// Waits until [`close`](Self::close) is called.
     pub(super) async fn closed(&self) {
-        self.closing.until(|| self.is_closed.load(Ordering::SeqCst).then_some(())).await;
+        self.closing
+            .until(|| self.is_closed.load(Ordering::SeqCst).then_some(()))
+            .await;
     }
 
     /// Waits until a connection with `ip` is silent and the peer's name no longer resolves to `ip`.
@@ -74,15 +80,25 @@ pub(super) struct Traffic {
 
 impl Traffic {
     /// Wraps the halves of a connection, so that they record their traffic here.
-    pub(super) fn observe(self: &Arc<Self>, (reader, writer): (Reader, Writer)) -> (Reader, Writer) {
-        (Box::new(Observed(reader, self.clone())), Box::new(Observed(writer, self.clone())))
+    pub(super) fn observe(
+        self: &Arc<Self>,
+        (reader, writer): (Reader, Writer),
+    ) -> (Reader, Writer) {
+        (
+            Box::new(Observed(reader, self.clone())),
+            Box::new(Observed(writer, self.clone())),
+        )
     }
 }
 
 struct Observed<T>(T, Arc<Traffic>);
 
 impl AsyncRead for Observed<Reader> {
-    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         let polled = Pin::new(&mut self.0).poll_read(cx, buffer);
         if polled.is_ready() {
             self.1.has_received.store(true, Ordering::Relaxed);
@@ -92,7 +108,11 @@ impl AsyncRead for Observed<Reader> {
 }
 
 impl AsyncWrite for Observed<Writer> {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         if !self.1.has_sent.load(Ordering::Relaxed) {
             self.1.has_sent.store(true, Ordering::Relaxed);
             self.1.sent.notify_one();

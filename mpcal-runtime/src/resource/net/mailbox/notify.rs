@@ -30,7 +30,10 @@ struct ReadyList {
 impl MailboxNotify {
     /// Creates a notifier for a list of mailboxes. `positions` is the length of that list.
     pub(super) fn new(positions: usize) -> Self {
-        let ready = Mutex::new(ReadyList { positions: Vec::new(), is_listed: vec![false; positions] });
+        let ready = Mutex::new(ReadyList {
+            positions: Vec::new(),
+            is_listed: vec![false; positions],
+        });
         Self {
             ready,
             connection: AtomicWaker::new(),
@@ -67,7 +70,8 @@ impl MailboxNotify {
 
     /// Returns `true` if [`request_reconnect`](Self::request_reconnect) was called since the last call.
     pub(super) fn take_reconnect_request(&self) -> bool {
-        self.wants_reconnect.load(Ordering::SeqCst) && self.wants_reconnect.swap(false, Ordering::SeqCst)
+        self.wants_reconnect.load(Ordering::SeqCst)
+            && self.wants_reconnect.swap(false, Ordering::SeqCst)
     }
 
     /// Registers the connection's task to be woken when a mailbox has messages to send or to acknowledge. Replaces any

@@ -16,7 +16,9 @@ pub(crate) use self::draining::DrainGoal;
 pub(super) use self::sending::{SendStatus, Target};
 use super::notify::MailboxNotify;
 use super::payload::{encoder, BulkStage, ByteLimits, Payload, Transfer, LARGE};
-use super::persistence::{MailboxStore, RecoveredMailbox, StoredMessages, Watermarks, LOCAL_SENDER};
+use super::persistence::{
+    MailboxStore, RecoveredMailbox, StoredMessages, Watermarks, LOCAL_SENDER,
+};
 use super::wire;
 use super::{Delivery, MailboxConfig, Message};
 use crate::base::error::{Abort, Error, StepResult};
@@ -130,7 +132,12 @@ impl Outbox {
             capacity: config.outbox_capacity.max(1),
             max_frame: config.max_frame,
             limits,
-            max_message: AtomicUsize::new(config.max_frame.saturating_sub(wire::OVERHEAD).max(limits.max_message)),
+            max_message: AtomicUsize::new(
+                config
+                    .max_frame
+                    .saturating_sub(wire::OVERHEAD)
+                    .max(limits.max_message),
+            ),
             length: measure::outbox(name.clone()),
             name,
             delivery: config.delivery,
@@ -163,7 +170,11 @@ impl Outbox {
             return Err(self.too_large(size));
         }
         if length + staged.messages.len() >= self.capacity.min(bound) || is_heavy {
-            return if self.delivery.is_reliable() { Err(Abort::Retry) } else { Ok(()) };
+            return if self.delivery.is_reliable() {
+                Err(Abort::Retry)
+            } else {
+                Ok(())
+            };
         }
         if is_bulk {
             staged.messages.push(Payload::Bulk(encoder(message)));
@@ -172,17 +183,22 @@ impl Outbox {
         let most = self.max_message.load(Ordering::Relaxed);
         let is_reliable = self.delivery.is_reliable();
         let limit = if is_reliable { usize::MAX } else { LARGE };
-        staged.messages.push(match wire::encode_bounded(message, limit) {
-            Some(encoded) if is_reliable && encoded.len() > most => {
-                return Err(self.too_large(encoded.len()));
-            }
-            Some(encoded) => Payload::Ready(encoded.into()),
-            None if is_reliable => {
-                let text = format!("cannot encode a message to mailbox {}: check its `Serialize` impl", self.name);
-                return Err(Error::Resource(text).into());
-            }
-            None => Payload::Large(encoder(message)),
-        });
+        staged
+            .messages
+            .push(match wire::encode_bounded(message, limit) {
+                Some(encoded) if is_reliable && encoded.len() > most => {
+                    return Err(self.too_large(encoded.len()));
+                }
+                Some(encoded) => Payload::Ready(encoded.into()),
+                None if is_reliable => {
+                    let text = format!(
+                        "cannot encode a message to mailbox {}: check its `Serialize` impl",
+                        self.name
+                    );
+                    return Err(Error::Resource(text).into());
+                }
+                None => Payload::Large(encoder(message)),
+            });
         Ok(())
     }
 
@@ -208,7 +224,13 @@ impl Outbox {
 
     /// Returns `true` if the messages in `queue` exceed the limit in bytes.
     fn is_heavy(&self, queue: &SendQueue) -> bool {
-        let queued = || queue.messages.iter().map(|(payload, _)| payload.size()).sum::<usize>();
+        let queued = || {
+            queue
+                .messages
+                .iter()
+                .map(|(payload, _)| payload.size())
+                .sum::<usize>()
+        };
         self.limits.max_queued.is_some_and(|most| queued() > most)
     }
 
@@ -222,7 +244,9 @@ impl Outbox {
             if is_full || encoded.len() > self.max_message.load(Ordering::Relaxed) {
                 return false;
             }
-            queue.messages.push_back((Payload::Ready(encoded.into()), marks.clone()));
+            queue
+                .messages
+                .push_back((Payload::Ready(encoded.into()), marks.clone()));
             self.length.set(queue.messages.len() as f64);
         }
         self.mark_ready();
@@ -264,7 +288,10 @@ impl Outbox {
     /// receiver's maximum frame size in bytes, and `max_message` is its limit on a message in chunks, or 0.
     pub(super) fn resume(&self, known: wire::ResumePoint, max_frame: usize, max_message: usize) {
         let max_payload = self.max_frame.min(max_frame).saturating_sub(wire::OVERHEAD);
-        self.max_message.store(max_payload.max(max_message.min(self.limits.max_message)), Ordering::Relaxed);
+        self.max_message.store(
+            max_payload.max(max_message.min(self.limits.max_message)),
+            Ordering::Relaxed,
+        );
         self.record_connection(known.arrived);
         let sent = self.queue.lock().next - 1;
         self.acknowledge(known.taken.min(sent));
@@ -288,7 +315,10 @@ impl Outbox {
     /// Removes all messages up to and including `sequence`, and wakes the critical sections that wait for space.
     pub(super) fn acknowledge(&self, sequence: u64) {
         let mut queue = self.queue.lock();
-        let count = sequence.saturating_add(1).saturating_sub(queue.first).min(queue.messages.len() as u64);
+        let count = sequence
+            .saturating_add(1)
+            .saturating_sub(queue.first)
+            .min(queue.messages.len() as u64);
         queue.messages.drain(..count as usize);
         queue.first += count;
         queue.completed += count;
@@ -356,8 +386,15 @@ impl Outbox {
     /// Returns the outbox's durable state: the last acknowledged sequence number and the queued messages.
     fn content(&self) -> (Watermarks, StoredMessages) {
         let queue = self.queue.lock();
-        let messages = queue.messages.iter().filter_map(|(message, _)| message.ready().cloned()).collect();
-        (Watermarks::from([(LOCAL_SENDER, queue.first - 1)]), StoredMessages::from([(LOCAL_SENDER, messages)]))
+        let messages = queue
+            .messages
+            .iter()
+            .filter_map(|(message, _)| message.ready().cloned())
+            .collect();
+        (
+            Watermarks::from([(LOCAL_SENDER, queue.first - 1)]),
+            StoredMessages::from([(LOCAL_SENDER, messages)]),
+        )
     }
 }
 
@@ -395,11 +432,17 @@ impl Cell for Outbox {
     }
 
     fn log(&self, staged: &OutboxStaging) -> Option<&Wal> {
-        self.store.as_ref().filter(|_| !staged.messages.is_empty()).map(MailboxStore::wal)
+        self.store
+            .as_ref()
+            .filter(|_| !staged.messages.is_empty())
+            .map(MailboxStore::wal)
     }
 
     fn journal(&self, staged: &mut OutboxStaging) -> Option<(Wal, Entry)> {
-        let store = self.store.as_ref().filter(|_| !staged.messages.is_empty())?;
+        let store = self
+            .store
+            .as_ref()
+            .filter(|_| !staged.messages.is_empty())?;
         let queue = self.queue.lock();
         let mut delta = store.delta();
         if queue.first > 1 {
@@ -407,7 +450,9 @@ impl Cell for Outbox {
         }
         let next = queue.first + queue.messages.len() as u64;
         let messages = staged.messages.iter().filter_map(Payload::ready);
-        (next..).zip(messages).for_each(|(number, message)| delta.sent(LOCAL_SENDER, number, message));
+        (next..)
+            .zip(messages)
+            .for_each(|(number, message)| delta.sent(LOCAL_SENDER, number, message));
         Some((store.wal().clone(), delta.into_entry()))
     }
 
@@ -422,7 +467,9 @@ impl Cell for Outbox {
             store.mark_stored();
         }
         let mut queue = self.queue.lock();
-        queue.messages.extend(staged.messages.drain(..).map(|m| (m, marks.clone())));
+        queue
+            .messages
+            .extend(staged.messages.drain(..).map(|m| (m, marks.clone())));
         self.length.set(queue.messages.len() as f64);
     }
 
@@ -434,6 +481,9 @@ impl Cell for Outbox {
 
     fn clear(&self, staged: &mut OutboxStaging) {
         staged.messages.clear();
-        *staged = OutboxStaging { messages: std::mem::take(&mut staged.messages), ..OutboxStaging::default() };
+        *staged = OutboxStaging {
+            messages: std::mem::take(&mut staged.messages),
+            ..OutboxStaging::default()
+        };
     }
 }

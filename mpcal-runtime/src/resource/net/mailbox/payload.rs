@@ -77,11 +77,26 @@ impl Transfer {
     }
 
     /// Appends a frame with the next chunk, of at most `most` bytes, to `out`. Returns `true` after the last chunk.
-    pub(super) fn write_chunk(&mut self, to: u32, sequence: Option<u64>, most: usize, out: &mut BytesMut) -> bool {
+    pub(super) fn write_chunk(
+        &mut self,
+        to: u32,
+        sequence: Option<u64>,
+        most: usize,
+        out: &mut BytesMut,
+    ) -> bool {
         let (offset, total) = (self.sent, self.bytes.len());
         self.sent = total.min(offset + most.clamp(1, CHUNK));
         let bytes = &self.bytes[offset..self.sent];
-        wire::put(out, &Frame::Chunk { to, sequence, offset: offset as u64, total: total as u64, content: bytes });
+        wire::put(
+            out,
+            &Frame::Chunk {
+                to,
+                sequence,
+                offset: offset as u64,
+                total: total as u64,
+                content: bytes,
+            },
+        );
         self.sent == total
     }
 }

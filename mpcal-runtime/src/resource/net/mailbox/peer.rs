@@ -29,11 +29,16 @@ impl Peer {
     /// The counter is the number of acknowledged messages. Relaxed delivery has no acknowledgements, so there it is the
     /// number of sent messages.
     pub(super) fn progress(&self) -> u64 {
-        self.outboxes.iter().map(|(_, outbox)| outbox.completed()).sum()
+        self.outboxes
+            .iter()
+            .map(|(_, outbox)| outbox.completed())
+            .sum()
     }
 
     /// Notifies every outbox that the connection broke or could not be established.
     pub(super) fn connection_lost(&self) {
-        self.outboxes.iter().for_each(|(_, outbox)| outbox.connection_lost());
+        self.outboxes
+            .iter()
+            .for_each(|(_, outbox)| outbox.connection_lost());
     }
 }

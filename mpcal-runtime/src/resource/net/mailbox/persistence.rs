@@ -48,14 +48,21 @@ pub(super) struct MailboxWal {
 impl MailboxWal {
     /// Returns the start of these mailboxes' names in the log.
     pub(super) fn prefix(&self) -> String {
-        self.process.as_ref().map_or_else(|| self.name.clone(), |id| format!("{} from {id}:", self.name))
+        self.process.as_ref().map_or_else(
+            || self.name.clone(),
+            |id| format!("{} from {id}:", self.name),
+        )
     }
 
     /// Returns the ids of the processes for which the log has outboxes that are not open.
     pub(super) fn stored_processes(&self) -> Vec<String> {
         let start = format!("{} from ", self.name);
         let process = |name: String| Some(name.strip_prefix(&start)?.strip_suffix(':')?.to_owned());
-        self.wal.unclaimed().into_iter().filter_map(process).collect()
+        self.wal
+            .unclaimed()
+            .into_iter()
+            .filter_map(process)
+            .collect()
     }
 
     /// Opens a durable inbox or outbox, and returns it. `make` builds the mailbox from its storage in the write-ahead
@@ -71,12 +78,15 @@ impl MailboxWal {
         let types = self.wal.types(&self.name, vec![probe_schema::<M>()]);
         let (resource, is_new) = self.wal.claim_typed(&name, &types, |content, converter| {
             let other = || {
-                let message = format!("log entry `{name}` does not hold a durable mailbox: use another name");
+                let message =
+                    format!("log entry `{name}` does not hold a durable mailbox: use another name");
                 io::Error::new(io::ErrorKind::InvalidData, message)
             };
             let mut recovered = content
                 .as_ref()
-                .map_or(Some(RecoveredMailbox::default()), |c| RecoveredMailbox::read(c))
+                .map_or(Some(RecoveredMailbox::default()), |c| {
+                    RecoveredMailbox::read(c)
+                })
                 .ok_or_else(other)?;
             for message in recovered.messages.values_mut().flatten() {
                 if let Some(converter) = converter {
@@ -88,7 +98,11 @@ impl MailboxWal {
                 }
             }
             let is_stored = AtomicBool::new(content.is_some());
-            let store = MailboxStore { wal: self.wal.clone(), name: name.clone(), is_stored };
+            let store = MailboxStore {
+                wal: self.wal.clone(),
+                name: name.clone(),
+                is_stored,
+            };
             make(store, recovered).map(Arc::new)
         })?;
         if is_new {
@@ -112,7 +126,10 @@ impl RecoveredMailbox {
     /// Replays a mailbox's log entries. Returns `None` if they are malformed or their sequence numbers are out of
     /// order.
     fn read(content: &ResourceContent) -> Option<Self> {
-        let Self { mut taken, mut messages } = Self::default();
+        let Self {
+            mut taken,
+            mut messages,
+        } = Self::default();
         content.entries(|(sender, number): (u64, u64), message| {
             let last = taken.entry(sender).or_default();
             if let Some(message) = message {
@@ -120,7 +137,8 @@ impl RecoveredMailbox {
                 let is_next = number == *last + messages.len() as u64 + 1;
                 return is_next.then(|| messages.push_back(Bytes::copy_from_slice(message)));
             }
-            let count = usize::try_from(number.checked_sub(std::mem::replace(last, number))?).ok()?;
+            let count =
+                usize::try_from(number.checked_sub(std::mem::replace(last, number))?).ok()?;
             if let Some(messages) = messages.get_mut(&sender) {
                 messages.drain(..count.min(messages.len()));
             }
@@ -150,7 +168,10 @@ impl MailboxStore {
     /// Returns an empty write-ahead log entry, in which a committing critical section records its changes to this
     /// mailbox.
     pub(in crate::resource) fn delta(&self) -> MailboxDelta {
-        MailboxDelta(Entry::entries(&self.name, !self.is_stored.load(Ordering::Relaxed)))
+        MailboxDelta(Entry::entries(
+            &self.name,
+            !self.is_stored.load(Ordering::Relaxed),
+        ))
     }
 
     /// Records that the write-ahead log holds an entry for this mailbox. Later entries then describe only changes, and
@@ -164,8 +185,15 @@ impl MailboxStore {
     ///
     /// `taken` has the last consumed sequence number of each sender. `messages` are the unconsumed messages that this
     /// node sent.
-    pub(in crate::resource) fn snapshot(&self, taken: Watermarks, messages: StoredMessages) -> Option<ChangeEmitter> {
-        let name = self.is_stored.load(Ordering::Relaxed).then(|| self.name.clone())?;
+    pub(in crate::resource) fn snapshot(
+        &self,
+        taken: Watermarks,
+        messages: StoredMessages,
+    ) -> Option<ChangeEmitter> {
+        let name = self
+            .is_stored
+            .load(Ordering::Relaxed)
+            .then(|| self.name.clone())?;
         Some(Box::new(move |to| {
             let mut whole = MailboxDelta(Entry::entries(&name, true));
             for (&sender, &number) in &taken {
@@ -186,7 +214,10 @@ impl MailboxStore {
     /// Closes the mailbox's storage. The write-ahead log takes over the mailbox's final state, so that the mailbox can
     /// later be reopened under the same name.
     pub(in crate::resource) fn release(&self, taken: Watermarks, messages: StoredMessages) {
-        self.wal.release(&self.name, || self.snapshot(taken, messages).map(ResourceContent::from_emitter));
+        self.wal.release(&self.name, || {
+            self.snapshot(taken, messages)
+                .map(ResourceContent::from_emitter)
+        });
     }
 }
 

@@ -29,7 +29,11 @@ use crate::wal::FlushBarrier;
 pub(super) type Tasks = Mutex<JoinSet<()>>;
 
 /// [`MailboxWal::claim`] for the outboxes of one message type.
-type Recover = fn(&MailboxWal, &str, &dyn Fn(MailboxStore, RecoveredMailbox) -> Outbox) -> io::Result<Arc<Outbox>>;
+type Recover = fn(
+    &MailboxWal,
+    &str,
+    &dyn Fn(MailboxStore, RecoveredMailbox) -> Outbox,
+) -> io::Result<Arc<Outbox>>;
 
 /// The table of outboxes, by the index of the remote mailbox.
 pub(super) struct Routes<K: Data> {
@@ -77,9 +81,18 @@ impl<K: Data> Routes<K> {
         log: Option<MailboxWal>,
         options: RouteOptions,
     ) -> Self {
-        let recover: Recover =
-            |log, suffix, make| log.claim::<M, _>(suffix, |store, recovered| Ok(make(store, recovered)));
-        Self { peers, local, log, recover, options, table: RwLock::default(), version: Shared::new(0) }
+        let recover: Recover = |log, suffix, make| {
+            log.claim::<M, _>(suffix, |store, recovered| Ok(make(store, recovered)))
+        };
+        Self {
+            peers,
+            local,
+            log,
+            recover,
+            options,
+            table: RwLock::default(),
+            version: Shared::new(0),
+        }
     }
 
     pub(super) fn log(&self) -> Option<&MailboxWal> {
@@ -105,7 +118,10 @@ impl<K: Data> Routes<K> {
             Some(Route::Failed(reason)) => Err(Error::Resource(reason.clone()).into()),
             None if is_listed => Err(Abort::Retry),
             None => {
-                let message = format!("mailbox {} has no address: add it to the address book", index.to_value());
+                let message = format!(
+                    "mailbox {} has no address: add it to the address book",
+                    index.to_value()
+                );
                 Err(EvalError(message).into())
             }
         }
@@ -139,7 +155,11 @@ impl<K: Data> Routes<K> {
     }
 
     /// Opens an outbox for each new remote mailbox in `book`. Returns the first error, after trying all of them.
-    pub(super) fn open_outboxes(&self, book: &BTreeMap<K, Address>, config: &MailboxConfig) -> io::Result<()> {
+    pub(super) fn open_outboxes(
+        &self,
+        book: &BTreeMap<K, Address>,
+        config: &MailboxConfig,
+    ) -> io::Result<()> {
         let mut result = Ok(());
         for index in book.keys().filter(|index| !self.local.contains(index)) {
             if self.table.read().contains_key(index) {
@@ -147,7 +167,10 @@ impl<K: Data> Routes<K> {
             }
             let route = self.open_outbox(index, config).map_or_else(
                 |error| {
-                    let reason = format!("cannot open the outbox for mailbox {}: {error}", index.to_value());
+                    let reason = format!(
+                        "cannot open the outbox for mailbox {}: {error}",
+                        index.to_value()
+                    );
                     if result.is_ok() {
                         result = Err(error);
                     }
@@ -170,9 +193,19 @@ impl<K: Data> Routes<K> {
     fn open_outbox(&self, index: &K, config: &MailboxConfig) -> io::Result<Arc<Outbox>> {
         let index = index.to_value();
         let limits = self.options.limits;
-        let name = self.options.process.as_ref().map_or_else(|| index.to_string(), |id| format!("{index} from {id}"));
+        let name = self
+            .options
+            .process
+            .as_ref()
+            .map_or_else(|| index.to_string(), |id| format!("{index} from {id}"));
         match &self.log {
-            None => Ok(Arc::new(Outbox::new(config, limits, name, None, RecoveredMailbox::default()))),
+            None => Ok(Arc::new(Outbox::new(
+                config,
+                limits,
+                name,
+                None,
+                RecoveredMailbox::default(),
+            ))),
             Some(log) => (self.recover)(log, &format!("to {index}"), &|store, recovered| {
                 Outbox::new(config, limits, name.clone(), Some(store), recovered)
             }),
@@ -184,25 +217,49 @@ impl<K: Data> Routes<K> {
         let (table, mut nodes) = (self.table.read(), BTreeMap::<_, Vec<_>>::new());
         for (index, address) in book {
             if let Some(outbox) = table.get(index).and_then(Route::outbox) {
-                let address =
-                    self.options.channel.as_ref().map_or_else(|| address.clone(), |name| address.channel(name));
-                nodes.entry(address).or_default().push((wire::encode(index), outbox.clone()));
+                let address = self
+                    .options
+                    .channel
+                    .as_ref()
+                    .map_or_else(|| address.clone(), |name| address.channel(name));
+                nodes
+                    .entry(address)
+                    .or_default()
+                    .push((wire::encode(index), outbox.clone()));
             }
         }
         nodes
     }
 
     /// Starts a link to each address in `book` that has none.
-    pub(super) fn link(&self, book: &BTreeMap<K, Address>, endpoint: &Arc<Endpoint>, tasks: &Tasks) {
+    pub(super) fn link(
+        &self,
+        book: &BTreeMap<K, Address>,
+        endpoint: &Arc<Endpoint>,
+        tasks: &Tasks,
+    ) {
         let mut nodes = self.nodes(book);
         endpoint.members.set(nodes.keys().cloned());
-        endpoint.links.lock().iter().for_each(|link| _ = nodes.remove(&link.peer.address));
+        endpoint
+            .links
+            .lock()
+            .iter()
+            .for_each(|link| _ = nodes.remove(&link.peer.address));
         for (address, outboxes) in nodes {
             let notify = Arc::new(MailboxNotify::new(outboxes.len()));
-            (0u32..).zip(&outboxes).for_each(|(position, (_, outbox))| outbox.attach(&notify, position));
-            let link = Arc::new(Link::new(Peer { address, outboxes, notify, send_lock: Arc::default() }));
+            (0u32..)
+                .zip(&outboxes)
+                .for_each(|(position, (_, outbox))| outbox.attach(&notify, position));
+            let link = Arc::new(Link::new(Peer {
+                address,
+                outboxes,
+                notify,
+                send_lock: Arc::default(),
+            }));
             endpoint.links.lock().push(link.clone());
-            tasks.lock().spawn(host::boxed_task(endpoint.clone().connect(link)));
+            tasks
+                .lock()
+                .spawn(host::boxed_task(endpoint.clone().connect(link)));
         }
     }
 
@@ -211,7 +268,9 @@ impl<K: Data> Routes<K> {
         let nodes = self.nodes(book);
         let is_current = |link: &Arc<Link>| {
             let linked = link.peer.outboxes.iter().map(|(index, _)| index);
-            nodes.get(&link.peer.address).is_some_and(|listed| listed.iter().map(|(index, _)| index).eq(linked))
+            nodes
+                .get(&link.peer.address)
+                .is_some_and(|listed| listed.iter().map(|(index, _)| index).eq(linked))
         };
         let outdated: Vec<_> = {
             let mut links = endpoint.links.lock();

@@ -40,30 +40,56 @@ impl MessageSchema {
     pub(super) fn new(mut schema: Schema) -> Self {
         let mut defaults = Vec::new();
         for_each_record(&mut schema, &mut |record| {
-            let Schema::Record(fields, _) = &*record else { return };
-            defaults.extend(fields.iter().map(|(name, field)| pairing::default_of(record, name, field).cloned()));
+            let Schema::Record(fields, _) = &*record else {
+                return;
+            };
+            defaults.extend(
+                fields
+                    .iter()
+                    .map(|(name, field)| pairing::default_of(record, name, field).cloned()),
+            );
         });
-        let encoded = encode(&Description { schema: schema.clone(), defaults });
-        let fingerprint = *Sha256::digest(&encoded).first_chunk().expect("a digest has 32 bytes");
-        Self { schema, encoded, fingerprint }
+        let encoded = encode(&Description {
+            schema: schema.clone(),
+            defaults,
+        });
+        let fingerprint = *Sha256::digest(&encoded)
+            .first_chunk()
+            .expect("a digest has 32 bytes");
+        Self {
+            schema,
+            encoded,
+            fingerprint,
+        }
     }
 
     /// Compares this schema with the peer's encoded schema. Returns `None` if messages need no translation.
     ///
     /// `Err` holds the reason for refusing the peer. Both nodes reach the same verdict.
     pub(super) fn translator(&self, theirs: &[u8]) -> Result<Option<Translator>, String> {
-        let Description { mut schema, defaults } =
-            decode(theirs).ok_or("handshake failed: a message schema is malformed or nested too deeply")?;
+        let Description {
+            mut schema,
+            defaults,
+        } = decode(theirs)
+            .ok_or("handshake failed: a message schema is malformed or nested too deeply")?;
         let mut defaults = defaults.into_iter();
         for_each_record(&mut schema, &mut |record| {
-            let Schema::Record(fields, _) = &*record else { return };
-            let named = fields.iter().zip(&mut defaults).filter_map(|((name, _), value)| Some((name.clone(), value?)));
+            let Schema::Record(fields, _) = &*record else {
+                return;
+            };
+            let named = fields
+                .iter()
+                .zip(&mut defaults)
+                .filter_map(|((name, _), value)| Some((name.clone(), value?)));
             let named = named.collect();
             record.set_defaults(named);
         });
         pairing::compare(&self.schema, &schema)
             .map_err(|conflict| format!("incompatible message types: {conflict}"))?;
-        Ok((schema != self.schema).then(|| Translator { ours: self.schema.clone(), theirs: schema }))
+        Ok((schema != self.schema).then(|| Translator {
+            ours: self.schema.clone(),
+            theirs: schema,
+        }))
     }
 }
 
@@ -71,13 +97,24 @@ impl MessageSchema {
 fn for_each_record(schema: &mut Schema, visit: &mut impl FnMut(&mut Schema)) {
     match schema {
         Schema::Seq(item) | Schema::Set(item) => for_each_record(item, visit),
-        Schema::Function(both) => [&mut both.0, &mut both.1].into_iter().for_each(|part| for_each_record(part, visit)),
-        Schema::Tuple(parts) | Schema::OneOf(parts) => parts.iter_mut().for_each(|part| for_each_record(part, visit)),
+        Schema::Function(both) => [&mut both.0, &mut both.1]
+            .into_iter()
+            .for_each(|part| for_each_record(part, visit)),
+        Schema::Tuple(parts) | Schema::OneOf(parts) => parts
+            .iter_mut()
+            .for_each(|part| for_each_record(part, visit)),
         Schema::Record(fields, _) => {
-            fields.iter_mut().for_each(|(_, field)| for_each_record(field, visit));
+            fields
+                .iter_mut()
+                .for_each(|(_, field)| for_each_record(field, visit));
             visit(schema);
         }
-        Schema::Value | Schema::Bool | Schema::Int | Schema::Str | Schema::Model | Schema::Constant(_) => {}
+        Schema::Value
+        | Schema::Bool
+        | Schema::Int
+        | Schema::Str
+        | Schema::Model
+        | Schema::Constant(_) => {}
     }
 }
 
@@ -93,7 +130,8 @@ impl Translator {
     ///
     /// `Err` says why the peer's type cannot hold the message, or that the result would exceed `limit` bytes.
     pub(super) fn translate(&self, message: &[u8], limit: usize) -> Result<Vec<u8>, String> {
-        let value = decode_dynamic(&self.ours, message).ok_or("the message does not match its own schema")?;
+        let value = decode_dynamic(&self.ours, message)
+            .ok_or("the message does not match its own schema")?;
         let value = pairing::project(&self.ours, &self.theirs, &value)
             .ok_or("two arguments of a function become equal without their new fields")?;
         resolve_bounded(&self.theirs, &value, limit).map_err(|mismatch| mismatch.to_string())
@@ -106,24 +144,45 @@ mod tests {
     use crate::wal::resolve::resolve;
 
     fn record(fields: &[(&str, Schema)]) -> Schema {
-        let fields = fields.iter().map(|(name, schema)| ((*name).to_owned(), schema.clone()));
+        let fields = fields
+            .iter()
+            .map(|(name, schema)| ((*name).to_owned(), schema.clone()));
         Schema::record(fields.collect()).with_defaults(&[("hops", Value::Int(7))])
     }
 
     fn ints(names: &[&str]) -> Schema {
-        record(&names.iter().map(|name| (*name, Schema::Int)).collect::<Vec<_>>())
+        record(
+            &names
+                .iter()
+                .map(|name| (*name, Schema::Int))
+                .collect::<Vec<_>>(),
+        )
     }
 
     fn tagged(tags: &[&str], names: &[&str]) -> Schema {
-        let tags = Schema::OneOf(tags.iter().map(|tag| Schema::Constant(Value::Str((*tag).into()))).collect());
-        record(&names.iter().map(|name| (*name, Schema::Int)).chain([("type", tags)]).collect::<Vec<_>>())
+        let tags = Schema::OneOf(
+            tags.iter()
+                .map(|tag| Schema::Constant(Value::Str((*tag).into())))
+                .collect(),
+        );
+        record(
+            &names
+                .iter()
+                .map(|name| (*name, Schema::Int))
+                .chain([("type", tags)])
+                .collect::<Vec<_>>(),
+        )
     }
 
     /// Returns a record whose fields are 1, with a field `type` unless `tag` is empty.
     fn value(tag: &str, names: &[&str]) -> Value {
         let tag = (!tag.is_empty()).then(|| ("type", Value::Str(tag.into())));
         let fields = names.iter().map(|name| (*name, Value::Int(1))).chain(tag);
-        Value::function(fields.map(|(name, value)| (Value::Str(name.into()), value)).collect())
+        Value::function(
+            fields
+                .map(|(name, value)| (Value::Str(name.into()), value))
+                .collect(),
+        )
     }
 
     fn translator(from: &Schema, to: &Schema) -> Result<Option<Translator>, String> {
@@ -132,32 +191,61 @@ mod tests {
 
     /// Returns the message as the receiver sees it, or `None` if it has to wait.
     fn send(from: &Schema, to: &Schema, message: &Value) -> Option<String> {
-        let bytes = resolve(from, message, None).ok().expect("the message has the sender's type");
-        let bytes = translator(from, to).unwrap().unwrap().translate(&bytes, 1000).ok()?;
+        let bytes = resolve(from, message, None)
+            .ok()
+            .expect("the message has the sender's type");
+        let bytes = translator(from, to)
+            .unwrap()
+            .unwrap()
+            .translate(&bytes, 1000)
+            .ok()?;
         Some(decode_dynamic(to, &bytes).unwrap().to_string())
     }
 
     #[test]
     fn a_nested_field_is_left_out_or_filled_in() {
-        let [old, new] = [ints(&["x"]), ints(&["hops", "x"])].map(|item| Schema::Seq(Box::new(item)));
+        let [old, new] =
+            [ints(&["x"]), ints(&["hops", "x"])].map(|item| Schema::Seq(Box::new(item)));
         let list = |names| Value::Seq([value("", names)].into_iter().collect());
-        assert_eq!(send(&old, &new, &list(&["x"])).unwrap(), "<<[hops |-> 7, x |-> 1]>>");
-        assert_eq!(send(&new, &old, &list(&["hops", "x"])).unwrap(), "<<[x |-> 1]>>");
+        assert_eq!(
+            send(&old, &new, &list(&["x"])).unwrap(),
+            "<<[hops |-> 7, x |-> 1]>>"
+        );
+        assert_eq!(
+            send(&new, &old, &list(&["hops", "x"])).unwrap(),
+            "<<[x |-> 1]>>"
+        );
     }
 
     #[test]
     fn a_field_can_split_a_record_into_variants() {
         let old = tagged(&["a", "b"], &["x"]);
-        let new = Schema::OneOf(vec![tagged(&["a"], &["hops", "x"]), tagged(&["b"], &["x"]), tagged(&["c"], &["y"])]);
-        assert_eq!(send(&new, &old, &value("a", &["hops", "x"])).unwrap(), r#"[type |-> "a", x |-> 1]"#);
-        assert_eq!(send(&old, &new, &value("a", &["x"])).unwrap(), r#"[hops |-> 7, type |-> "a", x |-> 1]"#);
-        assert_eq!(send(&old, &new, &value("b", &["x"])).unwrap(), r#"[type |-> "b", x |-> 1]"#);
+        let new = Schema::OneOf(vec![
+            tagged(&["a"], &["hops", "x"]),
+            tagged(&["b"], &["x"]),
+            tagged(&["c"], &["y"]),
+        ]);
+        assert_eq!(
+            send(&new, &old, &value("a", &["hops", "x"])).unwrap(),
+            r#"[type |-> "a", x |-> 1]"#
+        );
+        assert_eq!(
+            send(&old, &new, &value("a", &["x"])).unwrap(),
+            r#"[hops |-> 7, type |-> "a", x |-> 1]"#
+        );
+        assert_eq!(
+            send(&old, &new, &value("b", &["x"])).unwrap(),
+            r#"[type |-> "b", x |-> 1]"#
+        );
         assert_eq!(send(&new, &old, &value("c", &["y"])), None);
     }
 
     #[test]
     fn a_new_variant_is_not_mistaken_for_an_old_one_with_more_fields() {
-        let (old, new) = (ints(&["x"]), Schema::OneOf(vec![ints(&["hops", "x"]), ints(&["x"])]));
+        let (old, new) = (
+            ints(&["x"]),
+            Schema::OneOf(vec![ints(&["hops", "x"]), ints(&["x"])]),
+        );
         assert_eq!(send(&new, &old, &value("", &["x"])).unwrap(), "[x |-> 1]");
         assert_eq!(send(&new, &old, &value("", &["hops", "x"])), None);
     }
@@ -167,7 +255,10 @@ mod tests {
         let new = Schema::OneOf(vec![Schema::Str, Schema::Int]);
         assert_eq!(send(&new, &Schema::Int, &Value::Int(3)).unwrap(), "3");
         assert_eq!(send(&new, &Schema::Int, &Value::Str("three".into())), None);
-        assert_eq!(send(&Schema::Int, &Schema::Value, &Value::Int(3)).unwrap(), "3");
+        assert_eq!(
+            send(&Schema::Int, &Schema::Value, &Value::Int(3)).unwrap(),
+            "3"
+        );
     }
 
     #[test]
@@ -179,7 +270,11 @@ mod tests {
             (tagged(&["a", "b"], &["x"]), split, "the field `y`"),
             (tagged(&["a"], &["x"]), tagged(&["b"], &["x"]), "at `.type`"),
             (nested(Schema::Int), nested(Schema::Str), "at `.body{_}.x`"),
-            (ints(&["x"]), record(&[("hops", Schema::Str), ("x", Schema::Int)]), "the field `hops`"),
+            (
+                ints(&["x"]),
+                record(&[("hops", Schema::Str), ("x", Schema::Int)]),
+                "the field `hops`",
+            ),
         ] {
             for (from, to) in [(&old, &new), (&new, &old)] {
                 let reason = translator(from, to).err().expect("the types conflict");
@@ -190,7 +285,8 @@ mod tests {
 
     #[test]
     fn defaults_cannot_inflate_a_message_beyond_the_limit() {
-        let [old, new] = [ints(&["x"]), ints(&["hops", "x"])].map(|item| Schema::Seq(Box::new(item)));
+        let [old, new] =
+            [ints(&["x"]), ints(&["hops", "x"])].map(|item| Schema::Seq(Box::new(item)));
         let list = |length| Value::Seq((0..length).map(|_| value("", &["x"])).collect());
         assert!(send(&old, &new, &list(400)).is_some());
         assert_eq!(send(&old, &new, &list(600)), None);

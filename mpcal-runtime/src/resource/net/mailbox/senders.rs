@@ -27,14 +27,22 @@ pub(super) struct Senders<K: Data, M: Message> {
 
 impl<K: Data, M: Message> Default for Senders<K, M> {
     fn default() -> Self {
-        Self { endpoints: BTreeMap::new(), is_alone: false, unread: BTreeMap::new(), capacity: 0 }
+        Self {
+            endpoints: BTreeMap::new(),
+            is_alone: false,
+            unread: BTreeMap::new(),
+            capacity: 0,
+        }
     }
 }
 
 impl<K: Data, M: Message> Senders<K, M> {
     fn unread_inbox(&self, index: &K) -> Option<&Arc<Queue<M>>> {
         let create = || {
-            tracing::warn!("no archetype reads the inbox {}, so its messages are never delivered", index.to_value());
+            tracing::warn!(
+                "no archetype reads the inbox {}, so its messages are never delivered",
+                index.to_value()
+            );
             let inbox = Queue::new(self.capacity);
             inbox.separate_senders();
             Arc::new(inbox)
@@ -46,7 +54,10 @@ impl<K: Data, M: Message> Senders<K, M> {
 impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Gives each sender its own capacity in the local inboxes.
     pub(crate) fn separate_senders(&self) {
-        self.inner.inboxes.iter().for_each(|(_, inbox)| inbox.separate_senders());
+        self.inner
+            .inboxes
+            .iter()
+            .for_each(|(_, inbox)| inbox.separate_senders());
     }
 
     /// Returns the node's own endpoint, followed by those of its processes.
@@ -56,15 +67,31 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
 
     /// Appends `message` to the queue from the running process to the inbox `index`. Blocks the section while that
     /// queue has `bound` messages.
-    pub(crate) fn write_own(&self, section: &mut Section, index: &K, message: M, bound: usize) -> StepResult<()> {
+    pub(crate) fn write_own(
+        &self,
+        section: &mut Section,
+        index: &K,
+        message: M,
+        bound: usize,
+    ) -> StepResult<()> {
         let senders = &self.inner.senders;
         let process = section.process_hash();
 
-        let Some(inbox) = self.local_inbox(index).or_else(|| senders.unread_inbox(index)) else {
+        let Some(inbox) = self
+            .local_inbox(index)
+            .or_else(|| senders.unread_inbox(index))
+        else {
             return match senders.endpoints.get(&process) {
-                Some(own) if !self.would_overtake(own, section, index)? => own.send(section, index, &message, bound),
+                Some(own) if !self.would_overtake(own, section, index)? => {
+                    own.send(section, index, &message, bound)
+                }
                 // The bound must not count the messages of other processes.
-                _ => self.send(section, index, &message, if senders.is_alone { bound } else { usize::MAX }),
+                _ => self.send(
+                    section,
+                    index,
+                    &message,
+                    if senders.is_alone { bound } else { usize::MAX },
+                ),
             };
         };
 
@@ -86,7 +113,9 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             return Ok(false);
         }
         let has_staged = |section: &mut Section, outbox: &Arc<Outbox>| {
-            section.staged(outbox).is_some_and(|staged| Outbox::staged_count(staged) > 0)
+            section
+                .staged(outbox)
+                .is_some_and(|staged| Outbox::staged_count(staged) > 0)
         };
 
         // A process never goes back to the node's outbox, in which acknowledged messages can reappear after a crash.
@@ -95,7 +124,10 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             return Ok(false);
         }
 
-        let shared = self.inner.routes.outbox(section, index, Delivery::Durable)?;
+        let shared = self
+            .inner
+            .routes
+            .outbox(section, index, Delivery::Durable)?;
         Ok(shared.is_some_and(|shared| !shared.is_empty() || has_staged(section, &shared)))
     }
 }

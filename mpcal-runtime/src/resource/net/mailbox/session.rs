@@ -28,11 +28,17 @@ pub(super) struct Sessions(VecDeque<Arc<ReceiverSession>>);
 impl Sessions {
     /// Returns `true` if a connected peer has yet to be told of a message that this node has consumed.
     pub(super) fn owe_acknowledgements(&self) -> bool {
-        let connected = self.0.iter().filter(|session| Arc::strong_count(session) > 1);
-        connected.flat_map(|session| &session.sources).any(|source| {
-            let state = source.state.lock();
-            state.flushing.is_some() || state.taken > source.acknowledged.load(Ordering::Relaxed)
-        })
+        let connected = self
+            .0
+            .iter()
+            .filter(|session| Arc::strong_count(session) > 1);
+        connected
+            .flat_map(|session| &session.sources)
+            .any(|source| {
+                let state = source.state.lock();
+                state.flushing.is_some()
+                    || state.taken > source.acknowledged.load(Ordering::Relaxed)
+            })
     }
 
     /// Returns the session of the remote process `id`, which records the messages received from that process. Creates
@@ -52,12 +58,19 @@ impl Sessions {
         if self.0.len() >= MAX_SESSIONS {
             // Evict the oldest session that has no connection and no messages in an inbox. Evicting any other session
             // could deliver messages twice.
-            let idle = self.0.iter().position(|s| Arc::strong_count(s) == 1 && s.is_idle())?;
+            let idle = self
+                .0
+                .iter()
+                .position(|s| Arc::strong_count(s) == 1 && s.is_idle())?;
             self.0.remove(idle);
         }
         let notify = Arc::new(MailboxNotify::new(taken.len()));
         let source = |(position, taken)| {
-            let state = Mutex::new(SourceState { arrived: taken, taken, ..SourceState::default() });
+            let state = Mutex::new(SourceState {
+                arrived: taken,
+                taken,
+                ..SourceState::default()
+            });
             Arc::new(InboundStream {
                 state,
                 notify: notify.clone(),
@@ -68,7 +81,12 @@ impl Sessions {
             })
         };
         let sources = (0u32..).zip(taken).map(source).collect();
-        let fresh = Arc::new(ReceiverSession { id, connections: Mutex::new(0), sources, notify });
+        let fresh = Arc::new(ReceiverSession {
+            id,
+            connections: Mutex::new(0),
+            sources,
+            notify,
+        });
         self.0.push_back(fresh.clone());
         Some(fresh)
     }
@@ -114,7 +132,8 @@ impl ReceiverSession {
     /// `connection` is the connection's serial number. Returns `false` if the same process has since opened a newer
     /// connection.
     pub(super) fn register(&self, connection: u64, cx: &Context<'_>) -> bool {
-        self.if_current(connection, |session| session.notify.register(cx)).is_some()
+        self.if_current(connection, |session| session.notify.register(cx))
+            .is_some()
     }
 
     /// Finds the inboxes with newly consumed messages, and adds their indices to `positions`. Does nothing if a newer
@@ -124,7 +143,9 @@ impl ReceiverSession {
     }
 
     fn is_idle(&self) -> bool {
-        self.sources.iter().all(|source| source.state.lock().is_idle())
+        self.sources
+            .iter()
+            .all(|source| source.state.lock().is_idle())
     }
 }
 
@@ -203,7 +224,9 @@ impl InboundStream {
         }
         let gap = state.arrived != 0 && sequence != state.arrived + 1;
         if gap || sequence == 0 {
-            return Arrival::OutOfOrder { expected: state.arrived + 1 };
+            return Arrival::OutOfOrder {
+                expected: state.arrived + 1,
+            };
         }
         if state.waiting >= window {
             return Arrival::WindowExceeded { window };
@@ -229,7 +252,10 @@ impl InboundStream {
     /// The sender uses them to resume this stream on a new connection.
     pub(super) fn resume_point(&self) -> ResumePoint {
         let (taken, _) = self.ack_point();
-        ResumePoint { arrived: self.state.lock().arrived, taken }
+        ResumePoint {
+            arrived: self.state.lock().arrived,
+            taken,
+        }
     }
 
     /// Returns the highest sequence number that may be acknowledged now.
@@ -267,7 +293,10 @@ impl MessageOrigin for InboundStream {
                     // This acknowledgement will also cover the older messages, so it must wait for their log positions
                     // too.
                     let mut all = marks.clone();
-                    state.next_flush.iter().for_each(|(_, marks)| all.merge(marks));
+                    state
+                        .next_flush
+                        .iter()
+                        .for_each(|(_, marks)| all.merge(marks));
                     state.next_flush = Some((number, all));
                 }
             }
@@ -285,7 +314,9 @@ mod tests {
     /// but not closed yet, and its acknowledgements would never arrive.
     #[test]
     fn only_the_last_connection_is_notified_of_consumed_messages() {
-        let session = Sessions::default().get(1, [0].into_iter(), &Arc::default()).expect("the session table is empty");
+        let session = Sessions::default()
+            .get(1, [0].into_iter(), &Arc::default())
+            .expect("the session table is empty");
         let [old, new] = [session.connect(), session.connect()];
         session.notify.mark_ready(0);
         let mut positions = Vec::new();

@@ -8,7 +8,9 @@ use crate::value::Data;
 impl<K: Data, M: Message> Mailboxes<K, M> {
     /// Waits until this node has acknowledged every message that it has consumed from a connected sender.
     pub(crate) async fn acknowledged(&self) {
-        let Some(endpoint) = &self.inner.endpoint else { return };
+        let Some(endpoint) = &self.inner.endpoint else {
+            return;
+        };
         while endpoint.sessions.lock().owe_acknowledgements() {
             host::sleep(ACK_DELAY).await;
         }
@@ -22,7 +24,12 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             return Vec::new();
         }
 
-        let outboxes = self.endpoints().flat_map(|endpoint| endpoint.inner.routes.outboxes());
-        outboxes.map(|(index, outbox)| (index, outbox.log_watermark())).filter(|(_, count)| *count > 0).collect()
+        let outboxes = self
+            .endpoints()
+            .flat_map(|endpoint| endpoint.inner.routes.outboxes());
+        outboxes
+            .map(|(index, outbox)| (index, outbox.log_watermark()))
+            .filter(|(_, count)| *count > 0)
+            .collect()
     }
 }

@@ -73,9 +73,13 @@ impl TlsProfile for DefaultProfile {
         }
 
         let roots = Arc::new(roots);
-        let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), self.provider()).build();
+        let clients =
+            WebPkiClientVerifier::builder_with_provider(roots.clone(), self.provider()).build();
         let servers = WebPkiServerVerifier::builder_with_provider(roots, self.provider()).build();
-        Ok((clients.map_err(io::Error::other)?, servers.map_err(io::Error::other)?))
+        Ok((
+            clients.map_err(io::Error::other)?,
+            servers.map_err(io::Error::other)?,
+        ))
     }
 }
 
@@ -108,7 +112,9 @@ struct Credentials {
 
 impl std::fmt::Debug for Tls {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Tls").field("name", &self.0.name).finish_non_exhaustive()
+        f.debug_struct("Tls")
+            .field("name", &self.0.name)
+            .finish_non_exhaustive()
     }
 }
 
@@ -150,7 +156,11 @@ impl Tls {
         certificate: impl AsRef<Path>,
         key: impl AsRef<Path>,
     ) -> io::Result<Self> {
-        Self::with_profile([authority.as_ref(), certificate.as_ref(), key.as_ref()], None, Arc::new(DefaultProfile))
+        Self::with_profile(
+            [authority.as_ref(), certificate.as_ref(), key.as_ref()],
+            None,
+            Arc::new(DefaultProfile),
+        )
     }
 
     /// Makes a [`per_host`](Self::per_host) configuration accept any certificate of the authority from any IP address,
@@ -164,9 +174,17 @@ impl Tls {
     /// Reads the configuration like [`from_files`](Self::from_files), or without a name like
     /// [`per_host`](Self::per_host).
     #[doc(hidden)]
-    pub fn with_profile(paths: [&Path; 3], name: Option<&str>, profile: Arc<dyn TlsProfile>) -> io::Result<Self> {
+    pub fn with_profile(
+        paths: [&Path; 3],
+        name: Option<&str>,
+        profile: Arc<dyn TlsProfile>,
+    ) -> io::Result<Self> {
         let [authority, certificate, key] = paths.map(Path::to_owned);
-        let paths = Parts { authority, certificate, key };
+        let paths = Parts {
+            authority,
+            certificate,
+            key,
+        };
         Self::new(paths.read()?, Some(paths), name, profile)
     }
 
@@ -176,9 +194,18 @@ impl Tls {
     /// Fails if a certificate, the key or the name is malformed, or if the key does not match the certificate. Also
     /// fails if the certificate has expired, is not valid yet, is not valid for `name` or is not signed by the
     /// authority.
-    pub fn from_pem(authority: &[u8], certificate: &[u8], key: &[u8], name: &str) -> io::Result<Self> {
+    pub fn from_pem(
+        authority: &[u8],
+        certificate: &[u8],
+        key: &[u8],
+        name: &str,
+    ) -> io::Result<Self> {
         Self::new(
-            Parts { authority: authority.into(), certificate: certificate.into(), key: key.into() },
+            Parts {
+                authority: authority.into(),
+                certificate: certificate.into(),
+                key: key.into(),
+            },
             None,
             Some(name),
             Arc::new(DefaultProfile),
@@ -192,9 +219,20 @@ impl Tls {
         profile: Arc<dyn TlsProfile>,
     ) -> io::Result<Self> {
         let name = name.map(server_name).transpose()?;
-        let current = Mutex::new(Arc::new(Credentials::new(pem, &labels(paths.as_ref()), name.as_ref(), &*profile)?));
-        let inner =
-            TlsInner { profile, name, paths, current, read_at: Mutex::default(), warnings: Warnings::default() };
+        let current = Mutex::new(Arc::new(Credentials::new(
+            pem,
+            &labels(paths.as_ref()),
+            name.as_ref(),
+            &*profile,
+        )?));
+        let inner = TlsInner {
+            profile,
+            name,
+            paths,
+            current,
+            read_at: Mutex::default(),
+            warnings: Warnings::default(),
+        };
         Ok(Self(Arc::new(inner), ClientCheck::Address))
     }
 
@@ -205,14 +243,24 @@ impl Tls {
     /// # Errors
     /// Fails for the same reasons as [`from_files`](Self::from_files). The previous configuration then stays in use.
     pub fn reload(&self) -> io::Result<bool> {
-        let Some(paths) = &self.0.paths else { return Ok(false) };
+        let Some(paths) = &self.0.paths else {
+            return Ok(false);
+        };
         let mut current = self.0.current.lock();
         let pem = paths.read()?;
         if pem == current.pem {
             return Ok(false);
         }
-        *current = Arc::new(Credentials::new(pem, &labels(Some(paths)), self.0.name.as_ref(), &*self.0.profile)?);
-        tracing::info!("reloaded the TLS certificate {}", paths.certificate.display());
+        *current = Arc::new(Credentials::new(
+            pem,
+            &labels(Some(paths)),
+            self.0.name.as_ref(),
+            &*self.0.profile,
+        )?);
+        tracing::info!(
+            "reloaded the TLS certificate {}",
+            paths.certificate.display()
+        );
         Ok(true)
     }
 
@@ -222,15 +270,31 @@ impl Tls {
         if read_at.is_none_or(|at| now.saturating_duration_since(at) >= RELOAD_INTERVAL) {
             *read_at = Some(now);
             if let Err(error) = self.reload() {
-                self.0.warnings.local(&format!("keeping the previous TLS configuration: {error}"));
+                self.0
+                    .warnings
+                    .local(&format!("keeping the previous TLS configuration: {error}"));
             }
         }
         self.0.current.lock().clone()
     }
 
-    pub(super) async fn connect(&self, stream: Stream, to: &Address) -> io::Result<TlsStream<Stream>> {
-        let name = self.0.name.clone().map_or_else(|| server_name(&to.host()), Ok)?;
-        Ok(self.credentials().connector.connect(name, stream).await.map_err(|error| self.on_close(error))?.into())
+    pub(super) async fn connect(
+        &self,
+        stream: Stream,
+        to: &Address,
+    ) -> io::Result<TlsStream<Stream>> {
+        let name = self
+            .0
+            .name
+            .clone()
+            .map_or_else(|| server_name(&to.host()), Ok)?;
+        Ok(self
+            .credentials()
+            .connector
+            .connect(name, stream)
+            .await
+            .map_err(|error| self.on_close(error))?
+            .into())
     }
 
     pub(super) async fn accept(
@@ -239,14 +303,27 @@ impl Tls {
         from: IpAddr,
         members: &Members,
     ) -> io::Result<TlsStream<Stream>> {
-        let stream = self.credentials().acceptor.accept(stream).await.map_err(|error| self.on_close(error))?;
+        let stream = self
+            .credentials()
+            .acceptor
+            .accept(stream)
+            .await
+            .map_err(|error| self.on_close(error))?;
         // The authority may also sign certificates for other services, so check the certificate's name too.
         let rejected = |error| io::Error::new(io::ErrorKind::InvalidData, error);
-        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first).cloned();
-        let certificate = certificate.ok_or(rustls::Error::NoCertificatesPresented).map_err(rejected)?;
+        let certificate = stream
+            .get_ref()
+            .1
+            .peer_certificates()
+            .and_then(<[_]>::first)
+            .cloned();
+        let certificate = certificate
+            .ok_or(rustls::Error::NoCertificatesPresented)
+            .map_err(rejected)?;
         if let Some(name) = &self.0.name {
             check_name(&certificate, name).map_err(rejected)?;
-        } else if self.1 == ClientCheck::Address && !is_valid_at(&certificate, from, members).await {
+        } else if self.1 == ClientCheck::Address && !is_valid_at(&certificate, from, members).await
+        {
             let message = format!(
                 "the peer's TLS certificate is valid neither for {from} nor for a name that resolves to it: issue it \
                  with such a subject alternative name"
@@ -268,7 +345,11 @@ impl Tls {
 
     /// Rewrites a connection's TLS error so that it names this node's files. Returns `None` for any other error.
     pub(super) fn explain(&self, error: &io::Error) -> Option<io::Error> {
-        let Parts { authority, certificate, .. } = labels(self.0.paths.as_ref());
+        let Parts {
+            authority,
+            certificate,
+            ..
+        } = labels(self.0.paths.as_ref());
         let message = match error.get_ref()?.downcast_ref()? {
             rustls::Error::InvalidCertificate(fault) => {
                 let fault = describe(fault, &authority, self.0.name.as_ref());
@@ -287,9 +368,15 @@ impl Tls {
 impl Parts<PathBuf> {
     fn read(&self) -> io::Result<Parts<Vec<u8>>> {
         let read = |path: &Path| {
-            std::fs::read(path).map_err(|e| io::Error::new(e.kind(), format!("cannot read {}: {e}", path.display())))
+            std::fs::read(path).map_err(|e| {
+                io::Error::new(e.kind(), format!("cannot read {}: {e}", path.display()))
+            })
         };
-        Ok(Parts { authority: read(&self.authority)?, certificate: read(&self.certificate)?, key: read(&self.key)? })
+        Ok(Parts {
+            authority: read(&self.authority)?,
+            certificate: read(&self.certificate)?,
+            key: read(&self.key)?,
+        })
     }
 }
 
@@ -315,10 +402,16 @@ impl Credentials {
     ) -> io::Result<Self> {
         let provider = profile.provider();
         let authorities = certificates(&pem.authority, &labels.authority)?;
-        let (clients, servers) = profile.verifiers(authorities).map_err(|error| invalid(&labels.authority, error))?;
+        let (clients, servers) = profile
+            .verifiers(authorities)
+            .map_err(|error| invalid(&labels.authority, error))?;
         let chain = certificates(&pem.certificate, &labels.certificate)?;
-        let key = PrivateKeyDer::from_pem_slice(&pem.key)
-            .map_err(|error| invalid(&labels.key, format!("{error}: expected an unencrypted key in PEM format")))?;
+        let key = PrivateKeyDer::from_pem_slice(&pem.key).map_err(|error| {
+            invalid(
+                &labels.key,
+                format!("{error}: expected an unencrypted key in PEM format"),
+            )
+        })?;
 
         let (own, intermediates) = chain.split_first().expect("a chain has a certificate");
         let now = UnixTime::now();
@@ -329,20 +422,28 @@ impl Credentials {
                 CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
             )) => Ok(()),
             // A node that only connects or only accepts may have a certificate for that role alone.
-            Err(as_server) => clients.verify_client_cert(own, intermediates, now).map(drop).map_err(|_| as_server),
+            Err(as_server) => clients
+                .verify_client_cert(own, intermediates, now)
+                .map(drop)
+                .map_err(|_| as_server),
         };
         let verified = trusted.and_then(|()| name.map_or(Ok(()), |name| check_name(own, name)));
         verified.map_err(|error| match error {
-            rustls::Error::InvalidCertificate(fault) => {
-                invalid(&labels.certificate, describe(&fault, &labels.authority, name))
-            }
+            rustls::Error::InvalidCertificate(fault) => invalid(
+                &labels.certificate,
+                describe(&fault, &labels.authority, name),
+            ),
             other => invalid(&labels.certificate, other),
         })?;
 
         let bad_key = |error| match error {
-            rustls::Error::InconsistentKeys(_) => {
-                invalid(&labels.key, format!("it does not belong to the {}: use a matching pair", labels.certificate))
-            }
+            rustls::Error::InconsistentKeys(_) => invalid(
+                &labels.key,
+                format!(
+                    "it does not belong to the {}: use a matching pair",
+                    labels.certificate
+                ),
+            ),
             other => invalid(&labels.key, other),
         };
         let server = ServerConfig::builder_with_provider(provider.clone())
@@ -358,7 +459,11 @@ impl Credentials {
             .with_custom_certificate_verifier(servers)
             .with_client_auth_cert(chain, key)
             .map_err(bad_key)?;
-        Ok(Self { pem, connector: Arc::new(client).into(), acceptor: Arc::new(server).into() })
+        Ok(Self {
+            pem,
+            connector: Arc::new(client).into(),
+            acceptor: Arc::new(server).into(),
+        })
     }
 }
 
@@ -383,24 +488,38 @@ async fn is_valid_at(certificate: &CertificateDer<'_>, from: IpAddr, members: &M
         return true;
     }
     let mut names = members.names();
-    names.retain(|address| server_name(&address.host()).is_ok_and(|name| check_name(certificate, &name).is_ok()));
+    names.retain(|address| {
+        server_name(&address.host()).is_ok_and(|name| check_name(certificate, &name).is_ok())
+    });
     if names.iter().any(|address| members.is_at(address, from)) {
         return true;
     }
     // A node that has just joined is not in every address book yet.
     if let Ok(parsed) = webpki::EndEntityCert::try_from(certificate) {
-        names.extend(parsed.valid_dns_names().take(MAX_NAMES).filter_map(|name| format!("{name}:0").parse().ok()));
+        names.extend(
+            parsed
+                .valid_dns_names()
+                .take(MAX_NAMES)
+                .filter_map(|name| format!("{name}:0").parse().ok()),
+        );
     }
     let mut queries: FuturesUnordered<_> = names.iter().map(Address::resolve).collect();
     while let Some(sockets) = queries.next().await {
-        if sockets.is_ok_and(|sockets| sockets.iter().any(|socket| socket.ip().to_canonical() == from)) {
+        if sockets.is_ok_and(|sockets| {
+            sockets
+                .iter()
+                .any(|socket| socket.ip().to_canonical() == from)
+        }) {
             return true;
         }
     }
     false
 }
 
-fn check_name(certificate: &CertificateDer<'_>, name: &ServerName<'_>) -> Result<(), rustls::Error> {
+fn check_name(
+    certificate: &CertificateDer<'_>,
+    name: &ServerName<'_>,
+) -> Result<(), rustls::Error> {
     verify_server_name(&ParsedCertificate::try_from(certificate)?, name)
 }
 
@@ -410,13 +529,16 @@ fn check_name(certificate: &CertificateDer<'_>, name: &ServerName<'_>) -> Result
 fn describe(fault: &CertificateError, authority: &str, name: Option<&ServerName<'_>>) -> String {
     use CertificateError as Fault;
     match fault {
-        Fault::Expired | Fault::ExpiredContext { .. } => "it has expired: renew it, or correct the clock".to_owned(),
+        Fault::Expired | Fault::ExpiredContext { .. } => {
+            "it has expired: renew it, or correct the clock".to_owned()
+        }
         Fault::NotValidYet | Fault::NotValidYetContext { .. } => {
             "it is not valid yet: wait, or correct the clock".to_owned()
         }
         Fault::NotValidForName | Fault::NotValidForNameContext { .. } => {
-            let name =
-                name.map_or("the host in its address".to_owned(), |name| format!("the name `{}`", name.to_str()));
+            let name = name.map_or("the host in its address".to_owned(), |name| {
+                format!("the name `{}`", name.to_str())
+            });
             format!("it is not valid for {name}: issue it with that subject alternative name")
         }
         Fault::UnknownIssuer | Fault::BadSignature => {
@@ -428,5 +550,8 @@ fn describe(fault: &CertificateError, authority: &str, name: Option<&ServerName<
 
 /// Returns the error "invalid TLS `subject`: `reason`".
 fn invalid(subject: &str, reason: impl Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidInput, format!("invalid TLS {subject}: {reason}"))
+    io::Error::new(
+        io::ErrorKind::InvalidInput,
+        format!("invalid TLS {subject}: {reason}"),
+    )
 }

@@ -12,7 +12,11 @@ pub(super) type Reader = Box<dyn AsyncRead + Send + Unpin>;
 pub(super) type Writer = Box<dyn AsyncWrite + Send + Unpin>;
 
 /// Performs the TLS handshake with the peer at `to` if TLS is configured, and splits the stream into its halves.
-pub(super) async fn connect(stream: Stream, to: &Address, config: &MailboxConfig) -> io::Result<(Reader, Writer)> {
+pub(super) async fn connect(
+    stream: Stream,
+    to: &Address,
+    config: &MailboxConfig,
+) -> io::Result<(Reader, Writer)> {
     #[cfg(feature = "tls")]
     if let Some(tls) = &config.tls {
         return Ok(halves(tls.connect(stream, to).await?));

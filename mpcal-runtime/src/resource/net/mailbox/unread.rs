@@ -29,16 +29,26 @@ struct Share {
 
 impl UnreadBytes {
     pub(super) fn new(limit: Option<usize>) -> Self {
-        Self { total: Arc::default(), limit }
+        Self {
+            total: Arc::default(),
+            limit,
+        }
     }
 
     /// Counts a message of `bytes` bytes. Returns `None` if the message must be dropped, because the total already
     /// exceeds the limit.
     pub(super) fn charge(&self, bytes: usize) -> Option<Charge> {
-        let Some(limit) = self.limit.filter(|_| bytes > SMALL) else { return Some(Charge(None)) };
+        let Some(limit) = self.limit.filter(|_| bytes > SMALL) else {
+            return Some(Charge(None));
+        };
         let add = |total| (total <= limit).then(|| total + bytes);
-        self.total.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;
-        Some(Charge(Some(Arc::new(Share { total: self.total.clone(), bytes }))))
+        self.total
+            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, add)
+            .ok()?;
+        Some(Charge(Some(Arc::new(Share {
+            total: self.total.clone(),
+            bytes,
+        }))))
     }
 }
 

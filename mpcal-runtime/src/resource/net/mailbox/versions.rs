@@ -18,7 +18,8 @@ use crate::value::Data;
 const WIRE_5: u64 = u64::from_be_bytes(*b"wire v5.");
 
 /// The reason for refusing a node of wire version 5. That node logs only the first 200 characters.
-pub(super) const WIRE_5_REFUSED: &str = "one node uses wire version 5, which does not authenticate frames: upgrade \
+pub(super) const WIRE_5_REFUSED: &str =
+    "one node uses wire version 5, which does not authenticate frames: upgrade \
     it, or during a rolling upgrade set `allow_wire_5` (or MPCAL_ALLOW_WIRE_5=1) on the newer node";
 
 impl MailboxConfig {
@@ -70,9 +71,15 @@ pub(super) struct Versions {
 }
 
 impl Versions {
-    pub(super) fn new<K: Data, M: Message>(config: &MailboxConfig, options: UpgradeOptions) -> Self {
+    pub(super) fn new<K: Data, M: Message>(
+        config: &MailboxConfig,
+        options: UpgradeOptions,
+    ) -> Self {
         // The probe makes a `Deserialize` implementation fail, and a hand-written one may answer that with a panic.
-        let schema = std::panic::catch_unwind(probe_schema::<M>).ok().flatten().map(MessageSchema::new);
+        let schema = std::panic::catch_unwind(probe_schema::<M>)
+            .ok()
+            .flatten()
+            .map(MessageSchema::new);
         #[cfg(feature = "tls")]
         let has_tls = config.tls.is_some();
         #[cfg(not(feature = "tls"))]
@@ -83,7 +90,12 @@ impl Versions {
                 wants_macs: config.secret.is_some() && !has_tls,
                 model_name: options.model_name,
                 accepts_other_versions: options.accepts_other_versions,
-                compatible: config.compatible.iter().copied().filter(|hash| *hash != WIRE_5).collect(),
+                compatible: config
+                    .compatible
+                    .iter()
+                    .copied()
+                    .filter(|hash| *hash != WIRE_5)
+                    .collect(),
                 max_message: 0,
             },
             schema,
@@ -95,11 +107,16 @@ impl Versions {
 
     /// Encodes this node's description of itself for a connection of the given wire version.
     pub(super) fn write_info(&self, info: &PeerInfo, version: u16) -> Vec<u8> {
-        let mut info = PeerInfo { version, ..info.clone() };
+        let mut info = PeerInfo {
+            version,
+            ..info.clone()
+        };
         if version == wire::VERSION_5 {
             return encode(&info);
         }
-        info.mailboxes.iter_mut().for_each(|index| *index = (self.index_to_wire)(index).unwrap_or_default());
+        info.mailboxes
+            .iter_mut()
+            .for_each(|index| *index = (self.index_to_wire)(index).unwrap_or_default());
         let mut bytes = encode(&info);
         encode_into(&mut bytes, &self.own);
         if info.process.is_some() {
@@ -110,7 +127,11 @@ impl Versions {
 
     /// Decodes a peer's description of itself, which must have the negotiated wire version. `Err` holds the reason for
     /// refusing the peer.
-    pub(super) fn read_info(&self, bytes: &[u8], version: u16) -> Result<(PeerInfo, VersionInfo), String> {
+    pub(super) fn read_info(
+        &self,
+        bytes: &[u8],
+        version: u16,
+    ) -> Result<(PeerInfo, VersionInfo), String> {
         let malformed = "handshake failed: malformed PeerInfo frame";
         let (theirs, _) = decode_prefix::<u16>(bytes).ok_or(malformed)?;
         if theirs != version {
@@ -122,11 +143,14 @@ impl Versions {
         if version == wire::VERSION_5 {
             return Ok((decode(bytes).ok_or(malformed)?, VersionInfo::default()));
         }
-        let ((mut info, versions), rest) = decode_prefix::<(PeerInfo, VersionInfo)>(bytes).ok_or(malformed)?;
+        let ((mut info, versions), rest) =
+            decode_prefix::<(PeerInfo, VersionInfo)>(bytes).ok_or(malformed)?;
         info.process = decode_prefix::<Option<u64>>(rest).and_then(|(process, _)| process);
         // An index that this node's type lacks keeps its position in the list, as an overlong varint that equals none.
         let unknown = || vec![u8::MAX; 11];
-        info.mailboxes.iter_mut().for_each(|index| *index = (self.index_from_wire)(index).unwrap_or_else(unknown));
+        info.mailboxes
+            .iter_mut()
+            .for_each(|index| *index = (self.index_from_wire)(index).unwrap_or_else(unknown));
         Ok((info, versions))
     }
 

@@ -59,7 +59,11 @@ pub(super) type Nonce = [u8; 16];
 pub(super) enum Frame<'f> {
     /// The first frame of the handshake, sent by the connecting node. `nonce` is that node's random challenge, and
     /// `epoch` is the rotation number of its cluster secret.
-    Hello { magic: [u8; 4], nonce: Nonce, epoch: u64 },
+    Hello {
+        magic: [u8; 4],
+        nonce: Nonce,
+        epoch: u64,
+    },
     /// The accepting node's reply to `Hello`, with its own nonce.
     Challenge { nonce: Nonce },
     /// A node's description of itself, as an encoded [`PeerInfo`]. The message authentication code `mac` proves that
@@ -196,5 +200,7 @@ pub(super) fn read(bytes: &[u8]) -> Option<Frame<'_>> {
 }
 
 pub(super) fn codec(max_frame: usize) -> LengthDelimitedCodec {
-    LengthDelimitedCodec::builder().max_frame_length(max_frame).new_codec()
+    LengthDelimitedCodec::builder()
+        .max_frame_length(max_frame)
+        .new_codec()
 }

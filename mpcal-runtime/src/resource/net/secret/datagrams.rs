@@ -55,9 +55,17 @@ struct Window {
 impl Window {
     /// Records `sequence`. Returns `false` if it was received before, or is too old to tell.
     fn admit(&mut self, sequence: u64) -> bool {
-        let shifted = |bits: u128, by: u64| u32::try_from(by).ok().and_then(|by| bits.checked_shl(by)).unwrap_or(0);
+        let shifted = |bits: u128, by: u64| {
+            u32::try_from(by)
+                .ok()
+                .and_then(|by| bits.checked_shl(by))
+                .unwrap_or(0)
+        };
         if sequence > self.highest {
-            *self = Self { highest: sequence, seen: shifted(self.seen, sequence - self.highest) };
+            *self = Self {
+                highest: sequence,
+                seen: shifted(self.seen, sequence - self.highest),
+            };
         }
         let fresh = shifted(1, self.highest - sequence) & !self.seen;
         self.seen |= fresh;
@@ -69,22 +77,41 @@ impl DatagramGuard {
     /// Creates a guard for the process with the random id `id`. Without a secret, datagrams pass unchanged.
     pub(crate) fn new(secret: Option<Secret>, id: u64) -> Self {
         let (windows, upgraded, warned) = Default::default();
-        Self { secret, allows_wire_5: is_wire_5_allowed(), id, sent_count: 0, windows, upgraded, warned }
+        Self {
+            secret,
+            allows_wire_5: is_wire_5_allowed(),
+            id,
+            sent_count: 0,
+            windows,
+            upgraded,
+            warned,
+        }
     }
 
     /// Returns the datagrams that carry `data`: one of the current version, and one of version 5 if that is allowed.
     pub(crate) fn seal(&mut self, data: Vec<u8>) -> Vec<Vec<u8>> {
-        let Some(secret) = &self.secret else { return vec![data] };
+        let Some(secret) = &self.secret else {
+            return vec![data];
+        };
         self.sent_count += 1;
         let signed = |purpose, body: &[u8]| [body, &secret.sign(&[purpose, body])].concat();
-        let body = [&data[..], &self.id.to_be_bytes(), &self.sent_count.to_be_bytes()].concat();
+        let body = [
+            &data[..],
+            &self.id.to_be_bytes(),
+            &self.sent_count.to_be_bytes(),
+        ]
+        .concat();
         let copy = self.allows_wire_5.then(|| signed(PURPOSE_5, &data));
-        std::iter::once(signed(PURPOSE, &body)).chain(copy).collect()
+        std::iter::once(signed(PURPOSE, &body))
+            .chain(copy)
+            .collect()
     }
 
     /// Returns the data of a datagram, or `None` if it is forged, replayed or of a version that is not allowed.
     pub(crate) fn open<'d>(&mut self, datagram: &'d [u8], from: SocketAddr) -> Option<&'d [u8]> {
-        let Some(secret) = &self.secret else { return Some(datagram) };
+        let Some(secret) = &self.secret else {
+            return Some(datagram);
+        };
         let ((body, mac), now) = (datagram.split_last_chunk()?, now());
         if secret.verify(&[PURPOSE, body], mac) {
             let (rest, sequence) = body.split_last_chunk()?;
@@ -94,7 +121,9 @@ impl DatagramGuard {
             touch(&mut self.upgraded, from, now + COPY_DELAY);
             return Some(data);
         }
-        let is_pending = |table: &BTreeMap<_, (Instant, ())>| table.get(&from).is_some_and(|(until, ())| now < *until);
+        let is_pending = |table: &BTreeMap<_, (Instant, ())>| {
+            table.get(&from).is_some_and(|(until, ())| now < *until)
+        };
         if !secret.verify(&[PURPOSE_5, body], mac) || is_pending(&self.upgraded) {
             return None;
         }
@@ -113,9 +142,17 @@ impl DatagramGuard {
 }
 
 /// Sets the time of a table's entry, and returns its value. A new entry in a full table replaces the earliest.
-fn touch<K: Ord + Copy, V: Default>(table: &mut BTreeMap<K, (Instant, V)>, key: K, time: Instant) -> &mut V {
+fn touch<K: Ord + Copy, V: Default>(
+    table: &mut BTreeMap<K, (Instant, V)>,
+    key: K,
+    time: Instant,
+) -> &mut V {
     if table.len() >= MAX_SENDERS && !table.contains_key(&key) {
-        if let Some(earliest) = table.iter().min_by_key(|(_, (time, _))| *time).map(|(key, _)| *key) {
+        if let Some(earliest) = table
+            .iter()
+            .min_by_key(|(_, (time, _))| *time)
+            .map(|(key, _)| *key)
+        {
             table.remove(&earliest);
         }
     }
@@ -129,7 +166,10 @@ mod tests {
     use super::*;
 
     fn guard(id: u64, allows_wire_5: bool) -> DatagramGuard {
-        DatagramGuard { allows_wire_5, ..DatagramGuard::new(Some(Secret::new("sesame")), id) }
+        DatagramGuard {
+            allows_wire_5,
+            ..DatagramGuard::new(Some(Secret::new("sesame")), id)
+        }
     }
 
     fn address(port: u16) -> SocketAddr {
@@ -140,8 +180,12 @@ mod tests {
     fn a_datagram_is_accepted_once_in_any_order() {
         let (mut sender, mut receiver) = (guard(1, false), guard(2, false));
         let sent: Vec<_> = (0..200).flat_map(|n| sender.seal(vec![n])).collect();
-        let accepted = [1, 0, 1, 0, 199, 100, 100, 2].map(|n| receiver.open(&sent[n], address(1)).is_some());
-        assert_eq!(accepted, [true, true, false, false, true, true, false, false]);
+        let accepted =
+            [1, 0, 1, 0, 199, 100, 100, 2].map(|n| receiver.open(&sent[n], address(1)).is_some());
+        assert_eq!(
+            accepted,
+            [true, true, false, false, true, true, false, false]
+        );
         let mut modified = sent[150].clone();
         modified[0] ^= 1;
         assert_eq!(receiver.open(&modified, address(1)), None);
@@ -150,12 +194,19 @@ mod tests {
 
     #[test]
     fn version_5_needs_permission_and_copies_are_ignored() {
-        let old = [&b"ping"[..], &Secret::new("sesame").sign(&[b"swim", b"ping"])].concat();
+        let old = [
+            &b"ping"[..],
+            &Secret::new("sesame").sign(&[b"swim", b"ping"]),
+        ]
+        .concat();
         let sent = guard(1, true).seal(b"ping".to_vec());
         assert_eq!(sent[1], old);
         assert_eq!(guard(2, false).open(&old, address(1)), None);
         let mut receiver = guard(2, true);
-        assert!(receiver.open(&sent[0], address(1)).is_some() && receiver.open(&old, address(1)).is_none());
+        assert!(
+            receiver.open(&sent[0], address(1)).is_some()
+                && receiver.open(&old, address(1)).is_none()
+        );
         assert_eq!(receiver.open(&old, address(2)), Some(&b"ping"[..]));
     }
 }

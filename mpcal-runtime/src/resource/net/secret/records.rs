@@ -43,25 +43,44 @@ pub struct FrameKey {
 
 impl FrameKey {
     pub(super) fn new(key: &[u8; 32]) -> Self {
-        Self { keyed: Hmac::new_from_slice(key).expect("HMAC accepts keys of any length"), sequence: 0 }
+        Self {
+            keyed: Hmac::new_from_slice(key).expect("HMAC accepts keys of any length"),
+            sequence: 0,
+        }
     }
 
     /// Returns a writer that authenticates everything that it writes to `inner`. The writer buffers, so flush it.
     pub fn writer<W: AsyncWrite + Send + Unpin>(self, inner: W) -> impl AsyncWrite + Send + Unpin {
-        RecordWriter { inner, key: self, unsent: BytesMut::new() }
+        RecordWriter {
+            inner,
+            key: self,
+            unsent: BytesMut::new(),
+        }
     }
 
     /// Returns a reader that yields only authentic bytes, in their original order. At the first other byte, it fails
     /// with [`InvalidData`](io::ErrorKind::InvalidData).
     ///
     /// `buffered` holds the bytes that were already read from `inner` but follow the handshake.
-    pub fn reader<R: AsyncRead + Send + Unpin>(self, inner: R, buffered: &[u8]) -> impl AsyncRead + Send + Unpin {
-        RecordReader { inner, key: self, received: buffered.into(), verified: 0 }
+    pub fn reader<R: AsyncRead + Send + Unpin>(
+        self,
+        inner: R,
+        buffered: &[u8],
+    ) -> impl AsyncRead + Send + Unpin {
+        RecordReader {
+            inner,
+            key: self,
+            received: buffered.into(),
+            verified: 0,
+        }
     }
 
     /// Returns the MAC of the record with the current sequence number. `record` is its length and data.
     fn mac(&self, record: &[u8]) -> Hmac<Sha256> {
-        self.keyed.clone().chain_update(self.sequence.to_be_bytes()).chain_update(record)
+        self.keyed
+            .clone()
+            .chain_update(self.sequence.to_be_bytes())
+            .chain_update(record)
     }
 }
 
@@ -91,11 +110,16 @@ impl<W: AsyncWrite + Unpin> RecordWriter<W> {
 }
 
 impl<W: AsyncWrite + Unpin> AsyncWrite for RecordWriter<W> {
-    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
         ready!(this.poll_send(cx))?;
         let bytes = &bytes[..bytes.len().min(MAX_WRITE)];
-        this.unsent.reserve(bytes.len() + bytes.len().div_ceil(MAX_DATA) * (HEADER + TAG));
+        this.unsent
+            .reserve(bytes.len() + bytes.len().div_ceil(MAX_DATA) * (HEADER + TAG));
         for data in bytes.chunks(MAX_DATA) {
             let start = this.unsent.len();
             this.unsent.put_u16(data.len() as u16);
@@ -134,14 +158,21 @@ impl<R> RecordReader<R> {
             let message = "a frame failed authentication: it was modified, replayed or reordered on the network";
             io::Error::new(io::ErrorKind::InvalidData, message)
         };
-        let Some(header) = self.received.first_chunk() else { return Ok(false) };
+        let Some(header) = self.received.first_chunk() else {
+            return Ok(false);
+        };
         let length = usize::from(u16::from_be_bytes(*header));
         if !(1..=MAX_DATA).contains(&length) {
             return Err(forged());
         }
-        let Some(record) = self.received.get(..HEADER + length + TAG) else { return Ok(false) };
+        let Some(record) = self.received.get(..HEADER + length + TAG) else {
+            return Ok(false);
+        };
         let (record, tag) = record.split_at(HEADER + length);
-        self.key.mac(record).verify_slice(tag).map_err(|_| forged())?;
+        self.key
+            .mac(record)
+            .verify_slice(tag)
+            .map_err(|_| forged())?;
         self.key.sequence += 1;
         self.received.advance(HEADER);
         self.verified = length;
@@ -150,19 +181,41 @@ impl<R> RecordReader<R> {
 }
 
 impl<R: AsyncRead + Unpin> AsyncRead for RecordReader<R> {
-    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, out: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        out: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         while this.verified == 0 && !this.verify()? {
-            this.received.reserve(if this.received.len() < SMALL_READ / 2 { SMALL_READ } else { 4 * MAX_DATA });
-            if ready!(tokio_util::io::poll_read_buf(Pin::new(&mut this.inner), cx, &mut this.received))? == 0 {
+            this.received
+                .reserve(if this.received.len() < SMALL_READ / 2 {
+                    SMALL_READ
+                } else {
+                    4 * MAX_DATA
+                });
+            if ready!(tokio_util::io::poll_read_buf(
+                Pin::new(&mut this.inner),
+                cx,
+                &mut this.received
+            ))? == 0
+            {
                 let is_clean = this.received.is_empty();
-                return Poll::Ready(if is_clean { Ok(()) } else { Err(io::ErrorKind::UnexpectedEof.into()) });
+                return Poll::Ready(if is_clean {
+                    Ok(())
+                } else {
+                    Err(io::ErrorKind::UnexpectedEof.into())
+                });
             }
         }
         let count = this.verified.min(out.remaining());
         out.put_slice(&this.received[..count]);
         this.verified -= count;
-        this.received.advance(if this.verified == 0 { count + TAG } else { count });
+        this.received.advance(if this.verified == 0 {
+            count + TAG
+        } else {
+            count
+        });
         Poll::Ready(Ok(()))
     }
 }
@@ -175,7 +228,9 @@ mod tests {
 
     #[tokio::test]
     async fn a_long_stream_survives_short_reads_and_writes() {
-        let data: Vec<u8> = (0..MAX_WRITE + MAX_DATA + 7).map(|n| (n % 251) as u8).collect();
+        let data: Vec<u8> = (0..MAX_WRITE + MAX_DATA + 7)
+            .map(|n| (n % 251) as u8)
+            .collect();
         let (near, far) = tokio::io::duplex(1000);
         let send = async {
             let mut writer = FrameKey::new(&[1; 32]).writer(near);
@@ -183,7 +238,9 @@ mod tests {
             writer.shutdown().await.unwrap();
         };
         let (mut reader, mut received) = (FrameKey::new(&[1; 32]).reader(far, &[]), Vec::new());
-        tokio::join!(send, reader.read_to_end(&mut received)).1.unwrap();
+        tokio::join!(send, reader.read_to_end(&mut received))
+            .1
+            .unwrap();
         assert!(received == data);
     }
 
@@ -197,7 +254,10 @@ mod tests {
         for bit in 0..record.len() * 8 {
             let (mut modified, mut received) = (record.clone(), Vec::new());
             modified[bit / 8] ^= 1 << (bit % 8);
-            let result = FrameKey::new(&[1; 32]).reader(&modified[..], &[]).read_to_end(&mut received).await;
+            let result = FrameKey::new(&[1; 32])
+                .reader(&modified[..], &[])
+                .read_to_end(&mut received)
+                .await;
             assert!(result.is_err() && received.is_empty(), "bit {bit}");
         }
     }

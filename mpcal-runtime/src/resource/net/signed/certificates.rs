@@ -57,7 +57,13 @@ impl<K: Data, G: Data, T: Data, V: Data> Signed<K, (G, T), V> {
         quorum: usize,
         config: &MailboxConfig,
     ) -> io::Result<(Self, Certificates<G, T, V>)> {
-        Self::certified_among(Signers::new(own, key, processes), listener.into(), topics, quorum, config)
+        Self::certified_among(
+            Signers::new(own, key, processes),
+            listener.into(),
+            topics,
+            quorum,
+            config,
+        )
     }
 
     /// Opens the resources like [`certified`](Self::certified), with addresses that may change later.
@@ -69,7 +75,10 @@ impl<K: Data, G: Data, T: Data, V: Data> Signed<K, (G, T), V> {
         config: &MailboxConfig,
     ) -> io::Result<(Self, Certificates<G, T, V>)> {
         let receiver = StatementReceiver::open(&signers, listener, topics, config)?;
-        let kinds = receiver.table.keys().map(|(kind, _)| (kind.clone(), Shared::new(Function::new())));
+        let kinds = receiver
+            .table
+            .keys()
+            .map(|(kind, _)| (kind.clone(), Shared::new(Function::new())));
         let certificates = Certificates(Arc::new(kinds.collect()));
         let all_processes: Arc<[K]> = signers.keys.keys().cloned().collect();
         let collector = CertificateCollector {
@@ -80,7 +89,16 @@ impl<K: Data, G: Data, T: Data, V: Data> Signed<K, (G, T), V> {
             others: signers.others().collect(),
         };
         // Send statements to this process too, because its own signature counts towards a quorum.
-        Ok((Self::start(signers.own, signers.key, all_processes, &receiver, collector.run()), certificates))
+        Ok((
+            Self::start(
+                signers.own,
+                signers.key,
+                all_processes,
+                &receiver,
+                collector.run(),
+            ),
+            certificates,
+        ))
     }
 }
 
@@ -102,10 +120,14 @@ impl<K: Data, G: Data, T: Data, V: Data> CertificateCollector<K, G, T, V> {
     async fn run(mut self) {
         loop {
             let statements = self.receiver.inbox.take().await;
-            let Some(certificate) = self.collect_statements(&statements) else { continue };
+            let Some(certificate) = self.collect_statements(&statements) else {
+                continue;
+            };
             for other in &self.others {
                 // The outbox has space for one certificate per topic, so this cannot overflow it.
-                self.receiver.network.post(other, &certificate, &FlushBarrier::default());
+                self.receiver
+                    .network
+                    .post(other, &certificate, &FlushBarrier::default());
             }
         }
     }
@@ -114,25 +136,41 @@ impl<K: Data, G: Data, T: Data, V: Data> CertificateCollector<K, G, T, V> {
     /// whole certificate.
     ///
     /// If these statements complete a quorum for a value, returns the quorum's statements as a new certificate.
-    fn collect_statements(&mut self, statements: &Statements<K, (G, T), V>) -> Option<Statements<K, (G, T), V>> {
+    fn collect_statements(
+        &mut self,
+        statements: &Statements<K, (G, T), V>,
+    ) -> Option<Statements<K, (G, T), V>> {
         let Statement { topic, value, .. } = statements.iter().next()?;
         let certificates = self.certificates.0.get(&topic.0)?;
         if certificates.load().get(&topic.1).is_some() {
-            statements.iter().for_each(|statement| self.receiver.verify_and_record(statement));
+            statements
+                .iter()
+                .for_each(|statement| self.receiver.verify_and_record(statement));
             return None;
         }
         let known = self.partial.get(topic);
-        let is_known =
-            |statement: &Statement<_, _, _>| known.and_then(|known| known.get(&statement.from)) == Some(statement);
-        let matching = statements.iter().filter(|statement| (&statement.topic, &statement.value) == (topic, value));
-        let signed = matching.filter(|statement| is_known(statement) || self.receiver.is_signed(statement));
-        let signed: BTreeMap<_, _> = signed.map(|statement| (statement.from.clone(), statement.clone())).collect();
+        let is_known = |statement: &Statement<_, _, _>| {
+            known.and_then(|known| known.get(&statement.from)) == Some(statement)
+        };
+        let matching = statements
+            .iter()
+            .filter(|statement| (&statement.topic, &statement.value) == (topic, value));
+        let signed =
+            matching.filter(|statement| is_known(statement) || self.receiver.is_signed(statement));
+        let signed: BTreeMap<_, _> = signed
+            .map(|statement| (statement.from.clone(), statement.clone()))
+            .collect();
         if signed.is_empty() {
             return None;
         }
-        signed.values().for_each(|statement| self.receiver.record(statement));
+        signed
+            .values()
+            .for_each(|statement| self.receiver.record(statement));
         let mut all = signed.clone();
-        let others = known.into_iter().flatten().filter(|(_, statement)| statement.value == *value);
+        let others = known
+            .into_iter()
+            .flatten()
+            .filter(|(_, statement)| statement.value == *value);
         all.extend(others.map(|(from, statement)| (from.clone(), statement.clone())));
         if all.len() < self.quorum {
             let partial = self.partial.entry(topic.clone()).or_default();
@@ -158,13 +196,20 @@ impl<G: Data, T: Data, V: Data> MappingMacro for Certificates<G, T, V> {
     type Write = Function<T, V>;
 
     fn read(&mut self, section: &mut Section, kind: &G) -> StepResult<Function<T, V>> {
-        let missing =
-            || Error::Resource(format!("no topic has the kind {}: list one in `Signed::certified`", kind.to_value()));
+        let missing = || {
+            Error::Resource(format!(
+                "no topic has the kind {}: list one in `Signed::certified`",
+                kind.to_value()
+            ))
+        };
         Ok(self.0.get(kind).ok_or_else(missing)?.get(section).clone())
     }
 
     fn write(&mut self, _: &mut Section, kind: &G, _: Function<T, V>) -> StepResult<()> {
-        let message = format!("cannot write certificates of kind {}: they are read-only", kind.to_value());
+        let message = format!(
+            "cannot write certificates of kind {}: they are read-only",
+            kind.to_value()
+        );
         Err(Error::Resource(message).into())
     }
 }

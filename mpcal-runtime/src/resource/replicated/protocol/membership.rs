@@ -100,19 +100,34 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     /// Handles a peer's request to join the replica group. If the request carries the token last issued to that peer,
     /// the peer is alive and is scheduled to become a voter. Otherwise this replica sends the peer a token in a
     /// `JoinReply`.
-    pub(super) fn on_hello(&mut self, from: K, incarnation: u64, query: u64, token: Option<JoinToken>) {
+    pub(super) fn on_hello(
+        &mut self,
+        from: K,
+        incarnation: u64,
+        query: u64,
+        token: Option<JoinToken>,
+    ) {
         let previous = self.joining.issued.get(&from).copied();
         match previous {
-            Some((last, issued)) if last == incarnation && token == Some(issued) => self.admit(from, incarnation),
-            Some((last, issued)) if last == incarnation => self.send_join_reply(&from, (incarnation, query), issued),
+            Some((last, issued)) if last == incarnation && token == Some(issued) => {
+                self.admit(from, incarnation)
+            }
+            Some((last, issued)) if last == incarnation => {
+                self.send_join_reply(&from, (incarnation, query), issued)
+            }
             _ => {
                 if let Some((last, _)) = previous.filter(|_| self.members.first() == Some(&from)) {
                     self.joining.superseded.insert(last);
                     self.joining.query += 1;
                 }
                 self.joining.token_count += 1;
-                let token = JoinToken { boot_id: self.boot_id, number: self.joining.token_count };
-                self.joining.issued.insert(from.clone(), (incarnation, token));
+                let token = JoinToken {
+                    boot_id: self.boot_id,
+                    number: self.joining.token_count,
+                };
+                self.joining
+                    .issued
+                    .insert(from.clone(), (incarnation, token));
                 self.send_join_reply(&from, (incarnation, query), token);
             }
         }
@@ -120,14 +135,30 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
 
     fn send_join_reply(&mut self, to: &K, reply_to: (u64, u64), token: JoinToken) {
         let (from, incarnation) = (self.me.clone(), self.acceptor.incarnation);
-        let (version, accepted) = (self.acceptor.version.clone(), self.acceptor.accepted.clone());
-        self.send(to, Message::JoinReply { from, incarnation, reply_to, token, version, accepted });
+        let (version, accepted) = (
+            self.acceptor.version.clone(),
+            self.acceptor.accepted.clone(),
+        );
+        self.send(
+            to,
+            Message::JoinReply {
+                from,
+                incarnation,
+                reply_to,
+                token,
+                version,
+                accepted,
+            },
+        );
     }
 
     /// Schedules the replica `from` to become a voter in the next version. `incarnation` identifies the lifetime of
     /// that replica that has proved to be alive.
     fn admit(&mut self, from: K, incarnation: u64) {
-        if self.version().is_none_or(|version| version.lists(&from, incarnation)) {
+        if self
+            .version()
+            .is_none_or(|version| version.lists(&from, incarnation))
+        {
             return;
         }
         let is_new = self.joining.admitted.insert(from, incarnation) != Some(incarnation);
@@ -143,7 +174,11 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     /// A peer's request is discarded if `version` changes that peer's entry in the list of voters. This is safe: a live
     /// peer that is still not a voter sends its request again.
     pub(super) fn clear_join_requests(&mut self, version: &Version<K, S>) {
-        let listed = self.acceptor.version.as_ref().map(|current| &current.voters);
+        let listed = self
+            .acceptor
+            .version
+            .as_ref()
+            .map(|current| &current.voters);
         for (member, incarnation) in &version.voters {
             if listed.and_then(|listed| listed.get(member)) != Some(incarnation) {
                 self.joining.admitted.remove(member);
@@ -156,12 +191,21 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     ///
     /// This replica catches up to the peer's version of the replicated state. If it still needs to join, it also
     /// records the peer's `report`. If the peer has a version, it then sends `token` back to prove that it is alive.
-    pub(super) fn on_join_reply(&mut self, from: K, reply_to: (u64, u64), token: JoinToken, report: JoinReport<K, S>) {
+    pub(super) fn on_join_reply(
+        &mut self,
+        from: K,
+        reply_to: (u64, u64),
+        token: JoinToken,
+        report: JoinReport<K, S>,
+    ) {
         if reply_to.0 != self.acceptor.incarnation {
             return;
         }
         let version = report.version.clone();
-        if let Some(version) = version.as_ref().filter(|_| reply_to.1 == self.joining.query) {
+        if let Some(version) = version
+            .as_ref()
+            .filter(|_| reply_to.1 == self.joining.query)
+        {
             self.joining.superseded.remove(&version.bootstrap.1);
         }
         let has_version = version.is_some();
@@ -196,9 +240,17 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         self.members.first() == Some(&self.me)
             && self.version().is_some_and(|version| {
                 let is_alive = |(member, incarnation): (&K, &u64)| {
-                    self.joining.admitted.get(member).is_none_or(|a| a == incarnation)
+                    self.joining
+                        .admitted
+                        .get(member)
+                        .is_none_or(|a| a == incarnation)
                 };
-                2 * version.voters.iter().filter(|voter| is_alive(*voter)).count() <= version.voters.len()
+                2 * version
+                    .voters
+                    .iter()
+                    .filter(|voter| is_alive(*voter))
+                    .count()
+                    <= version.voters.len()
             })
     }
 
@@ -210,22 +262,36 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     /// * No version exists yet, or too few of the latest version's voters are alive to form a majority.
     fn try_bootstrap(&mut self) {
         let reports = &self.joining.reports;
-        let has_all_reports = self.members.iter().all(|member| *member == self.me || reports.contains_key(member));
+        let has_all_reports = self
+            .members
+            .iter()
+            .all(|member| *member == self.me || reports.contains_key(member));
         if self.members.first() != Some(&self.me) || !has_all_reports {
             return;
         }
-        let incarnations = reports.iter().map(|(member, report)| (member.clone(), report.incarnation));
-        let incarnations: BTreeMap<K, u64> =
-            incarnations.chain([(self.me.clone(), self.acceptor.incarnation)]).collect();
-        let versions = reports.values().filter_map(|report| report.version.as_ref()).chain(self.version());
+        let incarnations = reports
+            .iter()
+            .map(|(member, report)| (member.clone(), report.incarnation));
+        let incarnations: BTreeMap<K, u64> = incarnations
+            .chain([(self.me.clone(), self.acceptor.incarnation)])
+            .collect();
+        let versions = reports
+            .values()
+            .filter_map(|report| report.version.as_ref())
+            .chain(self.version());
         let last = versions.max_by_key(|version| (version.bootstrap.0, version.number));
         if last.is_some_and(|last| last.is_majority(&incarnations)) {
             return;
         }
         // An accepted version may have been chosen, so it must not be lost.
-        let accepted = reports.values().filter_map(|report| report.accepted.as_ref()).chain(&self.acceptor.accepted);
+        let accepted = reports
+            .values()
+            .filter_map(|report| report.accepted.as_ref())
+            .chain(&self.acceptor.accepted);
         let accepted = accepted.filter(|(_, a)| last.is_some_and(|last| a.number > last.number));
-        let accepted = accepted.max_by_key(|(ballot, a)| (a.number, ballot.clone())).map(|(_, version)| version);
+        let accepted = accepted
+            .max_by_key(|(ballot, a)| (a.number, ballot.clone()))
+            .map(|(_, version)| version);
         let base = accepted.or(last);
         let initial = Version {
             // Skip one number, because a successor of `base` may have been accepted.
@@ -233,11 +299,16 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
             state: base.map(|base| base.state.clone()).unwrap_or_default(),
             last: base.map(|base| base.last.clone()).unwrap_or_default(),
             voters: incarnations,
-            bootstrap: (base.map_or(1, |base| base.bootstrap.0.saturating_add(1)), self.acceptor.incarnation),
+            bootstrap: (
+                base.map_or(1, |base| base.bootstrap.0.saturating_add(1)),
+                self.acceptor.incarnation,
+            ),
         };
         self.joining.reports.clear();
         self.joining.admitted.clear();
-        self.broadcast_to_peers(&Message::Learn { version: initial.clone() });
+        self.broadcast_to_peers(&Message::Learn {
+            version: initial.clone(),
+        });
         self.learn(initial);
     }
 }

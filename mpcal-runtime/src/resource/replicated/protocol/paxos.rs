@@ -29,7 +29,8 @@ pub(super) struct LeaderState<K: Ord, S> {
 impl<K: Data, S> LeaderState<K, S> {
     /// Returns `true` if the leader is still waiting for a majority in phase 1 or phase 2.
     pub(super) fn is_busy(&self, version: Option<&Version<K, S>>) -> bool {
-        self.proposed.is_some() || version.is_none_or(|version| !version.is_majority(&self.promises))
+        self.proposed.is_some()
+            || version.is_none_or(|version| !version.is_majority(&self.promises))
     }
 }
 
@@ -41,7 +42,10 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         if self.read().is_none() {
             return;
         }
-        let is_unsent = self.proposal.as_ref().is_some_and(|proposal| !proposal.is_sent && proposal.base == number);
+        let is_unsent = self
+            .proposal
+            .as_ref()
+            .is_some_and(|proposal| !proposal.is_sent && proposal.base == number);
         if is_unsent && self.is_isolated {
             // A sent proposal cannot be withdrawn, so hold it back until a majority is known to be reachable.
             if !self.waits_for_confirmation() {
@@ -54,7 +58,9 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
             match (&self.lead, self.leader()) {
                 (Some(_), _) => self.advance(),
                 // Forward to the leader, unless this member won the last version too or keeps losing.
-                (None, Some(leader)) if self.last_won != number && self.losses < MAX_LOSSES => self.propose_to(&leader),
+                (None, Some(leader)) if self.last_won != number && self.losses < MAX_LOSSES => {
+                    self.propose_to(&leader)
+                }
                 (None, _) => self.start_prepare(),
             }
         }
@@ -68,13 +74,31 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
 
     /// Returns the owner of the highest known ballot, or `None` if there is no ballot or this member owns it.
     fn leader(&self) -> Option<K> {
-        self.highest.as_ref().map(|ballot| ballot.owner.clone()).filter(|owner| *owner != self.me)
+        self.highest
+            .as_ref()
+            .map(|ballot| ballot.owner.clone())
+            .filter(|owner| *owner != self.me)
     }
 
     fn propose_to(&mut self, leader: &K) {
-        let Some(proposal) = &self.proposal else { return };
-        let (from, base, attempt, state) = (self.me.clone(), proposal.base, proposal.attempt, proposal.state.clone());
-        self.send(leader, Message::Propose { from, base, attempt, state });
+        let Some(proposal) = &self.proposal else {
+            return;
+        };
+        let (from, base, attempt, state) = (
+            self.me.clone(),
+            proposal.base,
+            proposal.attempt,
+            proposal.state.clone(),
+        );
+        self.send(
+            leader,
+            Message::Propose {
+                from,
+                base,
+                attempt,
+                state,
+            },
+        );
     }
 
     /// Starts phase 1 with a ballot higher than any that this member has seen.
@@ -84,8 +108,16 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         }
         // Among members that compete for leadership, the member with the most lost proposals gets the highest ballot.
         let increment = 1 + u64::from(self.losses);
-        let number = self.highest.as_ref().map_or(0, |ballot| ballot.number).saturating_add(increment);
-        let ballot = Ballot { number, owner: self.me.clone(), boot_id: self.boot_id };
+        let number = self
+            .highest
+            .as_ref()
+            .map_or(0, |ballot| ballot.number)
+            .saturating_add(increment);
+        let ballot = Ballot {
+            number,
+            owner: self.me.clone(),
+            boot_id: self.boot_id,
+        };
         self.highest = Some(ballot.clone());
         self.lead = Some(LeaderState {
             ballot,
@@ -99,14 +131,22 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
 
     fn send_prepare(&mut self) {
         let Some(lead) = &self.lead else { return };
-        let prepare = Message::Prepare { ballot: lead.ballot.clone(), number: self.acceptor.number() };
+        let prepare = Message::Prepare {
+            ballot: lead.ballot.clone(),
+            number: self.acceptor.number(),
+        };
         self.broadcast(&prepare);
     }
 
     /// Promises `ballot` and returns `true`, or sends a `Nack` and returns `false` if a higher ballot was promised.
     fn try_promise(&mut self, ballot: &Ballot<K>) -> bool {
         self.observe_ballot(ballot);
-        let promised = self.acceptor.promised.as_ref().filter(|promised| *promised > ballot).cloned();
+        let promised = self
+            .acceptor
+            .promised
+            .as_ref()
+            .filter(|promised| *promised > ballot)
+            .cloned();
         match promised {
             Some(promised) => {
                 self.send(&ballot.owner, Message::Nack { ballot: promised });
@@ -137,10 +177,23 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         }
         let current = self.acceptor.number();
         let newer = self.version().filter(|_| current > number).cloned();
-        let (from, incarnation, accepted) =
-            (self.me.clone(), self.acceptor.incarnation, self.acceptor.accepted.clone());
+        let (from, incarnation, accepted) = (
+            self.me.clone(),
+            self.acceptor.incarnation,
+            self.acceptor.accepted.clone(),
+        );
         let owner = ballot.owner.clone();
-        self.send(&owner, Message::Promise { from, incarnation, ballot, number: current, accepted, newer });
+        self.send(
+            &owner,
+            Message::Promise {
+                from,
+                incarnation,
+                ballot,
+                number: current,
+                accepted,
+                newer,
+            },
+        );
     }
 
     pub(super) fn on_promise(
@@ -152,35 +205,63 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         accepted: Option<Accepted<K, S>>,
     ) {
         let current = self.acceptor.number();
-        let Some(lead) = self.lead.as_mut().filter(|lead| lead.ballot == *ballot) else { return };
+        let Some(lead) = self.lead.as_mut().filter(|lead| lead.ballot == *ballot) else {
+            return;
+        };
         lead.promises.insert(from.clone(), incarnation);
         let found = lead.recovered.take().into_iter().chain(accepted);
         lead.recovered = found.max_by_key(|(ballot, version)| (version.number, ballot.clone()));
         if number < current {
             self.reconcile(from, number);
         }
-        self.is_isolated &= self.lead.as_ref().is_some_and(|lead| lead.is_busy(self.acceptor.version.as_ref()));
+        self.is_isolated &= self
+            .lead
+            .as_ref()
+            .is_some_and(|lead| lead.is_busy(self.acceptor.version.as_ref()));
         self.advance();
     }
 
     /// Starts Paxos phase 2, which asks the replicas to accept the next version of the replicated state. Does nothing
     /// unless this replica is the leader and has something to propose.
     pub(super) fn advance(&mut self) {
-        let (Some(version), Some(lead)) = (&self.acceptor.version, &mut self.lead) else { return };
-        lead.proposed.take_if(|(proposed, _)| proposed.number <= version.number);
-        lead.recovered.take_if(|(_, recovered)| recovered.number <= version.number);
-        lead.forwarded.retain(|_, (base, ..)| *base >= version.number);
-        let (admits, wants) = (&self.joining.admitted, version.number < self.required_version);
-        let proposal = self.proposal.as_ref().filter(|proposal| proposal.is_sent && proposal.base == version.number);
-        let forwarded = lead.forwarded.iter().find(|(_, (base, ..))| *base == version.number);
-        let idle = lead.recovered.is_none() && proposal.is_none() && forwarded.is_none() && admits.is_empty() && !wants;
+        let (Some(version), Some(lead)) = (&self.acceptor.version, &mut self.lead) else {
+            return;
+        };
+        lead.proposed
+            .take_if(|(proposed, _)| proposed.number <= version.number);
+        lead.recovered
+            .take_if(|(_, recovered)| recovered.number <= version.number);
+        lead.forwarded
+            .retain(|_, (base, ..)| *base >= version.number);
+        let (admits, wants) = (
+            &self.joining.admitted,
+            version.number < self.required_version,
+        );
+        let proposal = self
+            .proposal
+            .as_ref()
+            .filter(|proposal| proposal.is_sent && proposal.base == version.number);
+        let forwarded = lead
+            .forwarded
+            .iter()
+            .find(|(_, (base, ..))| *base == version.number);
+        let idle = lead.recovered.is_none()
+            && proposal.is_none()
+            && forwarded.is_none()
+            && admits.is_empty()
+            && !wants;
         if idle || lead.proposed.is_some() {
             return;
         }
         if !version.is_majority(&lead.promises) {
             // The voters may have changed since `Prepare` was sent, and promises of former voters do not count.
-            if lead.promises.keys().any(|member| !version.lists(member, lead.promises[member])) {
-                lead.promises.retain(|member, incarnation| version.lists(member, *incarnation));
+            if lead
+                .promises
+                .keys()
+                .any(|member| !version.lists(member, lead.promises[member]))
+            {
+                lead.promises
+                    .retain(|member, incarnation| version.lists(member, *incarnation));
                 self.send_prepare();
             }
             return;
@@ -188,10 +269,19 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         let next = match &lead.recovered {
             Some((_, recovered)) => recovered.clone(),
             None => {
-                let mut next = Version { number: version.number.saturating_add(1), ..version.clone() };
-                next.voters.extend(admits.iter().map(|(member, incarnation)| (member.clone(), *incarnation)));
-                let proposal = proposal.map(|proposal| (&self.me, proposal.attempt, &proposal.state));
-                let winner = proposal.or(forwarded.map(|(member, (_, attempt, state))| (member, *attempt, state)));
+                let mut next = Version {
+                    number: version.number.saturating_add(1),
+                    ..version.clone()
+                };
+                next.voters.extend(
+                    admits
+                        .iter()
+                        .map(|(member, incarnation)| (member.clone(), *incarnation)),
+                );
+                let proposal =
+                    proposal.map(|proposal| (&self.me, proposal.attempt, &proposal.state));
+                let winner = proposal
+                    .or(forwarded.map(|(member, (_, attempt, state))| (member, *attempt, state)));
                 if let Some((member, attempt, state)) = winner {
                     next.state = state.clone();
                     next.last.insert(member.clone(), attempt);
@@ -199,7 +289,10 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
                 next
             }
         };
-        let accept = Message::Accept { ballot: lead.ballot.clone(), version: next.clone() };
+        let accept = Message::Accept {
+            ballot: lead.ballot.clone(),
+            version: next.clone(),
+        };
         lead.proposed = Some((next, BTreeMap::new()));
         self.broadcast(&accept);
     }
@@ -209,7 +302,10 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     pub(super) fn resend_accept(&mut self, to: &K) {
         let Some(lead) = &self.lead else { return };
         if let Some((version, _)) = &lead.proposed {
-            let accept = Message::Accept { ballot: lead.ballot.clone(), version: version.clone() };
+            let accept = Message::Accept {
+                ballot: lead.ballot.clone(),
+                version: version.clone(),
+            };
             self.send(to, accept);
         }
     }
@@ -220,26 +316,54 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         if base != current {
             return self.reconcile(ballot.owner, base);
         }
-        let same = self.version().is_some_and(|current| current.bootstrap == version.bootstrap);
+        let same = self
+            .version()
+            .is_some_and(|current| current.bootstrap == version.bootstrap);
         if !same || !self.acceptor.is_voter(&self.me) || !self.try_promise(&ballot) {
             return;
         }
-        let (from, incarnation, number) = (self.me.clone(), self.acceptor.incarnation, version.number);
+        let (from, incarnation, number) =
+            (self.me.clone(), self.acceptor.incarnation, version.number);
         self.acceptor.accepted = Some((ballot.clone(), version));
         let owner = ballot.owner.clone();
-        self.send(&owner, Message::Accepted { from, incarnation, ballot, number });
+        self.send(
+            &owner,
+            Message::Accepted {
+                from,
+                incarnation,
+                ballot,
+                number,
+            },
+        );
     }
 
-    pub(super) fn on_accepted(&mut self, from: K, incarnation: u64, ballot: &Ballot<K>, number: u64) {
-        let (Some(version), Some(lead)) = (&self.acceptor.version, &mut self.lead) else { return };
-        let proposed = lead.proposed.as_mut().filter(|(proposed, _)| proposed.number == number);
-        let Some((next, votes)) = proposed.filter(|_| lead.ballot == *ballot) else { return };
+    pub(super) fn on_accepted(
+        &mut self,
+        from: K,
+        incarnation: u64,
+        ballot: &Ballot<K>,
+        number: u64,
+    ) {
+        let (Some(version), Some(lead)) = (&self.acceptor.version, &mut self.lead) else {
+            return;
+        };
+        let proposed = lead
+            .proposed
+            .as_mut()
+            .filter(|(proposed, _)| proposed.number == number);
+        let Some((next, votes)) = proposed.filter(|_| lead.ballot == *ballot) else {
+            return;
+        };
         votes.insert(from, incarnation);
         if !version.is_majority(votes) {
             return;
         }
         let (next, from) = (next.clone(), self.me.clone());
-        self.broadcast_to_peers(&Message::Chosen { from, number, ballot: ballot.clone() });
+        self.broadcast_to_peers(&Message::Chosen {
+            from,
+            number,
+            ballot: ballot.clone(),
+        });
         self.is_isolated = false;
         self.learn(next);
     }
@@ -257,17 +381,28 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
             .filter(|(accepted_in, version)| accepted_in >= ballot && version.number == number);
         match accepted {
             Some((_, version)) => self.learn(version.clone()),
-            None => self.send(from, Message::Status { from: self.me.clone(), number: current }),
+            None => self.send(
+                from,
+                Message::Status {
+                    from: self.me.clone(),
+                    number: current,
+                },
+            ),
         }
     }
 
     /// Handles a `Nack`, in which a peer rejects a request because it knows of the higher ballot `ballot`. The owner of
     /// that ballot is presumably the leader, so this replica forwards its pending proposal there.
     pub(super) fn on_nack(&mut self, ballot: Ballot<K>) {
-        let is_higher = self.highest.as_ref().is_none_or(|highest| *highest < ballot);
+        let is_higher = self
+            .highest
+            .as_ref()
+            .is_none_or(|highest| *highest < ballot);
         self.observe_ballot(&ballot);
-        let open =
-            self.proposal.as_ref().is_some_and(|proposal| proposal.is_sent && proposal.base == self.acceptor.number());
+        let open = self
+            .proposal
+            .as_ref()
+            .is_some_and(|proposal| proposal.is_sent && proposal.base == self.acceptor.number());
         if is_higher && open && ballot.owner != self.me {
             self.propose_to(&ballot.owner);
         }
@@ -277,7 +412,10 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         if base != self.acceptor.number() {
             return self.reconcile(from, base);
         }
-        let other = self.highest.clone().filter(|ballot| ballot.owner != self.me);
+        let other = self
+            .highest
+            .clone()
+            .filter(|ballot| ballot.owner != self.me);
         match other {
             // The sender mistakes this member for the leader, so point it to the actual leader.
             Some(ballot) => return self.send(&from, Message::Nack { ballot }),
@@ -296,24 +434,48 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     /// Replicas wait for different numbers of timeouts before they try to become leader, so that they do not keep
     /// preempting each other.
     pub(super) fn on_leader_timeout(&mut self) {
-        let Some(version) = &self.acceptor.version else { return };
-        if let Some(lead) = self.lead.as_ref().filter(|lead| lead.is_busy(Some(version))) {
+        let Some(version) = &self.acceptor.version else {
+            return;
+        };
+        if let Some(lead) = self
+            .lead
+            .as_ref()
+            .filter(|lead| lead.is_busy(Some(version)))
+        {
             self.is_isolated = true;
             match &lead.proposed {
                 Some((next, _)) => {
-                    let accept = Message::Accept { ballot: lead.ballot.clone(), version: next.clone() };
+                    let accept = Message::Accept {
+                        ballot: lead.ballot.clone(),
+                        version: next.clone(),
+                    };
                     self.broadcast(&accept);
                 }
                 None => self.send_prepare(),
             }
             return;
         }
-        let has_sent_proposal = self.proposal.as_ref().is_some_and(|proposal| proposal.is_sent);
-        let others = self.acceptor.accepted.is_some() || !self.joining.admitted.is_empty() || self.needs_version();
+        let has_sent_proposal = self
+            .proposal
+            .as_ref()
+            .is_some_and(|proposal| proposal.is_sent);
+        let others = self.acceptor.accepted.is_some()
+            || !self.joining.admitted.is_empty()
+            || self.needs_version();
         if self.lead.is_none() && (has_sent_proposal || others) {
             self.overdue += 1;
-            let rank = self.members.iter().position(|member| *member == self.me).unwrap_or_default();
-            if self.overdue > if has_sent_proposal { 0 } else { 1 + rank as u32 } {
+            let rank = self
+                .members
+                .iter()
+                .position(|member| *member == self.me)
+                .unwrap_or_default();
+            if self.overdue
+                > if has_sent_proposal {
+                    0
+                } else {
+                    1 + rank as u32
+                }
+            {
                 self.overdue = 0;
                 self.start_prepare();
             }

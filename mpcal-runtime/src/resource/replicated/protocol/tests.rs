@@ -87,7 +87,11 @@ impl PaxosCluster {
         // Scramble the counter, so that ids are unique but in no particular order.
         let boot_id = self.boot_count.wrapping_mul(0x9E37_79B9_7F4A_7C15);
         let disk = self.disks[k].clone().filter(|_| self.has_disk);
-        let disk = disk.unwrap_or(MemberDisk { acceptor: AcceptorState::new(boot_id), durable: 0, intent: None });
+        let disk = disk.unwrap_or(MemberDisk {
+            acceptor: AcceptorState::new(boot_id),
+            durable: 0,
+            intent: None,
+        });
         let all = 0..self.processes.len() as i64;
         let mut member = Member::new(k as i64, all, boot_id, disk.acceptor);
         let is_recovering = disk.intent.is_some();
@@ -95,8 +99,14 @@ impl PaxosCluster {
             member.require_successor(intent.base);
         }
         let (durable, intent) = (disk.durable, disk.intent);
-        self.processes[k] =
-            Some(MemberProcess { member, durable, intent, is_recovering, pending_read: None, writes: Vec::new() });
+        self.processes[k] = Some(MemberProcess {
+            member,
+            durable,
+            intent,
+            is_recovering,
+            pending_read: None,
+            writes: Vec::new(),
+        });
         self.settle(k);
     }
 
@@ -113,13 +123,19 @@ impl PaxosCluster {
     /// Sends the member's messages, or holds them back until its state is on disk. Adds the member's current version to
     /// the history. Ends the member's critical section if the outcome of its proposal is known.
     fn settle(&mut self, k: usize) {
-        let Some(process) = &mut self.processes[k] else { return };
+        let Some(process) = &mut self.processes[k] else {
+            return;
+        };
         let messages = process.member.take_messages();
         let acceptor = process.member.take_dirty_state().cloned();
         if !self.has_disk {
             self.messages.extend(messages);
         } else if let Some(acceptor) = acceptor {
-            let disk = MemberDisk { acceptor, durable: process.durable, intent: process.intent.clone() };
+            let disk = MemberDisk {
+                acceptor,
+                durable: process.durable,
+                intent: process.intent.clone(),
+            };
             process.writes.push((disk, messages));
         } else if let Some((_, delayed)) = process.writes.last_mut() {
             delayed.extend(messages);
@@ -127,8 +143,14 @@ impl PaxosCluster {
             self.messages.extend(messages);
         }
         if let Some(version) = process.member.version() {
-            let recorded = self.history.entry((version.bootstrap.0, version.number)).or_insert_with(|| version.clone());
-            assert_eq!(recorded, version, "two different values were chosen for one version");
+            let recorded = self
+                .history
+                .entry((version.bootstrap.0, version.number))
+                .or_insert_with(|| version.clone());
+            assert_eq!(
+                recorded, version,
+                "two different values were chosen for one version"
+            );
         }
         self.end_section(k);
     }
@@ -137,14 +159,24 @@ impl PaxosCluster {
     /// durable variable, and any tentative write to that variable.
     fn write(process: &mut MemberProcess) {
         let acceptor = process.member.acceptor.clone();
-        let disk = MemberDisk { acceptor, durable: process.durable, intent: process.intent.clone() };
+        let disk = MemberDisk {
+            acceptor,
+            durable: process.durable,
+            intent: process.intent.clone(),
+        };
         process.writes.push((disk, Vec::new()));
     }
 
     fn end_section(&mut self, k: usize) {
-        let Some(process) = &mut self.processes[k] else { return };
-        let Some(intent) = process.intent.clone() else { return };
-        let Some(committed) = process.member.outcome(intent.attempt, intent.base) else { return };
+        let Some(process) = &mut self.processes[k] else {
+            return;
+        };
+        let Some(intent) = process.intent.clone() else {
+            return;
+        };
+        let Some(committed) = process.member.outcome(intent.attempt, intent.base) else {
+            return;
+        };
         process.member.abandon(intent.attempt);
         process.intent = None;
         if committed {
@@ -152,22 +184,39 @@ impl PaxosCluster {
             *self.acknowledged.entry(k as i64).or_default() += i64::from(!process.is_recovering);
         }
         if self.has_disk {
-            let recorded = process.member.version().and_then(|v| v.state.get(&(k as i64)).copied()).unwrap_or_default();
-            assert_eq!(process.durable, recorded, "the durable and the replicated variable disagree");
+            let recorded = process
+                .member
+                .version()
+                .and_then(|v| v.state.get(&(k as i64)).copied())
+                .unwrap_or_default();
+            assert_eq!(
+                process.durable, recorded,
+                "the durable and the replicated variable disagree"
+            );
             Self::write(process);
         }
         process.is_recovering = false;
     }
 
     fn begin_section(&mut self, k: usize) {
-        let Some(process) = &mut self.processes[k] else { return };
-        let Some(version) = process.member.read().filter(|_| process.intent.is_none()) else { return };
+        let Some(process) = &mut self.processes[k] else {
+            return;
+        };
+        let Some(version) = process.member.read().filter(|_| process.intent.is_none()) else {
+            return;
+        };
         let (base, mut state) = (version.number, version.state.clone());
         let count = state.entry(k as i64).or_default();
         *count += 1;
         let durable = *count;
-        let Some(attempt) = process.member.begin(base, state) else { return };
-        process.intent = Some(PendingIntent { attempt, base, durable });
+        let Some(attempt) = process.member.begin(base, state) else {
+            return;
+        };
+        process.intent = Some(PendingIntent {
+            attempt,
+            base,
+            durable,
+        });
         if self.has_disk {
             Self::write(process);
         }
@@ -175,8 +224,14 @@ impl PaxosCluster {
     }
 
     fn confirm(&mut self, k: usize) {
-        let last = self.history.keys().next_back().map_or(0, |(_, number)| *number);
-        let Some(process) = &mut self.processes[k] else { return };
+        let last = self
+            .history
+            .keys()
+            .next_back()
+            .map_or(0, |(_, number)| *number);
+        let Some(process) = &mut self.processes[k] else {
+            return;
+        };
         match process.pending_read {
             None => {
                 if let Some(number) = process.member.read().map(|version| version.number) {
@@ -185,7 +240,10 @@ impl PaxosCluster {
             }
             Some((round, number, last)) => match process.member.is_confirmed(round, number) {
                 Some(true) => {
-                    assert!(number >= last, "stale read: version {number} was confirmed after {last} was chosen");
+                    assert!(
+                        number >= last,
+                        "stale read: version {number} was confirmed after {last} was chosen"
+                    );
                     self.confirmations += 1;
                     process.pending_read = None;
                 }
@@ -197,7 +255,9 @@ impl PaxosCluster {
     }
 
     fn flush(&mut self, k: usize) {
-        let Some(process) = &mut self.processes[k] else { return };
+        let Some(process) = &mut self.processes[k] else {
+            return;
+        };
         for (disk, messages) in process.writes.drain(..) {
             self.disks[k] = Some(disk);
             self.messages.extend(messages);
@@ -225,7 +285,11 @@ impl PaxosCluster {
 
     /// Delivers all messages that match `passes`, including replies. The other messages stay in flight.
     fn deliver_if(&mut self, passes: impl Fn(i64, &Message<i64, Counts>) -> bool) {
-        while let Some(at) = self.messages.iter().position(|(to, message)| passes(*to, message)) {
+        while let Some(at) = self
+            .messages
+            .iter()
+            .position(|(to, message)| passes(*to, message))
+        {
             let (to, message) = self.messages.swap_remove(at);
             if let Some(process) = &mut self.processes[to as usize] {
                 process.member.on_message(message);
@@ -238,7 +302,9 @@ impl PaxosCluster {
     /// the other replicas that can vote still form a majority.
     fn crash(&mut self, k: usize) {
         let others = self.processes.iter().enumerate().filter(|(n, _)| *n != k);
-        let voters = others.filter(|(_, p)| p.as_ref().is_some_and(|p| p.member.read().is_some())).count();
+        let voters = others
+            .filter(|(_, p)| p.as_ref().is_some_and(|p| p.member.read().is_some()))
+            .count();
         if self.has_disk || 2 * voters > self.processes.len() {
             self.processes[k] = None;
         }
@@ -267,15 +333,28 @@ impl PaxosCluster {
 
     /// Runs the cluster without crashes or message loss until each of `members` has committed one more section.
     fn commit_on_each(&mut self, members: &[usize]) {
-        let target: Vec<i64> =
-            members.iter().map(|k| self.acknowledged.get(&(*k as i64)).copied().unwrap_or_default() + 1).collect();
+        let target: Vec<i64> = members
+            .iter()
+            .map(|k| {
+                self.acknowledged
+                    .get(&(*k as i64))
+                    .copied()
+                    .unwrap_or_default()
+                    + 1
+            })
+            .collect();
         for round in 0.. {
-            let done =
-                members.iter().zip(&target).all(|(k, target)| self.acknowledged.get(&(*k as i64)) >= Some(target));
+            let done = members
+                .iter()
+                .zip(&target)
+                .all(|(k, target)| self.acknowledged.get(&(*k as i64)) >= Some(target));
             if done {
                 return;
             }
-            assert!(round < 100, "members {members:?} did not all commit within 100 rounds");
+            assert!(
+                round < 100,
+                "members {members:?} did not all commit within 100 rounds"
+            );
             members.iter().for_each(|k| self.begin_section(*k));
             for _ in 0..20 {
                 members.iter().for_each(|k| self.flush(*k));
@@ -290,15 +369,22 @@ impl PaxosCluster {
     fn check_history(&self) {
         let committed = |version: &Version<i64, Counts>| version.state.values().sum::<i64>();
         let versions: Vec<_> = self.history.values().collect();
-        for pair in versions.windows(2).filter(|pair| pair[0].number + 1 == pair[1].number) {
+        for pair in versions
+            .windows(2)
+            .filter(|pair| pair[0].number + 1 == pair[1].number)
+        {
             assert!(
-                committed(pair[1]) - committed(pair[0]) <= 1 && committed(pair[1]) >= committed(pair[0]),
+                committed(pair[1]) - committed(pair[0]) <= 1
+                    && committed(pair[1]) >= committed(pair[0]),
                 "{pair:?}"
             );
         }
         let last = versions.last().expect("there is a version");
         for (k, count) in &self.acknowledged {
-            assert!(last.state.get(k) >= Some(count), "an acknowledged section of member {k} was lost");
+            assert!(
+                last.state.get(k) >= Some(count),
+                "an acknowledged section of member {k} was lost"
+            );
         }
     }
 }
@@ -338,13 +424,26 @@ fn surviving_state_is_recovered_after_a_majority_loses_its_state() {
         cluster.start_all();
         cluster.commit_on_each(&[0, 1, 2]);
         let k = cluster.rng.usize(..3);
-        let recorded =
-            cluster.processes[k].as_ref().and_then(|p| p.member.read()).expect("the member is a voter").state.clone();
+        let recorded = cluster.processes[k]
+            .as_ref()
+            .and_then(|p| p.member.read())
+            .expect("the member is a voter")
+            .state
+            .clone();
         // Messages from the crashed incarnations may still be delivered.
         (0..3).filter(|n| *n != k).for_each(|n| cluster.start(n));
         cluster.commit_on_each(&[0, 1, 2]);
-        let (_, last) = cluster.history.iter().next_back().expect("there is a version");
-        assert!(recorded.iter().all(|(member, count)| last.state.get(member) >= Some(count)), "SEED={seed}");
+        let (_, last) = cluster
+            .history
+            .iter()
+            .next_back()
+            .expect("there is a version");
+        assert!(
+            recorded
+                .iter()
+                .all(|(member, count)| last.state.get(member) >= Some(count)),
+            "SEED={seed}"
+        );
     }
 }
 
@@ -354,12 +453,16 @@ fn votes_in_two_ballots_do_not_form_a_majority() {
     let mut cluster = PaxosCluster::new(3, false, 1);
     cluster.commit_on_each(&[0, 1, 2]);
     let number = |cluster: &mut PaxosCluster| {
-        cluster.processes[0].as_mut().map_or(0, |process| process.member.acceptor.number())
+        cluster.processes[0]
+            .as_mut()
+            .map_or(0, |process| process.member.acceptor.number())
     };
     let before = number(&mut cluster);
     // In its first ballot only member 1 votes for the next version, in the second only member 0.
     for voter in [1, 0] {
-        cluster.messages.retain(|(_, message)| matches!(message, Message::Accepted { .. }));
+        cluster
+            .messages
+            .retain(|(_, message)| matches!(message, Message::Accepted { .. }));
         let process = cluster.processes[0].as_mut().expect("member 0 is running");
         process.member.require_successor(before);
         process.member.start_prepare();
@@ -394,8 +497,14 @@ fn run_seeds(has_disk: bool) {
         sections += acknowledged;
         reads += confirmed;
     }
-    println!("seeds {first} to {}: {sections} sections acknowledged, {reads} reads confirmed", first + seeds - 1);
-    assert!(sections > 3 * seeds as i64 && reads > 3 * seeds, "{sections} sections, {reads} reads");
+    println!(
+        "seeds {first} to {}: {sections} sections acknowledged, {reads} reads confirmed",
+        first + seeds - 1
+    );
+    assert!(
+        sections > 3 * seeds as i64 && reads > 3 * seeds,
+        "{sections} sections, {reads} reads"
+    );
 }
 
 #[test]

@@ -14,13 +14,25 @@ type Doubling = Rpc<i64, i64, i64>;
 fn calls_share_a_port_and_an_address_book_with_mailboxes() {
     run(&mut calm(1), |_| async move {
         let peers = book(&[(1, "10.0.0.1:7001")]);
-        let config = MailboxConfig { secret: Some(Secret::new("sesame")), ..MailboxConfig::default() };
+        let config = MailboxConfig {
+            secret: Some(Secret::new("sesame")),
+            ..MailboxConfig::default()
+        };
         let open = async |id: i64, config: &MailboxConfig| {
             let port = Channels::new(listen(&format!("10.0.0.1:700{id}")).await);
-            let network = Network::builder(config).channel(&port, "model").local([id]).peers(&peers).open().unwrap();
-            (network, Doubling::open(&port, "doubling", id, &peers, config).unwrap())
+            let network = Network::builder(config)
+                .channel(&port, "model")
+                .local([id])
+                .peers(&peers)
+                .open()
+                .unwrap();
+            (
+                network,
+                Doubling::open(&port, "doubling", id, &peers, config).unwrap(),
+            )
         };
-        let ((mut one, caller), (mut two, callee)) = (open(1, &config).await, open(2, &config).await);
+        let ((mut one, caller), (mut two, callee)) =
+            (open(1, &config).await, open(2, &config).await);
         let (_, stranger) = open(3, &MailboxConfig::default()).await;
         peers.insert(2, address("10.0.0.1:7002"));
         peers.insert(3, address("10.0.0.1:7003"));
@@ -33,8 +45,14 @@ fn calls_share_a_port_and_an_address_book_with_mailboxes() {
         let call = async {
             send(&mut one, 2, 7).await?;
             assert_eq!(receive(&mut two, 2, SECOND).await, Some(7));
-            for (number, response) in (0..).zip(join_all((0..20).map(|number| caller.call(&2, number, SECOND))).await) {
-                let expected = if number == 13 { Err(ErrorKind::TimedOut) } else { Ok(2 * number) };
+            for (number, response) in
+                (0..).zip(join_all((0..20).map(|number| caller.call(&2, number, SECOND))).await)
+            {
+                let expected = if number == 13 {
+                    Err(ErrorKind::TimedOut)
+                } else {
+                    Ok(2 * number)
+                };
                 assert_eq!(response.map_err(|error| error.kind()), expected);
             }
             assert_eq!(callee.call(&2, 4, SECOND).await?, 8);

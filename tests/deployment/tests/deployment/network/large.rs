@@ -11,11 +11,31 @@ type Builder = MailboxesBuilder<i64, Str>;
 const MIB: usize = 1 << 20;
 
 /// Opens a receiver with the mailboxes 1 and 2 at `at`, and a sender. Returns the sender first.
-async fn pair(at: &str, delivery: Delivery, [from, to]: [fn(Builder) -> Builder; 2]) -> (Texts, Texts) {
-    let (config, listener) = (MailboxConfig { max_frame: 1 << 14, ..config(delivery) }, listen(at).await);
+async fn pair(
+    at: &str,
+    delivery: Delivery,
+    [from, to]: [fn(Builder) -> Builder; 2],
+) -> (Texts, Texts) {
+    let (config, listener) = (
+        MailboxConfig {
+            max_frame: 1 << 14,
+            ..config(delivery)
+        },
+        listen(at).await,
+    );
     let at = Address::from(listener.local_addr().unwrap());
-    let to = to(Texts::builder(&config)).listener(listener).local([1, 2]).open().unwrap();
-    (from(Texts::builder(&config)).peers(&Peers::from_iter([(1, at.clone()), (2, at)])).open().unwrap(), to)
+    let to = to(Texts::builder(&config))
+        .listener(listener)
+        .local([1, 2])
+        .open()
+        .unwrap();
+    (
+        from(Texts::builder(&config))
+            .peers(&Peers::from_iter([(1, at.clone()), (2, at)]))
+            .open()
+            .unwrap(),
+        to,
+    )
 }
 
 fn chunked(builder: Builder) -> Builder {
@@ -60,8 +80,13 @@ fn messages_in_chunks_stay_in_order() {
 fn a_broken_transfer_is_repeated_and_delivered_once() {
     let mut simulation = calm(2);
     simulation.node("sender", || async {
-        let config = MailboxConfig { max_frame: 1 << 14, ..MailboxConfig::default() };
-        let mut from = chunked(Texts::builder(&config)).peers(&book(&[(1, "10.0.0.1:7001")])).open()?;
+        let config = MailboxConfig {
+            max_frame: 1 << 14,
+            ..MailboxConfig::default()
+        };
+        let mut from = chunked(Texts::builder(&config))
+            .peers(&book(&[(1, "10.0.0.1:7001")]))
+            .open()?;
         for size in [200_000, 5, 200_001] {
             write(&mut from, 1, size).await?;
         }
@@ -74,7 +99,8 @@ fn a_broken_transfer_is_repeated_and_delivered_once() {
         let forward = async {
             for limit in [50_000, 150_000, 300_000, u64::MAX] {
                 let (near_reader, mut near_writer) = proxy.accept().await?.0.into_split();
-                let (mut far_reader, mut far_writer) = address("10.0.0.1:7000").connect().await?.into_split();
+                let (mut far_reader, mut far_writer) =
+                    address("10.0.0.1:7000").connect().await?.into_split();
                 let mut limited = tokio::io::AsyncReadExt::take(near_reader, limit);
                 tokio::select! {
                     _ = tokio::io::copy(&mut limited, &mut far_writer) => {}
@@ -105,7 +131,10 @@ async fn a_transfer_does_not_delay_another_mailbox() -> Result<()> {
     while commit(|section| to.read(section, &2)).await.is_err() {
         tokio::task::yield_now().await;
     }
-    assert!(matches!(commit(|section| to.read(section, &1)).await, Err(Abort::Retry)));
+    assert!(matches!(
+        commit(|section| to.read(section, &1)).await,
+        Err(Abort::Retry)
+    ));
     assert_eq!(read(&mut to, 1).await?, 3 * MIB);
     Ok(())
 }
@@ -119,18 +148,37 @@ fn later_messages_overtake_a_bulk_message() {
             write(&mut from, 1, size).await?;
         }
         for size in [1, 2, 3, 5 * MIB] {
-            assert_eq!(read(&mut to, 1).await?, size, "the second bulk message is dropped");
+            assert_eq!(
+                read(&mut to, 1).await?,
+                size,
+                "the second bulk message is dropped"
+            );
         }
         write(&mut from, 1, 3000).await?;
         assert_eq!(read(&mut to, 1).await?, 3000);
-        let error = bulk(Texts::builder(&config(Delivery::Reliable))).open().err().unwrap();
-        assert!(error.to_string().contains("use relaxed delivery"), "{error}");
+        let error = bulk(Texts::builder(&config(Delivery::Reliable)))
+            .open()
+            .err()
+            .unwrap();
+        assert!(
+            error.to_string().contains("use relaxed delivery"),
+            "{error}"
+        );
 
-        let (mut from, mut to) = pair("10.0.0.1:7001", Delivery::Relaxed, [bulk, |builder| builder]).await;
+        let (mut from, mut to) = pair(
+            "10.0.0.1:7001",
+            Delivery::Relaxed,
+            [bulk, |builder| builder],
+        )
+        .await;
         for size in [2000, 1] {
             write(&mut from, 1, size).await?;
         }
-        assert_eq!([read(&mut to, 1).await?, read(&mut to, 1).await?], [2000, 1], "this receiver accepts no chunks");
+        assert_eq!(
+            [read(&mut to, 1).await?, read(&mut to, 1).await?],
+            [2000, 1],
+            "this receiver accepts no chunks"
+        );
         Ok(())
     });
 }
@@ -143,7 +191,10 @@ fn the_receiver_limits_the_size_of_a_message() {
         write(&mut from, 1, 49_000).await?;
         assert_eq!(read(&mut to, 1).await?, 49_000);
         let error = write(&mut from, 1, 51_000).await.unwrap_err().to_string();
-        assert!(error.contains("at most 50000 bytes") && error.contains("max_message"), "{error}");
+        assert!(
+            error.contains("at most 50000 bytes") && error.contains("max_message"),
+            "{error}"
+        );
 
         let (mut from, mut to) = pair("10.0.0.1:7001", Delivery::Relaxed, [chunked, small]).await;
         write(&mut from, 1, 51_000).await?;
@@ -173,8 +224,10 @@ fn a_relaxed_receiver_limits_its_unread_bytes() {
     let limited = |builder| chunked(builder).max_unread_bytes(50_000);
     run(&mut calm(1), |_| async move {
         let (mut from, mut to) = pair("10.0.0.1:7000", Delivery::Relaxed, [chunked, limited]).await;
-        let rounds: [(&[usize], &[usize]); 2] =
-            [(&[5 * MIB, 20_000, 1], &[5 * MIB, 1]), (&[30_000, 30_001, 30_002, 2], &[30_000, 30_001, 2])];
+        let rounds: [(&[usize], &[usize]); 2] = [
+            (&[5 * MIB, 20_000, 1], &[5 * MIB, 1]),
+            (&[30_000, 30_001, 30_002, 2], &[30_000, 30_001, 2]),
+        ];
         for (sent, received) in rounds {
             for size in sent {
                 write(&mut from, 1, *size).await?;

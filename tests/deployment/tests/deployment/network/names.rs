@@ -2,8 +2,8 @@
 
 use mpcal_runtime::host::DatagramSocket;
 use mpcal_runtime::resource::{
-    CrdtConfig, FailureDetector, FailureDetectorConfig, Monitor, PnCounter, Replica, Replicated, ReplicatedConfig,
-    SwimConfig,
+    CrdtConfig, FailureDetector, FailureDetectorConfig, Monitor, PnCounter, Replica, Replicated,
+    ReplicatedConfig, SwimConfig,
 };
 use mpcal_runtime::{Identity, NodeConfig};
 
@@ -18,9 +18,22 @@ fn addresses_are_parsed_without_resolving_them() {
         assert_eq!(address(text).to_string(), text);
     }
     assert_eq!(address("::1:2"), address("[::1]:2"));
-    for text in ["", "node", ":1", "node:", "node:65536", "no de:1", "http://node:1", "[::1:1", "a\nb:1"] {
+    for text in [
+        "",
+        "node",
+        ":1",
+        "node:",
+        "node:65536",
+        "no de:1",
+        "http://node:1",
+        "[::1:1",
+        "a\nb:1",
+    ] {
         let error = text.parse::<Address>().unwrap_err().to_string();
-        assert!(error.contains("write `host:port`") && !error.contains('\n'), "{error}");
+        assert!(
+            error.contains("write `host:port`") && !error.contains('\n'),
+            "{error}"
+        );
     }
 }
 
@@ -28,7 +41,11 @@ fn addresses_are_parsed_without_resolving_them() {
 async fn the_operating_system_resolves_names() {
     let port = listen("127.0.0.1:0").await;
     let name = address(&format!("localhost:{}", port.local_addr().unwrap().port()));
-    assert!(name.resolve().await.unwrap().contains(&port.local_addr().unwrap()));
+    assert!(name
+        .resolve()
+        .await
+        .unwrap()
+        .contains(&port.local_addr().unwrap()));
 }
 
 #[test]
@@ -36,8 +53,10 @@ fn a_missing_name_delays_only_its_own_messages() {
     run(&mut calm(1), |world| async move {
         let config = config(Delivery::Reliable);
         let mut from = sender(&book(&[(1, "10.0.0.1:7000"), (2, "two:7000")]), &config);
-        let (mut one, mut two) =
-            (receiver(1, "10.0.0.1:7000", &config).await, receiver(2, "10.0.0.2:7000", &config).await);
+        let (mut one, mut two) = (
+            receiver(1, "10.0.0.1:7000", &config).await,
+            receiver(2, "10.0.0.2:7000", &config).await,
+        );
         send(&mut from, 2, 20).await?;
         send(&mut from, 1, 10).await?;
         assert_eq!(receive(&mut one, 1, SECOND / 2).await, Some(10));
@@ -69,7 +88,10 @@ fn silent_refusing_and_foreign_addresses_do_not_stall_the_last() {
 fn a_stale_name_that_leads_to_another_node_does_not_capture_messages() {
     run(calm(1).bind_name("two", [OLD]), |world| async move {
         // With frequent heartbeats, a connection to the wrong node is never silent.
-        let config = MailboxConfig { heartbeat: SECOND / 10, ..config(Delivery::Reliable) };
+        let config = MailboxConfig {
+            heartbeat: SECOND / 10,
+            ..config(Delivery::Reliable)
+        };
         let _three = receiver(3, "10.0.0.2:7000", &config).await;
         let mut two = receiver(2, "10.0.0.3:7000", &config).await;
         let mut from = sender(&book(&[(2, "two:7000")]), &config);
@@ -85,11 +107,14 @@ fn a_stale_name_that_leads_to_another_node_does_not_capture_messages() {
 /// vanished `outage` earlier, and the sender sends ten messages per second throughout.
 fn time_to_rejoin(seed: u64, delivery: Delivery, outage: Duration) -> Duration {
     let mut simulation = calm(seed);
-    simulation.bind_name("two", [OLD]).partition(SECOND, ["old"], FOREVER).node("old", move || async move {
-        let mut old = receiver(2, "10.0.0.2:7000", &config(delivery)).await;
-        while receive(&mut old, 2, FOREVER).await.is_some() {}
-        anyhow::Ok(())
-    });
+    simulation
+        .bind_name("two", [OLD])
+        .partition(SECOND, ["old"], FOREVER)
+        .node("old", move || async move {
+            let mut old = receiver(2, "10.0.0.2:7000", &config(delivery)).await;
+            while receive(&mut old, 2, FOREVER).await.is_some() {}
+            anyhow::Ok(())
+        });
     run(&mut simulation, |world| async move {
         let mut from = sender(&book(&[(2, "two:7000")]), &config(delivery));
         tokio::spawn(host::task(async move {
@@ -101,7 +126,9 @@ fn time_to_rejoin(seed: u64, delivery: Delivery, outage: Duration) -> Duration {
         let mut new = receiver(2, "10.0.0.3:7000", &config(delivery)).await;
         world.bind_name("two", [NEW]);
         let start = host::now();
-        receive(&mut new, 2, 60 * SECOND).await.ok_or(anyhow!("the peer never rejoins"))?;
+        receive(&mut new, 2, 60 * SECOND)
+            .await
+            .ok_or(anyhow!("the peer never rejoins"))?;
         Ok(host::now() - start)
     })
 }
@@ -110,7 +137,8 @@ fn time_to_rejoin(seed: u64, delivery: Delivery, outage: Duration) -> Duration {
 #[test]
 fn a_peer_rejoins_at_a_new_address_within_two_seconds() {
     for delivery in [Delivery::Reliable, Delivery::Relaxed] {
-        let times = (0..12).map(|seed| time_to_rejoin(seed, delivery, Duration::from_millis(100 + seed * 5_130)));
+        let times = (0..12)
+            .map(|seed| time_to_rejoin(seed, delivery, Duration::from_millis(100 + seed * 5_130)));
         let slowest = times.max().unwrap();
         println!("{delivery}: {slowest:?}");
         assert!(slowest < 2 * SECOND, "{delivery}: {slowest:?}");
@@ -126,7 +154,11 @@ fn a_half_open_inbound_connection_does_not_capture_messages() {
     vanishing(&mut simulation, 2 * SECOND, || async {
         host::sleep(SECOND / 2).await;
         let builder = Network::builder(&config(Delivery::Reliable));
-        let mut old = builder.local([2]).peers(&book(&[(1, "10.0.0.1:7000")])).open().unwrap();
+        let mut old = builder
+            .local([2])
+            .peers(&book(&[(1, "10.0.0.1:7000")]))
+            .open()
+            .unwrap();
         send(&mut old, 1, 10).await.unwrap();
         receive(&mut old, 2, FOREVER).await;
         send(&mut old, 1, 11).await.unwrap();
@@ -138,7 +170,11 @@ fn a_half_open_inbound_connection_does_not_capture_messages() {
         let mut one = builder.local([1]).peers(&book(&[(2, "two:7000")])).open()?;
         assert_eq!(receive(&mut one, 1, SECOND).await, Some(10));
         send(&mut one, 2, 20).await?;
-        assert_eq!(receive(&mut one, 1, SECOND).await, Some(11), "the old node has no listener");
+        assert_eq!(
+            receive(&mut one, 1, SECOND).await,
+            Some(11),
+            "the old node has no listener"
+        );
         host::sleep(2 * SECOND).await;
         let mut new = receiver(2, "10.0.0.3:7000", &config).await;
         world.bind_name("two", [NEW]);
@@ -151,9 +187,13 @@ fn a_half_open_inbound_connection_does_not_capture_messages() {
 #[test]
 fn a_detector_follows_names_and_the_address_book() {
     let mut simulation = calm(1);
-    let monitor = |at| async move { Monitor::serve(listen(at).await, FailureDetectorConfig::default()) };
+    let monitor =
+        |at| async move { Monitor::serve(listen(at).await, FailureDetectorConfig::default()) };
     vanishing(&mut simulation, 5 * SECOND, || async {
-        Monitor::serve(listen("10.0.0.2:7000").await, FailureDetectorConfig::default())
+        Monitor::serve(
+            listen("10.0.0.2:7000").await,
+            FailureDetectorConfig::default(),
+        )
     });
     run(&mut simulation, |world| async move {
         let peers = book(&[(2, "two:7000")]);
@@ -182,22 +222,31 @@ fn swim_follows_names_and_the_address_book() {
         let socket = DatagramSocket::bind(at.parse().unwrap()).await.unwrap();
         FailureDetector::swim_with_peers(socket, &me, peers, &SwimConfig::default())
     }
-    run(calm(1).bind_name("one", [[10, 0, 0, 1]]), |world| async move {
-        let peers = book(&[(1, "one:7000"), (2, "two:7000")]);
-        let (one, old) = (member(1, "10.0.0.1:7000", &peers).await, member(2, "10.0.0.2:7000", &peers).await);
-        until(6 * SECOND, || one.is_suspected(&2)).await?;
-        world.bind_name("two", [OLD]);
-        until(3 * SECOND, || !one.is_suspected(&2)).await?;
-        drop(old);
-        until(10 * SECOND, || one.is_suspected(&2)).await?;
-        // The process starts while its name still has the old address.
-        let new = member(2, "10.0.0.3:7000", &peers).await;
-        host::sleep(2 * SECOND).await;
-        world.bind_name("two", [NEW]);
-        until(4 * SECOND, || !one.is_suspected(&2) && !new.is_suspected(&1)).await?;
-        peers.remove(&2);
-        until(2 * SECOND, || one.is_suspected(&2)).await
-    });
+    run(
+        calm(1).bind_name("one", [[10, 0, 0, 1]]),
+        |world| async move {
+            let peers = book(&[(1, "one:7000"), (2, "two:7000")]);
+            let (one, old) = (
+                member(1, "10.0.0.1:7000", &peers).await,
+                member(2, "10.0.0.2:7000", &peers).await,
+            );
+            until(6 * SECOND, || one.is_suspected(&2)).await?;
+            world.bind_name("two", [OLD]);
+            until(3 * SECOND, || !one.is_suspected(&2)).await?;
+            drop(old);
+            until(10 * SECOND, || one.is_suspected(&2)).await?;
+            // The process starts while its name still has the old address.
+            let new = member(2, "10.0.0.3:7000", &peers).await;
+            host::sleep(2 * SECOND).await;
+            world.bind_name("two", [NEW]);
+            until(4 * SECOND, || {
+                !one.is_suspected(&2) && !new.is_suspected(&1)
+            })
+            .await?;
+            peers.remove(&2);
+            until(2 * SECOND, || one.is_suspected(&2)).await
+        },
+    );
 }
 
 #[test]
@@ -229,10 +278,20 @@ fn replicas_follow_names_and_the_address_book() {
 fn a_replicated_variable_follows_a_member_that_moves() {
     async fn member(me: i64, at: &str) -> Replicated<i64, i64> {
         let peers = book(&[(1, "10.0.0.1:7000"), (2, "two:7000"), (3, "10.0.0.9:7000")]);
-        Replicated::open_with_peers(me, listen(at).await, &peers, 0, &ReplicatedConfig::default()).unwrap()
+        Replicated::open_with_peers(
+            me,
+            listen(at).await,
+            &peers,
+            0,
+            &ReplicatedConfig::default(),
+        )
+        .unwrap()
     }
     run(calm(1).bind_name("two", [OLD]), |world| async move {
-        let (mut one, old) = (member(1, "10.0.0.1:7000").await, member(2, "10.0.0.2:7000").await);
+        let (mut one, old) = (
+            member(1, "10.0.0.1:7000").await,
+            member(2, "10.0.0.2:7000").await,
+        );
         let _three = member(3, "10.0.0.9:7000").await;
         step(|section| one.write(section, &(), 5)).await?;
         drop(old);
@@ -252,13 +311,28 @@ fn a_node_configuration_keeps_names_and_listens_where_it_is_told() {
         NodeConfig::<i64>::parse(&format!("{head}\n{mailboxes}"), "node.toml")
     };
     run(&mut calm(1), |world| async move {
-        let error = parse("local = [1]")?.open::<i64>(Identity::default()).await.err().unwrap().to_string();
-        assert!(error.starts_with("cannot listen on first:7000: ") && error.contains("set `listen`"), "{error}");
-        let error = parse("local = [1]\nlisten = 'first:7000'").unwrap_err().to_string();
-        assert!(error.starts_with("node.toml:2:10: cannot resolve `first:7000`"), "{error}");
+        let error = parse("local = [1]")?
+            .open::<i64>(Identity::default())
+            .await
+            .err()
+            .unwrap()
+            .to_string();
+        assert!(
+            error.starts_with("cannot listen on first:7000: ") && error.contains("set `listen`"),
+            "{error}"
+        );
+        let error = parse("local = [1]\nlisten = 'first:7000'")
+            .unwrap_err()
+            .to_string();
+        assert!(
+            error.starts_with("node.toml:2:10: cannot resolve `first:7000`"),
+            "{error}"
+        );
 
         // The second node's name is missing for one configuration, and resolves for the other.
-        let mut early = parse("local = [1]\nlisten = '10.0.0.1:7001'")?.open(Identity::default()).await?;
+        let mut early = parse("local = [1]\nlisten = '10.0.0.1:7001'")?
+            .open(Identity::default())
+            .await?;
         assert_eq!(early.address(), Some("10.0.0.1:7001".parse()?));
         world.bind_name("second", [OLD]);
         let resolved = parse("")?;
@@ -273,7 +347,10 @@ fn a_node_configuration_keeps_names_and_listens_where_it_is_told() {
 
         let mut edited = parse("")?;
         edited.addresses.insert(2, "10.0.0.7:1".parse()?);
-        assert_eq!(edited.peers().to_map(), book(&[(1, "first:7000"), (2, "10.0.0.7:1")]).to_map());
+        assert_eq!(
+            edited.peers().to_map(),
+            book(&[(1, "first:7000"), (2, "10.0.0.7:1")]).to_map()
+        );
         Ok(())
     });
 }
@@ -283,7 +360,10 @@ fn two_spellings_of_an_address_in_a_node_configuration_are_one_peer() {
     run(calm(1).bind_name("two", [OLD]), |_| async move {
         let text = "[[mailbox]]\nindex = 1\naddress = '10.0.0.2:7000'\n[[mailbox]]\nindex = 2\naddress = 'two:7000'";
         let parse = |head: &str| NodeConfig::<i64>::parse(&format!("{head}\n{text}"), "node.toml");
-        assert_eq!(parse("")?.peers().to_map(), book(&[(1, "two:7000"), (2, "two:7000")]).to_map());
+        assert_eq!(
+            parse("")?.peers().to_map(),
+            book(&[(1, "two:7000"), (2, "two:7000")]).to_map()
+        );
         let mut from: Network = parse("")?.open(Identity::default()).await?;
         let mut to: Network = parse("local = [1, 2]")?.open(Identity::default()).await?;
         for index in [1, 2, 1] {

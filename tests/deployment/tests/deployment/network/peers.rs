@@ -48,29 +48,38 @@ fn relaxed_messages_to_a_removed_peer_are_dropped() {
 #[test]
 fn no_message_is_lost_or_repeated_while_the_address_book_keeps_changing() {
     for seed in 0..10 {
-        run(calm(seed).bind_name("alias", [[10, 0, 0, 2]]), |world| async move {
-            let (peers, config) = (book(&[(2, TWO), (3, TWO)]), config(Delivery::Reliable));
-            let mut to = Network::builder(&config).listener(listen(TWO).await).local([2, 3]).open()?;
-            let mut from = sender(&peers, &config);
-            for message in 0..100 {
-                let index = 2 + world.random_below(2) as i64;
-                match world.random_below(6) {
-                    0 => peers.remove(&index),
-                    1 => peers.insert(index, address("alias:7000")),
-                    2 => peers.insert(index, address(TWO)),
-                    _ => None,
-                };
-                send(&mut from, 2 + message % 2, message).await?;
-                world.wait(TICK).await;
-            }
-            peers.insert(2, address(TWO));
-            peers.insert(3, address(TWO));
-            for message in 0..100 {
-                assert_eq!(receive(&mut to, 2 + message % 2, SECOND).await, Some(message));
-            }
-            assert_eq!(receive(&mut to, 2, SECOND).await, None);
-            Ok(())
-        });
+        run(
+            calm(seed).bind_name("alias", [[10, 0, 0, 2]]),
+            |world| async move {
+                let (peers, config) = (book(&[(2, TWO), (3, TWO)]), config(Delivery::Reliable));
+                let mut to = Network::builder(&config)
+                    .listener(listen(TWO).await)
+                    .local([2, 3])
+                    .open()?;
+                let mut from = sender(&peers, &config);
+                for message in 0..100 {
+                    let index = 2 + world.random_below(2) as i64;
+                    match world.random_below(6) {
+                        0 => peers.remove(&index),
+                        1 => peers.insert(index, address("alias:7000")),
+                        2 => peers.insert(index, address(TWO)),
+                        _ => None,
+                    };
+                    send(&mut from, 2 + message % 2, message).await?;
+                    world.wait(TICK).await;
+                }
+                peers.insert(2, address(TWO));
+                peers.insert(3, address(TWO));
+                for message in 0..100 {
+                    assert_eq!(
+                        receive(&mut to, 2 + message % 2, SECOND).await,
+                        Some(message)
+                    );
+                }
+                assert_eq!(receive(&mut to, 2, SECOND).await, None);
+                Ok(())
+            },
+        );
     }
 }
 
@@ -78,7 +87,10 @@ fn no_message_is_lost_or_repeated_while_the_address_book_keeps_changing() {
 fn durable_messages_survive_a_restart_without_their_peer() {
     run(&mut calm(1), |_| async move {
         let open = |wal: &Wal, peers: &Peers<i64>| {
-            Network::builder(&MailboxConfig::default()).peers(peers).durable(wal, "net").open()
+            Network::builder(&MailboxConfig::default())
+                .peers(peers)
+                .durable(wal, "net")
+                .open()
         };
         {
             let wal = Wal::open("from.wal", &WalConfig::default())?;
@@ -93,7 +105,13 @@ fn durable_messages_survive_a_restart_without_their_peer() {
         let mut two = builder.local([2]).durable(&other, "net").open()?;
         peers.insert(2, address(TWO));
         send(&mut from, 2, 2).await?;
-        assert_eq!([receive(&mut two, 2, SECOND).await, receive(&mut two, 2, SECOND).await], [Some(1), Some(2)]);
+        assert_eq!(
+            [
+                receive(&mut two, 2, SECOND).await,
+                receive(&mut two, 2, SECOND).await
+            ],
+            [Some(1), Some(2)]
+        );
         Ok(())
     });
 }

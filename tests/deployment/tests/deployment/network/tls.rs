@@ -4,7 +4,10 @@ use std::fs;
 use std::io;
 
 use mpcal_runtime::resource::Tls;
-use rcgen::{date_time_ymd, BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair};
+use rcgen::{
+    date_time_ymd, BasicConstraints, CertificateParams, ExtendedKeyUsagePurpose, IsCa, Issuer,
+    KeyPair,
+};
 use tempfile::TempDir;
 
 use super::*;
@@ -17,16 +20,25 @@ impl Authority {
     pub(crate) fn new() -> Self {
         let (mut parameters, key) = (CertificateParams::default(), KeyPair::generate().unwrap());
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        Self(parameters.self_signed(&key).unwrap().pem(), Issuer::new(parameters, key))
+        Self(
+            parameters.self_signed(&key).unwrap().pem(),
+            Issuer::new(parameters, key),
+        )
     }
 
     /// Writes this authority's certificate to `directory`, and a new certificate and key for the name `cluster`.
     pub(crate) fn issue(&self, directory: &TempDir, edit: impl FnOnce(&mut CertificateParams)) {
-        let (mut parameters, key) =
-            (CertificateParams::new(["cluster".to_owned()]).unwrap(), KeyPair::generate().unwrap());
+        let (mut parameters, key) = (
+            CertificateParams::new(["cluster".to_owned()]).unwrap(),
+            KeyPair::generate().unwrap(),
+        );
         edit(&mut parameters);
         write(directory, "ca.pem", &self.0);
-        write(directory, "node.pem", &parameters.signed_by(&key, &self.1).unwrap().pem());
+        write(
+            directory,
+            "node.pem",
+            &parameters.signed_by(&key, &self.1).unwrap().pem(),
+        );
         write(directory, "node.key", &key.serialize_pem());
     }
 
@@ -34,7 +46,13 @@ impl Authority {
         let directory = TempDir::new().unwrap();
         self.issue(&directory, |_| {});
         let tls = Some(load(&directory, "cluster").unwrap());
-        (directory, MailboxConfig { tls, ..MailboxConfig::default() })
+        (
+            directory,
+            MailboxConfig {
+                tls,
+                ..MailboxConfig::default()
+            },
+        )
     }
 }
 
@@ -43,7 +61,8 @@ fn write(directory: &TempDir, file: &str, text: &str) {
 }
 
 fn load(directory: &TempDir, name: &str) -> io::Result<Tls> {
-    let [authority, certificate, key] = ["ca.pem", "node.pem", "node.key"].map(|file| directory.path().join(file));
+    let [authority, certificate, key] =
+        ["ca.pem", "node.pem", "node.key"].map(|file| directory.path().join(file));
     Tls::from_files(authority, certificate, key, name)
 }
 
@@ -55,25 +74,53 @@ fn expire(parameters: &mut CertificateParams) {
 fn a_bad_certificate_is_refused_at_start_with_its_file() {
     let (authority, directory) = (Authority::new(), TempDir::new().unwrap());
     let refused = |name: &str, file: &str, reason: &str| {
-        let (error, path) = (load(&directory, name).unwrap_err().to_string(), directory.path().join(file));
-        assert!(error.contains(&format!("{}: {reason}", path.display())), "{error}");
+        let (error, path) = (
+            load(&directory, name).unwrap_err().to_string(),
+            directory.path().join(file),
+        );
+        assert!(
+            error.contains(&format!("{}: {reason}", path.display())),
+            "{error}"
+        );
     };
     refused("cluster", "ca.pem", "");
     authority.issue(&directory, expire);
     refused("cluster", "node.pem", "it has expired");
-    authority.issue(&directory, |parameters| parameters.not_before = date_time_ymd(3000, 1, 1));
+    authority.issue(&directory, |parameters| {
+        parameters.not_before = date_time_ymd(3000, 1, 1)
+    });
     refused("cluster", "node.pem", "it is not valid yet");
-    for purpose in [ExtendedKeyUsagePurpose::ClientAuth, ExtendedKeyUsagePurpose::ServerAuth] {
-        authority.issue(&directory, |parameters| parameters.extended_key_usages = vec![purpose]);
+    for purpose in [
+        ExtendedKeyUsagePurpose::ClientAuth,
+        ExtendedKeyUsagePurpose::ServerAuth,
+    ] {
+        authority.issue(&directory, |parameters| {
+            parameters.extended_key_usages = vec![purpose]
+        });
         load(&directory, "cluster").unwrap();
         refused("other", "node.pem", "it is not valid for the name `other`");
     }
     for (file, text, blamed, reason) in [
-        ("node.key", &*KeyPair::generate().unwrap().serialize_pem(), "node.key", "it does not belong to"),
-        ("ca.pem", &Authority::new().0, "node.pem", "it is not signed by the authority"),
+        (
+            "node.key",
+            &*KeyPair::generate().unwrap().serialize_pem(),
+            "node.key",
+            "it does not belong to",
+        ),
+        (
+            "ca.pem",
+            &Authority::new().0,
+            "node.pem",
+            "it is not signed by the authority",
+        ),
         ("ca.pem", "", "ca.pem", "it contains no certificate"),
         ("node.pem", "text", "node.pem", "it contains no certificate"),
-        ("node.pem", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", "node.pem", ""),
+        (
+            "node.pem",
+            "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
+            "node.pem",
+            "",
+        ),
         ("node.key", "", "node.key", ""),
     ] {
         authority.issue(&directory, |_| {});
@@ -103,8 +150,16 @@ fn certificates_are_reloaded_and_bad_ones_ignored() {
             Ok(())
         });
     });
-    let count = |text: &str| log.lines().filter(|line| line.contains(text) && line.contains("node.pem")).count();
-    assert_eq!(count("it is not signed by the authority"), 2, "once per minute: {log}");
+    let count = |text: &str| {
+        log.lines()
+            .filter(|line| line.contains(text) && line.contains("node.pem"))
+            .count()
+    };
+    assert_eq!(
+        count("it is not signed by the authority"),
+        2,
+        "once per minute: {log}"
+    );
     assert!(count("the peer ended the TLS handshake") >= 2, "{log}");
     assert_eq!(count("reloaded the TLS certificate"), 1, "{log}");
     assert_eq!(count("keeping the previous TLS configuration"), 1, "{log}");
@@ -115,12 +170,27 @@ fn each_peer_is_verified_against_its_own_host() {
     let authority = Authority::new();
     let node = |name: &str, any_address: bool| {
         let directory = TempDir::new().unwrap();
-        let names = CertificateParams::new([name.to_owned()]).unwrap().subject_alt_names;
-        authority.issue(&directory, |parameters| parameters.subject_alt_names = names);
-        let [authority, certificate, key] = ["ca.pem", "node.pem", "node.key"].map(|file| directory.path().join(file));
+        let names = CertificateParams::new([name.to_owned()])
+            .unwrap()
+            .subject_alt_names;
+        authority.issue(&directory, |parameters| {
+            parameters.subject_alt_names = names
+        });
+        let [authority, certificate, key] =
+            ["ca.pem", "node.pem", "node.key"].map(|file| directory.path().join(file));
         let tls = Tls::per_host(authority, certificate, key).unwrap();
-        let tls = Some(if any_address { tls.any_client_address() } else { tls });
-        (directory, MailboxConfig { tls, ..MailboxConfig::default() })
+        let tls = Some(if any_address {
+            tls.any_client_address()
+        } else {
+            tls
+        });
+        (
+            directory,
+            MailboxConfig {
+                tls,
+                ..MailboxConfig::default()
+            },
+        )
     };
     for (connects, accepts, at, any_address, arrives) in [
         ("127.0.0.1", "127.0.0.1", "127.0.0.1", false, true),
@@ -131,14 +201,25 @@ fn each_peer_is_verified_against_its_own_host() {
         ("127.0.0.2", "127.0.0.1", "127.0.0.1", true, true),
         ("127.0.0.1", "127.0.0.2", "127.0.0.1", true, false),
     ] {
-        let ((_first, from), (_second, to)) = (node(connects, any_address), node(accepts, any_address));
+        let ((_first, from), (_second, to)) =
+            (node(connects, any_address), node(accepts, any_address));
         let exchange = async {
             let mut two = receiver(2, "127.0.0.1:0", &to).await;
-            let mut from = sender(&book(&[(2, &format!("{at}:{}", two.address().unwrap().port()))]), &from);
+            let mut from = sender(
+                &book(&[(2, &format!("{at}:{}", two.address().unwrap().port()))]),
+                &from,
+            );
             send(&mut from, 2, 1).await.unwrap();
             receive(&mut two, 2, if arrives { 30 * SECOND } else { SECOND / 5 }).await
         };
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        assert_eq!(runtime.block_on(exchange).is_some(), arrives, "{connects} to {accepts} at {at}");
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()
+            .unwrap();
+        assert_eq!(
+            runtime.block_on(exchange).is_some(),
+            arrives,
+            "{connects} to {accepts} at {at}"
+        );
     }
 }

@@ -22,7 +22,8 @@ pub(crate) enum DrainGoal {
 impl Outbox {
     /// Waits until the outbox has reached `goal`.
     pub(in super::super) async fn reach(&self, goal: DrainGoal) {
-        let is_reached = || self.is_empty() || goal == DrainGoal::HandedOver && self.is_handed_over();
+        let is_reached =
+            || self.is_empty() || goal == DrainGoal::HandedOver && self.is_handed_over();
         let reached = || self.empty.until(|| is_reached().then_some(()));
         if goal == DrainGoal::Empty || self.delivery != Delivery::Reliable {
             return reached().await;

@@ -67,8 +67,11 @@ impl Outbox {
         let Target { to, window, .. } = *target;
         loop {
             let (at, sequence) = ((queue.next - queue.first) as usize, queue.next);
-            let full = self.delivery.is_reliable() && (at as u64 >= window || queue.has_untranslatable);
-            let Some((payload, marks)) = queue.messages.get_mut(at).filter(|_| !full) else { return SendStatus::Idle };
+            let full =
+                self.delivery.is_reliable() && (at as u64 >= window || queue.has_untranslatable);
+            let Some((payload, marks)) = queue.messages.get_mut(at).filter(|_| !full) else {
+                return SendStatus::Idle;
+            };
             marks.prune();
             if !marks.is_empty() {
                 return SendStatus::AwaitingFlush(marks.clone());
@@ -102,12 +105,22 @@ impl Outbox {
             }
             // Only a relaxed outbox is done with the message once it is sent.
             let bytes = match payload {
-                Payload::Ready(bytes) if self.delivery == Delivery::Relaxed => Some(std::mem::take(bytes)),
+                Payload::Ready(bytes) if self.delivery == Delivery::Relaxed => {
+                    Some(std::mem::take(bytes))
+                }
                 _ => payload.ready().cloned(),
             };
             match self.prepare(queue, bytes, target) {
                 Some(payload) if payload.len() <= queue.max_payload => {
-                    wire::put(out, &Frame::Message { to, sequence, extension: &[], payload: &payload });
+                    wire::put(
+                        out,
+                        &Frame::Message {
+                            to,
+                            sequence,
+                            extension: &[],
+                            payload: &payload,
+                        },
+                    );
                 }
                 Some(payload) => {
                     queue.transfer = Some(Transfer::new(payload));
@@ -123,10 +136,12 @@ impl Outbox {
     /// Appends the next chunk of the bulk message to `out`, if there is one.
     fn write_bulk(&self, queue: &mut SendQueue, target: &Target<'_>, out: &mut BytesMut) {
         let mut transfer = match queue.bulk.take() {
-            Some(BulkStage::Encoded(payload)) => match self.prepare(queue, payload.ready().cloned(), target) {
-                Some(bytes) => Transfer::new(bytes),
-                None => return self.record_length(queue.messages.len()),
-            },
+            Some(BulkStage::Encoded(payload)) => {
+                match self.prepare(queue, payload.ready().cloned(), target) {
+                    Some(bytes) => Transfer::new(bytes),
+                    None => return self.record_length(queue.messages.len()),
+                }
+            }
             Some(BulkStage::Sending(transfer)) => transfer,
             waiting @ (Some(BulkStage::Encoding(_)) | None) => {
                 queue.bulk = waiting;
@@ -142,7 +157,12 @@ impl Outbox {
 
     /// Returns a message's bytes in the receiver's type. Returns `None`, and records or logs the reason, if the
     /// receiver cannot take the message.
-    fn prepare(&self, queue: &mut SendQueue, bytes: Option<Bytes>, target: &Target<'_>) -> Option<Bytes> {
+    fn prepare(
+        &self,
+        queue: &mut SendQueue,
+        bytes: Option<Bytes>,
+        target: &Target<'_>,
+    ) -> Option<Bytes> {
         let most = self.max_message.load(Ordering::Relaxed);
         let bytes = match bytes {
             Some(bytes) if bytes.len() <= most => bytes,
@@ -162,7 +182,9 @@ impl Outbox {
                 return None;
             }
         };
-        let Some(translator) = target.translator else { return Some(bytes) };
+        let Some(translator) = target.translator else {
+            return Some(bytes);
+        };
         let translated = translator.translate(&bytes, most).inspect_err(|reason| {
             if !std::mem::replace(&mut queue.has_untranslatable, true) {
                 self.warn_untranslatable(reason);
@@ -183,7 +205,14 @@ impl Outbox {
     }
 
     fn warn_untranslatable(&self, reason: &str) {
-        let (name, fate) = (&self.name, if self.delivery.is_reliable() { "wait" } else { "of a new kind are dropped" });
+        let (name, fate) = (
+            &self.name,
+            if self.delivery.is_reliable() {
+                "wait"
+            } else {
+                "of a new kind are dropped"
+            },
+        );
         log_warning(&format!(
             "messages to mailbox {name} {fate} until its node runs this version of the model: {reason}"
         ));
@@ -194,9 +223,12 @@ impl Outbox {
     fn encode_apart(self: &Arc<Self>, sequence: u64, encode: Encoder) -> bool {
         let outbox = self.clone();
         let spawned = run_apart("mpcal-message", async move {
-            let encoded = encode().map_or(Payload::Unsendable, |bytes| Payload::Ready(bytes.into()));
+            let encoded =
+                encode().map_or(Payload::Unsendable, |bytes| Payload::Ready(bytes.into()));
             let mut queue = outbox.queue.lock();
-            let at = sequence.checked_sub(queue.first).and_then(|at| usize::try_from(at).ok());
+            let at = sequence
+                .checked_sub(queue.first)
+                .and_then(|at| usize::try_from(at).ok());
             if matches!(queue.bulk, Some(BulkStage::Encoding(awaited)) if awaited == sequence) {
                 queue.bulk = Some(BulkStage::Encoded(encoded));
             } else if let Some((payload, _)) = at.and_then(|at| queue.messages.get_mut(at)) {

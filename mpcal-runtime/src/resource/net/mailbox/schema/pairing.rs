@@ -23,7 +23,10 @@ pub(super) struct Conflict {
 
 impl Conflict {
     fn new(problem: String) -> Self {
-        Self { path: String::new(), problem }
+        Self {
+            path: String::new(),
+            problem,
+        }
     }
 }
 
@@ -42,9 +45,18 @@ pub(super) fn compare(ours: &Schema, theirs: &Schema) -> Result<(), Conflict> {
     if ours == theirs || left.is_empty() || right.is_empty() {
         return Ok(());
     }
-    let count = |all: &[&Schema], like: &Schema| all.iter().filter(|s| discriminant(**s) == discriminant(like)).count();
-    if [&left, &right].iter().any(|all| count(all, &Schema::record(Vec::new())) > MAX_VARIANTS) {
-        return Err(Conflict::new(format!("a type with more than {MAX_VARIANTS} record variants has changed")));
+    let count = |all: &[&Schema], like: &Schema| {
+        all.iter()
+            .filter(|s| discriminant(**s) == discriminant(like))
+            .count()
+    };
+    if [&left, &right]
+        .iter()
+        .any(|all| count(all, &Schema::record(Vec::new())) > MAX_VARIANTS)
+    {
+        return Err(Conflict::new(format!(
+            "a type with more than {MAX_VARIANTS} record variants has changed"
+        )));
     }
     let mut overlaps = false;
     for a in &left {
@@ -52,7 +64,8 @@ pub(super) fn compare(ours: &Schema, theirs: &Schema) -> Result<(), Conflict> {
         for b in &right {
             overlaps |= match (a, b) {
                 (Schema::Record(..), Schema::Record(..)) => {
-                    let is_paired = (left.len(), right.len()) == (1, 1) || are_paired(a, b, &left, &right);
+                    let is_paired =
+                        (left.len(), right.len()) == (1, 1) || are_paired(a, b, &left, &right);
                     is_paired && compare_parts(a, b)?
                 }
                 _ if is_only => compare_parts(a, b)?,
@@ -62,14 +75,19 @@ pub(super) fn compare(ours: &Schema, theirs: &Schema) -> Result<(), Conflict> {
     }
     match overlaps {
         true => Ok(()),
-        false => Err(Conflict::new(format!("one node has the type {ours}, the other {theirs}: keep the old type"))),
+        false => Err(Conflict::new(format!(
+            "one node has the type {ours}, the other {theirs}: keep the old type"
+        ))),
     }
 }
 
 /// Compares two types that are not unions. Returns `false` if they are of different kinds.
 fn compare_parts(a: &Schema, b: &Schema) -> Result<bool, Conflict> {
     let within = |selector: &str, a, b| {
-        compare(a, b).map_err(|conflict| Conflict { path: format!("{selector}{}", conflict.path), ..conflict })
+        compare(a, b).map_err(|conflict| Conflict {
+            path: format!("{selector}{}", conflict.path),
+            ..conflict
+        })
     };
     match (a, b) {
         (Schema::Record(..), Schema::Record(..)) => {
@@ -87,7 +105,9 @@ fn compare_parts(a: &Schema, b: &Schema) -> Result<bool, Conflict> {
             within("[_]", &a.1, &b.1)?;
         }
         (Schema::Tuple(a), Schema::Tuple(b)) if a.len() == b.len() => {
-            (1..).zip(a.iter().zip(b)).try_for_each(|(index, (a, b))| within(&format!("[{index}]"), a, b))?;
+            (1..)
+                .zip(a.iter().zip(b))
+                .try_for_each(|(index, (a, b))| within(&format!("[{index}]"), a, b))?;
         }
         _ => return Ok(a == b || may_hold(a, b) || may_hold(b, a)),
     }
@@ -112,15 +132,23 @@ pub(super) fn project(writer: &Schema, reader: &Schema, value: &Value) -> Option
     if !matches!(value, Value::Set(_) | Value::Seq(_) | Value::Function(_)) || writer == reader {
         return Some(value.clone());
     }
-    let Some((from, to)) = counterparts(writer, reader, value) else { return Some(value.clone()) };
+    let Some((from, to)) = counterparts(writer, reader, value) else {
+        return Some(value.clone());
+    };
     if let (Schema::Set(from), Schema::Set(to), Value::Set(set)) = (from, to, value) {
-        return set.iter().map(|element| project(from, to, element)).collect::<Option<_>>().map(Value::Set);
+        return set
+            .iter()
+            .map(|element| project(from, to, element))
+            .collect::<Option<_>>()
+            .map(Value::Set);
     }
     let (mut function, mut count) = (Function::new(), 0);
     for (key, entry) in entries(value) {
         let entry = match (entry_type(from, &key), entry_type(to, &key)) {
             (Some(from), Some(to)) => project(from, to, entry)?,
-            (Some(_), None) if matches!((from, to), (Schema::Record(..), Schema::Record(..))) => continue,
+            (Some(_), None) if matches!((from, to), (Schema::Record(..), Schema::Record(..))) => {
+                continue
+            }
             _ => entry.clone(),
         };
         let key = match (from, to) {
@@ -135,10 +163,16 @@ pub(super) fn project(writer: &Schema, reader: &Schema, value: &Value) -> Option
 
 /// Returns the alternative of `writer` that holds `value`, and the corresponding alternative of `reader`. Returns
 /// `None` if there is none, or if either is dynamic and so names no fields.
-fn counterparts<'s>(writer: &'s Schema, reader: &'s Schema, value: &Value) -> Option<(&'s Schema, &'s Schema)> {
+fn counterparts<'s>(
+    writer: &'s Schema,
+    reader: &'s Schema,
+    value: &Value,
+) -> Option<(&'s Schema, &'s Schema)> {
     let (writers, readers) = (alternatives(writer), alternatives(reader));
     let is_structured = |schema: &Schema| !matches!(schema, Schema::Value | Schema::Constant(_));
-    let from = *writers.iter().find(|from| is_structured(from) && fits_exactly(from, value))?;
+    let from = *writers
+        .iter()
+        .find(|from| is_structured(from) && fits_exactly(from, value))?;
     let corresponds = |to: &Schema| match (from, to) {
         (Schema::Record(..), Schema::Record(fields, _)) => {
             let mut tags = fields.iter().filter(|(_, schema)| is_tag(schema));
@@ -155,7 +189,9 @@ fn entry_type<'s>(schema: &'s Schema, key: &Value) -> Option<&'s Schema> {
     match (schema, key) {
         (Schema::Seq(item), _) => Some(item),
         (Schema::Function(both), _) => Some(&both.1),
-        (Schema::Tuple(items), Value::Int(index)) => items.get(usize::try_from(*index).ok()?.checked_sub(1)?),
+        (Schema::Tuple(items), Value::Int(index)) => {
+            items.get(usize::try_from(*index).ok()?.checked_sub(1)?)
+        }
         (Schema::Record(..), Value::Str(name)) => field_type(schema, name.as_str()),
         _ => None,
     }
@@ -176,30 +212,42 @@ enum Distance {
 /// Tags decide where there are any. Otherwise a variant belongs to its closest match, so that a new variant with an
 /// extra field is not taken for an old variant that has gained that field.
 fn are_paired(a: &Schema, b: &Schema, left: &[&Schema], right: &[&Schema]) -> bool {
-    let Some(own) = distance(a, b) else { return false };
+    let Some(own) = distance(a, b) else {
+        return false;
+    };
     if own == Distance::SameFields {
         return true;
     }
     let mut has_rival = false;
     for (record, siblings, other) in [(a, left, b), (b, right, a)] {
-        for rival in siblings.iter().filter(|sibling| distance(sibling, other).is_some_and(|theirs| theirs < own)) {
+        for rival in siblings
+            .iter()
+            .filter(|sibling| distance(sibling, other).is_some_and(|theirs| theirs < own))
+        {
             if !have_disjoint_tags(rival, record) {
                 return false;
             }
             has_rival = true;
         }
     }
-    own == Distance::Defaulted || !has_rival || common_fields(a, b).any(|(_, a, b)| is_tag(a) && is_tag(b))
+    own == Distance::Defaulted
+        || !has_rival
+        || common_fields(a, b).any(|(_, a, b)| is_tag(a) && is_tag(b))
 }
 
 /// Returns `None` unless both types are records whose tags can agree.
 fn distance(a: &Schema, b: &Schema) -> Option<Distance> {
-    let (Schema::Record(left, _), Schema::Record(right, _)) = (a, b) else { return None };
+    let (Schema::Record(left, _), Schema::Record(right, _)) = (a, b) else {
+        return None;
+    };
     if have_disjoint_tags(a, b) {
         None
     } else if left.len() == right.len() && common_fields(a, b).count() == left.len() {
         Some(Distance::SameFields)
-    } else if required_extra_field(a, b).or_else(|| required_extra_field(b, a)).is_none() {
+    } else if required_extra_field(a, b)
+        .or_else(|| required_extra_field(b, a))
+        .is_none()
+    {
         Some(Distance::Defaulted)
     } else {
         Some(Distance::Conflicting)
@@ -217,21 +265,36 @@ fn have_disjoint_tags(a: &Schema, b: &Schema) -> bool {
 
 /// Returns a field of `record` that `other` lacks and that has no default.
 fn required_extra_field<'s>(record: &'s Schema, other: &Schema) -> Option<&'s str> {
-    let is_required = |name, schema| field_type(other, name).is_none() && default_of(record, name, schema).is_none();
-    fields(record).iter().find(|(name, schema)| is_required(name, schema)).map(|(name, _)| name.as_str())
+    let is_required = |name, schema| {
+        field_type(other, name).is_none() && default_of(record, name, schema).is_none()
+    };
+    fields(record)
+        .iter()
+        .find(|(name, schema)| is_required(name, schema))
+        .map(|(name, _)| name.as_str())
 }
 
 /// Returns the default of the field `name` of `record`, if it is a value of the field's type, `schema`.
 pub(super) fn default_of<'s>(record: &'s Schema, name: &str, schema: &Schema) -> Option<&'s Value> {
-    record.default_of(name).filter(|value| resolve_bounded(schema, value, MAX_SCHEMA).is_ok())
+    record
+        .default_of(name)
+        .filter(|value| resolve_bounded(schema, value, MAX_SCHEMA).is_ok())
 }
 
-fn common_fields<'s>(a: &'s Schema, b: &'s Schema) -> impl Iterator<Item = (&'s str, &'s Schema, &'s Schema)> {
-    fields(a).iter().filter_map(move |(name, schema)| Some((name.as_str(), schema, field_type(b, name)?)))
+fn common_fields<'s>(
+    a: &'s Schema,
+    b: &'s Schema,
+) -> impl Iterator<Item = (&'s str, &'s Schema, &'s Schema)> {
+    fields(a)
+        .iter()
+        .filter_map(move |(name, schema)| Some((name.as_str(), schema, field_type(b, name)?)))
 }
 
 fn field_type<'s>(record: &'s Schema, name: &str) -> Option<&'s Schema> {
-    fields(record).iter().find(|(field, _)| field == name).map(|(_, schema)| schema)
+    fields(record)
+        .iter()
+        .find(|(field, _)| field == name)
+        .map(|(_, schema)| schema)
 }
 
 fn fields(schema: &Schema) -> &[(String, Schema)] {
