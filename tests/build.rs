@@ -232,7 +232,8 @@ fn compile_random() {
     println!("cargo::rerun-if-env-changed=RANDOM_COMPILED_COUNT");
     let number = |name| std::env::var(name).ok().and_then(|n| n.parse::<u64>().ok());
     let first = number("RANDOM_COMPILED_FROM").unwrap_or(0);
-    let (mut modules, mut calls) = (String::new(), String::new());
+    let mut modules = String::new();
+    let mut calls = String::new();
     let (random_count, plain_count) = if is_nightly() {
         (RANDOM, PLAIN)
     } else {

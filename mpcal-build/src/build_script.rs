@@ -466,7 +466,8 @@ impl Config {
     /// On failure this method prints the diagnostics to standard error, removes the previously generated module and
     /// exits with code 1.
     pub fn build(&self, path: impl AsRef<Path>) {
-        let (path, inputs) = (path.as_ref(), Inputs::default());
+        let path = path.as_ref();
+        let inputs = Inputs::default();
         match self.invalidate_on_failure(path, || self.write(path, &inputs)) {
             Ok(warnings) => {
                 cargo::depend_on(&inputs);
@@ -510,7 +511,8 @@ impl Config {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     pub fn compile(&self, path: impl AsRef<Path>) -> Result<(), Error> {
-        let (path, inputs) = (path.as_ref(), Inputs::default());
+        let path = path.as_ref();
+        let inputs = Inputs::default();
         let written = self.invalidate_on_failure(path, || self.write(path, &inputs));
         // The script may ignore a failure and succeed, and must still run again when the faulty file is corrected.
         cargo::depend_on(&inputs);
@@ -686,7 +688,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let module = directory.path().join("m.rs");
         fs::write(&module, "pub const MODEL_HASH: u64 = 1;").unwrap();
-        let (mut config, model) = (Config::new(), directory.path().join("m.tla"));
+        let mut config = Config::new();
+        let model = directory.path().join("m.tla");
         config.out_dir(directory.path());
         assert!(panic::catch_unwind(
             || config.invalidate_on_failure::<()>(&model, || panic!("a bug"))

@@ -69,7 +69,8 @@ fn every_json_field_is_written() {
             .unwrap()
             .lines()
         {
-            let ((name, arguments), directory) = (line.split_once(':').unwrap(), inputs(release));
+            let (name, arguments) = line.split_once(':').unwrap();
+            let directory = inputs(release);
             let printed = run(&directory, arguments).concat();
             let written = fs::read_to_string(directory.path().join("out.json")).unwrap_or_default();
             frozen::assert_has_fields(
@@ -85,7 +86,8 @@ fn a_step_log_has_the_same_steps_and_is_validated() {
     for release in frozen::RELEASES {
         let directory = inputs(release);
         let [shown, _] = run(&directory, "trace show stored.steps");
-        let (shown, expected) = (frozen::documents(&shown), recorded(release, "steps"));
+        let shown = frozen::documents(&shown);
+        let expected = recorded(release, "steps");
         assert_eq!(shown.len(), expected.len());
         for (step, expected) in shown.iter().zip(&expected) {
             expected

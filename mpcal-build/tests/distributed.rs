@@ -140,10 +140,8 @@ fn assert_equivalent(found: &Value, expected: &Value) {
 fn assert_same_results(module: &str, cases: &[(&str, i32)]) {
     for (entries, code) in cases {
         let project = with_users(module, entries);
-        let (single, several) = (
-            report(&project, "--threads 1", *code),
-            report(&project, "--processes 3", *code),
-        );
+        let single = report(&project, "--threads 1", *code);
+        let several = report(&project, "--processes 3", *code);
         assert_equivalent(&several, &single);
         assert_eq!(several["cluster"]["processes"], 3, "{entries}");
     }
@@ -253,10 +251,8 @@ fn a_search_resumes_with_other_numbers_of_processes() {
 
 #[test]
 fn a_damaged_or_foreign_checkpoint_is_refused() {
-    let (project, resume) = (
-        grid(8, ""),
-        "verify --processes 2 --checkpoint c --resume M.tla",
-    );
+    let project = grid(8, "");
+    let resume = "verify --processes 2 --checkpoint c --resume M.tla";
     project.expect(
         "verify --processes 2 --checkpoint c --max-states 300 M.tla",
         0,
@@ -430,10 +426,8 @@ fn processes_with_different_searches_refuse_each_other() {
 #[test]
 fn another_version_is_refused_and_a_stray_connection_is_ignored() {
     let project = grid(2, "");
-    let (address, second) = (
-        write_hosts(&project, 2).remove(1),
-        Member::start(&project, 1, ""),
-    );
+    let address = write_hosts(&project, 2).remove(1);
+    let second = Member::start(&project, 1, "");
     wait_until(|| {
         TcpStream::connect(&address)
             .is_ok_and(|mut stray| stray.write_all(b"GET / HTTP/1.0\r\n\r\n").is_ok())

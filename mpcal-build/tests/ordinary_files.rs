@@ -490,10 +490,8 @@ fn shiviz_keeps_processes_apart_and_events_on_one_line() {
 #[test]
 fn the_language_server_exits_with_1_without_shutdown() {
     let initialize = json!({ "id": 1, "method": "initialize", "params": { "capabilities": {} } });
-    let (shutdown, exit) = (
-        json!({ "id": 2, "method": "shutdown" }),
-        json!({ "method": "exit" }),
-    );
+    let shutdown = json!({ "id": 2, "method": "shutdown" });
+    let exit = json!({ "method": "exit" });
     for (messages, code) in [
         (&[&initialize, &shutdown, &exit][..], 0),
         (&[&initialize, &exit], 1),

@@ -68,10 +68,8 @@ fn a_counterexample_reads_the_same_in_both_modes() {
     let first = "1: <Initial predicate>\n/\\ c = 0\n/\\ pc = \"m\"\n";
     let action = "<m line 9, col 1 to line 9, col 9 of module M>";
     let second = format!("2: {action}\n/\\ c = 1\n/\\ pc = \"l\"\n");
-    let (violated, lead) = (
-        "Temporal properties were violated.",
-        "The following behavior constitutes a counter-example:",
-    );
+    let violated = "Temporal properties were violated.";
+    let lead = "The following behavior constitutes a counter-example:";
     let back = format!("1: Back to state: {action}\n");
     let tool = framed(&[
         (2116, 1, violated),

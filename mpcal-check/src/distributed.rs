@@ -62,7 +62,8 @@ impl Cluster {
     /// Creates the settings of the process with the index `process` in `addresses`.
     #[must_use]
     pub fn new(addresses: Vec<String>, process: usize) -> Self {
-        let (connect_timeout, peer_timeout) = (Duration::from_secs(120), Duration::from_secs(30));
+        let connect_timeout = Duration::from_secs(120);
+        let peer_timeout = Duration::from_secs(30);
         Self {
             addresses,
             process,

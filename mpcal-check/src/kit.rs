@@ -373,7 +373,8 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
         mut run_case: impl FnMut(&Case<T>) -> CaseResult,
     ) -> String {
         case.faults = Some((0..faults).collect());
-        let (mut attempts, mut at) = (0, 0);
+        let mut attempts = 0;
+        let mut at = 0;
         while let Some(smaller) = case.smaller(at) {
             attempts += 1;
             if attempts > MAX_SHRINK_ATTEMPTS {
@@ -410,7 +411,8 @@ impl<M: Model, T: MappingMacro> RefinementTest<M, T> {
             .collect();
         let (history, run) =
             execution::execute(case, &ids, &self.faults, &self.auxiliary_nodes, open);
-        let (history_text, faults) = (execution::format_history(&ids, &history), run.plan.0.len());
+        let history_text = execution::format_history(&ids, &history);
+        let faults = run.plan.0.len();
         let report = |reason: &str| CaseResult::Forbidden {
             faults,
             report: format!(

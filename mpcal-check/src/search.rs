@@ -356,8 +356,9 @@ where
         check_liveness(system, monitor, &mut result, search, &deadline, on_progress)?;
     }
     let worker = system.worker()?;
-    let (mut incomplete, mut standstill, mut details) =
-        (result.incomplete, Vec::new(), Details::default());
+    let mut incomplete = result.incomplete;
+    let mut standstill = Vec::new();
+    let mut details = Details::default();
     let verdict = match (result.failure, liveness) {
         // The system abandoned the reconstruction of the trace.
         (Some(Counterexample { failure, first, .. }), _)

@@ -136,8 +136,10 @@ impl Comparison {
 /// Compares the types that two versions of a model send and store. Returns `None` if a version has errors.
 #[must_use]
 pub fn compare(old: &Compilation, new: &Compilation, scope: &Scope) -> Option<Comparison> {
-    let (old_typed, new_typed) = (old.typed()?, new.typed()?);
-    let (old_sources, new_sources) = (old.sources(), new.sources());
+    let old_typed = old.typed()?;
+    let new_typed = new.typed()?;
+    let old_sources = old.sources();
+    let new_sources = new.sources();
     let start = new_sources.model().text.find("--mpcal").unwrap_or_default();
     let name_span = new_sources.model().span(start..start);
     Some(with_stack(|| {
@@ -145,10 +147,8 @@ pub fn compare(old: &Compilation, new: &Compilation, scope: &Scope) -> Option<Co
             Layouts::new(old_sources, old_typed),
             Layouts::new(new_sources, new_typed),
         ];
-        let (before, after) = (
-            items(old_typed, &layouts[0], scope),
-            items(new_typed, &layouts[1], scope),
-        );
+        let before = items(old_typed, &layouts[0], scope);
+        let after = items(new_typed, &layouts[1], scope);
         let knows_storage =
             declares_storage(&old_typed.model) && declares_storage(&new_typed.model);
         let mut comparison = Comparison {

@@ -494,7 +494,9 @@ impl Compilation {
             procedures: &procedures,
             operators,
         };
-        let (module, block, configuration) = (&file.module, &file.block, self.configuration()?);
+        let module = &file.module;
+        let block = &file.block;
+        let configuration = self.configuration()?;
         let mut model = crate::front::resolve::resolve(
             &self.sources,
             module,

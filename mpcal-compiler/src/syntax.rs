@@ -257,7 +257,8 @@ fn check_only_block(source: &Source, start: usize, block: &LexerOutput, out: &mu
         .last()
         .map_or(start, |t| source.range(t.span).end);
     let mut headers = header::mpcal_blocks(&source.text).map(|header| header.range);
-    let (first, second) = (headers.next(), headers.find(|h| h.start >= end));
+    let first = headers.next();
+    let second = headers.find(|h| h.start >= end);
     if let (Some(first), Some(second)) = (first, second) {
         out.push(
             Diagnostic::warning(

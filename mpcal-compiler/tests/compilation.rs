@@ -253,7 +253,8 @@ fn check_names(text: &str, expected: Expect) {
         &|name| (name == "M").then(|| module.clone()),
         Options::default(),
     );
-    let (names, sources) = (model.names(), model.sources());
+    let names = model.names();
+    let sources = model.sources();
     let mut shown = String::new();
     for m in names
         .mentions
@@ -265,10 +266,8 @@ fn check_names(text: &str, expected: Expect) {
         };
         let d = &names.declarations[id];
         if d.span != m.span {
-            let (file, line) = (
-                sources.file(m.span),
-                sources.file(d.span).line(d.span.start),
-            );
+            let file = sources.file(m.span);
+            let line = sources.file(d.span).line(d.span.start);
             let path = if sources.file(d.span).path == "m.tla" {
                 ""
             } else {

@@ -186,7 +186,8 @@ impl<'s> Compiler<'s> {
 
     /// Runs `compile`, and returns its result with the locals and cells that it has allocated.
     fn framed<T>(&mut self, compile: impl FnOnce(&mut Self) -> T) -> (T, Frame) {
-        let (locals, cells) = (self.machine.locals.len(), self.machine.cells.len());
+        let locals = self.machine.locals.len();
+        let cells = self.machine.cells.len();
         let result = compile(self);
         (
             result,
@@ -316,7 +317,8 @@ impl<'s> Compiler<'s> {
                 builtins::product(location, shape, sets)
             }
             TermKind::Except(base, updates) => {
-                let (base, updates) = (self.value(t.with(base)), self.updates(updates, t.scope));
+                let base = self.value(t.with(base));
+                let updates = self.updates(updates, t.scope);
                 Code::at(location, move |m| {
                     let start = base.run(m)?;
                     updates.iter().try_fold(start, |value, update| {

@@ -171,7 +171,8 @@ impl<'s> Builder<'s> {
             ..
         } = self.compiler;
         let variables = machine.state.layout.variables.clone();
-        let (mut shapes, mut slot_count) = (vec![Shape::Slot; variables.len()], variables.len());
+        let mut shapes = vec![Shape::Slot; variables.len()];
+        let mut slot_count = variables.len();
         for (variable, sample) in samples {
             let sample = machine.store.intern_value(sample);
             let len = if sample.is_function() {

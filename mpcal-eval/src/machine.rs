@@ -435,7 +435,8 @@ impl Machine {
 
     #[cold]
     pub(crate) fn incomparable(&mut self, one: ValueId, other: ValueId) -> Failed {
-        let (one, other) = (self.excerpt(one), self.excerpt(other));
+        let one = self.excerpt(one);
+        let other = self.excerpt(other);
         self.fail(format!("{one} and {other} cannot be compared"))
     }
 }

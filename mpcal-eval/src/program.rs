@@ -103,7 +103,9 @@ fn behaviour<'s>(
     compiler: &mut Compiler<'s>,
     behaviour: &'s Behaviour,
 ) -> Result<(Action, Action, Vec<Scoped<'s>>), Error> {
-    let (mut initial, mut next, mut temporal) = (Vec::new(), Vec::new(), Vec::new());
+    let mut initial = Vec::new();
+    let mut next = Vec::new();
+    let mut temporal = Vec::new();
     let name =
         match behaviour {
             Behaviour::InitAndNext(init, relation) => {
@@ -312,10 +314,8 @@ impl Program {
             .map(|view| compiler.components(Scoped::closed(&view.term)));
         let mut expression =
             |entry: &'s NamedTerm| compiler.expression(Scoped::closed(&entry.term));
-        let (alias, symmetry) = (
-            spec.alias.as_ref().map(&mut expression),
-            spec.symmetry.as_ref().map(&mut expression),
-        );
+        let alias = spec.alias.as_ref().map(&mut expression);
+        let symmetry = spec.symmetry.as_ref().map(&mut expression);
         if compiler.is_too_large() {
             return Err(Error::new(
                 "the specification is too large once its definitions are expanded",

@@ -80,7 +80,8 @@ impl Documents {
                     let at = |p: gen_lsp_types::Position| {
                         source.from_utf16(p.line as usize, p.character as usize) as usize
                     };
-                    let (start, end) = (at(part.range.start), at(part.range.end));
+                    let start = at(part.range.start);
+                    let end = at(part.range.end);
                     let mut text = snapshot::buffer_text(&source);
                     text.replace_range(start..end.max(start), &part.text);
                     mpcal_compiler::Source::new(source.path, text)

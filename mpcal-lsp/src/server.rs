@@ -61,10 +61,8 @@ impl Server {
         {
             *path = std::path::absolute(&path).unwrap_or_else(|_| path.clone());
         }
-        let (documents, worker) = (
-            Documents::new(settings),
-            DiagnosticsWorker::start(outgoing.clone()),
-        );
+        let documents = Documents::new(settings);
+        let worker = DiagnosticsWorker::start(outgoing.clone());
         Self {
             documents,
             worker,

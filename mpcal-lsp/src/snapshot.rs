@@ -52,7 +52,8 @@ impl Snapshot {
         // A buffer that was never saved has no path, so its URI serves as its file name.
         let path = uri::to_path(&uri).unwrap_or_else(|| PathBuf::from(&uri.0));
         let source = Source::new(path.display().to_string(), text);
-        let (compilation, outdated) = (OnceLock::new(), AtomicBool::new(false));
+        let compilation = OnceLock::new();
+        let outdated = AtomicBool::new(false);
         Self {
             uri,
             version,

@@ -76,7 +76,8 @@ fn read(input: &mut impl BufRead) -> io::Result<Option<Message>> {
 ///
 /// Unlike `lsp-server`, this accepts lines that end in LF alone, and any spacing around a value.
 fn read_header(input: &mut impl BufRead) -> io::Result<Option<u64>> {
-    let (mut input, mut length) = (input.take(MAX_HEADER_BYTES), None);
+    let mut input = input.take(MAX_HEADER_BYTES);
+    let mut length = None;
     loop {
         let mut line = String::new();
         if input.read_line(&mut line)? == 0 && input.limit() > 0 {

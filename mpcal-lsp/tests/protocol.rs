@@ -64,10 +64,8 @@ impl Editor {
 
     /// Sends an edit that replaces a range of the model, given as start line, start column, end line and end column.
     fn edit(&self, version: i32, [line, column, end_line, end_column]: [u32; 4], text: &str) {
-        let (start, end) = (
-            json!({ "line": line, "character": column }),
-            json!({ "line": end_line, "character": end_column }),
-        );
+        let start = json!({ "line": line, "character": column });
+        let end = json!({ "line": end_line, "character": end_column });
         let change = json!({ "range": { "start": start, "end": end }, "text": text });
         let document = json!({ "uri": MODEL, "version": version });
         self.notify(
@@ -166,7 +164,8 @@ impl Editor {
 
 /// Formats an LSP range as `line:column-line:column`, with zero-based numbers.
 fn range(r: &Value) -> String {
-    let (start, end) = (&r["start"], &r["end"]);
+    let start = &r["start"];
+    let end = &r["end"];
     format!(
         "{}:{}-{}:{}",
         start["line"], start["character"], end["line"], end["character"]
@@ -344,10 +343,8 @@ fn rename_edits_dependent_modules() {
         "---- MODULE other ----\n\\* no Numbers here\nOne == 1\n====\n",
     )
     .unwrap();
-    let (uri, text) = (
-        format!("file://{}", path("Numbers.tla").display()),
-        "---- MODULE Numbers ----\nOne == 1\n====\n",
-    );
+    let uri = format!("file://{}", path("Numbers.tla").display());
+    let text = "---- MODULE Numbers ----\nOne == 1\n====\n";
     let mut editor = Editor::start();
     editor.open(&uri, text);
     let params_with = |extra: Value| {

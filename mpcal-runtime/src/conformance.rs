@@ -484,7 +484,8 @@ where
                 written: Vec::new(),
             };
             for _ in 0..50 {
-                let (mut section, mut view) = (section(), model.clone());
+                let mut section = section();
+                let mut view = model.clone();
                 // Warm up the reader, so that no read below blocks on fetching a remote value.
                 self.peek(&mut reader).await;
                 let mut blocked = false;

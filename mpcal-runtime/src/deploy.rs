@@ -371,7 +371,9 @@ impl<M: Wiring> Deployment<M> {
         cluster: &Cluster<M::Constants>,
         name: &str,
     ) -> impl Future<Output = Result<()>> + Send + use<M> {
-        let (deployment, cluster, name) = (self.clone(), cluster.clone(), name.to_owned());
+        let deployment = self.clone();
+        let cluster = cluster.clone();
+        let name = name.to_owned();
         async move {
             let mut node = deployment.start(&cluster, &name).await?;
             node.join().await?;
@@ -467,7 +469,8 @@ impl<M: Wiring> Deployment<M> {
         console: Option<&Console>,
     ) -> Result<RunningCluster<M::Constants>> {
         let checked = self.check(cluster)?;
-        let (mut cluster, mut listeners) = (cluster.clone(), Vec::new());
+        let mut cluster = cluster.clone();
+        let mut listeners = Vec::new();
         for node in &mut cluster.nodes {
             let listener = listen(node, &cluster.settings).await?;
             if node.address.port() == 0 {
@@ -499,9 +502,11 @@ impl<M: Wiring> Deployment<M> {
         let name = &cluster.nodes[index].name;
         let span = tracing::info_span!("node", name = %name);
         let _entered = span.enter();
-        let (address, hash) = (&cluster.nodes[index].address, identity.model);
+        let address = &cluster.nodes[index].address;
+        let hash = identity.model;
         tracing::info!(%address, model = M::NAME, hash = %format_args!("{hash:#018x}"), "starting");
-        let (mut node, channels) = (Node::new(), Channels::new(listener));
+        let mut node = Node::new();
+        let channels = Channels::new(listener);
         if let Some(open) = &cluster.step_logs {
             node.record(&open(name)?);
         }
@@ -586,7 +591,8 @@ impl<M: Wiring> Deployment<M> {
 
 /// Binds the port of `node`.
 async fn listen(node: &NodeSpec, settings: &Settings) -> Result<Listener> {
-    let (name, address) = (&node.name, node.listen_address());
+    let name = &node.name;
+    let address = node.listen_address();
     let listener = bind(address).await.map_err(|error| {
         let help = match error.kind() {
             io::ErrorKind::AddrNotAvailable => "set `listen` to an address of this machine",

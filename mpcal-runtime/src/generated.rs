@@ -76,7 +76,8 @@ pub fn placeholder<T: Data>() -> T {
 
 /// Fails at compile time unless `generator`, the version of mpcal-build, equals the runtime's version.
 pub const fn assert_version(generator: &str) {
-    let (ours, theirs) = (crate::VERSION.as_bytes(), generator.as_bytes());
+    let ours = crate::VERSION.as_bytes();
+    let theirs = generator.as_bytes();
     let mut same = ours.len() == theirs.len();
     let mut i = 0;
     while same && i < ours.len() {

@@ -467,7 +467,8 @@ impl Recorder {
             .iter()
             .for_each(|at| self.parameters[*at].is_logged = true);
         self.flush_blocked();
-        let (process, label) = (self.number(process), self.label(label));
+        let process = self.number(process);
+        let label = self.label(label);
         self.log
             .attempt(process, label, &self.causes, &self.accesses, Frame::Step);
     }
@@ -485,7 +486,8 @@ impl Recorder {
         {
             attempt.repeat_count += 1;
         } else if self.blocked.len() < MAX_BLOCKED_ATTEMPTS {
-            let (process, label) = (self.number(process), self.label(label));
+            let process = self.number(process);
+            let label = self.label(label);
             self.log
                 .attempt(process, label, &[], &self.accesses, Frame::Refused);
             self.blocked.push(BlockedAttempt {

@@ -329,7 +329,8 @@ impl Wal {
         }
         files.recover(&mut opened, config)?;
 
-        let (mut found, is_migrated) = (std::mem::take(&mut opened.contents), opened.is_migrated);
+        let mut found = std::mem::take(&mut opened.contents);
+        let is_migrated = opened.is_migrated;
         found.torn += torn;
         if found.torn > 0 {
             tracing::warn!(path = %path.display(), bytes = found.torn, "discarded the torn tail of the log");
@@ -532,7 +533,8 @@ impl Wal {
         pending.is_notified |= notify;
         pending.last += 1;
         pending.committed = pending.last;
-        let (position, durable) = (pending.last, self.flushed());
+        let position = pending.last;
+        let durable = self.flushed();
         body.write(self.0.nonce, position, durable, &mut pending.bytes);
         drop(pending);
         if notify {

@@ -63,7 +63,9 @@ fn sum(accounts: &mut [Account], section: &mut Section) -> StepResult<i64> {
 
 /// Moves a random amount between two random accounts.
 fn transfer(accounts: &mut [Account], rng: &mut Rng, section: &mut Section) -> StepResult<()> {
-    let (from, to, amount) = (rng.usize(..ACCOUNTS), rng.usize(..ACCOUNTS), rng.i64(0..10));
+    let from = rng.usize(..ACCOUNTS);
+    let to = rng.usize(..ACCOUNTS);
+    let amount = rng.i64(0..10);
     add(&mut accounts[from], section, -amount)?;
     add(&mut accounts[to], section, amount)
 }
@@ -106,17 +108,16 @@ fn queue_factory() -> impl Fn() -> Vec<TransitQueue> {
     let mailboxes = Mailboxes::<i64, i64>::local([0, 1], &config);
     move || {
         let channels = channels.clone().into_iter().map(|(output, input)| {
-            let (mut output, mut input) = (Resource::new(output), Resource::new(input));
+            let mut output = Resource::new(output);
+            let mut input = Resource::new(input);
             TransitQueue {
                 write: Box::new(move |section, amount| output.write(section, &(), amount)),
                 read: Box::new(move |section| input.read(section, &())),
             }
         });
         let boxes = [0, 1].map(|index| {
-            let (mut output, mut input) = (
-                Resource::new(mailboxes.clone()),
-                Resource::new(mailboxes.clone()),
-            );
+            let mut output = Resource::new(mailboxes.clone());
+            let mut input = Resource::new(mailboxes.clone());
             TransitQueue {
                 write: Box::new(move |section, amount| output.write(section, &index, amount)),
                 read: Box::new(move |section| input.read(section, &index)),
@@ -133,7 +134,8 @@ fn mover(
     mut rng: Rng,
 ) -> impl Archetype {
     archetype(move |section| {
-        let (account, queue) = (rng.usize(..ACCOUNTS), rng.usize(..queues.len()));
+        let account = rng.usize(..ACCOUNTS);
+        let queue = rng.usize(..queues.len());
         match section.either(3) {
             0 => transfer(&mut accounts, &mut rng, section)?,
             1 => {
@@ -191,10 +193,14 @@ async fn finish(mut auditors: Node, mut movers: Node, audits: i64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn an_auditor_finds_the_same_total_in_accounts_and_queues() {
-    let (audits, seed) = (setting("AUDITS", 2_000) as i64, setting("SEED", 1));
+    let audits = setting("AUDITS", 2_000) as i64;
+    let seed = setting("SEED", 1);
     println!("AUDITS={audits} SEED={seed}");
-    let (all, ways, wrong) = (accounts(), queue_factory(), Arc::new(AtomicI64::new(TOTAL)));
-    let (mut auditors, mut movers) = (Node::new(), Node::new());
+    let all = accounts();
+    let ways = queue_factory();
+    let wrong = Arc::new(AtomicI64::new(TOTAL));
+    let mut auditors = Node::new();
+    let mut movers = Node::new();
     for n in 0..3 {
         movers.spawn(mover(bind_accounts(&all), ways(), stream_rng(seed, n)));
     }
@@ -245,11 +251,9 @@ impl Bank {
 
     /// Returns an archetype that moves money between the local accounts and to the other node.
     fn mover(&self, mut rng: Rng) -> impl Archetype {
-        let (mut accounts, mut links, other) = (
-            bind_accounts(&self.accounts),
-            Resource::new(self.links.clone()),
-            1 - self.me,
-        );
+        let mut accounts = bind_accounts(&self.accounts);
+        let mut links = Resource::new(self.links.clone());
+        let other = 1 - self.me;
         archetype(move |section| {
             if section.either(2) == 0 {
                 transfer(&mut accounts, &mut rng, section)?;
@@ -264,11 +268,9 @@ impl Bank {
 
     /// Returns an archetype that handles incoming messages. During an audit, it adds the money in transit to `audit`.
     fn receiver(&self, audit: &Audit, mut rng: Rng) -> impl Archetype {
-        let (mut accounts, mut links, me) = (
-            bind_accounts(&self.accounts),
-            Resource::new(self.links.clone()),
-            self.me,
-        );
+        let mut accounts = bind_accounts(&self.accounts);
+        let mut links = Resource::new(self.links.clone());
+        let me = self.me;
         let mut audit = audit.resource();
         archetype(move |section| {
             let (kind, amount) = links.read(section, &me)?;
@@ -296,12 +298,11 @@ impl Bank {
 
     /// Returns an archetype that starts a new audit whenever the previous one has finished.
     fn auditor(&self, audit: &Audit, audits: i64) -> impl Archetype {
-        let (mut accounts, mut links, me) = (
-            bind_accounts(&self.accounts),
-            Resource::new(self.links.clone()),
-            self.me,
-        );
-        let (mut audit, mut begun) = (audit.resource(), Resource::new(Shared::new(0)));
+        let mut accounts = bind_accounts(&self.accounts);
+        let mut links = Resource::new(self.links.clone());
+        let me = self.me;
+        let mut audit = audit.resource();
+        let mut begun = Resource::new(Shared::new(0));
         archetype(move |section| {
             let (is_open, _) = audit.read(section, &())?;
             section.wait_for(!is_open)?;
@@ -342,12 +343,14 @@ async fn flaky_proxy(listener: TcpListener, to: SocketAddr, mut rng: Rng) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn an_audit_of_two_nodes_survives_broken_connections() {
-    let (audits, seed) = (setting("AUDITS", 2_000) as i64 / 50, setting("SEED", 1));
+    let audits = setting("AUDITS", 2_000) as i64 / 50;
+    let seed = setting("SEED", 1);
     println!("AUDITS={} SEED={seed}", audits * 50);
     let mut proxies = JoinSet::new();
     let mut ends = Vec::new();
     for n in 0..2 {
-        let (inside, outside) = (listener().await, listener().await);
+        let inside = listener().await;
+        let outside = listener().await;
         let address = outside.local_addr().expect("the listener is bound");
         proxies.spawn(flaky_proxy(
             outside,
@@ -356,19 +359,16 @@ async fn an_audit_of_two_nodes_survives_broken_connections() {
         ));
         ends.push((inside, address));
     }
-    let (second, first) = (
-        ends.pop().expect("there are two"),
-        ends.pop().expect("there are two"),
-    );
+    let second = ends.pop().expect("there are two");
+    let first = ends.pop().expect("there are two");
     let banks = [
         Bank::open(0, first.0, second.1).await,
         Bank::open(1, second.0, first.1).await,
     ];
-    let (audit, unused_audit) = (
-        Audit(Shared::new((false, 0))),
-        Audit(Shared::new((false, 0))),
-    );
-    let (mut auditors, mut movers) = (Node::new(), Node::new());
+    let audit = Audit(Shared::new((false, 0)));
+    let unused_audit = Audit(Shared::new((false, 0)));
+    let mut auditors = Node::new();
+    let mut movers = Node::new();
     for (bank, audit) in banks.iter().zip([&audit, &unused_audit]) {
         for n in 0..2 {
             movers.spawn(bank.mover(stream_rng(seed, 10 + n)));

@@ -131,7 +131,8 @@ fn durable_mailboxes() {
     let next = std::cell::Cell::new(0);
     let make = || {
         next.set(next.get() + 1);
-        let (name, config) = (next.get().to_string(), MailboxConfig::default());
+        let name = next.get().to_string();
+        let config = MailboxConfig::default();
         let boxes = Mailboxes::durable(
             None::<Listener>,
             [1, 2],
@@ -265,8 +266,8 @@ impl Protocol for AsVariable {
 #[test]
 fn nested_system() {
     let make = || {
-        let ((requests, mut inner_requests), (mut inner_answers, answers)) =
-            (input(16), output(16));
+        let (requests, mut inner_requests) = input(16);
+        let (mut inner_answers, answers) = output(16);
         let mut content = Shared::new(0);
         let mut inner = Driver::new(archetype(move |section| {
             match inner_requests.read(section, &())? {
@@ -339,7 +340,8 @@ async fn timer_and_ticker() {
 
 #[tokio::test]
 async fn failure_detector() {
-    let (interval, timeout) = (Duration::from_millis(5), Duration::from_secs(1));
+    let interval = Duration::from_millis(5);
+    let timeout = Duration::from_secs(1);
     let config = FailureDetectorConfig {
         interval,
         timeout,
@@ -395,15 +397,14 @@ async fn mailboxes_of_another_node() {
                 }
                 _ => Mailboxes::open(listener, local.to_vec(), &addresses, &config).unwrap(),
             };
-            let (here, there) = (
-                open(Some(listener), &[1], &wals[0]),
-                open(None, &[], &wals[1]),
-            );
+            let here = open(Some(listener), &[1], &wals[0]);
+            let there = open(None, &[], &wals[1]);
             ((there, here.clone()), here)
         };
         let send = async |(there, here): &mut (Mailboxes<i64, i64>, Mailboxes<i64, i64>),
                           n: usize| {
-            let (value, mut lengths) = (n as i64, here.lengths());
+            let value = n as i64;
+            let mut lengths = here.lengths();
             let length = commit(|s| lengths.read(s, &1)).await.unwrap();
             commit(|s| there.write(s, &1, value)).await.unwrap();
             while commit(|s| lengths.read(s, &1)).await.unwrap() == length {

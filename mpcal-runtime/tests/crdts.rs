@@ -66,7 +66,9 @@ impl Vary for LastWriterWinsSet<i64> {
 
 impl Vary for LastWriterWinsMap<i64, i64> {
     fn vary(content: &Function<i64, i64>, rng: &mut Rng) -> Function<i64, i64> {
-        let (key, value, removes) = (rng.i64(0..4), rng.i64(0..3), rng.usize(..3) == 0);
+        let key = rng.i64(0..4);
+        let value = rng.i64(0..3);
+        let removes = rng.usize(..3) == 0;
         let kept = content
             .iter()
             .map(|(k, v)| (k, *v))
@@ -186,7 +188,8 @@ fn an_invalid_update_is_an_error() {
 }
 
 async fn addresses(count: i64) -> (BTreeMap<i64, SocketAddr>, Vec<TcpListener>) {
-    let (mut addresses, mut listeners) = (BTreeMap::new(), Vec::new());
+    let mut addresses = BTreeMap::new();
+    let mut listeners = Vec::new();
     for index in 0..count {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         addresses.insert(index, listener.local_addr().unwrap());
@@ -275,7 +278,8 @@ async fn a_durable_replica_recovers_its_state() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
     let (addresses, mut listeners) = addresses(2).await;
-    let (second, first) = (listeners.pop().unwrap(), listeners.pop().unwrap());
+    let second = listeners.pop().unwrap();
+    let first = listeners.pop().unwrap();
     let other = Replica::<AddWinsSet<i64>>::open(1, Some(second), &addresses, &config()).unwrap();
     let wal = Wal::open(&path, &WalConfig::default()).unwrap();
     let durable =
@@ -320,7 +324,8 @@ impl Storage for SlowStorage {
 /// A continuous stream of writes does not starve the gossip of updates that are already durable.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn gossip_continues_under_constant_writes() {
-    let (mut addresses, mut listeners) = (BTreeMap::new(), Vec::new());
+    let mut addresses = BTreeMap::new();
+    let mut listeners = Vec::new();
     for index in 0..2i64 {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         addresses.insert(index, listener.local_addr().unwrap());

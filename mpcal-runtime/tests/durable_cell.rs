@@ -149,7 +149,8 @@ async fn recovered_deposits(path: &Path) -> Vec<i64> {
 /// Truncates `file` at every 8th byte of its last `length` bytes, as a crash would. Returns the distinct numbers of
 /// deposits that recovery finds, in ascending order.
 async fn counts_after_crashes(log: &Path, file: &Path, length: usize) -> Vec<usize> {
-    let (bytes, mut counts) = (fs::read(file).unwrap(), Vec::new());
+    let bytes = fs::read(file).unwrap();
+    let mut counts = Vec::new();
     for end in (bytes.len() - length..=bytes.len()).step_by(8) {
         let copy = tempfile::tempdir().unwrap();
         for entry in fs::read_dir(log.parent().unwrap())
@@ -205,7 +206,8 @@ async fn sections_stay_atomic_across_a_compaction() {
         },
     )
     .unwrap();
-    let (mut account, mut count) = (Account::open(&wal), 0);
+    let mut account = Account::open(&wal);
+    let mut count = 0;
     // Segment 1 is removed by the second compaction. The earliest deposits then exist only in the snapshot.
     let mut has_started = false;
     while !has_started || segment(1).exists() {
@@ -349,7 +351,8 @@ impl Storage for StalledStorage {
 async fn output_that_depends_on_the_cell_waits_for_the_flush() {
     let (stall, stalled) = mpsc::channel();
     let wal = Wal::on(StalledStorage(stalled));
-    let (ledger, (mut reply, replies)) = (open_ledger(&wal).unwrap(), output::<i64>(1));
+    let ledger = open_ledger(&wal).unwrap();
+    let (mut reply, replies) = output::<i64>(1);
     commit(|section| ledger.stage(section).map(|staged| staged.amounts.push(5)))
         .await
         .unwrap();
@@ -371,7 +374,8 @@ async fn output_that_depends_on_the_cell_waits_for_the_flush() {
 async fn output_waits_for_the_flush_even_if_the_commit_panicked() {
     let (stall, stalled) = mpsc::channel();
     let wal = Wal::on(StalledStorage(stalled));
-    let (ledger, (mut reply, replies)) = (open_ledger(&wal).unwrap(), output::<i64>(1));
+    let ledger = open_ledger(&wal).unwrap();
+    let (mut reply, replies) = output::<i64>(1);
     let deposit = commit(|section| {
         ledger
             .stage(section)

@@ -49,10 +49,8 @@ async fn the_encoding_of_format_5_is_stable() {
     commit(|section| slot.write(section, &(), Slot::Value(-2)))
         .await
         .unwrap();
-    let (mut all, mut value) = (
-        Durable::new(&wal, "all", All::default()).unwrap(),
-        All::default(),
-    );
+    let mut all = Durable::new(&wal, "all", All::default()).unwrap();
+    let mut value = All::default();
     commit(|section| all.write(section, &(), value.clone()))
         .await
         .unwrap();

@@ -21,15 +21,15 @@ use by_hand::archetype;
 /// Repeated reads of one cell are consistent with each other and with the section's other reads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repeated_reads_of_a_cell_are_consistent() {
-    let (other, queue) = (Shared::new(0), link::<i64>(8));
-    let (mut writes, mut reads) = (
-        Resource::new(queue.0.clone()),
-        Resource::new(queue.1.clone()),
-    );
+    let other = Shared::new(0);
+    let queue = link::<i64>(8);
+    let mut writes = Resource::new(queue.0.clone());
+    let mut reads = Resource::new(queue.1.clone());
     conformance::commit(|section| (1..=5).try_for_each(|n| writes.write(section, &(), n)))
         .await
         .unwrap();
-    let (mut taken, mut changed) = (Resource::new(queue.1), Resource::new(other.clone()));
+    let mut taken = Resource::new(queue.1);
+    let mut changed = Resource::new(other.clone());
     let mut change = move |takes: bool| {
         let done = conformance::commit(|section| {
             if takes {
@@ -41,7 +41,8 @@ async fn repeated_reads_of_a_cell_are_consistent() {
     };
     // Between two reads, another section consumes the first message or only changes the other variable.
     for takes in [true, false] {
-        let (mut attempts, mut first) = (Vec::new(), Resource::new(other.clone()));
+        let mut attempts = Vec::new();
+        let mut first = Resource::new(other.clone());
         let read = conformance::commit(|section| {
             let before = (first.read(section, &())?, reads.read(section, &())?);
             if attempts.is_empty() {
@@ -113,14 +114,18 @@ async fn half_of_a_commit_is_not_seen() {
         barrier: Barrier::new(2),
     });
     let last = Shared::new(0);
-    let (mut ours, mut others, half) = (first.clone(), last.clone(), slow.clone());
+    let mut ours = first.clone();
+    let mut others = last.clone();
+    let half = slow.clone();
     let writing = tokio::spawn(conformance::commit(move |section| {
         ours.write(section, &(), 1)?;
         section.stage(&half);
         others.write(section, &(), 1)
     }));
     slow.barrier.wait();
-    let (mut first, mut last, mut seen) = (Resource::new(first), Resource::new(last), Vec::new());
+    let mut first = Resource::new(first);
+    let mut last = Resource::new(last);
+    let mut seen = Vec::new();
     let mut is_half = true;
     let done = conformance::commit(|section| {
         let before = first.read(section, &())?;

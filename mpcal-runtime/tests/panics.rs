@@ -90,7 +90,9 @@ async fn a_cell_that_panics_stops_the_node_without_a_partial_commit() {
             when,
         });
         let after = Shared::new(0);
-        let (mut first, mut second, cell) = (before.clone(), after.clone(), faulty.clone());
+        let mut first = before.clone();
+        let mut second = after.clone();
+        let cell = faulty.clone();
         let mut node = Node::new();
         node.spawn(archetype(move |section: &mut Section| {
             first.write(section, &(), 1)?;
@@ -117,7 +119,8 @@ async fn a_cell_that_panics_stops_the_node_without_a_partial_commit() {
             "{when:?}"
         );
         // No commit lock is still held.
-        let (mut first, mut second) = (before, after);
+        let mut first = before;
+        let mut second = after;
         let others = conformance::commit(|section| {
             first.write(section, &(), 2)?;
             second.write(section, &(), 2)
@@ -232,7 +235,8 @@ async fn a_message_that_panics_only_closes_its_connection() {
         let mut client =
             Mailboxes::<i64, Unlucky>::open(no_listener, [2], &there, &config).unwrap();
         let all = async {
-            let (mut next, mut last) = (20, 0);
+            let mut next = 20;
+            let mut last = 0;
             while last < 120 {
                 let number = Unlucky {
                     number: next,
@@ -310,7 +314,8 @@ async fn a_merge_that_panics_stops_the_node() {
         let listener = tokio::net::TcpListener::from_std(listener).unwrap();
         Replica::<Largest>::open(id, Some(listener), &addresses, &CrdtConfig::default()).unwrap()
     });
-    let (mut one, mut other) = (replicas.next().unwrap(), replicas.next().unwrap());
+    let mut one = replicas.next().unwrap();
+    let mut other = replicas.next().unwrap();
     let mut node = Node::new();
     node.spawn(archetype(move |section: &mut Section| {
         let largest = other.read(section, &())?;

@@ -43,7 +43,8 @@ struct Cluster {
 
 impl Cluster {
     async fn start() -> Self {
-        let (mut addresses, mut listeners) = (BTreeMap::new(), Vec::new());
+        let mut addresses = BTreeMap::new();
+        let mut listeners = Vec::new();
         for index in 0..3 {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             addresses.insert(index, listener.local_addr().unwrap());
@@ -236,10 +237,8 @@ async fn the_cluster_tolerates_a_failed_minority() {
 async fn a_section_in_doubt_commits_when_there_is_a_majority() {
     let directory = tempfile::tempdir().unwrap();
     let mut cluster = DurableCluster::start(directory.path()).await;
-    let (wal, variable) = (
-        cluster.nodes[&0].wal.clone(),
-        cluster.nodes[&0].variable.clone(),
-    );
+    let wal = cluster.nodes[&0].wal.clone();
+    let variable = cluster.nodes[&0].variable.clone();
     assert_eq!(add(&variable).await, 0);
     cluster.close(1).await;
     cluster.close(2).await;
@@ -247,8 +246,9 @@ async fn a_section_in_doubt_commits_when_there_is_a_majority() {
         ["total", "other"].map(|name| Durable::new(&wal, name, 0).unwrap());
     let mut waiting = Node::new();
     let shared = Shared::new(0);
-    let (mut replicated, mut durable, mut volatile) =
-        (variable.clone(), total.clone(), shared.clone());
+    let mut replicated = variable.clone();
+    let mut durable = total.clone();
+    let mut volatile = shared.clone();
     waiting.spawn(archetype(move |section| {
         let value = replicated.read(section, &())?;
         replicated.write(section, &(), value + 1)?;
@@ -331,8 +331,10 @@ async fn a_path_that_was_never_proposed_is_abandoned() {
     )
     .await;
     assert!(matches!(read, Ok(Err(Abort::Retry))), "{read:?}");
-    let (mut node, mut other) = (Node::new(), Shared::new(0));
-    let (mut writer, mut otherwise) = (variable.clone(), other.clone());
+    let mut node = Node::new();
+    let mut other = Shared::new(0);
+    let mut writer = variable.clone();
+    let mut otherwise = other.clone();
     node.spawn(archetype(move |section| match section.either(2) {
         0 => writer.write(section, &(), 7).map(|()| true),
         _ => {
@@ -364,13 +366,12 @@ async fn variables_of_one_set_change_together() {
     let cluster = DurableCluster::start(directory.path()).await;
     let mut movers = Vec::new();
     for node in cluster.nodes.values() {
-        let (mut from, mut to) = (
-            node.set.variable("from", 60),
-            node.set.variable::<i64>("to", 0),
-        );
+        let mut from = node.set.variable("from", 60);
+        let mut to = node.set.variable::<i64>("to", 0);
         let mut mover = Node::new();
         mover.spawn(archetype(move |section| {
-            let (left, there) = (from.read(section, &())?, to.read(section, &())?);
+            let left = from.read(section, &())?;
+            let there = to.read(section, &())?;
             from.write(section, &(), left - 1)?;
             to.write(section, &(), there + 1)?;
             section.assert(left + there == 60, "left + there = 60", "in this file")?;
@@ -385,10 +386,8 @@ async fn variables_of_one_set_change_together() {
             .unwrap();
     }
     let node = &cluster.nodes[&0];
-    let (from, to) = (
-        node.set.variable::<i64>("from", 60).load(),
-        node.set.variable::<i64>("to", 0).load(),
-    );
+    let from = node.set.variable::<i64>("from", 60).load();
+    let to = node.set.variable::<i64>("to", 0).load();
     assert!(to >= 57 && from + to == 60, "{from} and {to}");
 }
 

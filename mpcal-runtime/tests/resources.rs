@@ -175,7 +175,8 @@ async fn a_panic_in_the_key_function_fails_the_callers() {
             *answer
         }
     });
-    let (first, second) = (client.clone(), client.clone());
+    let first = client.clone();
+    let second = client.clone();
     let waiting = tokio::spawn(async move { first.call(1, 1, LIMIT).await });
     tokio::time::sleep(Duration::from_millis(20)).await;
     conformance::commit(|section| server_input.read(section, &()))
@@ -327,7 +328,9 @@ async fn an_encoding_panic_leaves_no_partial_commit() {
     let wal = Wal::open(&path, &WalConfig::default()).unwrap();
     let mut count = Durable::new(&wal, "count", 0).unwrap();
     let mut value = Durable::new(&wal, "value", Unlucky(0)).unwrap();
-    let (seen, log, mut node) = (count.clone(), wal.clone(), Node::new());
+    let seen = count.clone();
+    let log = wal.clone();
+    let mut node = Node::new();
     node.spawn(archetype(move |section| {
         let before = count.read(section, &())?;
         count.write(section, &(), before + 1)?;
@@ -463,7 +466,8 @@ async fn a_dummy_ignores_writes() {
 async fn the_only_enabled_path_is_found() {
     let set: mpcal_runtime::value::Set<i64> = (1..=20).collect();
     let mut driver = Driver::new(archetype(move |section| {
-        let (x, y) = (section.pick(&set)?, section.pick(&set)?);
+        let x = section.pick(&set)?;
+        let y = section.pick(&set)?;
         section.wait_for(x == 17 && y == 13)?;
         Ok(true)
     }));
@@ -477,7 +481,8 @@ async fn the_only_enabled_path_is_found() {
 #[tokio::test]
 async fn the_length_of_a_mailbox_reflects_staged_changes() {
     let mailboxes: Mailboxes<i64, i64> = Mailboxes::local([0], &MailboxConfig::default());
-    let (mut messages, mut lengths) = (mailboxes.clone(), mailboxes.lengths());
+    let mut messages = mailboxes.clone();
+    let mut lengths = mailboxes.lengths();
     conformance::commit(|section| (1..=3).try_for_each(|n| messages.write(section, &0, n)))
         .await
         .unwrap();
@@ -494,7 +499,8 @@ async fn the_length_of_a_mailbox_reflects_staged_changes() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_message_invalidates_an_empty_read() {
     let mailboxes: Mailboxes<i64, i64> = Mailboxes::local([0], &MailboxConfig::default());
-    let (mut messages, mut others) = (mailboxes.clone(), mailboxes.clone());
+    let mut messages = mailboxes.clone();
+    let mut others = mailboxes.clone();
     let mut between = Some(move || {
         let written = conformance::commit(|section| others.write(section, &0, 1));
         tokio::task::block_in_place(|| Handle::current().block_on(written))
@@ -515,8 +521,9 @@ async fn a_bounded_queue_never_holds_more() {
         ..MailboxConfig::default()
     };
     let mailboxes: Mailboxes<i64, i64> = Mailboxes::local([0], &config);
-    let (mut first, mut second, mut lengths) =
-        (mailboxes.clone(), mailboxes.clone(), mailboxes.lengths());
+    let mut first = mailboxes.clone();
+    let mut second = mailboxes.clone();
+    let mut lengths = mailboxes.lengths();
     let mut between = Some(move || {
         let written = conformance::commit(|section| second.write(section, &0, 2));
         tokio::task::block_in_place(|| Handle::current().block_on(written))
@@ -640,7 +647,8 @@ async fn a_durable_name_belongs_to_one_resource() {
 async fn a_restarted_archetype_keeps_its_durable_writes() {
     let directory = tempfile::tempdir().unwrap();
     let wal = Wal::open(directory.path().join("node.wal"), &WalConfig::default()).unwrap();
-    let (log, mut has_failed) = (wal.clone(), false);
+    let log = wal.clone();
+    let mut has_failed = false;
     let mut node = Node::new();
     let restarts = Restarts {
         pause: Duration::from_millis(1),
@@ -729,7 +737,8 @@ async fn an_aborted_batch_stays_in_the_queue() {
 #[tokio::test]
 async fn each_writes_every_entry_at_its_index() {
     let mailboxes = Mailboxes::local([1, 2, 3], &MailboxConfig::default());
-    let (mut each, mut inbox) = (Each(mailboxes.clone()), mailboxes);
+    let mut each = Each(mailboxes.clone());
+    let mut inbox = mailboxes;
     let values: Function<i64, i64> = [(1, 10), (3, 30)].into_iter().collect();
     conformance::commit(|section| each.write(section, &(), values.clone()))
         .await
@@ -748,7 +757,8 @@ async fn each_writes_every_entry_at_its_index() {
 /// later.
 #[tokio::test(start_paused = true)]
 async fn a_random_timer_draws_a_new_duration_at_each_start() {
-    let (from, to) = (Duration::from_secs(100), Duration::from_secs(200));
+    let from = Duration::from_secs(100);
+    let to = Duration::from_secs(200);
     let mut timer = Timer::random(from..to);
     let mut taken = BTreeSet::new();
     for _ in 0..20 {

@@ -95,7 +95,8 @@ fn variable() -> Station {
 
 /// Returns a station that is the mailbox `index`, written through `from` and read through `to`.
 fn mailbox(index: i64, from: &Mailboxes<i64, i64>, to: &Mailboxes<i64, i64>) -> Station {
-    let (from, to) = (from.clone(), to.clone());
+    let from = from.clone();
+    let to = to.clone();
     Station {
         put: Box::new(move || {
             let mut links = Resource::new(from.clone());
@@ -201,10 +202,8 @@ fn server(
     all: &Shared<i64>,
     report: Arc<ServerStatus>,
 ) -> impl Archetype {
-    let (mut all, mut hops) = (
-        Resource::new(all.clone()),
-        Resource::new(report.hops.clone()),
-    );
+    let mut all = Resource::new(all.clone());
+    let mut hops = Resource::new(report.hops.clone());
     archetype(move |section| {
         report.phase.store(1, Ordering::Relaxed);
         let token = take(section)?;
@@ -227,7 +226,8 @@ fn hops(servers: &[Arc<ServerStatus>]) -> i64 {
 
 /// Blocks until the tokens have moved `target` times. Panics with a status report if the ring stalls.
 fn watch(servers: &[Arc<ServerStatus>], target: i64) {
-    let (mut before, mut since) = (0, Instant::now());
+    let mut before = 0;
+    let mut since = Instant::now();
     while before < target {
         // Sleep without tokio's timer, because its workers may be busy.
         std::thread::sleep(Duration::from_millis(1));
@@ -261,9 +261,12 @@ async fn run_ring(
     }: Ring,
     target: i64,
 ) {
-    let (mut node, all, mut servers) = (Node::new(), Shared::new(0), Vec::new());
+    let mut node = Node::new();
+    let all = Shared::new(0);
+    let mut servers = Vec::new();
     for n in 0..STATIONS * SERVERS {
-        let (from, to) = (n % STATIONS, (n + 1) % STATIONS);
+        let from = n % STATIONS;
+        let to = (n + 1) % STATIONS;
         let name = format!("{name}: {from} to {to}");
         let report = Arc::new(ServerStatus {
             name,
@@ -309,7 +312,8 @@ async fn tokens_in_rings_never_stop() {
     let rings = rings().await;
     let each = total / rings.len() as i64;
     for ring in rings {
-        let (name, start) = (ring.name, Instant::now());
+        let name = ring.name;
+        let start = Instant::now();
         run_ring(ring, each).await;
         println!("{name}: {:?}", start.elapsed());
     }

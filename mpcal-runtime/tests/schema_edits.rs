@@ -360,7 +360,8 @@ async fn run(
         let mut variable = Durable::new(&wal, "store", Store::default())?;
         let before = variable.load().to_value();
         for _ in 0..step_count {
-            let (mut store, value) = (variable.load(), Typed(random_value(rng, schema)));
+            let mut store = variable.load();
+            let value = Typed(random_value(rng, schema));
             match rng.u8(..8) {
                 0 | 1 => store.history.push(value),
                 2 => store.history = store.history.iter().skip(1).cloned().collect(),
@@ -384,10 +385,13 @@ async fn run(
 async fn a_stored_value_is_converted_by_name_or_rejected() {
     let setting =
         |name, default| std::env::var(name).map_or(default, |text| text.parse::<u64>().unwrap());
-    let (first_seed, case_count) = (setting("SEED", 0), setting("SCHEMA_EDITS", 200));
-    let (mut accepted_count, mut refused_count) = (0, 0);
+    let first_seed = setting("SEED", 0);
+    let case_count = setting("SCHEMA_EDITS", 200);
+    let mut accepted_count = 0;
+    let mut refused_count = 0;
     for seed in first_seed..first_seed + case_count {
-        let (rng, directory) = (&mut Rng::with_seed(seed), tempfile::tempdir().unwrap());
+        let rng = &mut Rng::with_seed(seed);
+        let directory = tempfile::tempdir().unwrap();
         let old = random_type(rng, 3);
         let mut new = old.clone();
         let mut is_compatible = true;

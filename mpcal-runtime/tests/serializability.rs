@@ -49,7 +49,8 @@ async fn run(
         };
         let writes: Vec<bool> = (0..touched).map(|_| rng.usize(..written) == 0).collect();
         let committed = conformance::commit(|section: &mut Section| {
-            let (mut seen, mut written) = (Vec::new(), Vec::new());
+            let mut seen = Vec::new();
+            let mut written = Vec::new();
             for (at, writes) in writes.iter().enumerate() {
                 let variable = (first + at * 5) % VARIABLES;
                 seen.push((variable, variables[variable].read(section, &())?));
@@ -131,7 +132,8 @@ fn sorted_count(all: &[SectionHistory], edges: &HashMap<i64, Vec<i64>>) -> usize
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn committed_sections_are_serializable() {
-    let (sections, seed) = (setting("SECTIONS", 40_000), setting("SEED", 1));
+    let sections = setting("SECTIONS", 40_000);
+    let seed = setting("SEED", 1);
     println!("SECTIONS={sections} SEED={seed}");
     let variables: Vec<Shared<i64>> = (0..VARIABLES).map(|_| Shared::new(0)).collect();
     let threads =

@@ -38,7 +38,8 @@ struct SharedChannel {
 
 impl SharedChannel {
     fn new(capacity: usize) -> Self {
-        let ((requests, messages), (results, taken)) = (input(capacity), output(1 << 20));
+        let (requests, messages) = input(capacity);
+        let (results, taken) = output(1 << 20);
         Self {
             requests,
             messages,
@@ -51,12 +52,11 @@ impl SharedChannel {
 
     /// Spawns a consumer that takes messages while `open` is `true`.
     fn consumer(&self, open: &Shared<bool>) -> JoinHandle<()> {
-        let (mut messages, mut results, mut sum) = (
-            self.messages.clone(),
-            self.results.clone(),
-            self.sum.clone(),
-        );
-        let (mut open, attempts) = (open.clone(), self.attempts.clone());
+        let mut messages = self.messages.clone();
+        let mut results = self.results.clone();
+        let mut sum = self.sum.clone();
+        let mut open = open.clone();
+        let attempts = self.attempts.clone();
         let mut driver = Driver::new(archetype(move |section| {
             attempts.fetch_add(1, Ordering::SeqCst);
             let message = messages.read(section, &())?;
@@ -89,7 +89,8 @@ async fn settle() {
 #[tokio::test]
 async fn a_message_wakes_one_waiter() {
     const MESSAGES: u64 = 200;
-    let (world, open) = (SharedChannel::new(1024), Shared::new(true));
+    let world = SharedChannel::new(1024);
+    let open = Shared::new(true);
     let consumers: Vec<_> = (0..64).map(|_| world.consumer(&open)).collect();
     settle().await;
     let before = world.attempts.load(Ordering::SeqCst);
@@ -105,7 +106,8 @@ async fn a_message_wakes_one_waiter() {
 
 #[tokio::test]
 async fn a_cancelled_waiter_passes_its_message_on() {
-    let (world, open) = (SharedChannel::new(1024), Shared::new(true));
+    let world = SharedChannel::new(1024);
+    let open = Shared::new(true);
     let consumers: Vec<_> = (0..8).map(|_| world.consumer(&open)).collect();
     settle().await;
     // Cancel seven consumers after they are woken but before they run.
@@ -118,11 +120,9 @@ async fn a_cancelled_waiter_passes_its_message_on() {
 
 #[tokio::test]
 async fn a_waiter_blocked_elsewhere_passes_its_message_on() {
-    let (world, open, closed) = (
-        SharedChannel::new(1024),
-        Shared::new(true),
-        Shared::new(false),
-    );
+    let world = SharedChannel::new(1024);
+    let open = Shared::new(true);
+    let closed = Shared::new(false);
     let _consumers: Vec<_> = [&closed, &closed, &open]
         .map(|open| world.consumer(open))
         .into();
@@ -137,7 +137,8 @@ async fn a_waiter_blocked_elsewhere_passes_its_message_on() {
 #[tokio::test]
 async fn a_change_between_two_paths_wakes_the_archetype() {
     let open = Shared::new(false);
-    let (mut seen, opener) = (open.clone(), open);
+    let mut seen = open.clone();
+    let opener = open;
     let mut driver = Driver::new(archetype(move |section| {
         let is_first = section.either(2) == 0;
         if !is_first {
@@ -173,11 +174,9 @@ impl Cell for Never {
 
 #[tokio::test]
 async fn a_waiter_stuck_in_pre_commit_passes_its_message_on() {
-    let (world, open, never) = (
-        SharedChannel::new(1024),
-        Shared::new(true),
-        Arc::new(Never(CellHeader::new())),
-    );
+    let world = SharedChannel::new(1024);
+    let open = Shared::new(true);
+    let never = Arc::new(Never(CellHeader::new()));
     let mut messages = world.messages.clone();
     let mut waits = Driver::new(archetype(move |section| {
         messages.read(section, &())?;
@@ -198,7 +197,8 @@ async fn a_free_slot_wakes_one_sender() {
     let attempts = Arc::new(AtomicU64::new(0));
     let (sending, receiver) = output::<i64>(1);
     for n in 0..SENDERS {
-        let (mut sending, attempts) = (sending.clone(), attempts.clone());
+        let mut sending = sending.clone();
+        let attempts = attempts.clone();
         let mut driver = Driver::new(archetype(move |section| {
             attempts.fetch_add(1, Ordering::SeqCst);
             sending.write(section, &(), n)?;
@@ -224,7 +224,8 @@ async fn storm(seed: u64) {
     let mut rng = fastrand::Rng::with_seed(seed);
     let world = SharedChannel::new(rng.usize(1..=8));
     let mut consumers: Vec<(Shared<bool>, JoinHandle<()>)> = Vec::new();
-    let (mut sent, count) = (0, rng.usize(2..8));
+    let mut sent = 0;
+    let count = rng.usize(2..8);
     for _ in 0..count {
         let open = Shared::new(true);
         let task = world.consumer(&open);

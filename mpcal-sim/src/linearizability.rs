@@ -201,10 +201,8 @@ impl<'h, M: Object> LinearizationSearch<'h, M> {
             times.extend(operation.returned.as_ref().map(|(_, at)| (*at, true, n)));
         }
         times.sort_unstable();
-        let (mut events, mut event_indices) = (
-            vec![HistoryEvent::Return],
-            vec![(SENTINEL, SENTINEL); history.len()],
-        );
+        let mut events = vec![HistoryEvent::Return];
+        let mut event_indices = vec![(SENTINEL, SENTINEL); history.len()];
         for (_, returns, n) in times {
             if returns {
                 event_indices[n].1 = events.len();
@@ -312,7 +310,8 @@ impl<'h, M: Object> LinearizationSearch<'h, M> {
     }
 
     fn unlink(&mut self, event: usize) {
-        let (next, previous) = (self.next[event], self.previous[event]);
+        let next = self.next[event];
+        let previous = self.previous[event];
         self.next[previous] = next;
         self.previous[next] = previous;
     }
@@ -320,7 +319,8 @@ impl<'h, M: Object> LinearizationSearch<'h, M> {
     /// Undoes `unlink` during backtracking, by putting `event` back into the linked list of events that are not yet
     /// linearized. Events must be restored in the reverse order of their removal, as in Knuth's dancing links.
     fn link(&mut self, event: usize) {
-        let (next, previous) = (self.next[event], self.previous[event]);
+        let next = self.next[event];
+        let previous = self.previous[event];
         self.next[previous] = event;
         self.previous[next] = event;
     }

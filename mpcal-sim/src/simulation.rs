@@ -494,7 +494,8 @@ impl Simulation {
         // The workload's types are erased, so that the simulator is compiled once and not for each test.
         let output = Cell::new(None);
         let run = self.run_erased(Box::new(|world| {
-            let (workload, output) = (workload(world), &output);
+            let workload = workload(world);
+            let output = &output;
             Box::pin(async move {
                 workload
                     .await
@@ -534,10 +535,8 @@ impl Simulation {
     }
 
     fn run_erased(&mut self, workload: Workload<'_>) -> Run<()> {
-        let (start, simulation) = (
-            Instant::now(),
-            std::mem::replace(self, Self::new(self.seed)),
-        );
+        let start = Instant::now();
+        let simulation = std::mem::replace(self, Self::new(self.seed));
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_time()
             .start_paused(true)
@@ -671,7 +670,8 @@ impl Simulation {
             core,
             injected: permanent_faults,
         } = world.permanent_faults().clone();
-        let (trace, elapsed) = (world.end(), Duration::ZERO);
+        let trace = world.end();
+        let elapsed = Duration::ZERO;
         Run {
             seed,
             plan,

@@ -177,7 +177,8 @@ impl Access {
         bytes: &[u8],
         parameters: &[(Arc<str>, Parameter)],
     ) -> postcard::Result<Vec<Self>> {
-        let (mut rest, mut accesses) = (bytes, Vec::new());
+        let mut rest = bytes;
+        let mut accesses = Vec::new();
         while !rest.is_empty() {
             let mut from = postcard::Deserializer::from_bytes(rest);
             let number = u64::deserialize(&mut from)?;

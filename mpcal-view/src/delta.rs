@@ -115,7 +115,8 @@ impl Differ<'_> {
             self.splice(0, count, Vec::new());
             return self.splice(old.len() - count, 0, items(old.len() - count, new.len()));
         }
-        let (old_rest, new_rest) = (old.part(prefix, old.len()), new.part(prefix, new.len()));
+        let old_rest = old.part(prefix, old.len());
+        let new_rest = new.part(prefix, new.len());
         if old.len() == new.len() {
             let pairs = (prefix..).zip(old_rest.iter().zip(new_rest.iter()));
             return pairs.for_each(|(position, (old, new))| self.inside(position, old, new));
@@ -134,7 +135,8 @@ impl Differ<'_> {
         old: impl Iterator<Item = (K, Option<&'v Value>)>,
         new: impl Iterator<Item = (K, Option<&'v Value>)>,
     ) {
-        let (mut old, mut position) = (old.peekable(), 0);
+        let mut old = old.peekable();
+        let mut position = 0;
         for (key, value) in new {
             let order = |other: &(K, _)| Value::cmp(other.0.borrow(), key.borrow());
             while old

@@ -96,7 +96,8 @@ impl Run {
 
     /// Returns the id of a source range. Each position is a line and a column, counted from 1, and `end` is exclusive.
     pub fn span(&mut self, source: SourceId, start: (usize, usize), end: (usize, usize)) -> SpanId {
-        let (end, spans) = (end.max(start), &mut self.document.spans);
+        let end = end.max(start);
+        let spans = &mut self.document.spans;
         *self
             .span_ids
             .entry([source.0, start.0, start.1, end.0, end.1])

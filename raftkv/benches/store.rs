@@ -23,16 +23,12 @@ const COMMANDS: i64 = 100_000;
 /// Returns a log entry with a put to `key`. The clients take turns, so `index` determines the client and its request
 /// number.
 fn entry(index: i64, key: i64) -> Entry {
-    let (key, value) = (
-        store::blob(format!("key-{key:08}").as_bytes()),
-        store::blob(&[b'x'; 100]),
-    );
+    let key = store::blob(format!("key-{key:08}").as_bytes());
+    let value = store::blob(&[b'x'; 100]);
     let command = store::single(store::put(key, value, 0));
-    let (client, number, seen) = (
-        1 + index % CLIENTS,
-        1 + index / CLIENTS,
-        (index - CLIENTS).max(0),
-    );
+    let client = 1 + index % CLIENTS;
+    let number = 1 + index / CLIENTS;
+    let seen = (index - CLIENTS).max(0);
     Entry {
         request: Request {
             client,
@@ -58,12 +54,15 @@ fn main() {
         let mut machine = constants
             .new_machine()
             .expect("`NewMachine` is a constant expression");
-        let (mut random, mut spent, mut index) = (fastrand::Rng::with_seed(1), Duration::ZERO, 0);
+        let mut random = fastrand::Rng::with_seed(1);
+        let mut spent = Duration::ZERO;
+        let mut index = 0;
         while index < 2 * COMMANDS {
             let entries: Seq<Entry> = (index..index + batch)
                 .map(|at| entry(at, random.i64(0..KEYS)))
                 .collect();
-            let (before, started) = (machine.clone(), Instant::now());
+            let before = machine.clone();
+            let started = Instant::now();
             machine = constants
                 .carry_out_all(machine, index + 1, &entries)
                 .expect("every put applies");

@@ -92,7 +92,8 @@ pub fn restore(reader: &mut Reader, bump: u64) -> Result<Store> {
         history_limit: store::UNCHECKED,
         ..defaults::client_constants(1).new_store()?
     };
-    let (mut steps, mut changed) = (Vec::new(), BTreeSet::new());
+    let mut steps = Vec::new();
+    let mut changed = BTreeSet::new();
     while let Some(record) = reader.next_record()? {
         match record {
             Record::Lease(LeaseRecord { id, ttl }) => {
@@ -159,7 +160,8 @@ fn insert_key(store: &mut Store, record: KeyRecord, revision: i64) -> Result<()>
         modified,
         lease,
     } = record;
-    let (size, key) = (store::content_size(&key, &value), Blob::new(key));
+    let size = store::content_size(&key, &value);
+    let key = Blob::new(key);
     let name = || key.escape_ascii().to_string();
     ensure!(
         store.keys.get(&key).is_none(),

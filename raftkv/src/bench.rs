@@ -117,7 +117,8 @@ fn key(number: u32) -> String {
 async fn write_keys(servers: &Servers, keys: u32, value: &Arc<str>) -> Result<()> {
     let mut writers = JoinSet::new();
     for writer in 0..PRELOAD_CLIENTS {
-        let (mut servers, value) = (servers.for_client(writer as usize), value.clone());
+        let mut servers = servers.for_client(writer as usize);
+        let value = value.clone();
         writers.spawn(async move {
             for number in (writer..keys).step_by(PRELOAD_CLIENTS as usize) {
                 servers.put(&key(number), &value).await?;

@@ -276,15 +276,11 @@ impl Client {
         secret: Option<Secret>,
         timeout: Duration,
     ) -> Self {
-        let (addresses, directory) = (
-            network::unresolved(&servers),
-            Arc::new(Directory::new(servers, endpoints, secret)),
-        );
-        let (mut links, routes, mut requests) = (
-            JoinSet::new(),
-            Arc::new(SessionRoutes::default()),
-            BTreeMap::new(),
-        );
+        let addresses = network::unresolved(&servers);
+        let directory = Arc::new(Directory::new(servers, endpoints, secret));
+        let mut links = JoinSet::new();
+        let routes = Arc::new(SessionRoutes::default());
+        let mut requests = BTreeMap::new();
         for server in addresses.keys() {
             let (request, outgoing) = output(MAX_REQUESTS);
             requests.insert(*server, request);
@@ -371,7 +367,8 @@ impl Client {
     /// Runs a command with a single action, and returns the entry that `key` had before the action.
     async fn run_action(&self, key: &Str, action: Action) -> Result<Option<Entry>, Error> {
         let reads = matches!(action, Action::Get { .. });
-        let (conditions, otherwise) = (Seq::new(), Seq::new());
+        let conditions = Seq::new();
+        let otherwise = Seq::new();
         let command = Command {
             reads,
             conditions,

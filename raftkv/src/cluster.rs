@@ -100,7 +100,8 @@ impl Server {
     }
 
     async fn start_with(all: &Settings, constants: Constants) -> Result<Self> {
-        let (settings, constants) = (&all.consensus, Arc::new(constants));
+        let settings = &all.consensus;
+        let constants = Arc::new(constants);
         constants.check_production()?;
         check_timeouts(settings)?;
         let mut data = DataDirectory::open(settings, &constants)?;
@@ -110,7 +111,8 @@ impl Server {
         let (id, mut own) = identify(settings, &data, &port).await?;
         let mut origin = data.origin(id, settings, &constants)?;
 
-        let (stored, none) = (data.raft_log.load(), constants.no_configuration()?);
+        let stored = data.raft_log.load();
+        let none = constants.no_configuration()?;
         let base = Some(&stored.snapshot.configuration).filter(|stored| **stored != none);
         let mut last = constants.newest(base.unwrap_or(&origin.0.configuration), &stored.log)?;
         check_owner(settings, &own, last.members.get(&id))?;
@@ -139,8 +141,10 @@ impl Server {
             is_alone,
         );
 
-        let (leader, machine) = (Shared::new(NOBODY), Shared::new(constants.new_machine()?));
-        let (configuration, settled) = (Shared::new(none.clone()), Shared::new(none));
+        let leader = Shared::new(NOBODY);
+        let machine = Shared::new(constants.new_machine()?);
+        let configuration = Shared::new(none.clone());
+        let settled = Shared::new(none);
         let (inbox, send) = peers::link(&port, id, &own, &all.storage, &settled)?;
 
         let applied =
@@ -160,10 +164,12 @@ impl Server {
         let (mark, publisher) = progress::open(applied, &machine, &settled);
 
         let (requests, queue) = input(MAX_REQUESTS);
-        let ((local, local_replies), (remote, remote_replies)) =
-            (output(MAX_REPLY_BATCHES), output(MAX_REPLY_BATCHES));
-        let ((transfer, transfers), (change, wishes)) = (input(1), input(1));
-        let ((order, orders), (beat, beats)) = (input(MAX_ORDERS), input(1));
+        let (local, local_replies) = output(MAX_REPLY_BATCHES);
+        let (remote, remote_replies) = output(MAX_REPLY_BATCHES);
+        let (transfer, transfers) = input(1);
+        let (change, wishes) = input(1);
+        let (order, orders) = input(MAX_ORDERS);
+        let (beat, beats) = input(1);
         let (removed, is_removed) = signal::channel(false);
         let sessions = Arc::new(Sessions::new(constants.clone(), requests.clone()));
         let parts = HandleParts {
@@ -300,11 +306,9 @@ async fn listen(address: &Address, settings: &ConsensusSettings) -> Result<Liste
 }
 
 fn check_timeouts(settings: &ConsensusSettings) -> Result<()> {
-    let (heartbeat, election, source) = (
-        settings.heartbeat_interval,
-        settings.election_timeout,
-        &settings.source,
-    );
+    let heartbeat = settings.heartbeat_interval;
+    let election = settings.election_timeout;
+    let source = &settings.source;
     ensure!(
         heartbeat >= Duration::from_millis(1),
         "the heartbeat interval must be at least 1 ms, see {source}"
@@ -454,7 +458,8 @@ fn step_log(directory: &Path, id: i64) -> Result<StepLog> {
 /// index, and applying those entries triggers the next check.
 async fn trigger_early_heartbeats(server: Handle, beat: InputSender<bool>) {
     let last_index = || server.parts.raft_log.load().last();
-    let (mut leader_version, mut machine_version) = (0, 0);
+    let mut leader_version = 0;
+    let mut machine_version = 0;
     loop {
         while server.leader() != Some(server.id) {
             leader_version = server.leader.changed(leader_version).await;

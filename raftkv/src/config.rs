@@ -215,7 +215,9 @@ fn convert(document: Document, path: &Path, profile: EtcdProfile) -> Result<(Clu
     let tls = tls
         .transpose()
         .with_context(|| format!("{}: [tls]", path.display()))?;
-    let (mut servers, mut etcd, mut network) = (BTreeMap::new(), BTreeMap::new(), Network::new());
+    let mut servers = BTreeMap::new();
+    let mut etcd = BTreeMap::new();
+    let mut network = Network::new();
     for (id, server) in (1..).zip(document.server) {
         ensure!(
             server.etcd.is_some() || server.listen_etcd.is_none(),
@@ -243,7 +245,8 @@ fn convert(document: Document, path: &Path, profile: EtcdProfile) -> Result<(Clu
     let mut constants = constants(servers.len(), document.keep.unwrap_or(KEEP));
     constants.history = document.history.unwrap_or(HISTORY);
     constants.lease_reads = document.leases;
-    let (data, source) = (directory.join(document.data), path.display().to_string());
+    let data = directory.join(document.data);
+    let source = path.display().to_string();
     Ok((
         Cluster {
             constants,
@@ -295,11 +298,9 @@ pub fn local(servers: i64, keep: i64, data: PathBuf, base_port: u16) -> Cluster 
     let mut addresses = (base_port..).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
     let pairs = (1..=servers).filter_map(|id| Some((id, (addresses.next()?, addresses.next()?))));
     let servers: BTreeMap<_, _> = pairs.collect();
-    let (constants, etcd, source) = (
-        constants(servers.len(), keep),
-        BTreeMap::new(),
-        "--base-port".to_owned(),
-    );
+    let constants = constants(servers.len(), keep);
+    let etcd = BTreeMap::new();
+    let source = "--base-port".to_owned();
     Cluster {
         constants,
         data,

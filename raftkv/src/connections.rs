@@ -52,8 +52,9 @@ pub(crate) async fn serve<E, F>(
     E: Display + 'static,
     F: Future<Output = Result<(), E>> + Send + 'static,
 {
-    let (mut connections, refusals, mut warned_at) =
-        (JoinSet::new(), Arc::new(Semaphore::new(MAX_REFUSALS)), None);
+    let mut connections = JoinSet::new();
+    let refusals = Arc::new(Semaphore::new(MAX_REFUSALS));
+    let mut warned_at = None;
     loop {
         let (stream, from) = match listener.accept().await {
             Ok(accepted) => accepted,

@@ -38,7 +38,8 @@ impl RunningServer {
     async fn start(cluster: &Cluster, id: i64) -> Result<Self> {
         cluster.create_directory(id)?;
         let mut server = cluster.server(id).await?;
-        let (mut task, handle) = (JoinSet::new(), server.handle.clone());
+        let mut task = JoinSet::new();
+        let handle = server.handle.clone();
         task.spawn(async move {
             if let Err(failed) = server.node().join().await {
                 eprintln!("server {id}: {failed}");
@@ -186,7 +187,8 @@ impl Writers {
         for id in 1..=self.count {
             check(id, &self.client, round * self.writes).await?;
         }
-        let (count, seconds) = (self.writes * self.count, started.elapsed().as_secs_f64());
+        let count = self.writes * self.count;
+        let seconds = started.elapsed().as_secs_f64();
         println!(
             "{count} writes in {seconds:.2} s, {:.0} a second; each was read",
             count as f64 / seconds

@@ -73,9 +73,11 @@ impl Gateway {
         service: GatewayContext,
         replies: OutputReceiver<Seq<ReplyRecord>>,
     ) -> Self {
-        let (mut tasks, routes) = (JoinSet::new(), Arc::new(ConnectionRoutes::default()));
+        let mut tasks = JoinSet::new();
+        let routes = Arc::new(ConnectionRoutes::default());
         tasks.spawn(host::task(route_replies(replies, routes.clone())));
-        let (service, numbers) = (Arc::new(service), AtomicU64::new(0));
+        let service = Arc::new(service);
+        let numbers = AtomicU64::new(0);
         let limit = ConnectionLimit::new(service.access.max_connections());
         tasks.spawn(host::task(connections::serve(
             listener,
@@ -272,7 +274,8 @@ impl ClientConnection {
 /// `WATCH_POLL_TIMEOUT`.
 async fn wait_for_changes(machine: &Shared<Machine>, mut watch: Watch) -> ServerResponse {
     let found = async {
-        let (mut version, compacted) = (0, machine.load().store.compacted);
+        let mut version = 0;
+        let compacted = machine.load().store.compacted;
         // Revision 1 is the empty store, so the first change has revision 2.
         if watch.next != 0 && watch.next.max(2) <= compacted {
             return ServerResponse::Compacted(compacted);
@@ -303,8 +306,9 @@ fn scan_history(store: &Store, watch: &mut Watch) -> Option<ServerResponse> {
     {
         return Some(ServerResponse::Compacted(store.compacted));
     }
-    let (mut events, mut length, range) =
-        (Vec::new(), 0, to_current::range(&watch.from, &watch.to));
+    let mut events = Vec::new();
+    let mut length = 0;
+    let range = to_current::range(&watch.from, &watch.to);
     while length < WATCH_BATCH_BYTES {
         let Some(delta) = state::delta(store, watch.next) else {
             break;

@@ -250,8 +250,8 @@ impl Handle {
     /// Its members are the voters, and the servers that were added as voters and have not been started yet.
     #[must_use]
     pub fn status(&self) -> Status {
-        let (contents, configuration) =
-            (self.parts.raft_log.load(), self.parts.configuration.load());
+        let contents = self.parts.raft_log.load();
+        let configuration = self.parts.configuration.load();
         let awaited = configuration
             .members
             .iter()

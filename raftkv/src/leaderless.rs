@@ -20,7 +20,8 @@ pub(crate) async fn warn(server: Handle, settings: ConsensusSettings) {
         .await
         .is_ok()
     {
-        let (since, mut delay) = (host::now(), TIMEOUTS * settings.election_timeout);
+        let since = host::now();
+        let mut delay = TIMEOUTS * settings.election_timeout;
         while host::timeout(delay, leadership.wait_for(|now| now.leader.is_some()))
             .await
             .is_err()

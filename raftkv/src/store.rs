@@ -205,7 +205,8 @@ pub fn command(conditions: Seq<Condition>, then: Seq<Action>, otherwise: Seq<Act
 /// Returns a command that runs `outer`. Its `Nest` actions refer to the transactions in `nested`, counting from 1, and
 /// those may refer only to earlier ones.
 pub(crate) fn nested_command(outer: Transaction, nested: Seq<Transaction>) -> Command {
-    let (mut reads, mut size) = (true, 0);
+    let mut reads = true;
+    let mut size = 0;
     for transaction in nested.iter().chain([&outer]) {
         size += transaction
             .conditions

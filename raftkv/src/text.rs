@@ -100,7 +100,8 @@ mod tests {
             ("é", "éé", "ê"),
             ("", "\u{ff}", "ÿÿ"),
         ] {
-            let (from, to) = (encode(prefix), after_prefix(&encode(prefix)));
+            let from = encode(prefix);
+            let to = after_prefix(&encode(prefix));
             assert!(from <= encode(inside) && encode(inside) < to, "{prefix}");
             assert!(prefix.is_empty() || to <= encode(end), "{prefix}");
         }

@@ -124,7 +124,8 @@ pub(crate) async fn run(
     );
     let actions =
         |list: Vec<ActionArgument>| list.into_iter().map(|action| action.0).collect::<Seq<_>>();
-    let (then, otherwise) = (actions(then), actions(otherwise));
+    let then = actions(then);
+    let otherwise = actions(otherwise);
     let reads = then
         .iter()
         .chain(otherwise.iter())

@@ -51,7 +51,8 @@ fn a_cluster_survives_the_death_of_its_leader() {
 fn membership_changes_and_leadership_transfer_work() {
     let cluster = Cluster::start();
     let leader = cluster.leader();
-    let (other, id) = ((leader + 1) % 3, ((leader + 1) % 3 + 1).to_string());
+    let other = (leader + 1) % 3;
+    let id = ((leader + 1) % 3 + 1).to_string();
     let members = cluster.json(&["members", "--remove", &id])["members"].clone();
     assert!(
         members
@@ -104,7 +105,8 @@ async fn a_watch_survives_server_crashes() {
         .await
         .expect("the handshake succeeds");
     let mut watcher = client.watch_prefix("a", 2);
-    let (mut received, mut written) = (Vec::new(), Vec::new());
+    let mut received = Vec::new();
+    let mut written = Vec::new();
     for round in 0..6 {
         if round % 2 == 1 {
             cluster.kill(round / 2);
@@ -334,7 +336,8 @@ fn a_server_keeps_its_data_private_and_reports_a_torn_log() {
 
 #[test]
 fn metrics_count_committed_steps() {
-    let (mut cluster, address) = (Cluster::stopped(), format!("127.0.0.1:{}", free_port()));
+    let mut cluster = Cluster::stopped();
+    let address = format!("127.0.0.1:{}", free_port());
     let server = cluster
         .server(0)
         .args(["--metrics", &address])

@@ -81,11 +81,9 @@ fn faults(seed: u64) -> Faults {
 /// replicated one at a time.
 fn cluster(seed: u64, sizes: &[usize], lease_reads: bool) -> Arc<Cluster> {
     let mut rng = fastrand::Rng::with_seed(seed);
-    let (count, window, pre_vote) = (
-        sizes[rng.usize(..sizes.len())],
-        [1, 2, 64][rng.usize(..3)],
-        rng.bool(),
-    );
+    let count = sizes[rng.usize(..sizes.len())];
+    let window = [1, 2, 64][rng.usize(..3)];
+    let pre_vote = rng.bool();
     // Small limits force snapshots, snapshot transfers and session evictions.
     let small = Constants {
         batch: 16,
@@ -341,9 +339,8 @@ fn a_follower_with_a_broken_link_does_not_depose_the_leader() {
                 host::sleep(Duration::from_millis(200)).await;
                 let servers = observer.lock().servers.clone();
                 let leader = &servers[&servers[&1].leader().expect("a put needs a leader")];
-                let (term, name) = (leader.term(), |offset: i64| {
-                    format!("server {}", (leader.id - 1 + offset) % 5 + 1)
-                });
+                let term = leader.term();
+                let name = |offset: i64| format!("server {}", (leader.id - 1 + offset) % 5 + 1);
                 for other in 0..lost_links {
                     world.inject(PermanentFault::InboundPartition(name(4), name(other)));
                 }
@@ -385,11 +382,14 @@ fn a_server_rejoins_at_a_new_address_and_clients_follow() {
         .bind_name("kv2", [[10, 0, 0, 2]]);
     let moved_log = Arc::new(Mutex::new(Vec::new()));
     for (name, id, start) in [("1", 1, 0), ("2", 2, 0), ("old 3", 3, 3), ("new 3", 3, 10)] {
-        let (loaded, moved_log) = (loaded.clone(), moved_log.clone());
+        let loaded = loaded.clone();
+        let moved_log = moved_log.clone();
         simulation.node(name, move || {
-            let (loaded, moved_log) = (loaded.clone(), moved_log.clone());
+            let loaded = loaded.clone();
+            let moved_log = moved_log.clone();
             async move {
-                let (disk, log) = (host::disk(), loaded.0.directory(id).join("log"));
+                let disk = host::disk();
+                let log = loaded.0.directory(id).join("log");
                 host::sleep(seconds(start)).await;
                 if name == "new 3" {
                     disk.create_directory(&loaded.0.directory(id))?;
@@ -440,7 +440,8 @@ fn deploy(
 ) -> Arc<Mutex<Observer>> {
     let observer = Arc::new(Mutex::new(Observer::default()));
     for id in cluster.servers.keys().copied().take(count) {
-        let (cluster, observer) = (cluster.clone(), observer.clone());
+        let cluster = cluster.clone();
+        let observer = observer.clone();
         simulation.node(format!("server {id}"), move || {
             server(cluster.clone(), id, observer.clone())
         });
@@ -471,9 +472,11 @@ fn check<F: Future<Output = Result<()>>>(
         );
         let elections = observer.clone();
         simulation.invariant("ElectionSafety", move || elections.lock().election_safety());
-        let (votes, count) = (observer.clone(), cluster.servers.len());
+        let votes = observer.clone();
+        let count = cluster.servers.len();
         simulation.invariant("VotesStand", move || votes.lock().votes_stand(count));
-        let (logs, mut last) = (observer.clone(), None);
+        let logs = observer.clone();
+        let mut last = None;
         simulation.invariant("NothingCanBeUndone", move || {
             // Checking once per clock tick is enough, and much cheaper than checking after every task.
             let now = tokio::time::Instant::now();

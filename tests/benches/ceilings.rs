@@ -69,7 +69,8 @@ fn cells(count: usize) -> f64 {
 }
 
 async fn sections<A: Archetype>(driver: &mut Driver<A>) -> u64 {
-    let (start, mut count) = (Instant::now(), 0);
+    let start = Instant::now();
+    let mut count = 0;
     while start.elapsed() < TIME {
         assert_eq!(
             driver.step().await.expect("no step fails"),
@@ -83,7 +84,8 @@ async fn sections<A: Archetype>(driver: &mut Driver<A>) -> u64 {
 /// Returns the microseconds needed to write one put into a preallocated file and fsync it.
 fn disk() -> f64 {
     let mut file = tempfile::tempfile().expect("a file can be made");
-    let (size, count) = (BYTES as u64 + 50, 2_000);
+    let size = BYTES as u64 + 50;
+    let count = 2_000;
     file.write_all(&vec![0; (size * count) as usize])
         .expect("the file can be written");
     file.sync_all().expect("the file can be flushed");
@@ -119,7 +121,8 @@ async fn loopback() -> f64 {
         {
         }
     });
-    let (start, count) = (Instant::now(), 20_000);
+    let start = Instant::now();
+    let count = 20_000;
     let mut bytes = [0; BYTES];
     for _ in 0..count {
         client.write_all(&bytes).await.expect("the send succeeds");
@@ -148,7 +151,8 @@ struct Puts {
 
 impl Puts {
     fn start(outstanding: u64) -> Self {
-        let (runtimes, mut nodes) = ((runtime(2), runtime(1)), (Node::new(), Node::new()));
+        let runtimes = (runtime(2), runtime(1));
+        let mut nodes = (Node::new(), Node::new());
         let directory = tempfile::tempdir().expect("a directory can be made");
         let config = WalConfig {
             compact_at: 4 << 30,
@@ -181,11 +185,14 @@ impl Puts {
                 Ok(false)
             }));
         }
-        let (put, answered) = (Str::from("x".repeat(BYTES)), Arc::new(AtomicU64::new(0)));
+        let put = Str::from("x".repeat(BYTES));
+        let answered = Arc::new(AtomicU64::new(0));
         {
             let _entered = runtimes.1.enter();
-            let (mut mailboxes, counter) = (open(listeners.1, CLIENT), answered.clone());
-            let (mut sent, mut received) = (0, 0);
+            let mut mailboxes = open(listeners.1, CLIENT);
+            let counter = answered.clone();
+            let mut sent = 0;
+            let mut received = 0;
             // Fill the window, then send one put for each reply.
             nodes.1.spawn(archetype(move |section| {
                 if sent - received < outstanding {
@@ -242,7 +249,9 @@ fn switches() -> u64 {
 fn puts(outstanding: u64) -> (f64, f64) {
     let puts = Puts::start(outstanding);
     puts.until(1_000);
-    let (start, before, switched) = (Instant::now(), puts.answered(), switches());
+    let start = Instant::now();
+    let before = puts.answered();
+    let switched = switches();
     std::thread::sleep(TIME);
     let count = (puts.answered() - before) as f64;
     (
@@ -325,7 +334,8 @@ fn all_cells() {
 
 fn all_puts(in_flight: &[u64]) {
     for _ in 0..3 {
-        let (disk, loopback) = (disk(), runtime(2).block_on(loopback()));
+        let disk = disk();
+        let loopback = runtime(2).block_on(loopback());
         println!(
             "append and flush {disk:.0} µs, round trip {loopback:.0} µs, together {:.0} µs",
             disk + loopback

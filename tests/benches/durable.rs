@@ -23,7 +23,8 @@ const TIME: Duration = Duration::from_secs(2);
 /// Returns the number of small appends per second that the disk sustains with an fsync after each.
 fn disk() -> f64 {
     let mut file = tempfile::tempfile().expect("a file can be made");
-    let (start, mut count) = (Instant::now(), 0);
+    let start = Instant::now();
+    let mut count = 0;
     while start.elapsed() < TIME {
         file.write_all(&[0; 80]).expect("the file can be written");
         File::sync_data(&file).expect("the file can be flushed");
@@ -80,7 +81,8 @@ fn append(length: i64) -> f64 {
         commit(|s| log.write(s, &(), (0..length).collect()))
             .await
             .expect("the section commits");
-        let (start, mut count) = (Instant::now(), 0);
+        let start = Instant::now();
+        let mut count = 0;
         while start.elapsed() < TIME / 4 {
             for _ in 0..100 {
                 let appended = commit(|s| {
@@ -107,7 +109,9 @@ fn main() {
         "flushes/s", "1 writer", "64 writers", "ratio"
     );
     for _ in 0..3 {
-        let (disk, one, many) = (disk(), answers(1), answers(64));
+        let disk = disk();
+        let one = answers(1);
+        let many = answers(64);
         println!("{disk:12.0} {one:12.0} {many:12.0} {:8.1}", many / one);
     }
 }

@@ -136,7 +136,8 @@ async fn bare(pairs: usize, rounds: u64) -> Duration {
         ends.push((ping, pong));
     }
     let frame = bytes::Bytes::from_static(FRAME);
-    let (mut pings, mut pongs) = (JoinSet::new(), JoinSet::new());
+    let mut pings = JoinSet::new();
+    let mut pongs = JoinSet::new();
     let start = Instant::now();
     for (mut ping, mut pong) in ends {
         let frame = frame.clone();
@@ -162,9 +163,12 @@ async fn bare(pairs: usize, rounds: u64) -> Duration {
 async fn mailboxes(pairs: usize, rounds: u64) -> Duration {
     let constants = Arc::new(model::Constants {});
     let config = MailboxConfig::default();
-    let (mut ping, mut pong, mut ends) = (Node::new(), Node::new(), Vec::new());
+    let mut ping = Node::new();
+    let mut pong = Node::new();
+    let mut ends = Vec::new();
     for _ in 0..pairs {
-        let ((first, at), (second, to)) = (listener().await, listener().await);
+        let (first, at) = listener().await;
+        let (second, to) = listener().await;
         let addresses = BTreeMap::from([(0, at), (1, to)]);
         let open = |listener, id: i64| {
             Mailboxes::open(Some(listener), [id], &addresses, &config).expect("the mailboxes open")
@@ -215,19 +219,20 @@ async fn mailboxes(pairs: usize, rounds: u64) -> Duration {
 ///
 /// Each end has its own tokio runtime, as if it were a separate process. The bare baseline is set up the same way.
 fn throughput(messages: u64) -> f64 {
-    let (constants, config, count) = (
-        Arc::new(texts::Constants {}),
-        MailboxConfig::default(),
-        messages as i64,
-    );
-    let (near, far) = (runtime(1), runtime(1));
-    let ((first, at), (second, to)) = (near.block_on(listener()), far.block_on(listener()));
+    let constants = Arc::new(texts::Constants {});
+    let config = MailboxConfig::default();
+    let count = messages as i64;
+    let near = runtime(1);
+    let far = runtime(1);
+    let (first, at) = near.block_on(listener());
+    let (second, to) = far.block_on(listener());
     let addresses = BTreeMap::from([(0, at), (1, to)]);
     let open = |listener, id: i64| {
         Mailboxes::open(Some(listener), [id], &addresses, &config).expect("the mailboxes open")
     };
     let message: Seq<Str> = (0..TEXTS).map(|_| Str::from("x".repeat(TEXTS))).collect();
-    let (mut source, mut sink) = (Node::new(), Node::new());
+    let mut source = Node::new();
+    let mut sink = Node::new();
     let start = Instant::now();
     let received = far.spawn({
         let parameters = texts::SinkParameters {
@@ -260,7 +265,8 @@ fn throughput(messages: u64) -> f64 {
 /// Returns the throughput of a bare socket for the same amount of data, framed but not decoded, in megabytes per
 /// second.
 fn bare_throughput(messages: u64) -> f64 {
-    let (near, far) = (runtime(1), runtime(1));
+    let near = runtime(1);
+    let far = runtime(1);
     let (listener, address) = far.block_on(listener());
     let mut source = framed(
         near.block_on(TcpStream::connect(address))

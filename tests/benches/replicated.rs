@@ -24,7 +24,9 @@ type Variable = Replicated<i64, i64>;
 
 /// Starts three nodes and commits one write on each. The nodes are durable if `directory` is given.
 async fn start(directory: Option<&std::path::Path>) -> Vec<Variable> {
-    let (mut addresses, mut listeners, mut nodes) = (BTreeMap::new(), Vec::new(), Vec::new());
+    let mut addresses = BTreeMap::new();
+    let mut listeners = Vec::new();
+    let mut nodes = Vec::new();
     for k in 0..3 {
         let listener = TcpListener::bind("127.0.0.1:0")
             .await
@@ -93,7 +95,8 @@ fn report(what: &str, mut times: Vec<Duration>) {
 
 /// Runs `section` repeatedly for `TIME` and returns the latency of each run.
 async fn repeat(mut section: impl AsyncFnMut(usize)) -> Vec<Duration> {
-    let (start, mut times) = (Instant::now(), Vec::new());
+    let start = Instant::now();
+    let mut times = Vec::new();
     while start.elapsed() < TIME {
         let begun = Instant::now();
         section(times.len()).await;
@@ -119,7 +122,8 @@ async fn measure(kind: &str, directory: Option<&std::path::Path>) {
     let mut writers = JoinSet::new();
     for node in nodes.clone() {
         writers.spawn(async move {
-            let (start, mut times) = (Instant::now(), Vec::new());
+            let start = Instant::now();
+            let mut times = Vec::new();
             while start.elapsed() < TIME {
                 let begun = Instant::now();
                 add(&node).await;

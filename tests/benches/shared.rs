@@ -145,7 +145,8 @@ fn run<A: Archetype>(archetypes: Vec<A>, lock: Option<&Mutex<()>>) -> f64 {
 /// Sends messages one at a time to `consumers` archetypes. Returns the attempts per message and the messages per
 /// second.
 async fn consume(consumers: i64, messages: i64) -> (f64, f64) {
-    let ((requests, incoming), (results, taken)) = (input(1024), output(1024));
+    let (requests, incoming) = input(1024);
+    let (results, taken) = output(1024);
     let (stop, stopped) = tokio::sync::watch::channel(());
     let mut tasks = tokio::task::JoinSet::new();
     for n in 0..consumers {
@@ -154,10 +155,8 @@ async fn consume(consumers: i64, messages: i64) -> (f64, f64) {
             results: results.clone(),
         };
         let consumer = consumers::Consumer::new(n, &Arc::new(consumers::Constants {}), parameters);
-        let (mut driver, mut stopped) = (
-            Driver::new(consumer.expect("the archetype starts")),
-            stopped.clone(),
-        );
+        let mut driver = Driver::new(consumer.expect("the archetype starts"));
+        let mut stopped = stopped.clone();
         tasks.spawn(async move {
             tokio::select! {
                 ended = driver.run() => panic!("the consumer stopped unexpectedly: {ended:?}"),
@@ -211,7 +210,8 @@ fn main() {
         };
         let lock = Mutex::new(());
         let apart = || {
-            let (first, second) = (shared(), shared());
+            let first = shared();
+            let second = shared();
             vec![transfer(&first.0, &first.1), transfer(&second.0, &second.1)]
         };
         let together = || {

@@ -101,7 +101,8 @@ where
     P: MappingMacro<Index = i64, Read = i64, Write = i64> + model::Link,
     Q: MappingMacro<Index = i64, Read = i64, Write = i64> + model::Link,
 {
-    let (mut first, mut second) = (Node::new(), Node::new());
+    let mut first = Node::new();
+    let mut second = Node::new();
     second.spawn(
         model::Pong::new(1, &constants(), model::PongParameters { net: pong })
             .expect("the archetype starts"),

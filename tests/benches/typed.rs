@@ -85,7 +85,8 @@ macro_rules! form {
                     .build()
                     .expect("a runtime starts");
                 runtime.block_on(async {
-                    let (mut servers, mut clients) = (Node::new(), Node::new());
+                    let mut servers = Node::new();
+                    let mut clients = Node::new();
                     for n in 1..=3 {
                         let due = Due(Shared::new(n == 1), std::marker::PhantomData);
                         let chosen = ChosenOverLog::new(&log, &constants);

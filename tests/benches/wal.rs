@@ -69,7 +69,9 @@ async fn stalls(items: i64, compact_at: u64) -> (f64, f64) {
         .expect("the section commits");
     drop(all);
     let large = Str::from("x".repeat(256 << 10));
-    let (mut start, mut is_first, mut latencies) = (Instant::now(), true, Vec::new());
+    let mut start = Instant::now();
+    let mut is_first = true;
+    let mut latencies = Vec::new();
     while start.elapsed() < 6 * TIME {
         let sent_at = Instant::now();
         let put = commit(|s| {
@@ -98,7 +100,8 @@ fn opening(path: &Path) {
     let wal = Wal::open(path, &WalConfig::default()).expect("the log opens");
     let read = start.elapsed();
     let log = DurableLog::<Str>::new(&wal, "log").expect("the log contains the sequence");
-    let (all, length) = (start.elapsed(), log.load().len());
+    let all = start.elapsed();
+    let length = log.load().len();
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let memory = |what: &str| {
         status
@@ -190,7 +193,8 @@ async fn tails(items: i64) -> (f64, f64) {
         .expect("the section commits");
     std::thread::sleep(Duration::from_millis(100));
     written.store(0, Ordering::Relaxed);
-    let (start, mut count) = (Instant::now(), 0);
+    let start = Instant::now();
+    let mut count = 0;
     while count < items / 2 && start.elapsed() < TIME {
         let tail = commit(|s| {
             let mut all = log.read(s, &())?;
@@ -300,7 +304,8 @@ fn sequences() {
 
 fn sections() {
     for _ in 0..3 {
-        let (one, two) = (large_sections(1), large_sections(2));
+        let one = large_sections(1);
+        let two = large_sections(2);
         println!(
             "sections of 4 KiB: {:.0}/s on one thread, {:.0}/s on two: {:.2} times",
             one.0,

@@ -52,10 +52,8 @@ pub fn documents(text: &str) -> Vec<Value> {
 
 /// Asserts that `output` has every field of a recorded output, with the same JSON type.
 pub fn assert_has_fields(output: &str, recorded: &Path) {
-    let (current, frozen) = (
-        fields(output),
-        fields(&fs::read_to_string(recorded).unwrap()),
-    );
+    let current = fields(output);
+    let frozen = fields(&fs::read_to_string(recorded).unwrap());
     let missing: Vec<_> = frozen.difference(&current).collect();
     assert!(
         !frozen.is_empty() && missing.is_empty(),

@@ -166,6 +166,7 @@ fn difference(dump: &Path, report: &Value, expected: &States) -> Option<String> 
 }
 
 fn difference_in_number(report: &Value, expected: &States) -> Option<String> {
-    let (own, count) = (&report["distinct"], expected.0.len());
+    let own = &report["distinct"];
+    let count = expected.0.len();
     (*own != count).then(|| format!("`verify` finds {own} states, but TLC finds {count}"))
 }

@@ -58,7 +58,9 @@ impl Document {
     /// If a block has no closing fence.
     #[must_use]
     pub fn blocks(&self) -> Vec<CodeBlock<'_>> {
-        let (mut blocks, mut open, mut at) = (Vec::new(), None, 0);
+        let mut blocks = Vec::new();
+        let mut open = None;
+        let mut at = 0;
         for (line, text) in (1..).zip(self.text.split_inclusive('\n')) {
             if let Some(language) = text.strip_prefix("```") {
                 open = match open {

@@ -214,7 +214,8 @@ impl Generator {
                 self.of(t, d)
             ),
             1 => {
-                let (a, b) = (self.of(&Bool, d), self.of(&Bool, d));
+                let a = self.of(&Bool, d);
+                let b = self.of(&Bool, d);
                 let other = if self.below(3) == 0 {
                     String::new()
                 } else {
@@ -232,7 +233,8 @@ impl Generator {
                 format!("(LET {x} == {value} IN {body})")
             }
             3 => {
-                let (p, argument) = (self.fresh(), self.of(&other, d));
+                let p = self.fresh();
+                let argument = self.of(&other, d);
                 let body = self.with(&p, &other, |g| g.of(t, d));
                 format!("(LET {x}({p}) == {body} IN {x}({argument}))")
             }
@@ -258,8 +260,11 @@ impl Generator {
 
     /// Defines a new operator with result type `t` and returns a call of it.
     fn operator(&mut self, t: &Type, d: usize) -> String {
-        let (operator, a, b) = (self.fresh(), self.fresh(), self.fresh());
-        let (first, second) = (self.ty(2), self.ty(1));
+        let operator = self.fresh();
+        let a = self.fresh();
+        let b = self.fresh();
+        let first = self.ty(2);
+        let second = self.ty(1);
         let outer = std::mem::take(&mut self.scope);
         let body = self.with(&a, &first, |g| g.with(&b, &second, |g| g.of(t, d + 1)));
         self.scope = outer;
@@ -273,7 +278,9 @@ impl Generator {
 
     fn bool(&mut self, d: usize) -> String {
         let t = self.ty(1);
-        let (set, x, y) = (Set(Box::new(t.clone())), self.fresh(), self.fresh());
+        let set = Set(Box::new(t.clone()));
+        let x = self.fresh();
+        let y = self.fresh();
         match self.below(17) {
             0 => format!("({} /\\ {})", self.of(&Bool, d), self.of(&Bool, d)),
             1 => format!("({} \\/ {})", self.of(&Bool, d), self.of(&Bool, d)),
@@ -373,7 +380,8 @@ impl Generator {
     fn set(&mut self, e: &Type, d: usize) -> String {
         let set = Set(Box::new(e.clone()));
         let other = self.ty(1);
-        let (x, y) = (self.fresh(), self.fresh());
+        let x = self.fresh();
+        let y = self.fresh();
         match self.below(9) {
             0 | 1 => {
                 let op = ["\\cup", "\\cap", "\\"][self.below(3)];
@@ -385,7 +393,8 @@ impl Generator {
                 format!("{{{x} \\in {from} : {test}}}")
             }
             3 => {
-                let (from, also) = (self.small(&other, d), self.small(e, d));
+                let from = self.small(&other, d);
+                let also = self.small(e, d);
                 let value = self.with(&x, &other, |g| g.with(&y, e, |g| g.of(e, d)));
                 format!("{{{value} : {x} \\in {from}, {y} \\in {also}}}")
             }
@@ -417,7 +426,8 @@ impl Generator {
 
     fn seq(&mut self, e: &Type, d: usize) -> String {
         let seq = Seq(Box::new(e.clone()));
-        let (x, y) = (self.fresh(), self.fresh());
+        let x = self.fresh();
+        let y = self.fresh();
         match self.below(8) {
             0 => format!("Append({}, {})", self.of(&seq, d), self.of(e, d)),
             1 => format!("({} \\o {})", self.of(&seq, d), self.of(&seq, d)),
@@ -467,7 +477,8 @@ impl Generator {
             2 => format!("({} @@ {})", self.of(&t, d), self.of(&t, d)),
             3 => format!("({} :> {})", self.of(k, d), self.of(v, d)),
             _ => {
-                let (f, at) = (self.of(&t, d), self.of(k, d));
+                let f = self.of(&t, d);
+                let at = self.of(k, d);
                 let value = self.updated(v, v, d);
                 format!("[{f} EXCEPT ![{at}] = {value}]")
             }

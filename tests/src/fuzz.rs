@@ -236,7 +236,8 @@ fn shrink_candidate(numbers: &[usize], mut at: usize) -> Option<Vec<usize>> {
     while size > 0 {
         let parts = numbers.len().div_ceil(size);
         if at < 2 * parts {
-            let (from, to) = (at / 2 * size, (at / 2 * size + size).min(numbers.len()));
+            let from = at / 2 * size;
+            let to = (at / 2 * size + size).min(numbers.len());
             let middle = if at.is_multiple_of(2) {
                 Vec::new()
             } else {

@@ -232,8 +232,11 @@ impl Generator {
         } else {
             self.macros.min(CLOSED_MACROS)
         };
-        let (n, targets) = (self.numbers.below(count), self.targets());
-        let (target, u, v) = (self.numbers.one_of(targets), self.int(0), self.int(1));
+        let n = self.numbers.below(count);
+        let targets = self.targets();
+        let target = self.numbers.one_of(targets);
+        let u = self.int(0);
+        let v = self.int(1);
         if self.in_archetype() && self.numbers.below(4) == 0 {
             return format!(
                 "if (note.kind = \"num\") {{ take(note, {v}); step0({target}, note.n, {u}); }};"
@@ -383,7 +386,8 @@ impl Generator {
                 let _ = writeln!(out, "{pad}{target} := {value};");
             }
             3 if self.in_archetype() => {
-                let (by, value) = (self.int(0), self.int(1));
+                let by = self.int(0);
+                let value = self.int(1);
                 let text = match self.numbers.below(8) {
                     0 => format!("bump(m, {by});"),
                     1 => format!("m := {value} || k := (k + 0) % 5;"),
@@ -423,7 +427,8 @@ impl Generator {
                 let _ = writeln!(out, "{pad}}};");
             }
             8 => {
-                let (name, value) = (self.fresh(), self.int(1));
+                let name = self.fresh();
+                let value = self.int(1);
                 let _ = writeln!(out, "{pad}with ({name} = {value}) {{");
                 self.bound.push(name);
                 self.block(depth - 1, indent + 1, out);
@@ -431,7 +436,8 @@ impl Generator {
                 let _ = writeln!(out, "{pad}}};");
             }
             _ => {
-                let (name, value) = (self.fresh(), self.int(0));
+                let name = self.fresh();
+                let value = self.int(0);
                 let _ = writeln!(out, "{pad}with ({name} \\in {{0, {value}}}) {{");
                 self.bound.push(name);
                 self.block(depth - 1, indent + 1, out);

@@ -645,7 +645,8 @@ impl Tools {
         if let Some(cached) = cache.load() {
             return cached;
         }
-        let (start, stop) = (Instant::now(), format!("-Dtlc2.TLC.stopAfter={seconds}"));
+        let start = Instant::now();
+        let stop = format!("-Dtlc2.TLC.stopAfter={seconds}");
         let output = self.java(
             directory,
             &[&[stop.as_str()], &options[..], &[config, file]].concat(),

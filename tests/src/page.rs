@@ -77,10 +77,8 @@ impl Page {
             let arrow = [("received", "->"), ("lost", "-x")]
                 .into_iter()
                 .find(|(field, _)| own[field].is_u64());
-            let (from, to) = (
-                self.name("lanes", &own["from"]),
-                self.name("lanes", &own["to"]),
-            );
+            let from = self.name("lanes", &own["from"]);
+            let to = self.name("lanes", &own["to"]);
             format!(
                 "{from} {} {to}: {}",
                 arrow.map_or("..", |(_, arrow)| arrow),

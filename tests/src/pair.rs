@@ -268,7 +268,8 @@ impl FaultyProxy {
         let address = listener.local_addr().expect("the listener has an address");
         let faults = Arc::new(Mutex::new(faults));
         let mut tasks = JoinSet::new();
-        let (shared, connections) = (faults.clone(), Arc::new(AtomicUsize::new(0)));
+        let shared = faults.clone();
+        let connections = Arc::new(AtomicUsize::new(0));
         let count = connections.clone();
         tasks.spawn(async move {
             let mut connections = JoinSet::new();
@@ -297,7 +298,8 @@ async fn connect(inside: TcpStream, to: SocketAddr, faults: Arc<Mutex<Faults>>, 
     for stream in [&inside, &outside] {
         let _ = stream.set_nodelay(true);
     }
-    let ((from, back), (answers, forward)) = (inside.into_split(), outside.into_split());
+    let (from, back) = inside.into_split();
+    let (answers, forward) = outside.into_split();
     tokio::select! {
         () = forward_bytes(from, forward, &faults, seed * 2) => {}
         () = forward_bytes(answers, back, &faults, seed * 2 + 1) => {}

@@ -247,7 +247,8 @@ impl Generator {
         self.segments(segments, 2, text);
         let _ = match end {
             0 => {
-                let (a, b) = (self.label(), self.label());
+                let a = self.label();
+                let b = self.label();
                 writeln!(
                     text,
                     "    {a}if (n > 0) {{ call proc{n}(n - 1, {second}); }};\n    {b}return;"
@@ -302,7 +303,8 @@ impl Generator {
         match self.numbers.below(8) {
             0 | 1 if self.callable > 0 && self.may_leave() => {
                 let callee = self.numbers.below(self.callable);
-                let (a, b) = (self.int(1), self.int(0));
+                let a = self.int(1);
+                let b = self.int(0);
                 let _ = writeln!(text, "{pad}call proc{callee}({a}, {b});");
                 self.after_jump(text, &pad);
             }

@@ -103,10 +103,8 @@ pub(crate) fn library(name: &str) -> &'static Path {
 pub fn executables() -> &'static BTreeMap<String, PathBuf> {
     static FOUND: OnceLock<BTreeMap<String, PathBuf>> = OnceLock::new();
     let executable = |artifact: &Value| {
-        let (path, name) = (
-            artifact["executable"].as_str()?,
-            artifact["target"]["name"].as_str()?,
-        );
+        let path = artifact["executable"].as_str()?;
+        let name = artifact["target"]["name"].as_str()?;
         let is_example = crate::example_directories()
             .iter()
             .any(|directory| directory.ends_with(name));

@@ -57,16 +57,17 @@ pub fn read(path: &Path) -> Vec<Record> {
         .strip_prefix(HEAD)
         .expect("the file starts with a step log header")
         .starts_with(&tail::PREFIX);
-    let ((region, compressed), mut frames) = (
-        bytes.split_at(if has_tail { tail::END } else { HEAD.len() }),
-        Vec::new(),
-    );
+    let (region, compressed) = bytes.split_at(if has_tail { tail::END } else { HEAD.len() });
+    let mut frames = Vec::new();
     // Ignore errors: the log of a killed server ends in a truncated LZ4 frame.
     let _ = FrameDecoder::new(compressed).read_to_end(&mut frames);
     frames.extend(tail::frames_after(region, frames.len() as u64).unwrap_or_default());
     let mut rest = &frames[..];
-    let (mut names, mut parameters) = (Vec::<Arc<str>>::new(), Vec::new());
-    let (mut processes, mut records, mut time) = (Vec::<Process>::new(), Vec::new(), 0);
+    let mut names = Vec::<Arc<str>>::new();
+    let mut parameters = Vec::new();
+    let mut processes = Vec::<Process>::new();
+    let mut records = Vec::new();
+    let mut time = 0;
     let mut causes = Vec::new();
     while let Some((length, after)) = rest.split_first_chunk::<4>() {
         let (frame, after) = after.split_at(u32::from_le_bytes(*length) as usize);
@@ -109,10 +110,8 @@ pub fn read(path: &Path) -> Vec<Record> {
                 after,
             }) => {
                 time += after;
-                let (process, label) = (
-                    processes[process as usize].clone(),
-                    names[label as usize].clone(),
-                );
+                let process = processes[process as usize].clone();
+                let label = names[label as usize].clone();
                 let accesses =
                     Access::read_all(accesses, &parameters).expect("the step's accesses are valid");
                 let causes = std::mem::take(&mut causes);
@@ -152,7 +151,8 @@ pub fn write(path: &Path, records: &[Record]) {
     for record in records {
         match record {
             Record::Step(step) => {
-                let (process, label) = (writer.process(&step.process), writer.name(&step.label));
+                let process = writer.process(&step.process);
+                let label = writer.name(&step.label);
                 let mut accesses = Vec::new();
                 for Access {
                     parameter,
@@ -305,10 +305,8 @@ pub fn log_of(steps: &[StepSpec]) -> Vec<Record> {
                     index: index.clone(),
                     value: Some(value.clone()),
                 };
-            let (process, accesses) = (
-                ((*archetype).into(), Value::Int(*id), 0),
-                accesses.iter().map(access).collect(),
-            );
+            let process = ((*archetype).into(), Value::Int(*id), 0);
+            let accesses = accesses.iter().map(access).collect();
             let step = LoggedStep {
                 time,
                 process,

@@ -217,7 +217,8 @@ mod tests {
                 "State 1:\n/\\ x = {x}\n/\\ y = <<1,\n  2>>\n\nState 2:\n/\\ x = 5\n/\\ y = {{}}\n"
             )
         };
-        let (one, two) = (States::parse(&dump(1)), States::parse(&dump(2)));
+        let one = States::parse(&dump(1));
+        let two = States::parse(&dump(2));
         assert_eq!(one.0.len(), 2);
         assert_eq!(one.difference(&one), None);
         assert!(one

@@ -35,7 +35,8 @@ pub const fn is_sampled(index: usize, step: usize) -> bool {
 
 /// Divides `items` into at most `count` equal parts and returns the middle item of each.
 fn spread<T>(items: Vec<T>, count: usize) -> Vec<T> {
-    let (length, count) = (items.len(), count.min(items.len()));
+    let length = items.len();
+    let count = count.min(items.len());
     let middles: Vec<usize> = (0..count)
         .map(|part| (2 * part + 1) * length / (2 * count))
         .collect();

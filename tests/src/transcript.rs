@@ -29,10 +29,8 @@ pub fn run(document: &Document, command: &Path, first: &Path, with_tlc: bool) ->
         return Vec::new();
     }
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let (programs, working_directory) = (
-        directory.path().join("programs"),
-        directory.path().join("here"),
-    );
+    let programs = directory.path().join("programs");
+    let working_directory = directory.path().join("here");
     for path in [&programs, &working_directory] {
         fs::create_dir(path).expect("a directory can be made");
     }
@@ -138,7 +136,8 @@ fn output_matches(call: &ConsoleCommand<'_>, printed: &str) -> bool {
     if call.output.is_empty() {
         return !printed.contains("error") && !printed.contains("not found");
     }
-    let (mut shown, mut printed) = (call.output.clone(), printed.lines().collect::<Vec<_>>());
+    let mut shown = call.output.clone();
+    let mut printed = printed.lines().collect::<Vec<_>>();
     if !call.varies {
         return lines_match(&shown, &printed);
     }
@@ -170,7 +169,8 @@ fn lines_match(shown: &[&str], printed: &[&str]) -> bool {
 }
 
 fn line_matches(shown: &str, printed: &str) -> bool {
-    let (shown, printed) = (mask_durations(shown), mask_durations(printed));
+    let shown = mask_durations(shown);
+    let printed = mask_durations(printed);
     let mut parts = shown.split('…');
     let Some(mut rest) = printed.strip_prefix(parts.next().unwrap_or_default()) else {
         return false;

@@ -92,7 +92,8 @@ impl TranslationComparison<'_> {
     /// If `mpcal-build` cannot be started.
     #[must_use]
     pub fn compare(&self) -> Verdict {
-        let (original, ours) = (self.directory.join("original"), self.directory.join("ours"));
+        let original = self.directory.join("original");
+        let ours = self.directory.join("ours");
         let file = format!("{}.tla", self.name);
         if let Err(message) = self.tools.try_translate(&original, &file) {
             return Verdict::NotPlain(message);

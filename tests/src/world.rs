@@ -85,7 +85,8 @@ const MAX_ATTEMPTS: usize = scale(100_000, 2_000_000);
 pub fn explore<M: Model>(constants: M::Constants) -> Eval<Option<StateSpace>> {
     let constants = Arc::new(constants);
     let make = || {
-        let (variables, mut processes) = (M::new(&constants)?, Processes::default());
+        let variables = M::new(&constants)?;
+        let mut processes = Processes::default();
         variables.spawn(&mut processes, &constants)?;
         Ok((variables, processes.0))
     };
@@ -98,12 +99,14 @@ pub fn explore<M: Model>(constants: M::Constants) -> Eval<Option<StateSpace>> {
     }
     let (variables, mut processes) = make()?;
     let mut states: HashSet<_> = unexplored.iter().cloned().collect();
-    let (mut result, mut attempts) = (StateSpace::default(), 0);
+    let mut result = StateSpace::default();
+    let mut attempts = 0;
     while let Some((before, local_states)) = unexplored.pop() {
         if states.len() > MAX_STATES {
             break;
         }
-        let (mut steps, mut all_done) = (0, true);
+        let mut steps = 0;
+        let mut all_done = true;
         for (n, process) in processes.iter_mut().enumerate() {
             let mut path = Vec::new();
             loop {

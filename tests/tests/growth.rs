@@ -54,7 +54,8 @@ fn compile_time_is_linear_in_model_size() {
             .collect::<String>()
     };
     let compare = |what: &str, command: &[&str], count: usize, body: &dyn Fn(usize) -> String| {
-        let (short, long) = (time(command, &body(count)), time(command, &body(count * 4)));
+        let short = time(command, &body(count));
+        let long = time(command, &body(count * 4));
         println!(
             "{command:?}: {count} {what} {short:.2?}, {} {what} {long:.2?}",
             count * 4

@@ -136,7 +136,8 @@ async fn connection_flood_does_not_lock_out_members() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let book = BTreeMap::from([(0, "127.0.0.1:9".parse().unwrap())]);
         let receiver = receiver_with(listener, &book, &config);
-        let (count, start) = (Arc::new(AtomicUsize::new(0)), Instant::now());
+        let count = Arc::new(AtomicUsize::new(0));
+        let start = Instant::now();
         let mut floods = JoinSet::new();
         for _ in 0..2 {
             floods.spawn(flood(receiver.address, from.clone(), count.clone()));

@@ -29,7 +29,8 @@ fn context_switches() -> Option<u64> {
 }
 
 async fn two_listeners() -> (BTreeMap<i64, SocketAddr>, Vec<TcpListener>) {
-    let (mut addresses, mut listeners) = (BTreeMap::new(), Vec::new());
+    let mut addresses = BTreeMap::new();
+    let mut listeners = Vec::new();
     for index in 0..2 {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         addresses.insert(index, listener.local_addr().unwrap());

@@ -24,13 +24,17 @@ pub(crate) fn measure(flushes: bool, time: Duration) -> io::Result<f64> {
     thread::scope(|scope| {
         let mut followers = Vec::new();
         for _ in 0..2 {
-            let ((near, far), log) = (connection()?, log()?);
+            let (near, far) = connection()?;
+            let log = log()?;
             scope.spawn(|| serve(far, Vec::new(), log));
             followers.push(near);
         }
-        let ((mut leader, client), log) = (connection()?, log()?);
+        let (mut leader, client) = connection()?;
+        let log = log()?;
         scope.spawn(|| serve(client, followers, log));
-        let (started, mut count, mut command) = (Instant::now(), 0.0, COMMAND);
+        let started = Instant::now();
+        let mut count = 0.0;
+        let mut command = COMMAND;
         while started.elapsed() < time {
             leader.write_all(&command)?;
             leader.read_exact(&mut command)?;
@@ -71,10 +75,8 @@ fn serve(
 
 fn connection() -> io::Result<(TcpStream, TcpStream)> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
-    let (near, (far, _)) = (
-        TcpStream::connect(listener.local_addr()?)?,
-        listener.accept()?,
-    );
+    let near = TcpStream::connect(listener.local_addr()?)?;
+    let (far, _) = listener.accept()?;
     near.set_nodelay(true)?;
     far.set_nodelay(true)?;
     Ok((near, far))

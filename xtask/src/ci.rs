@@ -38,7 +38,8 @@ pub(crate) fn check(steps: &[Step]) -> Result<()> {
     } else {
         steps
     } {
-        let (name, start) = (step.name(), Instant::now());
+        let name = step.name();
+        let start = Instant::now();
         println!("\n== {name}");
         step.run()
             .with_context(|| format!("step `{name}` failed"))?;

@@ -101,10 +101,8 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
         println!("| {} | {} | {} |", row.name, cells(0), cells(1));
     }
     let time = Duration::from_secs(arguments.seconds.into());
-    let (puts, gets) = (
-        baseline::measure(true, time)?,
-        baseline::measure(false, time)?,
-    );
+    let puts = baseline::measure(true, time)?;
+    let gets = baseline::measure(false, time)?;
     println!(
         "\nBaseline for one client, with only the messages and fsyncs: {puts:.0} puts or {gets:.0} gets per second."
     );
@@ -122,7 +120,8 @@ fn measure(arguments: &Arguments, program: &Path) -> Result<Vec<Row>> {
     let is_selected = |name: &str| {
         arguments.only.is_empty() || arguments.only.iter().any(|word| name.starts_with(word))
     };
-    let (mut clusters, mut rows) = (start()?, Vec::new());
+    let mut clusters = start()?;
+    let mut rows = Vec::new();
     for (name, options) in WORKLOADS.into_iter().filter(|(name, _)| is_selected(name)) {
         let options = format!("{options} --duration {}", arguments.seconds);
         let mut figures = Vec::new();

@@ -72,7 +72,8 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
         let [pluscal, tla] =
             tools.fastest(&parent.join(name), name, state_count, arguments.rounds)?;
         for (route, profile) in [("pluscal", &pluscal), ("tla", &tla)] {
-            let (speed, ratio) = (1e6 / profile.total(), pluscal.total() / profile.total());
+            let speed = 1e6 / profile.total();
+            let ratio = pluscal.total() / profile.total();
             let parts = profile.0.map(|part| format!("{part:.0} µs")).join(" | ");
             println!("| {name} | `{route}` | {speed:.0} | {ratio:.2} | {parts} |");
         }

@@ -113,7 +113,8 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
                     .map(|name| scope.spawn(move || single_threaded(name)))
                     .map(|run| run.join().expect("a benchmark thread does not panic"))
             });
-            let (one, other) = (one?, other?);
+            let one = one?;
+            let other = other?;
             anyhow::Ok(Run {
                 seconds: one.generated as f64 / (one.rate() + other.rate()),
                 ..one
@@ -140,12 +141,11 @@ pub(crate) fn compare(arguments: &Arguments) -> Result<()> {
                 |gain| *gain,
             )
         };
-        let (speed_up, machine) = (gain(&twos), gain(&pairs));
+        let speed_up = gain(&twos);
+        let machine = gain(&pairs);
         let [one, two] = [ones, twos].map(|runs| median(runs, Run::rate));
-        let (interpreted, tlc) = (
-            verify("interpreted", "--threads 2")?,
-            tlc(&compiler, &model, arguments.seconds)?,
-        );
+        let interpreted = verify("interpreted", "--threads 2")?;
+        let tlc = tlc(&compiler, &model, arguments.seconds)?;
         let mut counts: Vec<_> = [&one, &two, &interpreted, &tlc]
             .iter()
             .filter(|run| run.complete)
@@ -270,7 +270,8 @@ fn tlc(compiler: &Path, model: &Path, seconds: u32) -> Result<Run> {
         .stdout(Stdio::piped())
         .spawn()
         .context("cannot run java")?;
-    let (mut start, mut last) = (Instant::now(), None);
+    let mut start = Instant::now();
+    let mut last = None;
     for line in BufReader::new(
         child
             .stdout

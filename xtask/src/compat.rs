@@ -201,7 +201,8 @@ fn frozen_workspace(release: &str) -> Result<Command> {
 
 /// Extracts a commit into the target directory, and returns the path.
 fn export(commit: &str) -> Result<PathBuf> {
-    let (sources, archive) = (target().join(commit), target().join("export.tar"));
+    let sources = target().join(commit);
+    let archive = target().join("export.tar");
     fs::create_dir_all(&sources)?;
     let archived = command("git", "archive --output")
         .arg(&archive)

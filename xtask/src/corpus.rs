@@ -67,7 +67,8 @@ struct RunningTest {
 impl Corpus {
     /// Runs the selected tests, and then the selected steps.
     pub(crate) fn run(&self) -> Result<()> {
-        let (mut steps, mut filters) = (Vec::new(), Vec::new());
+        let mut steps = Vec::new();
+        let mut filters = Vec::new();
         for word in &self.filters {
             match Step::from_str(word, false) {
                 Ok(step) => steps.push(step),
@@ -121,7 +122,8 @@ fn find_marked(directory: &Path, marked: &mut CorpusTests) -> Result<()> {
 }
 
 fn marked_in(source: &str) -> CorpusTests {
-    let (mut marked, mut lines) = (CorpusTests::new(), source.lines().map(str::trim));
+    let mut marked = CorpusTests::new();
+    let mut lines = source.lines().map(str::trim);
     while let Some(line) = lines.next() {
         let reason = line
             .strip_prefix("#[ignore = \"needs ")
@@ -148,7 +150,8 @@ fn build(marked: &CorpusTests, inputs: &Inputs) -> Result<Vec<Test>> {
         .output()
         .context("cannot run cargo")?;
     ensure!(output.status.success(), "the tests do not compile");
-    let (mut tests, mut missing) = (Vec::new(), marked.clone());
+    let mut tests = Vec::new();
+    let mut missing = marked.clone();
     for line in String::from_utf8(output.stdout)?.lines() {
         let artifact: Value = serde_json::from_str(line)?;
         let program = artifact["executable"]
@@ -195,13 +198,17 @@ fn build(marked: &CorpusTests, inputs: &Inputs) -> Result<Vec<Test>> {
 fn run_all(tests: Vec<Test>, job_count: usize) -> Result<()> {
     let logs = root().join("target/corpus-logs");
     fs::create_dir_all(&logs)?;
-    let (start, total) = (Instant::now(), tests.len());
+    let start = Instant::now();
+    let total = tests.len();
     println!(
         "running {total} tests; their output is in {}",
         logs.display()
     );
-    let (mut waiting, mut running) = (tests.into_iter(), Vec::<RunningTest>::new());
-    let (mut done_count, mut failed, mut reported) = (0, Vec::new(), start);
+    let mut waiting = tests.into_iter();
+    let mut running = Vec::<RunningTest>::new();
+    let mut done_count = 0;
+    let mut failed = Vec::new();
+    let mut reported = start;
     while done_count < total {
         for Test { name, mut command } in waiting.by_ref().take(job_count - running.len()) {
             let log = logs.join(name.replace("::", "-")).with_extension("log");

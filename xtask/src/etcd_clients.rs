@@ -134,10 +134,8 @@ impl Setup {
             lines.concat()
         );
 
-        let (profile, system) = (
-            if self.release { "--release" } else { "" },
-            if self.etcd { "etcd" } else { "raftkv" },
-        );
+        let profile = if self.release { "--release" } else { "" };
+        let system = if self.etcd { "etcd" } else { "raftkv" };
         let mut tests = cargo(&format!(
             "test {profile} -p raftkv --test faults -- --ignored --nocapture --exact"
         ));

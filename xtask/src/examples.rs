@@ -48,7 +48,8 @@ pub(crate) fn measure(only: &[String]) -> Result<()> {
         "| configuration | states | `mpcal-build verify` | TLC |\n| --- | --- | --- | --- |\n"
             .to_owned();
     for example in examples()? {
-        let (models, name) = (models(&example)?, file_name(&example));
+        let models = models(&example)?;
+        let name = file_name(&example);
         if !only.is_empty() && !only.contains(&name) {
             lines += &existing_rows(&format!("| `{name}` |"));
             checks += &existing_rows(&format!("| {name}/"));
@@ -165,10 +166,8 @@ fn check(example: &str, model: &Path, config: &Path, jar: &Path) -> Result<Strin
             "more".to_owned()
         }
     };
-    let (verify, tlc) = (
-        time(summary.complete, summary.seconds),
-        time(took < LIMIT, took.as_secs_f64()),
-    );
+    let verify = time(summary.complete, summary.seconds);
+    let tlc = time(took < LIMIT, took.as_secs_f64());
     let states = if summary.complete {
         summary.distinct.to_string()
     } else {

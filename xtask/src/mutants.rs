@@ -131,7 +131,8 @@ pub(crate) fn run_with(
 }
 
 fn test_each(mutants: &[Mutant], test: impl Fn(&Mutant) -> Result<MutantOutcome>) -> Result<()> {
-    let (mut outcomes, started) = (Vec::new(), Instant::now());
+    let mut outcomes = Vec::new();
+    let started = Instant::now();
     for (n, mutant) in mutants.iter().enumerate() {
         let outcome = mutant.test(&test).with_context(|| mutant.name.clone())?;
         println!("{}/{} {}: {outcome}", n + 1, mutants.len(), mutant.name);
@@ -312,7 +313,8 @@ fn copy_sources() -> Result<()> {
     let copy = root().join(SOURCES);
     fs::create_dir_all(&copy)?;
     for name in files(root(), "ls-files -z --cached --others --exclude-standard")? {
-        let (from, to) = (root().join(&name), copy.join(&name));
+        let from = root().join(&name);
+        let to = copy.join(&name);
         if from.is_file() && fs::read(&from)? != fs::read(&to).unwrap_or_default() {
             fs::create_dir_all(to.parent().context("a file is in a directory")?)?;
             fs::copy(&from, &to)?;

@@ -40,10 +40,8 @@ pub(crate) fn build() -> Result<()> {
     let host = rustc("--print host-tuple")?;
     let mut merge = command(llvm_profdata(&host)?, "merge --output");
     let directory = root().join("target/pgo");
-    let (profiles, merged) = (
-        directory.join("profiles"),
-        directory.join("raftkv.profdata"),
-    );
+    let profiles = directory.join("profiles");
+    let merged = directory.join("raftkv.profdata");
     let _ = fs::remove_dir_all(&profiles);
     fs::create_dir_all(&profiles)?;
 

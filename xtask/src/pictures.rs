@@ -109,10 +109,8 @@ fn terminal(lines: &[&str]) -> String {
         .map(|line| line.chars().count())
         .max()
         .unwrap_or_default();
-    let (width, height) = (
-        2 * MARGIN + (letters as f64 * LETTER) as usize,
-        2 * MARGIN + lines.len() * LINE,
-    );
+    let width = 2 * MARGIN + (letters as f64 * LETTER) as usize;
+    let height = 2 * MARGIN + lines.len() * LINE;
     let mut text = String::new();
     for (n, line) in lines.iter().enumerate() {
         let escaped = line.replace('&', "&amp;").replace('<', "&lt;");

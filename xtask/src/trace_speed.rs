@@ -180,10 +180,8 @@ fn validate(
         |(seconds, _)| *seconds,
     );
     let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    let (steps, verdict) = (
-        report["steps"].as_f64(),
-        report["verdict"].as_str().unwrap_or_default(),
-    );
+    let steps = report["steps"].as_f64();
+    let verdict = report["verdict"].as_str().unwrap_or_default();
     let steps = steps.with_context(|| {
         format!(
             "{name}: {}",
@@ -254,10 +252,8 @@ pub(crate) fn measure(arguments: &Arguments) -> Result<()> {
         .iter()
         .flat_map(|run| arguments.scale.iter().map(move |scale| (run, scale)))
     {
-        let (size, directory) = (
-            (f64::from(run.size) * scale).ceil() as u32,
-            target.join("trace-speed").join(run.name),
-        );
+        let size = (f64::from(run.size) * scale).ceil() as u32;
+        let directory = target.join("trace-speed").join(run.name);
         let logs = directory.join("steps");
         // Each loss compares two consecutive runs, because the machine's speed drifts.
         let loss = |_| {

@@ -99,7 +99,8 @@ async fn run_all(cluster: &Cluster<Constants>, keys: Keyring<i64>) -> Result<()>
 async fn check(constants: &Constants, nodes: &[Vec<OutputReceiver<Str>>]) -> Result<()> {
     let started = Instant::now();
     let broadcasts = (0..).zip(1..=constants.num_broadcasts);
-    let (mut liar_broadcasts, mut arrived) = (Vec::new(), 0);
+    let mut liar_broadcasts = Vec::new();
+    let mut arrived = 0;
     for (index, broadcast) in broadcasts {
         if constants.sender(broadcast)? == LIAR {
             liar_broadcasts.push(index);
@@ -121,7 +122,8 @@ async fn check(constants: &Constants, nodes: &[Vec<OutputReceiver<Str>>]) -> Res
         "{arrived} broadcasts of honest nodes arrived everywhere, {:.0} a second",
         f64::from(arrived) / seconds
     );
-    let (count, mut delivered) = (liar_broadcasts.len(), 0);
+    let count = liar_broadcasts.len();
+    let mut delivered = 0;
     for index in liar_broadcasts {
         let received: Vec<_> = nodes.iter().map(|node| node[index].try_receive()).collect();
         let Some(first) = received.iter().flatten().next() else {

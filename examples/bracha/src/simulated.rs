@@ -15,7 +15,8 @@ use crate::{check, liar, LIAR};
 #[test]
 fn honest_nodes_agree_under_faults() {
     let summary = simulation::check(2, |mut simulation| {
-        let (cluster, keys) = (node::cluster(40, 8000), loopback::keys::fixed(NODES));
+        let cluster = node::cluster(40, 8000);
+        let keys = loopback::keys::fixed(NODES);
         let constants = cluster.constants.clone();
         let deployment = node::deployment(keys.clone())
             .serve(|node| node::submit(node, Duration::from_millis(10)));
@@ -24,7 +25,8 @@ fn honest_nodes_agree_under_faults() {
             liar::run(cluster.clone(), keys.clone(), LIAR)
         });
         // The nodes submit values for 400 ms, so the faults strike while broadcasts are under way.
-        let (during, per_minute) = (Duration::from_millis(300), 1000.0);
+        let during = Duration::from_millis(300);
+        let per_minute = 1000.0;
         let faults = Faults {
             during,
             pauses: per_minute,

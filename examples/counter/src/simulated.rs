@@ -79,7 +79,9 @@ fn servers_converge_under_faults() {
 /// Runs the simulated user of `server` until its next crash. Submits changes one at a time until none remain, then
 /// records each page that the server shows.
 async fn run_user(server: ServerHandle, workload: Arc<Mutex<Workload>>) -> Result<(), BoxError> {
-    let (mut page, index, mut done) = (Page::new(&server)?, server.id() as usize - 1, 0);
+    let mut page = Page::new(&server)?;
+    let index = server.id() as usize - 1;
+    let mut done = 0;
     loop {
         let number = {
             let mut workload = workload.lock();

@@ -74,7 +74,8 @@ async fn bench(base_port: u16) -> Result<()> {
         let cluster = deployment
             .loopback(base_port + 10 * round)?
             .colocate("consumers", 1..=sharing);
-        let (started, connections) = (Instant::now(), cluster.nodes.len() - 1);
+        let started = Instant::now();
+        let connections = cluster.nodes.len() - 1;
         let mut nodes = loopback::launch(&deployment, cluster, None).await?;
         nodes.run().await?;
         let done = all_done(&nodes.processes())?.len() as f64;

@@ -20,7 +20,8 @@ const CONSTANTS: Constants = Constants {
 fn each_item_is_done_once_under_faults() {
     let summary = simulation::check(2, |mut simulation| {
         let cluster = simulation.deploy(&model::deployment().constants(CONSTANTS));
-        let (during, per_minute) = (Duration::from_secs(2), 150.0);
+        let during = Duration::from_secs(2);
+        let per_minute = 150.0;
         let faults = Faults {
             during,
             pauses: per_minute,
@@ -30,7 +31,8 @@ fn each_item_is_done_once_under_faults() {
         };
         simulation.faults(faults);
         simulation.run(|_| async move {
-            let (items, mut consumers) = (CONSTANTS.num_items, Vec::new());
+            let items = CONSTANTS.num_items;
+            let mut consumers = Vec::new();
             for id in 1..=CONSTANTS.num_consumers {
                 consumers.push(cluster.process(id).await);
             }

@@ -47,10 +47,8 @@ async fn main() -> Result<()> {
     let started = Instant::now();
     nodes.run().await?;
     if process.is_none() && !nodes.is_interrupted() {
-        let (calls, seconds) = (
-            CONSTANTS.num_callers * CONSTANTS.rounds,
-            started.elapsed().as_secs_f64(),
-        );
+        let calls = CONSTANTS.num_callers * CONSTANTS.rounds;
+        let seconds = started.elapsed().as_secs_f64();
         println!(
             "every caller was answered: {calls} calls, {:.0} a second",
             calls as f64 / seconds

@@ -14,7 +14,8 @@ use crate::CONSTANTS;
 fn every_caller_is_answered_under_faults() {
     let summary = simulation::check(1, |mut simulation| {
         let cluster = simulation.deploy(&model::deployment().constants(CONSTANTS));
-        let (during, per_minute) = (Duration::from_secs(3), 100.0);
+        let during = Duration::from_secs(3);
+        let per_minute = 100.0;
         let faults = Faults {
             during,
             pauses: per_minute,

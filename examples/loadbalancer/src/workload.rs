@@ -81,7 +81,8 @@ impl Workload {
         clients: Vec<ClientHandle>,
         pause: Duration,
     ) -> Result<()> {
-        let (started, mut tasks) = (Instant::now(), JoinSet::new());
+        let started = Instant::now();
+        let mut tasks = JoinSet::new();
         for client in clients {
             tasks.spawn(self.clone().run_client(client, pause));
         }

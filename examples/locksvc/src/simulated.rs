@@ -19,7 +19,8 @@ fn one_client_at_a_time_holds_the_lock_under_faults() {
         let arguments = Arguments::parse_from(["locksvc", "--rounds", "20"]);
         let register = Register::new(Duration::from_millis(50), true);
         simulation.deploy(&deployment(&arguments, register.clone()));
-        let (during, per_minute) = (Duration::from_secs(5), 60.0);
+        let during = Duration::from_secs(5);
+        let per_minute = 60.0;
         let faults = Faults {
             during,
             pauses: per_minute,

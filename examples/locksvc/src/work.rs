@@ -106,7 +106,9 @@ impl Cell for WorkCell {
             return;
         }
         self.core.changed();
-        let (id, register, busy) = (self.id, self.register.clone(), self.busy.clone());
+        let id = self.id;
+        let register = self.register.clone();
+        let busy = self.busy.clone();
         tokio::spawn(async move {
             register.increment(id).await;
             busy.store(false);

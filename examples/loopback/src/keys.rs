@@ -24,10 +24,12 @@ pub async fn exchange(
     own: RangeInclusive<i64>,
     node_count: i64,
 ) -> Result<Keyring<i64>> {
-    let (mut signing, mut public) = (Vec::new(), Vec::new());
+    let mut signing = Vec::new();
+    let mut public = Vec::new();
     let path = |id: i64| directory.join(format!("{id}.public"));
     for id in own {
-        let (key, path) = (SigningKey::from_bytes(&random_bytes()?), path(id));
+        let key = SigningKey::from_bytes(&random_bytes()?);
+        let path = path(id);
         fs::write(&path, key.verifying_key().to_bytes())
             .with_context(|| format!("cannot write {}", path.display()))?;
         signing.push((id, key));

@@ -70,7 +70,8 @@ async fn leader(servers: &[ServerHandle]) -> Result<i64> {
 
 /// Returns the term of `server` if the server believes that it is the leader, and `None` otherwise.
 fn leader_term(server: &ServerHandle) -> Result<Option<i64>> {
-    let (term, origin) = (server.term()?.load(), server.origin()?.load());
+    let term = server.term()?.load();
+    let origin = server.origin()?.load();
     Ok(server
         .constants()
         .leads(server.id(), term, origin)?

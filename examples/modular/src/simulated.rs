@@ -42,7 +42,8 @@ fn each_put_is_applied_once_under_faults() {
 
 /// Repeats the workload at the node of `server`, and increments `turns` each time that it is complete.
 async fn work(server: ServerHandle, turns: Arc<AtomicU32>) -> Result<(), BoxError> {
-    let (replicas, mut writers) = ([connect(&server)?], Writers::new(2, 5)?);
+    let replicas = [connect(&server)?];
+    let mut writers = Writers::new(2, 5)?;
     loop {
         writers.put_and_get(&replicas).await?;
         turns.fetch_add(1, Ordering::Relaxed);

@@ -53,11 +53,13 @@ impl Writers {
     /// Each replica gets the same number of clients. Each client repeatedly puts a value under its own key and reads it
     /// back.
     pub async fn put_and_get(&mut self, replicas: &[Clients]) -> Result<()> {
-        let (started, mut tasks) = (Instant::now(), JoinSet::new());
+        let started = Instant::now();
+        let mut tasks = JoinSet::new();
         let count = self.clients * replicas.len() as i64;
         for index in 0..count {
             let id = self.first + index;
-            let (key, number) = (Str::from(format!("key of {id}")), 0);
+            let key = Str::from(format!("key of {id}"));
+            let number = 0;
             let writer = Writer {
                 id,
                 key,
@@ -71,7 +73,8 @@ impl Writers {
             done??;
         }
         self.first += count;
-        let (commands, seconds) = (2 * self.rounds * count, started.elapsed().as_secs_f64());
+        let commands = 2 * self.rounds * count;
+        let seconds = started.elapsed().as_secs_f64();
         println!(
             "{commands} commands in {seconds:.2} s, {:.0} a second",
             commands as f64 / seconds

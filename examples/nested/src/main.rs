@@ -75,22 +75,23 @@ async fn main() -> Result<()> {
             .map(drop);
     }
     let names = names.unwrap_or(u64::from(visits) / 3 + 1);
-    let (started, visitors) = (Instant::now(), Visitors::new(visits as usize, names, 3));
+    let started = Instant::now();
+    let visitors = Visitors::new(visits as usize, names, 3);
     let visit = |id| {
         nodes
             .process(id)
             .map(|desk| visitors.visit(desk, Duration::ZERO))
     };
-    let (first, second, third) = (visit(1)?, visit(2)?, visit(3)?);
+    let first = visit(1)?;
+    let second = visit(2)?;
+    let third = visit(3)?;
     nodes
         .watch(async { tokio::try_join!(first, second, third) })
         .await?;
-    let (seconds, count) = (
-        started.elapsed().as_secs_f64(),
-        visitors
-            .agreed_count()
-            .context("the desks report different counts")?,
-    );
+    let seconds = started.elapsed().as_secs_f64();
+    let count = visitors
+        .agreed_count()
+        .context("the desks report different counts")?;
     println!(
         "{visits} visits in {seconds:.2} s, {:.0} a second",
         f64::from(visits) / seconds

@@ -25,10 +25,8 @@ pub async fn run(
     commands: impl Future<Output = Result<()>>,
 ) -> Result<()> {
     let temporary = tempfile::tempdir()?;
-    let (data, mut servers) = (
-        arguments.data.as_deref().unwrap_or(temporary.path()),
-        BTreeMap::new(),
-    );
+    let data = arguments.data.as_deref().unwrap_or(temporary.path());
+    let mut servers = BTreeMap::new();
     for (id, port) in (0..=2).zip(arguments.base_port..) {
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         TcpListener::bind(address)

@@ -138,7 +138,8 @@ impl Workload {
             done??;
         }
         self.history.lock().check()?;
-        let (seconds, commands) = (started.elapsed().as_secs_f64(), self.commands);
+        let seconds = started.elapsed().as_secs_f64();
+        let commands = self.commands;
         println!(
             "{commands} commands in {seconds:.2} s, {:.0} a second",
             commands as f64 / seconds

@@ -25,7 +25,8 @@ fn every_request_is_answered_under_faults() {
         simulation
             .deploy_except(&deployment, &cluster, &["front"])
             .never_restart();
-        let (during, per_minute) = (Duration::from_secs(5), 60.0);
+        let during = Duration::from_secs(5);
+        let per_minute = 60.0;
         simulation.faults(Faults {
             during,
             kills: 10.0,
@@ -35,10 +36,8 @@ fn every_request_is_answered_under_faults() {
         });
         // The relay and the clients never crash, so they are part of the workload.
         simulation.run(|_| async move {
-            let (mut front, mut responses) = (
-                deployment.launch(&cluster, Some(FRONT)).await?,
-                Summary::new(),
-            );
+            let mut front = deployment.launch(&cluster, Some(FRONT)).await?;
+            let mut responses = Summary::new();
             front
                 .watch(receive(
                     &answers,

@@ -57,7 +57,8 @@ impl fmt::Display for Summary {
             "{} requests failed because no back-end answered",
             self.failed
         )?;
-        let (requests, elapsed) = (self.requests(), self.started.elapsed());
+        let requests = self.requests();
+        let elapsed = self.started.elapsed();
         write!(
             f,
             "{requests} requests in {elapsed:.0?}: {:.0} a second",

@@ -80,11 +80,9 @@ async fn main() -> Result<()> {
     if replica.is_some() {
         return nodes.run_during(serve_stdin(&stores[0])).await.map(drop);
     }
-    let (started, history, mut tasks) = (
-        Instant::now(),
-        Arc::new(History::new(commands, 50)),
-        JoinSet::new(),
-    );
+    let started = Instant::now();
+    let history = Arc::new(History::new(commands, 50));
+    let mut tasks = JoinSet::new();
     for store in &stores {
         (0..users).for_each(|_| {
             drop(tasks.spawn(history.clone().run_user(store.clone(), Duration::ZERO)))

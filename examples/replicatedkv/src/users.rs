@@ -81,7 +81,8 @@ impl History {
         loop {
             let (index, mut random, (kind, key, value)) = {
                 let mut recorder = self.recorder.lock();
-                let (index, called) = (recorder.operations.len(), recorder.tick());
+                let index = recorder.operations.len();
+                let called = recorder.tick();
                 if index as u64 == self.commands {
                     return Ok(());
                 }

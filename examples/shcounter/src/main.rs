@@ -75,11 +75,9 @@ async fn main() -> Result<()> {
         return Ok(());
     }
     let mut running = loopback::launch(&deployment, cluster, None).await?;
-    let (started, ledger, mut tasks) = (
-        Instant::now(),
-        Arc::new(Ledger::new(counts)),
-        JoinSet::new(),
-    );
+    let started = Instant::now();
+    let ledger = Arc::new(Ledger::new(counts));
+    let mut tasks = JoinSet::new();
     for member in running.processes::<MemberHandle>() {
         let ledger = ledger.clone();
         tasks.spawn(async move {

@@ -39,7 +39,8 @@ pub async fn run(arguments: &Arguments) -> Result<()> {
             .watch(measure_throughput(&mut handles, arguments.changes))
             .await?;
         let bare = broadcast::measure(nodes, arguments.changes).await?;
-        let ((median, p99), (bare_median, bare_p99)) = (quantiles(ours), quantiles(bare));
+        let (median, p99) = quantiles(ours);
+        let (bare_median, bare_p99) = quantiles(bare);
         println!("{nodes:5}  {median:24} {p99:8} {bare_median:23} {bare_p99:8} {rate:30.0}");
     }
     Ok(())
@@ -63,10 +64,8 @@ struct LocalNode {
 
 impl LocalNode {
     fn new(shopper: &ShopperHandle) -> Result<Self> {
-        let (seen, (sender, shown)) = (
-            shopper.handle::<Carts>("screen")?,
-            watch::channel(Set::new()),
-        );
+        let seen = shopper.handle::<Carts>("screen")?;
+        let (sender, shown) = watch::channel(Set::new());
         let watcher = tokio::spawn(async move {
             loop {
                 sender.send_replace(seen.receive().await);
@@ -132,12 +131,11 @@ async fn measure_latency(handles: &mut [LocalNode], changes: u32) -> Result<Vec<
 async fn measure_throughput(handles: &mut [LocalNode], changes: u32) -> Result<f64> {
     let started = Instant::now();
     let writers = handles.iter().map(|handle| {
-        let (id, sender) = (handle.id, handle.changes.clone());
+        let id = handle.id;
+        let sender = handle.changes.clone();
         tokio::spawn(async move {
-            let (some, last) = (
-                Str::from(format!("some-{id}")),
-                Str::from(format!("last-{id}")),
-            );
+            let some = Str::from(format!("some-{id}"));
+            let last = Str::from(format!("last-{id}"));
             for number in 1..changes {
                 let kind = if number % 2 == 0 {
                     ChangeKind::Drop

@@ -14,7 +14,9 @@ use crate::process::{Cart, NodeProcess};
 /// Runs a scripted scenario, followed by random changes and faults.
 pub async fn run(arguments: &Arguments, data: &Path) -> Result<()> {
     let network = FaultyNetwork::start(arguments.base_port, arguments.nodes).await?;
-    let (processes, expected, slowest) = (BTreeMap::new(), Cart::new(), Duration::ZERO);
+    let processes = BTreeMap::new();
+    let expected = Cart::new();
+    let slowest = Duration::ZERO;
     let mut shop = Shop {
         arguments,
         data,
@@ -90,8 +92,11 @@ impl Shop<'_> {
 
     /// Makes random changes while nodes are partitioned and killed at random, then checks that all carts converge.
     async fn run_random_faults(&mut self) -> Result<()> {
-        let (nodes, changes) = (self.arguments.nodes, self.arguments.changes);
-        let (mut random, mut partitions, mut kills) = (fastrand::Rng::with_seed(7), 0, 0);
+        let nodes = self.arguments.nodes;
+        let changes = self.arguments.changes;
+        let mut random = fastrand::Rng::with_seed(7);
+        let mut partitions = 0;
+        let mut kills = 0;
         let started = Instant::now();
         for number in 0..changes {
             let id = random.i64(1..=nodes);
@@ -124,7 +129,8 @@ impl Shop<'_> {
             "every node showed its own changes within {:.1?}",
             self.slowest
         );
-        let (took, count) = (self.heal().await?, self.expected.len());
+        let took = self.heal().await?;
+        let count = self.expected.len();
         println!("every cart is the same {took:.1?} after the last partition healed: {count} items, as expected");
         Ok(())
     }

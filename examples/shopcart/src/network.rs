@@ -38,10 +38,8 @@ impl FaultyNetwork {
         let side = watch::Sender::new(BTreeSet::new());
         for from in 1..=nodes {
             for to in (1..=nodes).filter(|to| *to != from) {
-                let (near, far) = (
-                    address(through(base_port, nodes, from), to),
-                    address(base_port, to),
-                );
+                let near = address(through(base_port, nodes, from), to);
+                let far = address(base_port, to);
                 let listening = TcpListener::bind(near).await;
                 let listener = listening
                     .with_context(|| format!("cannot listen on {near}, see --base-port"))?;
@@ -73,7 +71,8 @@ impl ProxyLink {
         let Ok(far) = TcpStream::connect(far).await else {
             return;
         };
-        let ((near_in, near_out), (far_in, far_out)) = (near.into_split(), far.into_split());
+        let (near_in, near_out) = near.into_split();
+        let (far_in, far_out) = far.into_split();
         tokio::select! {
             () = self.clone().forward(near_in, far_out) => {}
             () = self.forward(far_in, near_out) => {}
@@ -92,7 +91,8 @@ impl ProxyLink {
 
     /// Waits until both nodes are on the same side of the partition.
     async fn wait_until_connected(&mut self) {
-        let (from, to) = (self.from, self.to);
+        let from = self.from;
+        let to = self.to;
         let _ = self
             .side
             .wait_for(|side| side.contains(&from) == side.contains(&to))

@@ -32,7 +32,8 @@ pub struct NodeProcess {
 impl NodeProcess {
     /// Starts node `id` and waits until it prints its cart.
     pub async fn start(arguments: &Arguments, data: &Path, id: i64) -> Result<Self> {
-        let (nodes, port) = (arguments.nodes, arguments.base_port);
+        let nodes = arguments.nodes;
+        let port = arguments.base_port;
         let mut command = Command::new(env::current_exe()?);
         command.args([
             "node",

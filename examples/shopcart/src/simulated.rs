@@ -77,11 +77,9 @@ fn carts_converge_under_faults() {
 /// Simulates the user of `shopper` until its next crash. The user adds items and removes half of them again, and after
 /// the last change keeps recording each cart that the node shows.
 async fn run_user(shopper: ShopperHandle, shop: Arc<Mutex<Shop>>) -> Result<(), BoxError> {
-    let (id, changes, seen) = (
-        shopper.id(),
-        shopper.wish()?,
-        shopper.handle::<Carts>("screen")?,
-    );
+    let id = shopper.id();
+    let changes = shopper.wish()?;
+    let seen = shopper.handle::<Carts>("screen")?;
     loop {
         let number = {
             let mut shop = shop.lock();

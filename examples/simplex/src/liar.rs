@@ -11,13 +11,15 @@ use crate::node::Topic;
 
 /// Runs the Byzantine node `id` until the future is dropped.
 pub async fn run(cluster: Cluster<Constants>, keys: Keyring<i64>, id: i64) -> Result<()> {
-    let (constants, lie) = (&cluster.constants, Str::from("lies"));
+    let constants = &cluster.constants;
+    let lie = Str::from("lies");
     let mut liar: Liar<Topic, Block> =
         Liar::open(id, &cluster.nodes, &keys, constants.production_identity()).await?;
     liar.send_garbage().await;
     loop {
         let statement = liar.receive().await?;
-        let ((kind, slot), block) = (statement.topic.clone(), statement.value.clone());
+        let (kind, slot) = statement.topic.clone();
+        let block = statement.value.clone();
         if kind != PROPOSAL {
             continue;
         }

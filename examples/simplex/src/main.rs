@@ -88,11 +88,9 @@ async fn run_all(
     let agree = async {
         let mut running =
             loopback::liar::start_honest(&deployment(keys.clone(), slot_timeout), cluster).await?;
-        let (started, logs, readers) = (
-            Instant::now(),
-            Logs::default(),
-            running.processes::<UserHandle>(),
-        );
+        let started = Instant::now();
+        let logs = Logs::default();
+        let readers = running.processes::<UserHandle>();
         let read = |index: usize| logs.read(&readers[index], entries);
         let read = running.watch(async { tokio::try_join!(read(0), read(1), read(2)) });
         let limit = TIMEOUT + 2 * slot_timeout * entries as u32;
@@ -110,7 +108,8 @@ async fn run_all(
 /// Prints statistics about `log`, and checks that no entry was forged. If the leader of a log slot was honest, the
 /// slot's entry must hold a value that this leader proposed.
 fn report(constants: &Constants, log: &[Entry], elapsed: Duration) -> Result<()> {
-    let (mut liar_entries, mut slots) = (0, 0);
+    let mut liar_entries = 0;
+    let mut slots = 0;
     for Entry { slot, value } in log {
         let leader = constants.leader(*slot)?;
         liar_entries += i32::from(leader == LIAR);

@@ -19,7 +19,8 @@ const ENTRIES: usize = 120;
 #[test]
 fn honest_logs_never_diverge_under_faults() {
     let summary = simulation::check(1, |mut simulation| {
-        let (cluster, keys) = (node::cluster(2000, 8000), loopback::keys::fixed(NODES));
+        let cluster = node::cluster(2000, 8000);
+        let keys = loopback::keys::fixed(NODES);
         let logs = Arc::new(Logs::default());
         let shared = logs.clone();
         let deployment =
@@ -31,7 +32,8 @@ fn honest_logs_never_diverge_under_faults() {
         simulation.node("liar", move || {
             liar::run(cluster.clone(), keys.clone(), LIAR)
         });
-        let (during, per_minute) = (Duration::from_secs(5), 60.0);
+        let during = Duration::from_secs(5);
+        let per_minute = 60.0;
         let faults = Faults {
             during,
             pauses: per_minute,

@@ -51,7 +51,8 @@ pub fn deployment(
 
 /// Submits the `payments` that `branch` had not made before its last crash. Waits for `pause` before each.
 async fn pay(branch: BranchHandle, payments: i64, pause: Duration) -> Result<(), BoxError> {
-    let (recovered, orders) = (branch.account()?.load(), branch.wish()?);
+    let recovered = branch.account()?.load();
+    let orders = branch.wish()?;
     let branches = branch.constants().num_branches;
     for number in recovered.paid..payments {
         if !pause.is_zero() {

@@ -116,7 +116,8 @@ pub async fn run(arguments: &Arguments, data: &Path) -> Result<()> {
             after.paid, after.received
         );
     }
-    let (mut total, mut received) = (0, 0);
+    let mut total = 0;
+    let mut received = 0;
     for branch in branches.values_mut() {
         branch
             .wait_for(|statement| statement.paid == arguments.payments)

@@ -37,8 +37,8 @@ fn no_money_is_lost_under_faults() {
             loop {
                 let sum = |part: fn(&Account) -> i64| latest.lock().values().map(part).sum::<i64>();
                 if sum(|account| account.received) == arguments.branches * arguments.payments {
-                    let (total, opening) =
-                        (sum(|account| account.balance), arguments.branches * OPENING);
+                    let total = sum(|account| account.balance);
+                    let opening = arguments.branches * OPENING;
                     ensure!(
                         total == opening,
                         "the total balance changed from {opening} to {total}"

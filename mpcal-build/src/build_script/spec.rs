@@ -51,7 +51,8 @@ impl Config {
     ) -> SpecCompilation {
         options.scenario.clone_from(&self.scenario);
         options.deny.clone_from(&self.deny);
-        let (path, inputs) = (source.path.clone(), Inputs::default());
+        let path = source.path.clone();
+        let inputs = Inputs::default();
         let beside = Self {
             include: Vec::new(),
             ..self.clone()

@@ -287,11 +287,9 @@ impl Run<'_> {
         } else {
             1
         };
-        let (plural, cores, pid) = (
-            if workers == 1 { "" } else { "s" },
-            flags::processors(),
-            std::process::id(),
-        );
+        let plural = if workers == 1 { "" } else { "s" };
+        let cores = flags::processors();
+        let pid = std::process::id();
         let text =
             format!("Running {mode} with seed {seed} with {workers} worker{plural} on {cores} cores [pid: {pid}].");
         self.out.info(code, &text);
@@ -339,7 +337,8 @@ impl Run<'_> {
         (options.configuration, options.follow_tlc) = (Some(configuration), true);
         options.invariants.clone_from(&flags.invariants);
         let compilation = config.spec_compilation_with(source, options);
-        let (sources, diagnostics) = (compilation.sources(), compilation.diagnostics());
+        let sources = compilation.sources();
+        let diagnostics = compilation.diagnostics();
         let modules = || sources.files().filter(|file| file.path.ends_with(".tla"));
         modules().for_each(|file| out.line(&format!("Parsing file {}", absolute(&file.path))));
         let is_configuration = |d: &&Diagnostic| {

@@ -98,10 +98,8 @@ impl Diff {
     }
 
     fn verdict(&self, config: &Config, format: MessageFormat) -> Result<Verdict, Exit> {
-        let (old, new) = (
-            compile(config, &self.old, &self.new, format)?,
-            compile(config, &self.new, &self.old, format)?,
-        );
+        let old = compile(config, &self.old, &self.new, format)?;
+        let new = compile(config, &self.new, &self.old, format)?;
         let compare = |scope: &Scope| compare(&old, &new, scope).ok_or(Exit::Usage);
         let unknown = |option: &str, name: &str, known: Vec<&str>| {
             let help = format!(
@@ -172,7 +170,8 @@ fn compile(
     other: &Path,
     format: MessageFormat,
 ) -> Result<Compilation, Exit> {
-    let (mut config, borrowed) = (config.clone(), other.with_extension("cfg"));
+    let mut config = config.clone();
+    let borrowed = other.with_extension("cfg");
     // Constants affect the inferred types, so a missing configuration would show as an edit.
     if matches!(config.configuration_of(path), Ok(None)) && borrowed.is_file() {
         config.configuration(borrowed);
@@ -230,7 +229,8 @@ impl Verdict {
         };
         let source = compilation.sources().file(finding.span);
         let span = source.origin(finding.span);
-        let ((line, column), offset) = (source.line_column(span.start), source.range(span).start);
+        let (line, column) = source.line_column(span.start);
+        let offset = source.range(span).start;
         let start = source.text[..offset].rfind('\n').map_or(0, |end| end + 1);
         (
             &source.path,
@@ -254,10 +254,8 @@ impl Verdict {
 
     /// Returns the statements that the comparison has assumed, because the models do not say them.
     fn assumptions(&self) -> Vec<String> {
-        let (sent, stored) = (
-            self.subjects(Area::Wire, false),
-            self.subjects(Area::Storage, false),
-        );
+        let sent = self.subjects(Area::Wire, false);
+        let stored = self.subjects(Area::Storage, false);
         let mut all = Vec::new();
         if !sent.is_empty() {
             all.push(format!(
@@ -376,7 +374,8 @@ impl Verdict {
             })
         };
         let area = |area: Area| {
-            let (declared, assumed) = (self.subjects(area, true), self.subjects(area, false));
+            let declared = self.subjects(area, true);
+            let assumed = self.subjects(area, false);
             let verdict = json!({ "safe": self.comparison.is_safe(area), "declared": declared, "assumed": assumed });
             self.areas.contains(&area).then_some(verdict)
         };

@@ -88,7 +88,8 @@ pub(super) fn apply_update(
     mode: UpdateMode,
     format: MessageFormat,
 ) -> Result<(), Exit> {
-    let (old, new) = (update.old.bytes(), update.old.encode(update.new));
+    let old = update.old.bytes();
+    let new = update.old.encode(update.new);
     match mode {
         UpdateMode::Show => print_bytes(&new, format),
         _ if old == new => Ok(()),

@@ -16,15 +16,14 @@ const MAX_STATES: usize = 2_000;
 /// A node shows its state's variables, and an edge shows its action, or its process and label. Initial states have a thick
 /// border, and states with a violation are red. Self-loops are omitted. Fails if there are too many states.
 pub(super) fn dot(system: &impl System, checks_deadlock: bool) -> Result<String, String> {
-    let (mut worker, initial) = (
-        system.worker().map_err(|e| e.0)?,
-        system.initial().map_err(|e| e.0)?,
-    );
+    let mut worker = system.worker().map_err(|e| e.0)?;
+    let initial = system.initial().map_err(|e| e.0)?;
     let mut states = StateIndex::default();
     initial
         .chunks(system.width().max(1))
         .for_each(|row| _ = states.number(row));
-    let (initial_count, mut at) = (states.rows.len(), 0);
+    let initial_count = states.rows.len();
+    let mut at = 0;
     let mut text =
         "digraph states {\n  node [shape=box, fontname=monospace]\n  edge [fontname=monospace]\n"
             .to_owned();

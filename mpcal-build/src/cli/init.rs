@@ -43,7 +43,8 @@ impl Init {
     pub(super) fn run(self, format: MessageFormat) -> Exit {
         match self.create() {
             Ok(()) => {
-                let (directory, model) = (self.directory.display(), self.template.model());
+                let directory = self.directory.display();
+                let model = self.template.model();
                 let next = format!(
                     "created {directory}; next: cd {directory} && mpcal-build verify {model}, then cargo run\n"
                 );

@@ -50,7 +50,8 @@ pub(super) fn liveness_risk(
     system: &Specification,
     compilation: &SpecCompilation,
 ) -> Option<String> {
-    let (spec, property) = (compilation.spec()?, system.properties().first()?);
+    let spec = compilation.spec()?;
+    let property = system.properties().first()?;
     let reduction = spec
         .symmetry
         .as_ref()
@@ -80,7 +81,8 @@ pub(super) fn route(
         let configuration = configuration.or_else(|| bundled_configuration(&source));
         let spec =
             std::cell::LazyCell::new(|| compile_checkable(&source, configuration.as_ref(), config));
-        let (mut refusal, mut shown) = (None, Vec::new());
+        let mut refusal = None;
+        let mut shown = Vec::new();
         let is_automatic = engine == Engine::Automatic;
         if engine != Engine::Plain
             && (!is_automatic || mentions_mpcal_block(&source) || spec.has_mpcal_block())

@@ -407,7 +407,8 @@ impl TlaTools {
         }
         let child = tlc.args(arguments).arg(name).stdout(Stdio::piped()).spawn();
         let mut child = child.map_err(|e| self.java_error(&e))?;
-        let (mut text, mut has_error) = (String::new(), false);
+        let mut text = String::new();
+        let mut has_error = false;
         let output = child.stdout.take().map(BufReader::new);
         for bytes in output
             .into_iter()

@@ -327,7 +327,8 @@ fn read(paths: &[PathBuf], format: MessageFormat) -> Result<Recording, Exit> {
             files.push(path.clone());
         }
     }
-    let (mut histories, mut unreadable) = (Vec::new(), None);
+    let mut histories = Vec::new();
+    let mut unreadable = None;
     let logs = files.iter().filter_map(|path| {
         match open(path) {
             Ok(Input::Log(reader)) => return Some((path.display(), reader)),
@@ -358,10 +359,8 @@ enum Input {
 fn open(path: &Path) -> io::Result<Input> {
     crate::destinations::add_input(path)?;
 
-    let (mut file, mut bytes) = (
-        BufReader::with_capacity(1 << 16, File::open(path)?),
-        Vec::new(),
-    );
+    let mut file = BufReader::with_capacity(1 << 16, File::open(path)?);
+    let mut bytes = Vec::new();
     if file.fill_buf()?.starts_with(b"mpcal") {
         return Ok(Input::Log(Box::new(file)));
     }

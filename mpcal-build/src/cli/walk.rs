@@ -225,7 +225,8 @@ fn describe<W: Worker>(
     before: Option<&State>,
     has_processes: bool,
 ) -> String {
-    let (state, choices) = (walk.state(), walk.choices());
+    let state = walk.state();
+    let choices = walk.choices();
     let mut text = state.as_ref().map_or_else(
         || "choose an initial state:\n".to_owned(),
         |state| state.since(before).to_string(),

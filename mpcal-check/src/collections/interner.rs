@@ -48,7 +48,8 @@ impl<T: Eq + Hash + Clone> Interner<T> {
     /// Returns the id of `value`, interning the value if it is new.
     pub(crate) fn number(&self, value: &T) -> u32 {
         let whole = self.hasher.hash_one(value);
-        let (shard, hash) = (&self.shards[(whole >> 32) as usize % SHARDS], whole as u32);
+        let shard = &self.shards[(whole >> 32) as usize % SHARDS];
+        let hash = whole as u32;
         let is_match =
             |entry: &ShardEntry| entry.hash == hash && self.values[entry.number as usize] == *value;
         if let Some(entry) = shard.read().find(spread(hash), is_match) {

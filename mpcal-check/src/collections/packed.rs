@@ -35,7 +35,8 @@ impl Column {
             bits,
         }
         .end();
-        let (mut buffer, mut filled) = (0_u64, 0);
+        let mut buffer = 0_u64;
+        let mut filled = 0;
         for number in numbers {
             buffer |= u64::from(number - base) << filled;
             filled += bits;
@@ -105,7 +106,9 @@ mod tests {
 
     #[test]
     fn columns_of_every_width_keep_their_numbers() {
-        let (mut random, mut bytes, mut start) = (fastrand::Rng::with_seed(1), Vec::new(), 0);
+        let mut random = fastrand::Rng::with_seed(1);
+        let mut bytes = Vec::new();
+        let mut start = 0;
         for (bits, len) in (0..=32).flat_map(|bits| [0, 1, 8, 33].map(|len| (bits, len))) {
             let spread = ((1_u64 << bits) - 1) as u32;
             let numbers: Vec<_> = (0..len).map(|_| u32::MAX - random.u32(..=spread)).collect();

@@ -105,8 +105,9 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
             chunk.reserve_exact(len - chunk.len());
             chunk.resize(len, Bucket::default());
         }
-        let (mut filled, mut entries, mut waiting) =
-            (vec![0_u8; count], [0; BATCH * SLOTS], Vec::new());
+        let mut filled = vec![0_u8; count];
+        let mut entries = [0; BATCH * SLOTS];
+        let mut waiting = Vec::new();
         for start in (0..old).step_by(BATCH).rev() {
             // Collects the entries without a branch, because which slots are free is unpredictable.
             let mut len = 0;
@@ -160,7 +161,8 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     #[inline(always)]
     pub(crate) fn prefetch_overflow(&self, key: u128) {
         let home = self.home(key);
-        let (chunk, at) = (&self.chunks[home / CHUNK], home % CHUNK);
+        let chunk = &self.chunks[home / CHUNK];
+        let at = home % CHUNK;
         let is_full = (chunk[at].0[SLOTS - 1] & OCCUPIED) as usize;
         (1..=3).for_each(|n| prefetch_index(chunk, at + n * is_full));
     }
@@ -202,11 +204,9 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     /// Returns the entries that lie in `range`. Each entry is compared as one 128-bit integer, including both its key
     /// and its payload.
     pub(crate) fn within(&self, range: RangeInclusive<u128>) -> impl Iterator<Item = u128> + '_ {
-        let (first, last, count) = (
-            self.home(*range.start()),
-            self.home(*range.end()),
-            self.buckets,
-        );
+        let first = self.home(*range.start());
+        let last = self.home(*range.end());
+        let count = self.buckets;
         let is_reached =
             move |at: &usize| *at <= last || self.bucket((at - 1) % count).0[SLOTS - 1] != 0;
         let entries = (first..first + count)
@@ -220,7 +220,8 @@ impl<const SHARED_BITS: u32> Table<SHARED_BITS> {
     /// key.
     #[inline(always)]
     fn find(&self, key: u128) -> (usize, usize) {
-        let (mut at, mut skipped) = (self.home(key), 0);
+        let mut at = self.home(key);
+        let mut skipped = 0;
         loop {
             let slots = &self.bucket(at).0;
             // Different keys rarely share their high 64 bits, and comparing all slots without branches is faster than
@@ -282,11 +283,9 @@ mod tests {
 
     #[test]
     fn table_matches_a_map_when_keys_collide_and_wrap_around() {
-        let (mut random, mut table, mut map) = (
-            fastrand::Rng::with_seed(1),
-            <Table>::default(),
-            BTreeMap::new(),
-        );
+        let mut random = fastrand::Rng::with_seed(1);
+        let mut table = <Table>::default();
+        let mut map = BTreeMap::new();
         for payload in 0..3000 {
             let start = u128::from(u64::MAX / 255 * random.u64(..=255)) << 64;
             let key = start | random.u128(..9) << PAYLOAD_BITS;
@@ -328,7 +327,8 @@ mod tests {
 
     #[test]
     fn growth_over_several_chunks_keeps_all_entries() {
-        let (mut random, mut table) = (fastrand::Rng::with_seed(2), <Table>::default());
+        let mut random = fastrand::Rng::with_seed(2);
+        let mut table = <Table>::default();
         let entries: Vec<_> = (0..LARGE * LOAD * 2)
             .map(|_| random.u128(..) | OCCUPIED)
             .collect();

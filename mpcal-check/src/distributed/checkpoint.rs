@@ -102,10 +102,8 @@ fn remove_parts(file: &Path, is_obsolete: impl Fn(u64) -> bool) {
 
 impl Manifest {
     fn write(&self, file: &Path) -> io::Result<()> {
-        let (new, body) = (
-            with_suffix(file, ".new"),
-            postcard::to_allocvec(self).map_err(io::Error::other)?,
-        );
+        let new = with_suffix(file, ".new");
+        let body = postcard::to_allocvec(self).map_err(io::Error::other)?;
         let mut out = File::create(&new)?;
         [MAGIC, version().as_bytes(), &body]
             .into_iter()
@@ -122,10 +120,8 @@ impl Manifest {
                 "the checkpoint is not that of a distributed search: resume it on one process",
             ));
         }
-        let (theirs, ours) = (
-            String::from_utf8_lossy(&input.block()?).into_owned(),
-            version(),
-        );
+        let theirs = String::from_utf8_lossy(&input.block()?).into_owned();
+        let ours = version();
         if theirs != ours {
             let message = format!(
                 "the checkpoint has version `{theirs}`, this program reads `{ours}`: use the program that wrote it"
@@ -171,14 +167,13 @@ where
     /// Saves a checkpoint, and schedules the next one. All processes must call this. If a file cannot be written, the
     /// previous checkpoint stays valid and the search goes on.
     pub(super) fn save(&mut self, file: &Path) -> Result<(), Error> {
-        let (start, process) = (self.deadline.elapsed(), self.exchange.process);
+        let start = self.deadline.elapsed();
+        let process = self.exchange.process;
         self.visited
             .resolve_pending()
             .map_err(|error| self.spill_error(error))?;
-        let (summary, stamp) = (
-            self.summarize()?,
-            self.exchange.gather(&fastrand::u64(..))?[0],
-        );
+        let summary = self.summarize()?;
+        let stamp = self.exchange.gather(&fastrand::u64(..))?[0];
         let path = part_path(file, stamp, process);
         let failure = self
             .write_part(&path)
@@ -234,8 +229,11 @@ where
                 |first: usize| wire::entry_batch(entries[first..].iter().step_by(stride).copied());
             (0..stride).try_for_each(|first| append(Kind::Visited, block(first)))
         })?;
-        let (system, width, mut rows) = (self.system, self.system.width(), Vec::new());
-        let (mut sent, mut outbox) = (SentValues::new(1), Outbox::new(width));
+        let system = self.system;
+        let width = self.system.width();
+        let mut rows = Vec::new();
+        let mut sent = SentValues::new(1);
+        let mut outbox = Outbox::new(width);
         let levels = self
             .frontiers
             .iter_mut()
@@ -278,7 +276,8 @@ where
                 error,
             })
         };
-        let (process, count) = (self.exchange.process, self.exchange.process_count());
+        let process = self.exchange.process;
+        let count = self.exchange.process_count();
         let manifest =
             (process == 0).then(|| Manifest::read(file, self.model, self.options.limits.deadlock));
         let manifest = manifest.transpose().map_err(|error| failed(file, error))?;
@@ -366,14 +365,14 @@ where
             Some(input) => input,
             none => none.insert(BlockReader::open(&part.path)?),
         };
-        let (block, system, count) = (input.block()?, self.system, self.exchange.process_count());
+        let block = input.block()?;
+        let system = self.system;
+        let count = self.exchange.process_count();
         let Some((kind, bytes)) = block.split_last() else {
             return Ok(0);
         };
-        let (kind, mut entries) = (
-            *KINDS.get(usize::from(*kind)).ok_or_else(corrupt)?,
-            Vec::new(),
-        );
+        let kind = *KINDS.get(usize::from(*kind)).ok_or_else(corrupt)?;
+        let mut entries = Vec::new();
         if kind == Kind::Definitions {
             return part
                 .dictionary
@@ -381,10 +380,8 @@ where
                 .map(|()| block.len())
                 .ok_or_else(corrupt);
         }
-        let (rows, mut states) = (
-            wire::read_entries(bytes, &mut entries).ok_or_else(corrupt)?,
-            Vec::new(),
-        );
+        let rows = wire::read_entries(bytes, &mut entries).ok_or_else(corrupt)?;
+        let mut states = Vec::new();
         part.dictionary
             .read_states(system, rows, |_| true, &mut states)
             .ok_or_else(corrupt)?;

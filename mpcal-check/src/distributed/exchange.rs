@@ -113,7 +113,8 @@ impl Exchange {
         let names: Vec<_> = (0..sockets.len())
             .map(|process| cluster.name(process))
             .collect();
-        let (health, hooks) = (Health::new(), Hooks::default());
+        let health = Health::new();
+        let hooks = Hooks::default();
         let link = |(socket, name): (Option<TcpStream>, &String)| {
             socket
                 .map(|socket| Link::new(name.clone(), socket, cluster.peer_timeout, &health))
@@ -218,7 +219,8 @@ impl Exchange {
     ) -> Result<(Vec<T>, Vec<Packet>), Error> {
         let bytes = postcard::to_allocvec(own).expect("serializing to memory cannot fail");
         (0..self.process_count()).for_each(|to| self.send(to, Kind::Broadcast, bytes.clone()));
-        let (time, round) = (self.time(), self.round);
+        let time = self.time();
+        let round = self.round;
         let Dataflow {
             input,
             probe,

@@ -73,7 +73,10 @@ impl GraphWriter {
         expansion: &Expansion,
         worker: &impl Worker,
     ) -> usize {
-        let (start, mut size, mut end, mut fair) = (self.notes.len(), 0, 0, Vec::new());
+        let start = self.notes.len();
+        let mut size = 0;
+        let mut end = 0;
+        let mut fair = Vec::new();
         for ((state, key), (status, count)) in states.zip(&expansion.statuses) {
             write_key(key, &mut self.notes);
             let is_expanded = matches!(status, Ok(status) if *status != StateStatus::Excluded);
@@ -132,17 +135,20 @@ pub(super) fn record(
     recorder: &mut Recorder,
 ) -> Option<io::Result<()>> {
     let len = read_varint(&mut packet)? as usize;
-    let (mut notes, mut rows) = (packet.split_off(..len)?, Vec::new());
+    let mut notes = packet.split_off(..len)?;
+    let mut rows = Vec::new();
     dictionary.read_states(
         system,
         wire::read_entries(packet, &mut Vec::new())?,
         |_| true,
         &mut rows,
     )?;
-    let (mut rows, mut fair, mut changes) =
-        (rows.chunks_exact(system.width()), Vec::new(), Vec::new());
+    let mut rows = rows.chunks_exact(system.width());
+    let mut fair = Vec::new();
+    let mut changes = Vec::new();
     while let Some(state) = rows.next() {
-        let (key, flags) = (read_key(&mut notes)?, *notes.split_off_first()?);
+        let key = read_key(&mut notes)?;
+        let flags = *notes.split_off_first()?;
         for _ in 0..read_varint(&mut notes)? {
             let target = read_key(&mut notes)?;
             fair.clear();

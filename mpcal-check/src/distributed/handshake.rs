@@ -119,7 +119,8 @@ impl Hello {
                 peer.version, self.version
             )
         } else if peer.process_count != self.process_count {
-            let (theirs, ours) = (peer.process_count, self.process_count);
+            let theirs = peer.process_count;
+            let ours = self.process_count;
             format!("it expects {theirs} processes, and this one expects {ours}: use the same list of hosts everywhere")
         } else if peer.model != self.model {
             "it has another model, configuration or seed: use the same files and flags everywhere"
@@ -154,7 +155,8 @@ pub(super) fn connect(
     own: &Hello,
     interrupt: Option<&AtomicBool>,
 ) -> Result<Vec<Option<TcpStream>>, Error> {
-    let (process, count) = (cluster.process, cluster.addresses.len());
+    let process = cluster.process;
+    let count = cluster.addresses.len();
     if count > MAX_PROCESSES {
         return Err(Error::Setup(format!(
             "a search can have at most {MAX_PROCESSES} processes, not {count}"
@@ -203,7 +205,8 @@ impl Handshake<'_> {
                 .map_err(|error| format!("{} did not join: {error}", cluster.name(peer)))?;
             self.mismatch = self.mismatch.take().or_else(|| self.own.mismatch(&hello));
             if hello.process != peer {
-                let (address, other) = (&cluster.addresses[peer], hello.process);
+                let address = &cluster.addresses[peer];
+                let other = hello.process;
                 return Err(format!(
                     "{address} should be process {peer}, but it was started as process {other}"
                 ));

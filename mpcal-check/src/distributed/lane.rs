@@ -127,7 +127,9 @@ impl<W: Worker> Lane<W> {
         thread: usize,
         next: &mut Frontier,
     ) -> io::Result<()> {
-        let (width, mut unpacked, mut is_over) = (round.system.width(), Vec::new(), false);
+        let width = round.system.width();
+        let mut unpacked = Vec::new();
+        let mut is_over = false;
         self.expansion.wants_actions = round.graph.is_some_and(|format| format.has_fairness);
         while !is_over {
             let taken = level.lock().take(thread)?;
@@ -168,10 +170,8 @@ impl<W: Worker> Lane<W> {
             return;
         };
         let states = states.iter().copied().zip(keys.iter().copied());
-        let (receiver, format) = (
-            (round.system, &round.sent[0]),
-            (format, round.is_first_level),
-        );
+        let receiver = (round.system, &round.sent[0]);
+        let format = (format, round.is_first_level);
         tally.sent_bytes += graph.push(receiver, format, states, &self.expansion, &self.worker);
     }
 }
@@ -209,7 +209,8 @@ impl Router {
         view @ ExpansionView { expansion, deltas }: ExpansionView<'_>,
         next: &mut Frontier,
     ) -> io::Result<()> {
-        let (system, steps) = (round.system, expansion.steps.as_slice());
+        let system = round.system;
+        let steps = expansion.steps.as_slice();
         self.keys.clone_from(&expansion.keys);
         if system.has_local_keys() {
             let hash = |at, id| system.component_hash(at, id);
@@ -230,10 +231,8 @@ impl Router {
         let mut own_count = 0;
         for n in 0..self.candidates.len() {
             let at = self.candidates[n] as usize;
-            let (state, from) = (
-                states[steps[at].from as usize],
-                self.keys[steps[at].from as usize],
-            );
+            let state = states[steps[at].from as usize];
+            let from = self.keys[steps[at].from as usize];
             let changes = deltas.changes(steps[at].delta);
             let entry = VisitedEntry::new(
                 self.successor_key(system, states, deltas, steps[at]),
@@ -268,7 +267,8 @@ impl Router {
         deltas: &DeltaTable,
         step: CompactTransition,
     ) -> Fingerprint {
-        let (state, from) = (states[step.from as usize], self.keys[step.from as usize]);
+        let state = states[step.from as usize];
+        let from = self.keys[step.from as usize];
         if !system.has_local_keys() {
             return from.changed(deltas.fingerprint_delta(step.delta));
         }
@@ -293,10 +293,8 @@ impl Router {
         self.graph.targets.clear();
         self.graph.successors.clear();
         for step in expansion.steps.as_slice() {
-            let (key, start) = (
-                self.successor_key(system, states, deltas, *step),
-                self.graph.successors.len(),
-            );
+            let key = self.successor_key(system, states, deltas, *step);
+            let start = self.graph.successors.len();
             self.graph.targets.push(key);
             if format.keeps_successors {
                 self.graph
@@ -331,7 +329,8 @@ impl Router {
 
     /// Sets `candidates` to the transitions that lead neither back to their state nor to a recent successor.
     fn drop_recent(&mut self, ExpansionView { expansion, deltas }: ExpansionView<'_>) {
-        let (steps, recent) = (expansion.steps.as_slice(), &mut self.recent[..RECENT]);
+        let steps = expansion.steps.as_slice();
+        let recent = &mut self.recent[..RECENT];
         steps.iter().for_each(|step| deltas.prefetch(step.delta));
         self.entries.resize(steps.len(), VisitedEntry::default());
         self.flags.resize(steps.len(), false);
@@ -363,7 +362,8 @@ impl Router {
         self.candidates.clear();
         self.candidates.extend(0..self.entries.len() as u32);
         visited.add(&self.entries, &mut self.candidates, &mut self.scratch);
-        let (mut new, has_entries) = (self.candidates.iter().peekable(), !self.entries.is_empty());
+        let mut new = self.candidates.iter().peekable();
+        let has_entries = !self.entries.is_empty();
         self.rows.clear();
         let is_wanted = |at| !has_entries || new.next_if(|new| **new == at).is_some();
         let count = dictionary.read_states(system, rows, is_wanted, &mut self.rows)?;

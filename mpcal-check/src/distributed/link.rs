@@ -43,7 +43,8 @@ pub(super) struct Health {
 impl Health {
     /// Creates the record for links that the calling thread waits for.
     pub(super) fn new() -> Arc<Self> {
-        let (sent_bytes, open_count) = (AtomicU64::new(0), AtomicUsize::new(0));
+        let sent_bytes = AtomicU64::new(0);
+        let open_count = AtomicUsize::new(0);
         Arc::new(Self {
             loss: OnceLock::new(),
             sent_bytes,

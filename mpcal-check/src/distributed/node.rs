@@ -108,7 +108,8 @@ where
         exchange: &'n mut Exchange,
         on_progress: &'n (dyn Fn(Progress) + Sync),
     ) -> Result<Self, Error> {
-        let (width, count) = (system.width(), exchange.process_count());
+        let width = system.width();
+        let count = exchange.process_count();
         let lane = |_| {
             system
                 .worker()
@@ -157,7 +158,8 @@ where
         if let Some(monitor) =
             liveness.filter(|_| !self.options.keep.as_ref().is_some_and(|keep| keep.resume))
         {
-            let (recorder, keeps_successors) = (monitor.recorder(), monitor.keeps_successors());
+            let recorder = monitor.recorder();
+            let keeps_successors = monitor.keeps_successors();
             self.graph_format = Some(EdgeFormat {
                 has_fairness: recorder.wants_actions(),
                 keeps_successors,
@@ -185,13 +187,15 @@ where
             visited_bytes,
             ..
         } = self.summarize()?;
-        let (process_count, round_count) = (self.exchange.process_count(), self.exchange.round);
+        let process_count = self.exchange.process_count();
+        let round_count = self.exchange.round;
         self.exchange.close();
         if self.exchange.process != 0 {
             return Ok(None);
         }
-        let (generated, distinct, depth) =
-            (counts.generated, counts.distinct(), self.position.depth);
+        let generated = counts.generated;
+        let distinct = counts.distinct();
+        let depth = self.position.depth;
         let unkept = self.unsaved.take();
         let mut result = SearchResult {
             generated,
@@ -308,7 +312,9 @@ where
 
     /// Sends the initial states to their owners, in as many rounds as that takes. The last round stays open.
     fn list_initial(&mut self) -> Result<Option<Ending>, Error> {
-        let (system, mut end, mut outcome) = (self.system, Instant::now() + ROUND_TIME, Ok(None));
+        let system = self.system;
+        let mut end = Instant::now() + ROUND_TIME;
+        let mut outcome = Ok(None);
         let listed = system.each_initial(&mut |state| {
             let (round, lanes, ..) = self.begin_round(end);
             let lane = &mut lanes[0];
@@ -468,7 +474,8 @@ where
             .max(self.total.counts.distinct().saturating_sub(before));
         self.receive(packets)?;
         self.report_progress();
-        let (is_level_done, stop) = (self.total.left == 0, self.total.stop.take());
+        let is_level_done = self.total.left == 0;
+        let stop = self.total.stop.take();
         self.position.has_admitted |= self.total.has_admitted;
         if is_level_done {
             self.position.depth += u64::from(std::mem::take(&mut self.position.has_admitted));
@@ -522,8 +529,11 @@ where
         }
         self.sent.iter_mut().for_each(SentValues::trim);
         self.record(packets.extract_if(.., |packet| packet.kind == Kind::Graph))?;
-        let (system, visited, dictionaries) = (self.system, &self.visited, &self.dictionaries);
-        let (width, cursor) = (system.width().max(1), AtomicUsize::new(0));
+        let system = self.system;
+        let visited = &self.visited;
+        let dictionaries = &self.dictionaries;
+        let width = system.width().max(1);
+        let cursor = AtomicUsize::new(0);
         let thread_count = packets
             .iter()
             .map(|packet| packet.body.0.len())
@@ -646,7 +656,8 @@ where
             sent_bytes: self.exchange.sent_bytes(),
             visited_bytes: self.visited.bytes(),
         };
-        let (all, mut total) = (self.exchange.gather(&own)?, Summary::default());
+        let all = self.exchange.gather(&own)?;
+        let mut total = Summary::default();
         for (process, summary) in all.iter().enumerate() {
             self.system
                 .merge_findings(&summary.findings)

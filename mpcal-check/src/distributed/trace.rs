@@ -35,10 +35,8 @@ where
     /// Returns the layers from the violation back to the initial states. All processes must call this.
     pub(super) fn ancestors(&mut self, violation: &Violation) -> Result<Vec<Layer>, Error> {
         let last = VisitedEntry(violation.entry);
-        let (mut layers, mut ranges) = (
-            Vec::new(),
-            BTreeSet::from([(last.high_bits(), last.high_bits())]),
-        );
+        let mut layers = Vec::new();
+        let mut ranges = BTreeSet::from([(last.high_bits(), last.high_bits())]);
         for _ in 0..self.position.level.max(1) {
             let mut own = Vec::new();
             for range in ranges {
@@ -89,18 +87,14 @@ where
             other => return Err(other.err().unwrap_or(search::Error::Lost).into()),
         };
         // A failure can refer to a step, so this process finds it again with its own ids.
-        let (last, worker) = (
-            steps.last().map_or(&first, |(_, state)| state),
-            &mut self.lanes[0].worker,
-        );
-        let (checked, mut successors) = (
-            if self.position.level == 0 {
-                worker.check_state(last)
-            } else {
-                Ok(())
-            },
-            Vec::new(),
-        );
+        let last = steps.last().map_or(&first, |(_, state)| state);
+        let worker = &mut self.lanes[0].worker;
+        let checked = if self.position.level == 0 {
+            worker.check_state(last)
+        } else {
+            Ok(())
+        };
+        let mut successors = Vec::new();
         let found = checked.and_then(|()| {
             worker.steps(last, &mut |action, next| {
                 successors.push((action, next.to_vec()))
@@ -147,7 +141,9 @@ where
         &mut self,
         mut layers: Vec<Layer>,
     ) -> Result<Option<(Vec<u32>, Vec<(Action, Vec<u32>)>)>, search::Error> {
-        let (system, lane, mut reached) = (self.system, &mut self.lanes[0], Vec::new());
+        let system = self.system;
+        let lane = &mut self.lanes[0];
+        let mut reached = Vec::new();
         let mut initial = layers.pop().unwrap_or_default();
         initial.retain(|entry| entry.parent_range().is_none());
         system.each_initial(&mut |state| {

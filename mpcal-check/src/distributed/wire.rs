@@ -111,7 +111,8 @@ impl Outbox {
         state: &StateVector,
         entry: Option<VisitedEntry>,
     ) -> usize {
-        let (start, mut next) = (self.rows.len(), 0);
+        let start = self.rows.len();
+        let mut next = 0;
         each_difference(&self.last, state, |at| {
             write_varint((1 + at - next) as u32, &mut self.rows);
             write_varint(state[at] ^ self.last[at], &mut self.rows);
@@ -169,7 +170,8 @@ impl SentValues {
         outboxes: impl Iterator<Item = &'o mut Outbox>,
         kind: Kind,
     ) -> Vec<(Kind, Vec<u8>)> {
-        let (mut definitions, mut packets) = (vec![u8::from(self.is_reset)], Vec::new());
+        let mut definitions = vec![u8::from(self.is_reset)];
+        let mut packets = Vec::new();
         for outbox in outboxes {
             outbox.end_batch();
             packets.extend(outbox.batches.drain(..).map(|batch| (kind, batch)));
@@ -209,7 +211,9 @@ impl SentValues {
         {
             return;
         }
-        let (mut parts, mut bytes, mut last) = (Vec::new(), Vec::new(), 0);
+        let mut parts = Vec::new();
+        let mut bytes = Vec::new();
+        let mut last = 0;
         codec.encode(component, id, &mut parts, &mut bytes);
         parts
             .iter()
@@ -250,8 +254,9 @@ impl Dictionary {
         }
         let mut parts = Vec::new();
         while !rest.is_empty() {
-            let (component, id, mut part) =
-                (read_varint(&mut rest)? as usize, read_varint(&mut rest)?, 0);
+            let component = read_varint(&mut rest)? as usize;
+            let id = read_varint(&mut rest)?;
+            let mut part = 0;
             parts.clear();
             for _ in 0..read_varint(&mut rest)? {
                 part ^= read_varint(&mut rest)?;
@@ -278,7 +283,8 @@ impl Dictionary {
     ) -> Option<usize> {
         // `local` is the translation of `translated`, which is the last wanted value of `row`.
         let [mut row, mut translated, mut local] = [(); 3].map(|()| vec![NO_ID; system.width()]);
-        let (mut count, mut is_valid) = (0, true);
+        let mut count = 0;
+        let mut is_valid = true;
         while !rows.is_empty() {
             let mut next = 0;
             while let Some(skipped) = read_varint(&mut rows)?.checked_sub(1) {

@@ -150,10 +150,8 @@ impl<M: Model> Checker<M> {
         predicates: [InfalliblePredicate<M>; N],
         formula: impl Fn([Formula; N]) -> Formula,
     ) -> Self {
-        let (name, numbers) = (
-            Arc::<str>::from(name),
-            std::array::from_fn(|n| self.predicates.len() + n),
-        );
+        let name = Arc::<str>::from(name);
+        let numbers = std::array::from_fn(|n| self.predicates.len() + n);
         let own = name.clone();
         self.predicates.extend(
             predicates.map(|p| -> Predicate<_> { (own.clone(), Box::new(move |v| Ok(p(v)))) }),

@@ -50,10 +50,13 @@ impl<M: Model> Compiled<M> {
         invariants: Vec<Predicate<M::Snapshot>>,
         predicates: Vec<Predicate<M::Snapshot>>,
     ) -> Result<Self, EvalError> {
-        let (constants, tables) = (Arc::new(constants), ComponentInterners::default());
+        let constants = Arc::new(constants);
+        let tables = ComponentInterners::default();
         let components = Components::new(&M::new(&constants)?, &constants, &tables)?;
-        let (width, fairness) = (components.width(), components.fairness());
-        let (invariants, predicates) = (Arc::new(invariants), Arc::new(predicates));
+        let width = components.width();
+        let fairness = components.fairness();
+        let invariants = Arc::new(invariants);
+        let predicates = Arc::new(predicates);
         Ok(Self {
             constants,
             invariants,
@@ -245,7 +248,8 @@ impl SectionRunner for Components {
             failure: None,
             is_done: process.is_done(),
         };
-        let (mut touched, mut path) = (Vec::new(), Vec::new());
+        let mut touched = Vec::new();
+        let mut path = Vec::new();
         loop {
             let outcome = process.explore(&path);
             let section = process.section();

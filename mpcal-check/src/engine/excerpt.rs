@@ -50,7 +50,9 @@ impl fmt::Display for Excerpt {
 
 /// Joins the lines of TLA+ text, without their comments and with single spaces outside strings.
 fn one_line(text: &str) -> String {
-    let (mut joined, mut chars, mut is_in_string) = (String::new(), text.chars().peekable(), false);
+    let mut joined = String::new();
+    let mut chars = text.chars().peekable();
+    let mut is_in_string = false;
     while let Some(mut c) = chars.next() {
         if !is_in_string && c == '\\' && chars.peek() == Some(&'*') {
             c = chars.find(|c| *c == '\n').unwrap_or('\n');

@@ -70,10 +70,8 @@ impl Explanation {
                 .into_iter()
                 .map(|(name, value)| (name.to_string(), value))
                 .collect();
-            let (excerpt, mut values) = (
-                Excerpt::at(sources, location),
-                named(operands, &steps, sources),
-            );
+            let excerpt = Excerpt::at(sources, location);
+            let mut values = named(operands, &steps, sources);
             // A true condition such as `pc[w] = "add"` already shows its operand.
             values.retain(|(name, value)| excerpt.text != format!("{name} = {value}"));
             steps.push(ExplanationStep {

@@ -477,7 +477,8 @@ impl ModelContext {
             StateDelta::new(state, globals.chain([own]).collect())
         };
         let failure = fault.map(|fault| {
-            let (name, label) = (self.name(process), process.label());
+            let name = self.name(process);
+            let label = process.label();
             Failure::Step(format!("{name} at {label}: {}", self.message(&fault)).into())
         });
         (

@@ -240,7 +240,9 @@ impl MemoClient {
         runner: &mut impl SectionRunner,
         steps: &mut TransitionList,
     ) -> Result<StateStatus, Failure> {
-        let (mut n, mut may_end, prepared) = (0, true, self.changed.len());
+        let mut n = 0;
+        let mut may_end = true;
+        let prepared = self.changed.len();
         loop {
             // The fast path handles consecutive processes whose successors are cached inline. The first process that
             // needs more takes the slow path below, and then the loop continues.
@@ -273,7 +275,8 @@ impl MemoClient {
         if !out.wants_actions {
             return;
         }
-        let (from, end) = (out.statuses.len() - 1, out.steps.as_slice().len());
+        let from = out.statuses.len() - 1;
+        let end = out.steps.as_slice().len();
         for n in 0..self.processes.len() {
             let known = match self.successors[n * self.changed.len() + from] {
                 // The remaining processes have no transitions, or have not run because of a failure.

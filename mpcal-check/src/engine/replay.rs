@@ -50,10 +50,8 @@ pub fn replay<M: Model>(constants: M::Constants, behaviour: &str) -> Result<Repl
     let system =
         Compiled::<M>::new(constants, Vec::new(), Vec::new()).map_err(|error| error.to_string())?;
     let mut worker = system.worker().map_err(|error| error.to_string())?;
-    let (initial, labels) = (
-        system.initial().map_err(|error| error.to_string())?,
-        worker.taken(),
-    );
+    let initial = system.initial().map_err(|error| error.to_string())?;
+    let labels = worker.taken();
     let mut states = states(behaviour).into_iter();
     let Some((_, first)) = states.next() else {
         return Err("the behaviour has no state: expected the line `1: initial state`".to_owned());
@@ -80,7 +78,8 @@ pub fn replay<M: Model>(constants: M::Constants, behaviour: &str) -> Result<Repl
                 "state {number}: `{step}` does not name a label of the model"
             ));
         }
-        let (mut next, mut alternatives) = (Vec::new(), BTreeSet::new());
+        let mut next = Vec::new();
+        let mut alternatives = BTreeSet::new();
         for (row, earlier) in &candidates {
             let mut found = Vec::new();
             let failed = worker

@@ -585,7 +585,8 @@ impl Specification {
     /// that state predicates always hold, as in `[](P => []Q)`, and the specification has no fairness condition.
     #[must_use]
     pub fn is_safety_property(&self, name: &str) -> bool {
-        let (program, checks) = (&self.context.program, self.context.program.checks());
+        let program = &self.context.program;
+        let checks = self.context.program.checks();
         let mut conjuncts = checks.liveness.iter().filter(|(own, _)| **own == *name);
         checks.fairness.is_empty()
             && conjuncts.all(|(_, conjunct)| is_safety(program, conjunct, true))
@@ -704,8 +705,9 @@ impl System for Specification {
         &self,
         visit: &mut dyn FnMut(&StateVector) -> ControlFlow<()>,
     ) -> Result<(), EvalError> {
-        let (mut evaluator, mut row, mut count) =
-            (Evaluator::new(self.context.program.clone()), Vec::new(), 0);
+        let mut evaluator = Evaluator::new(self.context.program.clone());
+        let mut row = Vec::new();
+        let mut count = 0;
         evaluator.mute(self.has_started.swap(true, Ordering::Relaxed));
 
         let is_reduced = self.context.marks_excluded || self.context.has_view;

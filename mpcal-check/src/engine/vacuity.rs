@@ -95,7 +95,8 @@ impl Vacuity {
     /// Adds the probes whose events have not occurred.
     pub(crate) fn add_probes(&mut self, probes: &Probes, sources: &Sources) {
         for unreached in probes.unreached() {
-            let (owner, excerpt) = (&unreached.owner, Excerpt::at(sources, unreached.location));
+            let owner = &unreached.owner;
+            let excerpt = Excerpt::at(sources, unreached.location);
             let text = &excerpt.text;
             let (kind, message) = match unreached.kind {
                 ProbeKind::Antecedent => (

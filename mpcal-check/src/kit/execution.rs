@@ -116,15 +116,15 @@ where
             .filter(|(of, _)| *of == n)
             .map(|(_, s)| s.clone())
             .collect();
-        let (sections, recorder, open, id) = (
-            Arc::new(sections),
-            recorder.clone(),
-            open.clone(),
-            id.clone(),
-        );
+        let sections = Arc::new(sections);
+        let recorder = recorder.clone();
+        let open = open.clone();
+        let id = id.clone();
         simulation.node(format!("process {id}"), move || {
-            let (sections, recorder, id, open) =
-                (sections.clone(), recorder.clone(), id.clone(), open.clone());
+            let sections = sections.clone();
+            let recorder = recorder.clone();
+            let id = id.clone();
+            let open = open.clone();
             async move {
                 recorder.lock().restart(n);
                 let resource = open(id.clone())
@@ -137,10 +137,13 @@ where
     for (name, run) in auxiliary_nodes.iter().cloned() {
         simulation.node(name, move || run());
     }
-    let (observed, during, total) = (recorder.clone(), faults.during, case.sections.len());
+    let observed = recorder.clone();
+    let during = faults.during;
+    let total = case.sections.len();
     let run = simulation.run(|_| async move {
         sleep(during + MAX_FAULT_DURATION).await;
-        let (mut quiet, mut clock) = (0, 0);
+        let mut quiet = 0;
+        let mut clock = 0;
         while quiet < QUIESCENCE_SECONDS && !observed.lock().is_over(total) {
             sleep(Duration::from_secs(1)).await;
             let now = observed.lock().clock;
@@ -174,7 +177,8 @@ where
         recorder.lock().begin(n, section);
         let (outcome, result) = output(1);
         let mut node = Node::new();
-        let (id, resource) = (id.clone(), resource.clone());
+        let id = id.clone();
+        let resource = resource.clone();
         node.spawn(SectionArchetype {
             id,
             resource,

@@ -152,10 +152,8 @@ fn write_set(
     lost.iter()
         .try_for_each(|element| writeln!(f, "{path} loses {element}"))?;
     for (old, new) in changed {
-        let (text, indentation) = (
-            old.to_string(),
-            &path[..path.len() - path.trim_start().len()],
-        );
+        let text = old.to_string();
+        let indentation = &path[..path.len() - path.trim_start().len()];
         let more = if text.chars().nth(MAX_FULL_LEN).is_some() {
             "…"
         } else {

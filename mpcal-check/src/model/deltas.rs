@@ -115,7 +115,8 @@ impl DeltaTable {
             self.open = self.shared.add(self.free.end);
             self.catch_up();
         }
-        let (page, at) = (&self.pages[self.open], self.free.start);
+        let page = &self.pages[self.open];
+        let at = self.free.start;
         self.free = at + HEADER_WORDS..self.free.end - changes.len();
         for (word, [component, value]) in page[self.free.end..].iter().zip(changes) {
             word.store(

@@ -107,8 +107,9 @@ impl Expansion {
         add_successors: impl Fn(&mut W, u32, &mut SuccessorList) -> Result<StateStatus, Failure>,
     ) -> ExpansionView<'_> {
         self.clear();
-        let (mut deltas, mut successors, mut changes) =
-            (DeltaTable::default(), SuccessorList::default(), Vec::new());
+        let mut deltas = DeltaTable::default();
+        let mut successors = SuccessorList::default();
+        let mut changes = Vec::new();
         for (from, state) in (0..).zip(states) {
             let key = worker.key(state);
             self.keys.push(key);

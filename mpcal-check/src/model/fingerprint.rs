@@ -127,7 +127,8 @@ pub(crate) fn fingerprints_of(
         .collect();
     (keys[0], changed[0]) = (Fingerprint::of(first), u32::MAX);
     each_difference(rows, others, |at| {
-        let (state, component) = (1 + at / width, at % width);
+        let state = 1 + at / width;
+        let component = at % width;
         let after = hash(component as u32, others[at]);
         let before = std::mem::replace(&mut hashes[component], after);
         keys[state] = keys[state].changed(Fingerprint(after.wrapping_sub(before)));

@@ -204,14 +204,10 @@ where
     let to_error = |error| options.spill_error(error);
     // The visited set gets three quarters of the budget: a state passes through a frontier once, but stays visited
     // forever.
-    let (budget, mut visited) = (
-        MemoryBudget::new(memory / 4, directory),
-        VisitedSet::new(memory / 4 * 3, directory),
-    );
-    let (level, next) = (
-        Frontier::new(system.width(), &budget),
-        Frontier::new(system.width(), &budget),
-    );
+    let budget = MemoryBudget::new(memory / 4, directory);
+    let mut visited = VisitedSet::new(memory / 4 * 3, directory);
+    let level = Frontier::new(system.width(), &budget);
+    let next = Frontier::new(system.width(), &budget);
     let mut frontiers = FrontierPair { level, next };
     let restored = keep
         .as_ref()
@@ -270,7 +266,8 @@ where
         }),
         is_due: AtomicBool::new(false),
     };
-    let (mut depth, mut unkept) = (counts.depth, None);
+    let mut depth = counts.depth;
+    let mut unkept = None;
     let taken = |workers: &[S::Worker]| {
         merge_coverage(
             workers
@@ -512,8 +509,10 @@ where
         worker: &mut S::Worker,
         next: &mut Frontier,
     ) -> io::Result<()> {
-        let (width, mut unpacked) = (self.system.width(), Vec::new());
-        let (mut expansion, mut deduplicator) = (Expansion::default(), Deduplicator::default());
+        let width = self.system.width();
+        let mut unpacked = Vec::new();
+        let mut expansion = Expansion::default();
+        let mut deduplicator = Deduplicator::default();
         let mut recorder = self.recorders.get(thread).map(Mutex::lock);
         expansion.wants_actions = recorder
             .as_ref()
@@ -564,7 +563,8 @@ where
         ),
         next: &mut Frontier,
     ) -> io::Result<usize> {
-        let (start, mut done) = (Instant::now(), 0);
+        let start = Instant::now();
+        let mut done = 0;
         while done < block.len() && !(done > 0 && start.elapsed() > BATCH_TIME && self.is_over()) {
             let timer = self.pace.start();
             let mut states = &block[done..block.len().min(done + timer.len)];
@@ -620,7 +620,8 @@ where
 
     /// Adds the first `len` states of `expansion` and their successors to the search's statistics.
     fn count(&self, len: usize, expansion: &Expansion) {
-        let (mut generated, mut excluded) = (expansion.uncounted, 0);
+        let mut generated = expansion.uncounted;
+        let mut excluded = 0;
         for (status, count) in &expansion.statuses[..len] {
             generated += *count as u64;
             match (status, count) {
@@ -671,7 +672,8 @@ where
                 "cannot write a checkpoint: only an `Interpreted` model can be resumed",
             )),
         };
-        let (now, took) = (self.deadline.elapsed(), self.deadline.elapsed() - start);
+        let now = self.deadline.elapsed();
+        let took = self.deadline.elapsed() - start;
         self.due.store(
             (now + MIN_CHECKPOINT_INTERVAL.max(took * CHECKPOINT_INTERVAL_FACTOR)).as_millis()
                 as u64,
@@ -738,7 +740,8 @@ where
     }
 
     fn counts(&self, depth: u64, left: u64) -> Progress {
-        let (generated, distinct) = (self.generated.load(Ordering::Relaxed), self.distinct());
+        let generated = self.generated.load(Ordering::Relaxed);
+        let distinct = self.distinct();
         Progress {
             phase: Phase::States,
             generated,

@@ -52,7 +52,8 @@ pub(crate) fn depth_first_until<S: System>(
     deadline: &Deadline,
     on_progress: &dyn Fn(Progress),
 ) -> Result<SearchResult, EvalError> {
-    let (worker, seen) = (system.worker()?, HashMap::new());
+    let worker = system.worker()?;
+    let seen = HashMap::new();
     let mut search = DepthFirstSearch {
         worker,
         limits,
@@ -63,7 +64,9 @@ pub(crate) fn depth_first_until<S: System>(
         stack: Vec::new(),
     };
     let reporter = ProgressReporter::new(on_progress, deadline);
-    let (mut depth, mut incomplete, mut failure) = (0, false, None);
+    let mut depth = 0;
+    let mut incomplete = false;
+    let mut failure = None;
     let listed = system.each_initial(&mut |first| {
         if search.generated > 0 && search.is_over(system, deadline) {
             incomplete = true;
@@ -120,7 +123,8 @@ pub(crate) fn depth_first_until<S: System>(
         Err(_) if deadline.is_abandoned(system) => incomplete = true,
         listed => listed?,
     }
-    let (generated, distinct) = (search.generated, search.distinct());
+    let generated = search.generated;
+    let distinct = search.distinct();
     let taken = merge_coverage(std::iter::once(search.worker.taken()));
     Ok(SearchResult {
         generated,
@@ -139,10 +143,8 @@ impl<W: Worker> DepthFirstSearch<W> {
     }
 
     fn progress(&self, elapsed: Duration) -> Progress {
-        let (depth, left) = (
-            self.stack.len() as u64,
-            self.stack.iter().map(|steps| steps.len() as u64).sum(),
-        );
+        let depth = self.stack.len() as u64;
+        let left = self.stack.iter().map(|steps| steps.len() as u64).sum();
         Progress {
             phase: Phase::States,
             generated: self.generated,

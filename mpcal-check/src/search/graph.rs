@@ -71,7 +71,8 @@ pub(crate) fn find_action(
     successor: &StateVector,
     fair: &[u16],
 ) -> Result<Action, Failure> {
-    let (mut all, mut own) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut own = Vec::new();
     worker.steps(state, &mut |action, next| all.push((action, next.to_vec())))?;
     let key = worker.key(successor);
     all.retain(|(action, next)| {
@@ -119,11 +120,9 @@ impl GraphBuilder {
 
     /// Adds the outgoing edges of the state with index `from`, and their targets.
     fn expand(&mut self, worker: &mut impl Worker, from: u32) -> Result<(), Failure> {
-        let (state, mut steps, start) = (
-            self.graph.row(from).to_vec(),
-            Vec::new(),
-            self.graph.edges.len(),
-        );
+        let state = self.graph.row(from).to_vec();
+        let mut steps = Vec::new();
+        let start = self.graph.edges.len();
         if worker.steps(&state, &mut |action, next| {
             steps.push((action, next.to_vec()))
         })? == StateStatus::Excluded
@@ -134,7 +133,8 @@ impl GraphBuilder {
             return Err(too_large());
         }
         for (action, next) in steps {
-            let (to, mut label) = (self.index(worker, &next), EdgeLabel::default());
+            let to = self.index(worker, &next);
+            let mut label = EdgeLabel::default();
             each_difference(self.graph.row(to), &next, |at| {
                 label.patch.push([at as u32, next[at]])
             });
@@ -206,8 +206,9 @@ impl Graph {
             indices: HashMap::default(),
             labels: HashMap::default(),
         };
-        let (mut worker, mut count, mut is_cancelled) =
-            (system.worker().map_err(initial_failure)?, 0_u64, false);
+        let mut worker = system.worker().map_err(initial_failure)?;
+        let mut count = 0_u64;
+        let mut is_cancelled = false;
         let listed = system.each_initial(&mut |state| {
             builder.index(&mut worker, state);
             count += 1;

@@ -80,7 +80,8 @@ impl<W: Worker> InteractiveStepper<W> {
     ///
     /// Returns `Err` if an initial value cannot be evaluated.
     pub fn new<S: System<Worker = W>>(system: &S) -> Result<Self, EvalError> {
-        let (worker, mut choices) = (system.worker()?, Vec::new());
+        let worker = system.worker()?;
+        let mut choices = Vec::new();
         system.each_initial(&mut |state| {
             choices.push((None, state.to_vec()));
             if choices.len() == MAX_INITIAL_CHOICES {

@@ -130,7 +130,8 @@ pub fn violated<S: System>(
 /// Converts `graph` to the form that the checker reads. The states keep their indices.
 fn behaviours_of(system: &impl System, graph: &Graph) -> io::Result<BehaviourGraph> {
     let mut behaviours = BehaviourGraph::new(system.width(), true, None);
-    let (mut recorder, mut changes) = (Recorder::new(&behaviours, true), Vec::new());
+    let mut recorder = Recorder::new(&behaviours, true);
+    let mut changes = Vec::new();
     for state in 0..graph.len() {
         let row = graph.row(state);
         for edge in graph.steps(state) {
@@ -175,9 +176,8 @@ struct LivenessChecker {
 impl LivenessChecker {
     /// Returns `Err` if a property or an assumption is too complex.
     fn new(system: &impl System, properties: &[Property]) -> Result<Self, EvalError> {
-        let (mut formulas, is_step) = (Formulas::new(), |predicate| {
-            system.is_step_predicate(predicate)
-        });
+        let mut formulas = Formulas::new();
+        let is_step = |predicate| system.is_step_predicate(predicate);
         let assumptions =
             formulas.add(&Formula::All(system.temporal_assumptions()), true, &is_step);
         formulas

@@ -169,7 +169,8 @@ impl MemoryWatch {
         self.due
             .store((elapsed + INTERVAL).as_millis() as u64, Ordering::Relaxed);
         let status = read("/proc/self/status");
-        let (left, used) = (room(&status)?, field(&status, "VmRSS:")? << 10);
+        let left = room(&status)?;
+        let used = field(&status, "VmRSS:")? << 10;
         // The tables outside the budget grow by doubling, and a checkpoint makes a copy of the values.
         let reserve =
             MIN_RESERVE + used.saturating_sub(self.budgeted_bytes.load(Ordering::Relaxed)) / 2;

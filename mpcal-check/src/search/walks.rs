@@ -57,13 +57,16 @@ pub(crate) fn random_walks_until<S: System>(
     deadline: &Deadline,
     on_progress: &dyn Fn(Progress),
 ) -> Result<SearchResult, EvalError> {
-    let (mut worker, width, mut initial) = (system.worker()?, system.width().max(1), Vec::new());
+    let mut worker = system.worker()?;
+    let width = system.width().max(1);
+    let mut initial = Vec::new();
     let mut failure = match sample_initial(system, &mut worker, walks.seed, deadline, &mut initial)
     {
         _ if deadline.is_abandoned(system) => None,
         sampled => sampled?,
     };
-    let (mut generated, mut depth) = (u64::from(failure.is_some()), u64::from(failure.is_some()));
+    let mut generated = u64::from(failure.is_some());
+    let mut depth = u64::from(failure.is_some());
     let reporter = ProgressReporter::new(on_progress, deadline);
     let count = if initial.is_empty() || failure.is_some() {
         0
@@ -113,7 +116,9 @@ fn sample_initial<S: System>(
     deadline: &Deadline,
     sample: &mut Vec<u32>,
 ) -> Result<Option<Counterexample>, EvalError> {
-    let (mut rng, mut count, mut invalid) = (Rng::with_seed(!seed), 0_usize, None);
+    let mut rng = Rng::with_seed(!seed);
+    let mut count = 0_usize;
+    let mut invalid = None;
     system.each_initial(&mut |state| {
         count += 1;
         if sample.len() < MAX_SAMPLE_IDS {
@@ -148,10 +153,13 @@ fn take_walk(
     deadline: &Deadline,
     rng: &mut Rng,
 ) -> (Option<Counterexample>, u64) {
-    let (mut at, mut steps, mut seen) = (first.to_vec(), Vec::<(Action, Vec<u32>)>::new(), 1);
+    let mut at = first.to_vec();
+    let mut steps = Vec::<(Action, Vec<u32>)>::new();
+    let mut seen = 1;
     loop {
         // Reservoir sampling: the n-th successor replaces the current choice with probability 1/n.
-        let (mut count, mut next) = (0, None);
+        let mut count = 0;
+        let mut next = None;
         let status = worker.steps(&at, &mut |action, row| {
             count += 1;
             if rng.usize(..count) == 0 {

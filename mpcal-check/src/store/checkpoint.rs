@@ -265,7 +265,8 @@ impl BlockReader {
     /// Reads the next length-prefixed block of bytes from the checkpoint file. Fails if the block is truncated or its
     /// checksum is wrong.
     pub(crate) fn block(&mut self) -> io::Result<Vec<u8>> {
-        let (mut length, mut hash) = ([0; 8], [0; 8]);
+        let mut length = [0; 8];
+        let mut hash = [0; 8];
         self.left = self.left.checked_sub(16).ok_or_else(corrupt)?;
         self.file.read_exact(&mut length)?;
         self.file.read_exact(&mut hash)?;
@@ -307,15 +308,12 @@ mod tests {
     #[test]
     fn a_failed_save_leaves_only_the_earlier_checkpoint() {
         let directory = tempfile::tempdir().unwrap();
-        let (file, budget) = (
-            directory.path().join("checkpoint"),
-            MemoryBudget::new(u64::MAX, directory.path()),
-        );
-        let (mut level, mut next) = (Frontier::new(1, &budget), Frontier::new(1, &budget));
-        let (counts, visited) = (
-            SearchCounters::default(),
-            VisitedSet::new(u64::MAX, directory.path()),
-        );
+        let file = directory.path().join("checkpoint");
+        let budget = MemoryBudget::new(u64::MAX, directory.path());
+        let mut level = Frontier::new(1, &budget);
+        let mut next = Frontier::new(1, &budget);
+        let counts = SearchCounters::default();
+        let visited = VisitedSet::new(u64::MAX, directory.path());
         std::fs::write(&file, "earlier").unwrap();
         let graph: GraphWriter<'_> = &write_to_full_disk;
         let values = Values {

@@ -42,7 +42,8 @@ impl Deduplicator {
         visited: &VisitedSet,
         next: &mut Frontier,
     ) -> io::Result<()> {
-        let (steps, deltas) = (expanded.expansion.steps.as_slice(), expanded.deltas);
+        let steps = expanded.expansion.steps.as_slice();
+        let deltas = expanded.deltas;
         let steps = &steps[..steps.partition_point(|step| (step.from as usize) < states.len())];
         self.prefilter(steps, expanded);
         visited.add(&self.successors, &mut self.candidates, &mut self.scratch);
@@ -77,7 +78,8 @@ impl Deduplicator {
             .min(RECENT)
             - 1;
         self.recent.resize(mask + 1, VisitedEntry::default());
-        let (keys, recent) = (&expansion.keys[..], &mut self.recent[..=mask]);
+        let keys = &expansion.keys[..];
+        let recent = &mut self.recent[..=mask];
         steps.iter().for_each(|step| deltas.prefetch(step.delta));
         self.successors.resize(steps.len(), VisitedEntry::default());
         self.may_be_new.resize(steps.len(), false);

@@ -177,7 +177,8 @@ impl Frontier {
 
     /// Stores `block` in memory if the budget allows it, and otherwise in the spill file.
     fn store(&mut self, block: PackedStates) -> io::Result<()> {
-        let (len, states) = (block.bytes.len(), block.states);
+        let len = block.bytes.len();
+        let states = block.states;
         let block = if self.budget.used_bytes.fetch_add(len, Ordering::Relaxed) + len
             <= self.budget.max_bytes
         {
@@ -295,7 +296,8 @@ impl PackedStates {
     /// Compresses the states in `rows`, which holds `width` ids per state. Each state is encoded as its difference from
     /// the one before. `rows` must therefore begin with an extra all-zero state, which is not stored.
     pub(crate) fn new(rows: &[u32], width: usize) -> Self {
-        let (states, mut next) = (&rows[width..], 0);
+        let states = &rows[width..];
+        let mut next = 0;
         let mut bytes = Vec::with_capacity(2 * states.len());
         each_difference(rows, states, |at| {
             write_varint((at - next) as u32, &mut bytes);
@@ -313,7 +315,8 @@ impl PackedStates {
     pub(crate) fn unpack(&self, width: usize, states: &mut Vec<u32>) -> Option<()> {
         states.clear();
         states.resize(self.states * width, 0);
-        let (mut rest, mut next) = (&self.bytes[..], 0_usize);
+        let mut rest = &self.bytes[..];
+        let mut next = 0_usize;
         while !rest.is_empty() {
             let at = next.checked_add(read_varint(&mut rest)? as usize)?;
             *states.get_mut(at)? = read_varint(&mut rest)?;
@@ -343,7 +346,8 @@ pub(crate) fn write_varint(mut number: u32, out: &mut Vec<u8>) {
 /// Reads a varint that [`write_varint`] wrote. Returns `None` if the input ends early or the varint is too long.
 #[inline(always)]
 pub(crate) fn read_varint(bytes: &mut &[u8]) -> Option<u32> {
-    let (mut number, mut shift) = (0, 0);
+    let mut number = 0;
+    let mut shift = 0;
     loop {
         let (byte, rest) = bytes.split_first()?;
         *bytes = rest;

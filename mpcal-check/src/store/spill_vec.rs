@@ -85,11 +85,9 @@ mod tests {
     fn a_spilled_vector_behaves_like_a_vector() {
         let directory = tempfile::tempdir().unwrap();
         let store = BlobStore::new(8 * CHUNK as u64, directory.path());
-        let (mut spilled, mut plain, mut random) = (
-            SpillVec::new(&store),
-            Vec::new(),
-            fastrand::Rng::with_seed(1),
-        );
+        let mut spilled = SpillVec::new(&store);
+        let mut plain = Vec::new();
+        let mut random = fastrand::Rng::with_seed(1);
         for round in 0..20 {
             for n in 0..random.u32(..4 * CHUNK as u32) {
                 spilled.push([round, n]).unwrap();

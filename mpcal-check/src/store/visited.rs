@@ -83,10 +83,8 @@ impl VisitedEntry {
     /// Returns the inclusive range in which the parent's [`high_bits`](Self::high_bits) lie, or `None` for an initial
     /// state. It is a range because the entry stores only part of the parent's fingerprint.
     pub(crate) fn parent_range(self) -> Option<(u64, u64)> {
-        let (from, known) = (
-            (self.0 as u64) << (u64::BITS - PAYLOAD_BITS),
-            u64::MAX << (u64::BITS - PAYLOAD_BITS + FLAG_BITS),
-        );
+        let from = (self.0 as u64) << (u64::BITS - PAYLOAD_BITS);
+        let known = u64::MAX << (u64::BITS - PAYLOAD_BITS + FLAG_BITS);
         (from & known != 0).then_some((from & known, from | !known))
     }
 }
@@ -132,11 +130,9 @@ const PREFETCH_BATCH: usize = 128;
 impl VisitedSet {
     /// Creates an empty set that may use `max_bytes` of memory and spills to files in `directory`.
     pub(crate) fn new(max_bytes: u64, directory: &Path) -> Self {
-        let (used_bytes, max_bytes, directory) = (
-            AtomicU64::new(0),
-            max_bytes.max(MIN_BYTES),
-            directory.to_owned(),
-        );
+        let used_bytes = AtomicU64::new(0);
+        let max_bytes = max_bytes.max(MIN_BYTES);
+        let directory = directory.to_owned();
         Self {
             shards: Default::default(),
             shard_bytes: AtomicUsize::new(0),
@@ -223,7 +219,8 @@ impl VisitedSet {
     /// If the memory budget allows, all other shards will grow to the same size on their next insertion. The
     /// shards then grow in parallel: other threads grow them instead of just waiting for this shard's lock.
     fn reserve(&self, Shard { states, .. }: &mut Shard, more: usize) -> usize {
-        let (before, needed) = (states.bytes(), states.bytes_for(more));
+        let before = states.bytes();
+        let needed = states.bytes_for(more);
         if needed > before && (needed * SHARDS) as u64 <= self.spill_threshold() {
             self.shard_bytes.fetch_max(needed, Ordering::Relaxed);
         }
@@ -405,8 +402,9 @@ impl VisitedSet {
             .filter(|entry| entry.is_same_state(VisitedEntry::new(state, None)));
         // A depth-first search, in which each open entry has the length of the path that it continues.
         let mut open: Vec<_> = last.map(|entry| (0, entry)).collect();
-        let (mut path, mut on_path, mut paths) =
-            (Vec::<VisitedEntry>::new(), HashSet::new(), Vec::new());
+        let mut path = Vec::<VisitedEntry>::new();
+        let mut on_path = HashSet::new();
+        let mut paths = Vec::new();
         while let Some((length, entry)) = open.pop().filter(|_| paths.len() < MAX_PATHS) {
             path.drain(length..)
                 .for_each(|left| _ = on_path.remove(&(left.0 >> PAYLOAD_BITS)));

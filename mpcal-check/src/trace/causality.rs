@@ -37,11 +37,13 @@ impl<'m> Causality<'m> {
         logs: &Logs<'_>,
         open: &[bool],
     ) -> Self {
-        let (mut messages, mut replicas, mut times) =
-            (Messages::new(model), Replicas::default(), Vec::new());
+        let mut messages = Messages::new(model);
+        let mut replicas = Replicas::default();
+        let mut times = Vec::new();
         for n in 0..logs.steps.len() {
             for (at, step) in logs.of(n).iter().enumerate() {
-                let (event, causes) = (Event::new(n, at), step.causes());
+                let event = Event::new(n, at);
+                let causes = step.causes();
                 for (position, access) in (0..).zip(step.accesses()) {
                     let Some(location) = model
                         .mapped(n, &access)

@@ -65,7 +65,8 @@ fn unsent_message(
     messages: &Messages<'_>,
     initial: &[TraceState],
 ) -> Option<Contradiction> {
-    let (program, empty) = (model.program(), Value::Seq(Seq::new()));
+    let program = model.program();
+    let empty = Value::Seq(Seq::new());
     let has_all_sends = |at: u16| {
         program.is_network(at)
             && (0..logs.steps.len())
@@ -118,15 +119,15 @@ fn replay(
     n: usize,
     mut states: Vec<Isolated>,
 ) -> Option<Contradiction> {
-    let (program, first) = (model.program(), states.first()?.clone());
+    let program = model.program();
+    let first = states.first()?.clone();
     // The states before each of the steps that a crash may undo, and the latest restart that lost local variables.
-    let (mut crash_points, mut restart) = (VecDeque::<(usize, Vec<Isolated>)>::new(), None);
+    let mut crash_points = VecDeque::<(usize, Vec<Isolated>)>::new();
+    let mut restart = None;
     for (at, step) in logs.of(n).iter().enumerate() {
         if step.starts_again {
-            let (fitting, last) = (
-                crashes.crash_points(n, at),
-                crash_points.back().map(|(point, _)| *point),
-            );
+            let fitting = crashes.crash_points(n, at);
+            let last = crash_points.back().map(|(point, _)| *point);
             crash_points.push_back((at, std::mem::take(&mut states)));
             let is_likely = |point: &usize| {
                 fitting.is_empty() || fitting.contains(point) || Some(*point) >= last
@@ -144,7 +145,8 @@ fn replay(
                 .join("`, `");
             restart = (step.forgets && !lost.is_empty()).then_some((at, lost));
         }
-        let (accesses, mut next) = (step.accesses(), Vec::new());
+        let accesses = step.accesses();
+        let mut next = Vec::new();
         for state in states.iter().filter(|state| state.label() == &*step.label) {
             let IsolatedStep::Decided(after) = program.run_isolated(state, &accesses) else {
                 return None;

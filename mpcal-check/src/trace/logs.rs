@@ -30,9 +30,11 @@ pub(super) struct Logs<'m> {
 impl<'m> Logs<'m> {
     /// Arranges the steps of `recording`. Fails if it names a process or a parameter that `model` does not have.
     pub(super) fn new(model: &Interpreted, recording: &'m Recording) -> Result<Self, String> {
-        let (count, indices) = (model.process_count(), model.process_indices());
-        let (mut steps, mut was_killed, mut positions) =
-            (vec![None; count], vec![false; count], vec![0; count]);
+        let count = model.process_count();
+        let indices = model.process_indices();
+        let mut steps = vec![None; count];
+        let mut was_killed = vec![false; count];
+        let mut positions = vec![0; count];
         for (
             at,
             ProcessLog {

@@ -181,7 +181,8 @@ impl<'m> Messages<'m> {
         let mut order: Vec<_> = (0..self.receives.len()).collect();
         order.sort_by_key(|at| self.receives[*at].transfer.time);
         self.read_counts = vec![0; self.sends.len()];
-        let (mut dependencies, mut has_whole) = (Vec::new(), false);
+        let mut dependencies = Vec::new();
+        let mut has_whole = false;
         let mut last_sends: Vec<Option<Event>> = vec![None; self.locations.len()];
         let is_network: Vec<_> = (0..self.mappings.len())
             .map(|at| self.model.program().is_network(at as u16))
@@ -211,7 +212,8 @@ impl<'m> Messages<'m> {
                 self.unsent.push(at);
             }
             let Some(source) = source else { continue };
-            let (send, location) = (self.sends[source].step, transfer.location as usize);
+            let send = self.sends[source].step;
+            let location = transfer.location as usize;
             let mut depend = |event: Event, after: Event, is_preference| {
                 dependencies.extend((event.lane() != after.lane()).then_some(Dependency {
                     event,

@@ -114,7 +114,8 @@ impl Step {
     /// Creates a step from data that does not come from a step log, such as an operation in a client history.
     #[must_use]
     pub fn new(label: &str, called: Option<i64>, time: i64, accesses: &[Access]) -> Self {
-        let (mut bytes, mut parameters) = (Vec::new(), Vec::<(Arc<str>, Parameter)>::new());
+        let mut bytes = Vec::new();
+        let mut parameters = Vec::<(Arc<str>, Parameter)>::new();
         let mut put = |value: &dyn Fn(Vec<u8>) -> postcard::Result<Vec<u8>>| {
             // Writing to a `Vec` cannot fail.
             bytes = value(std::mem::take(&mut bytes)).unwrap_or_default();
@@ -194,14 +195,16 @@ impl Recording {
     pub fn from_readers(
         files: impl Iterator<Item = (impl Display, impl Read)>,
     ) -> Result<Self, String> {
-        let (mut incarnations, mut refusals) = (Vec::new(), Vec::new());
+        let mut incarnations = Vec::new();
+        let mut refusals = Vec::new();
         for (name, reader) in files {
             let file = read(reader).map_err(|reason| format!("{name}: {reason}"))?;
             incarnations.extend(file.processes);
             refusals.extend(file.refusals);
         }
         incarnations.sort_by_key(|incarnation| incarnation.steps.first().map(|step| step.time));
-        let (mut processes, mut indices) = (Vec::<ProcessLog>::new(), HashMap::new());
+        let mut processes = Vec::<ProcessLog>::new();
+        let mut indices = HashMap::new();
         for mut incarnation in incarnations {
             let at = *indices
                 .entry((incarnation.archetype.clone(), incarnation.id.clone()))
@@ -235,7 +238,9 @@ impl Recording {
 
     /// Returns the merges and the digests of CRDT replicas in the log files of these steps.
     pub(super) fn replica_events(&self) -> (Vec<Merge>, Vec<Digest>) {
-        let (mut seen, mut merges, mut digests) = (HashSet::new(), Vec::new(), Vec::new());
+        let mut seen = HashSet::new();
+        let mut merges = Vec::new();
+        let mut digests = Vec::new();
         for Step { file, .. } in self.processes.iter().flat_map(|process| &process.steps) {
             if file.merges.len() + file.digests.len() > 0 && seen.insert(Arc::as_ptr(file)) {
                 merges.extend(&file.merges);
@@ -281,14 +286,17 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
             false => "not a step log".to_owned(),
         });
     }
-    let (mut frames, mut frame) = (
-        Frames::new(head, file).map_err(|e| e.to_string())?,
-        Vec::new(),
-    );
-    let (mut names, mut parameters) = (Vec::<Arc<str>>::new(), Vec::new());
-    let (mut processes, mut steps, mut refused, mut time) =
-        (Vec::new(), Vec::new(), Vec::new(), 0i64);
-    let (mut are_durable, mut merges, mut digests) = (Vec::new(), Vec::new(), Vec::new());
+    let mut frames = Frames::new(head, file).map_err(|e| e.to_string())?;
+    let mut frame = Vec::new();
+    let mut names = Vec::<Arc<str>>::new();
+    let mut parameters = Vec::new();
+    let mut processes = Vec::new();
+    let mut steps = Vec::new();
+    let mut refused = Vec::new();
+    let mut time = 0i64;
+    let mut are_durable = Vec::new();
+    let mut merges = Vec::new();
+    let mut digests = Vec::new();
     let mut causes = Box::<[u8]>::default();
     // For each process, the indices in `refused` of the attempts that were blocked since its last step.
     let mut since: HashMap<u32, Vec<usize>> = HashMap::new();
@@ -395,7 +403,8 @@ fn read(mut file: impl Read) -> Result<Recording, String> {
     let mut refusals = Vec::new();
     for ((process, label, time, contents), times) in refused {
         let ProcessLog { archetype, id, .. } = processes.get(process as usize).ok_or(DANGLING)?;
-        let (archetype, id) = (archetype.clone(), id.clone());
+        let archetype = archetype.clone();
+        let id = id.clone();
         refusals.push(BlockedStep {
             archetype,
             id,
@@ -443,7 +452,8 @@ struct Frames<R: Read> {
 impl<R: Read> Frames<R> {
     /// Creates a reader for `file`, from which `head` has been read.
     fn new(head: Vec<u8>, mut file: R) -> io::Result<Self> {
-        let (mut region, mut start) = (head, Vec::new());
+        let mut region = head;
+        let mut start = Vec::new();
         file.by_ref()
             .take(tail::PREFIX.len() as u64)
             .read_to_end(&mut start)?;

@@ -401,10 +401,8 @@ impl MergeReplay {
         for version in [version.saturating_sub(1), version] {
             self.note_length(replicas, replica, version, state);
         }
-        let (peer_location, length) = (
-            &replicas.all[from?.0].location,
-            self.lengths.get(&from?).copied(),
-        );
+        let peer_location = &replicas.all[from?.0].location;
+        let length = self.lengths.get(&from?).copied();
         let position = match value_in(&state.globals, peer_location)? {
             Value::Seq(history) => Some(length.unwrap_or(history.len())),
             _ => None,

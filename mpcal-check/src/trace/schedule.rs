@@ -111,7 +111,8 @@ impl Sort<'_> {
 
     /// Counts the unmet dependencies of a new head, and adds it to `heads`.
     fn admit_head(&mut self, lane: usize) {
-        let (head, mut unmet) = (self.head(lane), [0; 2]);
+        let head = self.head(lane);
+        let mut unmet = [0; 2];
         for own in take_while(&mut self.lanes[lane].dependencies, |own| own.event == head) {
             unmet[usize::from(own.is_preference)] +=
                 usize::from(self.head(own.after.lane()) <= own.after);

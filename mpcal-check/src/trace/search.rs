@@ -139,7 +139,8 @@ impl<'m> Problem<'m> {
         recording: &'m Recording,
         open: Vec<bool>,
     ) -> Result<Self, String> {
-        let (logs, initial) = (Logs::new(model, recording)?, model.initial_trace_states()?);
+        let logs = Logs::new(model, recording)?;
+        let initial = model.initial_trace_states()?;
         let causality = Causality::new(model, recording, &logs, &open);
         let plain = |n| model.program().plain_globals(model.process(n));
         let reads_open = (0..logs.steps.len())
@@ -376,7 +377,9 @@ impl<'m> TraceSearch<'m> {
             };
             if self.nodes[at].taken == self.logs.len {
                 let (behaviour, origins) = self.behaviour(at);
-                let (steps, others, undone) = (self.logs.len, path.unrecorded_count, path.undone);
+                let steps = self.logs.len;
+                let others = path.unrecorded_count;
+                let undone = path.undone;
                 let verdict = match &path.violation {
                     Some(violation) => Verdict::Wrong {
                         steps: violation.0,
@@ -405,11 +408,9 @@ impl<'m> TraceSearch<'m> {
             }
             if self.work >= reported + 1_000 {
                 reported = self.work;
-                let (explained, all, states) = (
-                    self.nodes[self.furthest].taken,
-                    self.logs.len,
-                    self.nodes.len(),
-                );
+                let explained = self.nodes[self.furthest].taken;
+                let all = self.logs.len;
+                let states = self.nodes.len();
                 on_progress(Progress {
                     explained,
                     all,
@@ -498,7 +499,8 @@ impl<'m> TraceSearch<'m> {
             && !self.logs.has_calls
             && is_recorded(&candidate)
             && !states.is_empty();
-        let (candidates, listed) = (&mut contents.candidates, contents.listed_count);
+        let candidates = &mut contents.candidates;
+        let listed = contents.listed_count;
         let next = (n + 1..listed).find(|n| !is_taken || !is_recorded(&candidates[*n]));
         if next.unwrap_or(listed) > n + 1 {
             self.has_skipped.set(true);
@@ -601,7 +603,8 @@ impl<'m> TraceSearch<'m> {
         let Some(key) = self.new_key(&state, &cut) else {
             return;
         };
-        let (at, taken) = (self.nodes.len(), cut.step_count);
+        let at = self.nodes.len();
+        let taken = cut.step_count;
         if path.violation.is_none() {
             path.violation = self
                 .model
@@ -623,7 +626,8 @@ impl<'m> TraceSearch<'m> {
         if Some(progress(taken, &path)) > furthest {
             (self.furthest, self.work_at_progress) = (at, self.work);
         }
-        let (candidates, same_key) = (self.candidates(&state, &cut), self.seen.insert(key, at));
+        let candidates = self.candidates(&state, &cut);
+        let same_key = self.seen.insert(key, at);
         let listed_count = candidates.len();
         let contents = Some(Box::new(NodeContents {
             state,

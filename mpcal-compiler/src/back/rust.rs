@@ -385,7 +385,8 @@ impl Emitter<'_> {
                 quote!((#(#items,)*))
             }
             Type::Function(k, v) => {
-                let (k, v) = (self.rust_type(k), self.rust_type(v));
+                let k = self.rust_type(k);
+                let v = self.rust_type(v);
                 quote!(rt::Function<#k, #v>)
             }
             Type::Record(id) => {

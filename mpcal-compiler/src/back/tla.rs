@@ -209,7 +209,8 @@ impl<'l> Translator<'l> {
             .processes
             .iter()
             .any(|p| matches!(p.selves, Initial::None));
-        let (mut variables, mut variable_names) = (HashMap::new(), Vec::new());
+        let mut variables = HashMap::new();
+        let mut variable_names = Vec::new();
         let mut add = |list: &[VariableId], of, variable_names: &mut Vec<Symbol>| {
             for v in list {
                 let name = lowered

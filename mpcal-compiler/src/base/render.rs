@@ -85,6 +85,7 @@ fn snippet(sources: &Sources, span: Span) -> Snippet<'_, Annotation<'_>> {
 fn range(sources: &Sources, span: Span) -> Range<usize> {
     let source = sources.file(span);
     let span = source.origin(span);
-    let (part, range) = (source.part(span.start).bytes, source.range(span));
+    let part = source.part(span.start).bytes;
+    let range = source.range(span);
     range.start - part.start..range.end.min(part.end) - part.start
 }

@@ -195,7 +195,8 @@ impl Source {
             }
             at
         };
-        let (start, end) = (floor(span.start), floor(span.end));
+        let start = floor(span.start);
+        let end = floor(span.end);
         start..end.max(start)
     }
 
@@ -278,7 +279,8 @@ impl Source {
                 .get(line)
                 .map_or(self.text.len(), |start| *start as usize)
         };
-        let (line, end) = (self.line_index(at), self.text.len());
+        let line = self.line_index(at);
+        let end = self.text.len();
         let (bytes, first_line) = match self.generated {
             None => (0..end, Some(1)),
             Some(GeneratedLines { first, .. }) if line < first => (0..start(first), Some(1)),
@@ -305,7 +307,8 @@ impl Source {
             .zip(&old)
             .take_while(|(new, old)| new == old)
             .count();
-        let (new, old) = (&new[first..], &old[first..]);
+        let new = &new[first..];
+        let old = &old[first..];
         let shared = new
             .iter()
             .rev()
@@ -369,7 +372,8 @@ impl Source {
 
 /// Expands the tabs in `text`, which starts at `column` (counted from 0), with a tab stop every 8 columns.
 fn expand_tabs(text: &str, column: usize) -> String {
-    let (mut out, mut column) = (String::new(), column);
+    let mut out = String::new();
+    let mut column = column;
     for c in text.chars() {
         let width = if c == '\t' { 8 - column % 8 } else { 1 };
         column += width;

@@ -132,7 +132,8 @@ pub(super) fn of_name(old: &Model, new: &Model, span: Span) -> Option<Finding> {
 }
 
 fn of_handshake(name: &str, message: String, version: Version, span: Span) -> Finding {
-    let (subject, path) = (name.to_owned(), name.to_owned());
+    let subject = name.to_owned();
+    let path = name.to_owned();
     Finding {
         area: Area::Wire,
         impact: Impact::Breaking,
@@ -166,7 +167,8 @@ pub(super) fn of_added(new: &Item) -> Finding {
 
 /// Explains an item that only the old version has. `added` are the items that only the version `model` has.
 pub(super) fn of_removed(old: &Item, added: &[&Item], model: &Model) -> Finding {
-    let (name, own) = (&old.name, old.name.rsplit('.').next().unwrap_or_default());
+    let name = &old.name;
+    let own = old.name.rsplit('.').next().unwrap_or_default();
     let hashes = |item: &Item| {
         item.values
             .each_ref()
@@ -272,7 +274,8 @@ pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
         (Role::Messages(Some(before)), Role::Messages(Some(after)))
             if delivery(before) != delivery(after) =>
         {
-            let (before, after) = (before.name(), after.name());
+            let before = before.name();
+            let after = after.name();
             return breaking(format!(
                 "`{name}` changes from `{before}` to `{after}`, and nodes must agree on the delivery"
             ));
@@ -449,7 +452,8 @@ fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
             "new"
         }
     };
-    let (from, to) = (age(sender), age(receiver));
+    let from = age(sender);
+    let to = age(receiver);
     let one_sided = |field: Field, owner| {
         let name = field.name;
         let finding = match (owner, field.default.is_some()) {
@@ -538,7 +542,8 @@ fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
         .help(format!("keep the variants apart, or {STOP_ALL}"))
         .at(receiver, variant.span),
         DifferenceKind::Narrowed(wide, narrow, span) => {
-            let (wide, narrow) = (wide.text(), narrow.text());
+            let wide = wide.text();
+            let narrow = narrow.text();
             let finding = match sender {
                 Version::New => finding(Impact::Safe, format!("the type widens from {narrow} to {wide}, and a value outside the old type counts as a new variant")),
                 Version::Old => finding(Impact::Conditional, format!("the type narrows from {wide} to {narrow}, so upgraded nodes never receive some messages"))

@@ -53,7 +53,8 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
     let mut all: Vec<Item> = Vec::new();
     for (n, archetype) in model.archetypes.iter().enumerate() {
         let own = |name: String, span, role, layout| {
-            let (keys, values) = (vec![name.clone()], [Some(layout), None]);
+            let keys = vec![name.clone()];
+            let values = [Some(layout), None];
             Item {
                 area: Area::Storage,
                 name,
@@ -79,7 +80,8 @@ pub(super) fn items(typed: &TypedModel, layouts: &Layouts<'_>, scope: &Scope) ->
                 .iter()
                 .filter(|local| model.variable(**local).is_durable)
             {
-                let (variable, layout) = (model.variable(*local), layouts.of_variable(*local));
+                let variable = model.variable(*local);
+                let layout = layouts.of_variable(*local);
                 all.push(own(
                     format!("{}.{}", archetype.name, variable.name),
                     variable.span,
@@ -118,7 +120,8 @@ fn parameter_items(typed: &TypedModel, layouts: &Layouts<'_>, n: usize, at: usiz
         normal,
         types,
     } = typed;
-    let (archetype, mut found) = (&model.archetypes[n], Vec::new());
+    let archetype = &model.archetypes[n];
+    let mut found = Vec::new();
     let parameter = archetype.parameters[at];
     let Some(sides) = types.refs.get(&parameter) else {
         return found;

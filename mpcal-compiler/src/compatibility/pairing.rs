@@ -46,7 +46,8 @@ pub(super) fn are_paired(a: &Layout, b: &Layout, left: &[Layout], right: &[Layou
 
 /// Returns `None` unless both layouts are records whose tags can agree.
 fn distance(a: &Layout, b: &Layout) -> Option<Distance> {
-    let (left, right) = (a.fields()?, b.fields()?);
+    let left = a.fields()?;
+    let right = b.fields()?;
     let is_defaulted = |fields: &[Field], other: &Layout| {
         fields
             .iter()

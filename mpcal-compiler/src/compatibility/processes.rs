@@ -21,8 +21,11 @@ pub(super) fn findings(
     {
         let name = &*before.name;
         let mut add = |message: String, help: String, version, span| {
-            let (area, impact, help) = (Area::Storage, Impact::Conditional, Some(help));
-            let (subject, path) = (name.to_owned(), name.to_owned());
+            let area = Area::Storage;
+            let impact = Impact::Conditional;
+            let help = Some(help);
+            let subject = name.to_owned();
+            let path = name.to_owned();
             found.push(Finding {
                 area,
                 impact,
@@ -115,7 +118,9 @@ fn ids(model: &Model, sources: &Sources, process: &Process) -> Vec<String> {
     let (Initial::Value(first) | Initial::Element(first)) = &process.selves else {
         return Vec::new();
     };
-    let (mut texts, mut pending, mut seen) = (Vec::new(), vec![first], BTreeSet::new());
+    let mut texts = Vec::new();
+    let mut pending = vec![first];
+    let mut seen = BTreeSet::new();
     while let Some(expression) = pending.pop() {
         texts.push(sources.slice(expression.span).split_whitespace().collect());
         let operators = referenced_operators(expression)

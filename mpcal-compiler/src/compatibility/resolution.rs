@@ -270,7 +270,8 @@ impl Resolver {
     }
 
     fn fit_record(&self, written: &[Field], read: &[Field], place: &Place) -> Option<Fit> {
-        let (mut worst, mut has_same_tag) = (Fit::Exact, false);
+        let mut worst = Fit::Exact;
+        let mut has_same_tag = false;
         for field in read {
             let own = find(written, field.name).map(|own| &own.written);
             let value = own.or(field.default.as_ref());
@@ -307,10 +308,8 @@ impl Resolver {
     /// Compares two layouts that are not unions.
     fn convert(&mut self, writer: &Layout, reader: &Layout, place: &Place) {
         use LayoutKind::{Constant, Function, Model, Record, Seq, Set, Str, Tuple, Value};
-        let (item, entry) = (
-            place.within("[_]", Filler::Nothing),
-            place.within("[_]", place.filler.weakened()),
-        );
+        let item = place.within("[_]", Filler::Nothing);
+        let entry = place.within("[_]", place.filler.weakened());
         let integer = Layout::new(LayoutKind::Int, None);
         match (&*writer.kind, &*reader.kind) {
             _ if writer.hash == reader.hash => {}

@@ -222,7 +222,8 @@ impl SpecCompilation {
             ..
         } = translator;
         if let Some(failure) = failure {
-            let (sources, diagnostics) = (failure.sources().clone(), failure.diagnostics());
+            let sources = failure.sources().clone();
+            let diagnostics = failure.diagnostics();
             return Self {
                 sources,
                 diagnostics,

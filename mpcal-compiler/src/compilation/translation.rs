@@ -138,7 +138,8 @@ impl Compilation {
     /// translation.
     #[must_use]
     pub fn separate_tla(&self, module: &str) -> Option<String> {
-        let (definitions, own) = (self.tla()?, self.files()?.0.module.name.as_ref()?.text);
+        let definitions = self.tla()?;
+        let own = self.files()?.0.module.name.as_ref()?.text;
         self.memoize(&self.separation_check, |out| self.check_separable(out))
             .ok()?;
         let tlc = if ["Assert(", "PrintT("]
@@ -178,7 +179,8 @@ impl Compilation {
     /// module.
     fn check_separable(&self, out: &mut Diagnostics) -> Option<()> {
         let (file, _) = self.files()?;
-        let (names, block) = (self.names(), file.block.span);
+        let names = self.names();
+        let block = file.block.span;
         for mention in names
             .mentions
             .iter()
@@ -207,7 +209,8 @@ impl Compilation {
         let (Some((file, modules)), Some(trees)) = (self.files(), self.normal()) else {
             return Err(self.report(false));
         };
-        let (mut trees, mut out) = (trees.clone(), Diagnostics::default());
+        let mut trees = trees.clone();
+        let mut out = Diagnostics::default();
         let mapped = recorded::instrument(&mut trees)?;
         let text = on_stack(&self.options, || {
             let translation = self.translate_trees(file, modules, &trees, &mut out)?;

@@ -157,7 +157,8 @@ impl Program {
     /// macro, and `true` if all those macros belong to the standard library.
     #[must_use]
     pub fn mappings_of(&self, at: u16) -> (usize, bool) {
-        let (mut index_count, mut is_standard) = (0, true);
+        let mut index_count = 0;
+        let mut is_standard = true;
         for instance in &self.model.processes {
             for (argument, mapping) in instance.arguments.iter().zip(&instance.mappings) {
                 if let (Argument::Ref(passed, count, _), Some(mapping)) = (argument, mapping) {

@@ -112,10 +112,8 @@ impl Program {
         let Some(section) = self.section(process) else {
             return Vec::new();
         };
-        let (mut run, mut taken) = (
-            EvalContext::new(self, globals.to_vec(), process.clone()),
-            Vec::new(),
-        );
+        let mut run = EvalContext::new(self, globals.to_vec(), process.clone());
+        let mut taken = Vec::new();
         run.each_path(globals, process, |run| {
             run.branches = Some(Vec::new());
             if run.block(&section.block).is_ok() {

@@ -336,7 +336,8 @@ impl<'r> EvalContext<'r> {
         e: &Expr,
         finish: impl FnOnce(&mut Session<'r>, Handle) -> Result<T, Error>,
     ) -> Eval<T> {
-        let (index, mut session) = (self.bind_inputs(e), self.session());
+        let index = self.bind_inputs(e);
+        let mut session = self.session();
         session
             .evaluate(index)
             .and_then(|value| finish(&mut session, value))
@@ -345,7 +346,8 @@ impl<'r> EvalContext<'r> {
 
     /// Binds the inputs of `e`, and returns the index of its code.
     fn bind_inputs(&self, e: &Expr) -> usize {
-        let (entry, mut session) = (self.program.code().entry(e), self.session());
+        let entry = self.program.code().entry(e);
+        let mut session = self.session();
         for input in &entry.inputs {
             let value = self.input(*input).map(|value| session.import(value));
             session.bind(

@@ -47,7 +47,8 @@ pub(super) fn coverage(
     steps: usize,
     describe: &dyn Fn(&Expr) -> String,
 ) -> Result<Coverage, Fault> {
-    let (model, normal) = (&program.model, &program.normal);
+    let model = &program.model;
+    let normal = &program.normal;
     let mut report = Coverage::default();
     // The seed is fixed, so that every measurement takes the same walk.
     let mut rng = fastrand::Rng::with_seed(0);

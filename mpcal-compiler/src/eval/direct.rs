@@ -352,7 +352,8 @@ impl<'e> Direct<'e> {
     }
 
     fn call(&mut self, id: OperatorId, arguments: &'e [Expr]) -> Outcome<Value> {
-        let (operator, program) = (&self.model().operators[id.index()], self.program);
+        let operator = &self.model().operators[id.index()];
+        let program = self.program;
         let cache = program.code().constant_operators.0[id.index()].as_ref();
         if let Some(known) = cache.and_then(OnceLock::get) {
             return known.clone().ok_or(Declined);

@@ -121,14 +121,12 @@ impl Program {
         selection: &Selection<'_>,
         mut mismatch: Option<&mut MacroMismatch>,
     ) -> (Vec<Effects>, bool) {
-        let (mut outcomes, mut is_complete) = (
-            vec![Outcome {
-                globals: globals.to_vec(),
-                effects: Effects::default(),
-                cost: 0,
-            }],
-            true,
-        );
+        let mut outcomes = vec![Outcome {
+            globals: globals.to_vec(),
+            effects: Effects::default(),
+            cost: 0,
+        }];
+        let mut is_complete = true;
         let mut context = None;
         let mut resolved: Vec<_> = self.resolve_accesses(process, accesses).collect();
         resolved.truncate(
@@ -279,7 +277,8 @@ impl<'r> EvalContext<'r> {
                 return Err(PathStop::Blocked);
             }
         }
-        let (model, mut changed) = (&self.program.model, Vec::new());
+        let model = &self.program.model;
+        let mut changed = Vec::new();
         let refs = model.mapping_macros[mapping.index()]
             .refs
             .iter()

@@ -93,10 +93,8 @@ impl<'p> InitialStates<'p> {
 
     /// Adds the process `id` of the declaration with this index to each state.
     fn add_process(&mut self, declaration: usize, id: Value) -> Eval<()> {
-        let (model, process) = (
-            &self.program.model,
-            &self.program.model.processes[declaration],
-        );
+        let model = &self.program.model;
+        let process = &self.program.model.processes[declaration];
         let archetype = &model.archetypes[process.archetype.index()];
         let first = self.program.normal.archetypes[process.archetype.index()]
             .sections

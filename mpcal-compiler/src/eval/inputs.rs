@@ -58,8 +58,8 @@ impl<'m, T: Copy + Ord, F: Fn(&Expr) -> Option<T>> Transitive<'m, T, F> {
     /// Applies `find` to every node of every operator, and propagates the results from callees to callers.
     pub(super) fn new(model: &'m Model, find: F) -> Self {
         let count = model.operators.len();
-        let (mut operators, mut callers) =
-            (vec![BTreeSet::new(); count], vec![BTreeSet::new(); count]);
+        let mut operators = vec![BTreeSet::new(); count];
+        let mut callers = vec![BTreeSet::new(); count];
         for (at, operator) in model.operators.iter().enumerate() {
             operator.body.any(&mut |e| {
                 operators[at].extend(find(e));

@@ -70,7 +70,8 @@ impl Program {
     /// Returns the part of a global variable that only `process` can change: its own entry if every process writes only
     /// `variable[self]`, or the whole variable if no process writes it.
     fn owned_part(&self, variable: VariableId, process: &Process) -> Option<Location> {
-        let (mut is_written, mut is_shared) = (false, self.is_named_in_macro(variable));
+        let mut is_written = false;
+        let mut is_shared = self.is_named_in_macro(variable);
         for instance in &self.model.processes {
             let archetype = instance.archetype.index();
             let bindings = self.model.archetypes[archetype]
@@ -163,10 +164,8 @@ impl Program {
     /// Returns `true` if `process` may write the global variable `at` through one of its parameters.
     #[must_use]
     pub fn can_write(&self, process: &Process, at: u16) -> bool {
-        let (instance, variable) = (
-            &self.model.processes[process.declaration],
-            self.model.globals[usize::from(at)],
-        );
+        let instance = &self.model.processes[process.declaration];
+        let variable = self.model.globals[usize::from(at)];
         let archetype = instance.archetype.index();
         let bindings = self.model.archetypes[archetype]
             .parameters
@@ -300,7 +299,8 @@ impl Program {
         state: &Isolated,
         accesses: &[Access],
     ) -> Option<String> {
-        let (before, none) = (self.with_logged_reads(state, accesses)?, Effects::default());
+        let before = self.with_logged_reads(state, accesses)?;
+        let none = Effects::default();
         let matcher = StepMatcher::new(self, &before.process, accesses, &none)
             .isolated(&before.known)
             .explaining();
@@ -311,7 +311,8 @@ impl Program {
     /// Returns `state` with the unknown variables that the step reads set to their logged values. Returns `None` if the
     /// log is not precise enough for that.
     fn with_logged_reads(&self, state: &Isolated, accesses: &[Access]) -> Option<Isolated> {
-        let (mut known, none) = (state.known.clone(), Effects::default());
+        let mut known = state.known.clone();
+        let none = Effects::default();
         let mut run = EvalContext::new(self, state.globals.clone(), state.process.clone());
         let matcher = StepMatcher::new(self, &state.process, accesses, &none);
         if matcher.omits_mapped_value() {

@@ -237,7 +237,8 @@ impl<'p> Lowering<'p> {
     }
 
     fn kind(&mut self, e: &Expr) -> TermKind {
-        let (model, span) = (&self.program.model, e.span);
+        let model = &self.program.model;
+        let span = e.span;
         match &e.kind {
             ExprKind::Bool(value) => TermKind::Literal(Value::Bool(*value)),
             ExprKind::Int(number) => TermKind::Literal(Value::Int(*number)),

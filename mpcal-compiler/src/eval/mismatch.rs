@@ -172,10 +172,8 @@ impl Program {
                 .map(|mismatch| mismatch.describe(Some(sources)));
             return mismatch.or_else(|| Some("the process has terminated in the model".to_owned()));
         };
-        let (definition, mut reasons) = (
-            mapping.map(|id| &self.model.mapping_macros[id.index()]),
-            Vec::new(),
-        );
+        let definition = mapping.map(|id| &self.model.mapping_macros[id.index()]);
+        let mut reasons = Vec::new();
         if !in_macro.results.is_empty() {
             let listed: Vec<_> = in_macro
                 .results
@@ -191,7 +189,8 @@ impl Program {
             reasons.push(format!("yields {}{more}", listed.join(" or ")));
         }
         reasons.extend(in_macro.guard.map(|guard| {
-            let (text, at) = (quote(sources, guard.span()), place(sources, guard.span()));
+            let text = quote(sources, guard.span());
+            let at = place(sources, guard.span());
             match guard {
                 // The text of a standard macro is not among the sources.
                 _ if definition.is_some_and(|own| own.standard.is_some()) => {

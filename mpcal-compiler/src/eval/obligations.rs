@@ -109,7 +109,8 @@ impl Program {
             .collect();
         let spec = variables.declare(lowering.finish());
 
-        let (mut builder, mut compiled) = (variables.builder(&spec), Vec::new());
+        let mut builder = variables.builder(&spec);
+        let mut compiled = Vec::new();
         for ((own, _), term) in clauses
             .iter()
             .zip(&terms)
@@ -126,7 +127,8 @@ impl Program {
             let clause = compile(&mut builder, is_temporal(own.role, clause), clause, term);
             compiled.push((clause.map_err(Fault::of_evaluator)?, mentioned));
         }
-        let (code, mut properties) = (variables.finish(builder), Vec::new());
+        let code = variables.finish(builder);
+        let mut properties = Vec::new();
         for ((own, clause), (compiled, variables)) in clauses.into_iter().zip(compiled) {
             let span = clause.formula.head().span;
             let predicate = |index| Predicate {
@@ -168,10 +170,8 @@ pub(super) fn lower(
     is_temporal: bool,
     clause: &Clause,
 ) -> Term {
-    let (head, span) = (
-        lowering.expr(clause.formula.head()),
-        clause.formula.head().span,
-    );
+    let head = lowering.expr(clause.formula.head());
+    let span = clause.formula.head().span;
     let apply = |builtin, operands| term(TermKind::Builtin(builtin, operands), span);
     let formula = match &clause.formula {
         Formula::Steps(_, Some(subscript)) if role == Role::Property && !is_temporal => apply(

@@ -29,10 +29,8 @@ impl Program {
     pub fn with_opaque_values(&self, values: &BTreeSet<Value>) -> Self {
         let mut program = self.for_real_values();
         for id in &self.opaque_sets {
-            let (name, set) = (
-                &*self.model.constants[id.index()].name,
-                &mut program.constants[id.index()],
-            );
+            let name = &*self.model.constants[id.index()].name;
+            let set = &mut program.constants[id.index()];
             let Value::Set(elements) = set else { continue };
             for value in values
                 .iter()
@@ -115,10 +113,8 @@ impl Program {
 
     /// Returns the samples of the opaque set `id`, together with its elements that occur in `states`.
     pub(super) fn observed_set(&self, id: ConstantId, states: &[Option<&StateView<'_>>]) -> Value {
-        let (name, mut set) = (
-            &*self.model.constants[id.index()].name,
-            self.constants[id.index()].clone(),
-        );
+        let name = &*self.model.constants[id.index()].name;
+        let mut set = self.constants[id.index()].clone();
         let Value::Set(elements) = &mut set else {
             return set;
         };

@@ -239,7 +239,8 @@ impl<'p> PathFinder<'p> {
             Some(_) => EvalContext::for_replay(self.program, globals, process),
             None => EvalContext::new(self.program, globals.to_vec(), process.clone()),
         };
-        let (mut paths, mut tried) = (Vec::new(), 0);
+        let mut paths = Vec::new();
+        let mut tried = 0;
         run.each_path(globals, process, |run| {
             let script = logged.map(|values| values.iter().rev().cloned().collect());
             run.path = Some(Box::new(PathLog {
@@ -527,10 +528,8 @@ impl<'r> EvalContext<'r> {
             }
             VariableLocation::Local | VariableLocation::Observed(_) => None,
         };
-        let (is_mapped, is_crash) = (
-            target.mapping.is_some(),
-            self.standard(&target) == Some(Standard::Crash),
-        );
+        let is_mapped = target.mapping.is_some();
+        let is_crash = self.standard(&target) == Some(Standard::Crash);
         let parameter = self.program.model.variable(parameter).name.to_string();
         if let Some(log) = self.path.as_mut().filter(|_| is_mapped || global.is_some()) {
             log.accesses.push(PathAccess {

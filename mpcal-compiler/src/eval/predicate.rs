@@ -110,10 +110,8 @@ impl Program {
     /// # Errors
     /// Fails if an assumption is false, or if evaluating a supported assumption of the model's own module fails.
     pub fn check_assumptions(&self) -> Result<Vec<Span>, Fault> {
-        let (run, mut skipped) = (
-            EvalContext::new(self, Vec::new(), dummy_process()),
-            Vec::new(),
-        );
+        let run = EvalContext::new(self, Vec::new(), dummy_process());
+        let mut skipped = Vec::new();
         let own = self.model.assumes.iter().map(|assume| (assume, true));
         for (assume, is_own) in own.chain(
             self.model

@@ -279,10 +279,8 @@ impl Program {
             normal,
             names,
         } = checkable;
-        let (constants, mut configured) = (
-            super::configured_constants(compilation).collect(),
-            model.clone(),
-        );
+        let constants = super::configured_constants(compilation).collect();
+        let mut configured = model.clone();
         if let Some(configuration) = compilation.configuration() {
             crate::front::configuration::configure(&mut configured, configuration);
         }
@@ -368,7 +366,8 @@ impl Program {
     pub(super) fn sections(&self, process: &Process) -> impl Iterator<Item = &Section> {
         let own =
             &self.normal.archetypes[self.model.processes[process.declaration].archetype.index()];
-        let (mut bodies, mut called) = (vec![own], BTreeSet::new());
+        let mut bodies = vec![own];
+        let mut called = BTreeSet::new();
         let mut at = 0;
         while let Some(body) = bodies.get(at).copied() {
             for section in &body.sections {
@@ -514,7 +513,8 @@ impl Program {
 
 /// Returns a dummy process, for evaluations that do not belong to any process.
 pub(super) fn dummy_process() -> Process {
-    let (locals, leftovers) = (BTreeMap::new(), BTreeMap::new());
+    let locals = BTreeMap::new();
+    let leftovers = BTreeMap::new();
     Process {
         declaration: 0,
         id: Value::DEFAULT_INIT,

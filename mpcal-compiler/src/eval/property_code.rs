@@ -83,7 +83,8 @@ impl<'p> Variables<'p> {
         if let Some(known) = self.terms.get(&id) {
             return known.clone();
         }
-        let (program, name) = (self.program, self.program.model.variable(id).name);
+        let program = self.program;
+        let name = self.program.model.variable(id).name;
         let mut variable = |source| {
             self.sources.push(source);
             self.names.push(name.to_string());
@@ -133,10 +134,8 @@ impl<'p> Variables<'p> {
 
     /// Returns the evaluator's variables that `terms` may read, in ascending order.
     pub(super) fn mentioned_by(&self, spec: &Spec, terms: &[Term]) -> Vec<usize> {
-        let (mut is_mentioned, mut is_visited) = (
-            vec![false; self.sources.len()],
-            vec![false; spec.definitions.len()],
-        );
+        let mut is_mentioned = vec![false; self.sources.len()];
+        let mut is_visited = vec![false; spec.definitions.len()];
         let mut pending: Vec<_> = terms.iter().collect();
         while let Some(term) = pending.pop() {
             match term.kind {
@@ -158,7 +157,8 @@ impl<'p> Variables<'p> {
     /// Returns the value of each of the evaluator's variables in `state`, if it has one.
     pub(super) fn values(&self, state: &StateView<'_>) -> Vec<Option<Value>> {
         let empty = Builder::new(&Spec::default(), Settings::default()).finish(&[]);
-        let (mut session, mut entries) = (empty.session(), Vec::new());
+        let mut session = empty.session();
+        let mut entries = Vec::new();
         let value = |source: &Source| {
             let handle = source.load(self.program, (state, None), &mut session, &mut entries)?;
             session.export(handle).ok()
@@ -189,7 +189,8 @@ impl<'p> Variables<'p> {
             .sample_initial()
             .ok()
             .and_then(|(first, _)| first);
-        let (mut samples, mut globals) = (Vec::new(), Vec::new());
+        let mut samples = Vec::new();
+        let mut globals = Vec::new();
         for (variable, source) in self.sources.iter().enumerate() {
             match source {
                 Source::Processes {
@@ -340,10 +341,8 @@ impl PropertyCode {
         now: &StateView<'_>,
         next: Option<&StateView<'_>>,
     ) -> Session<'_> {
-        let (mut session, mut entries) = (
-            self.expressions.session(),
-            Vec::with_capacity(now.processes.len()),
-        );
+        let mut session = self.expressions.session();
+        let mut entries = Vec::with_capacity(now.processes.len());
         for variable in variables {
             let value =
                 self.sources[*variable].load(program, (now, next), &mut session, &mut entries);
@@ -368,12 +367,11 @@ impl PropertyCode {
         now: &StateView<'_>,
         mut holds: Eval<bool>,
     ) -> Evaluation {
-        let (mut touched, mut parts) = (Vec::with_capacity(now.width()), Vec::new());
+        let mut touched = Vec::with_capacity(now.width());
+        let mut parts = Vec::new();
         session.reads(variables, &mut |variable, entry, is_next| {
-            let (source, offset) = (
-                &self.sources[variable],
-                if is_next { now.width() } else { 0 },
-            );
+            let source = &self.sources[variable];
+            let offset = if is_next { now.width() } else { 0 };
             let is_stale = source.is_stale(now);
             if is_stale {
                 holds = Err(Fault::from(

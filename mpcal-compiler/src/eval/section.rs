@@ -97,9 +97,10 @@ impl Program {
         let Some(section) = self.section(process).filter(|_| !process.has_ended()) else {
             return (Vec::new(), true);
         };
-        let (mut run, mut transitions) =
-            (EvalContext::for_replay(self, globals, process), Vec::new());
-        let (mut remaining, mut is_all) = (max_paths, max_paths > 0);
+        let mut run = EvalContext::for_replay(self, globals, process);
+        let mut transitions = Vec::new();
+        let mut remaining = max_paths;
+        let mut is_all = max_paths > 0;
         run.replay_mut().hints = hints.to_vec();
         run.each_path(globals, process, |run| {
             let Some(left) = remaining.checked_sub(1) else {
@@ -342,7 +343,8 @@ impl<'r> EvalContext<'r> {
         to: Option<&Jump>,
     ) -> Result<(), PathStop> {
         let definition = &self.program.model.procedures[procedure.index()];
-        let (mut locals, mut refs) = (BTreeMap::new(), BTreeMap::new());
+        let mut locals = BTreeMap::new();
+        let mut refs = BTreeMap::new();
         for (parameter, argument) in definition.parameters.iter().zip(arguments) {
             match argument {
                 Argument::Value(e) => {
@@ -568,7 +570,8 @@ impl<'r> EvalContext<'r> {
                 self.assign(*span, *variable, &path, value)?;
             }
             Step::AssignMapped { path, value } => {
-                let (span, value) = (value.span, self.eval(value)?);
+                let span = value.span;
+                let value = self.eval(value)?;
                 let inner = self.path(path)?;
                 let mapped = self
                     .mapped

@@ -41,7 +41,8 @@ fn address(e: &Expr) -> usize {
 impl Program {
     /// Returns the outermost expressions of the statements and initializers, each with `true` if it is a guard.
     pub(super) fn process_expressions(&self) -> Vec<(&Expr, bool)> {
-        let (mut all, mut guards) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut guards = Vec::new();
         let mut add_guard = |step: &Step| {
             guards.extend(if let Step::Await(e) = step {
                 Some(address(e))
@@ -102,7 +103,8 @@ impl Program {
 impl SectionCode {
     /// Compiles the expressions of `program`, whose model must not change afterwards.
     pub(super) fn new(program: &Program) -> Self {
-        let (model, mut roots) = (&program.model, program.process_expressions());
+        let model = &program.model;
+        let mut roots = program.process_expressions();
         roots.extend(
             model
                 .assumes
@@ -120,7 +122,8 @@ impl SectionCode {
 
         let mut settings = Settings::default();
         (settings.is_strict, settings.is_watching) = (true, program.watch.is_some());
-        let (mut builder, mut entries) = (Builder::new(&spec, settings), HashMap::default());
+        let mut builder = Builder::new(&spec, settings);
+        let mut entries = HashMap::default();
         for ((e, is_guard), term) in roots.into_iter().zip(&terms) {
             let index = if is_guard {
                 builder.guard(term)

@@ -300,7 +300,8 @@ impl<'r> StepMatcher<'r> {
         after: &EvalContext<'r>,
     ) -> Result<(), PathStop> {
         self.path.has_ended = true;
-        let (program, model) = (after.program, &after.program.model);
+        let program = after.program;
+        let model = &after.program.model;
         let label = || program.section(process).map(|section| section.span);
         if let Some(missing) = self
             .mapped
@@ -636,10 +637,8 @@ impl<'r> EvalContext<'r> {
         else {
             return Ok(value);
         };
-        let (location, mut written) = (
-            (variable, indices),
-            matcher.path.written.iter().map(|(written, _)| written),
-        );
+        let location = (variable, indices);
+        let mut written = matcher.path.written.iter().map(|(written, _)| written);
         let is_shared = matcher.variables.contains(&variable)
             || matches!(self.program.location(variable), VariableLocation::Global(_));
         let is_written = written.clone().any(|own| covers(own, &location));
@@ -685,7 +684,8 @@ impl<'r> EvalContext<'r> {
         let Some(matcher) = &self.matcher else {
             return Ok(None);
         };
-        let (count, effects) = (matcher.path.matched.len(), matcher.effects);
+        let count = matcher.path.matched.len();
+        let effects = matcher.effects;
         let is_same = |used: &&ResolvedAccess<'_>| {
             used.goes_to(target)
                 && used.indices == indices

@@ -187,7 +187,8 @@ fn cleared(
                     .iter()
                     .any(|p| p.parameters.contains(parameter))
     };
-    let (mut all, mut suspects) = (HashSet::new(), HashSet::new());
+    let mut all = HashSet::new();
+    let mut suspects = HashSet::new();
     for section in normal
         .archetypes
         .iter()

@@ -73,7 +73,8 @@ fn set(flag: &AtomicBool) {
 
 impl ArmTable {
     fn add_section(&mut self, section: &Section, environment: &Environment) {
-        let (first, label) = (self.arms.len(), section.label);
+        let first = self.arms.len();
+        let label = section.label;
         section.block.each_step(&mut |step| match step {
             Step::If(condition, then, otherwise) => {
                 let then = (
@@ -158,7 +159,8 @@ impl ArmTable {
         let statement = self.arms.len()..self.arms.len() + arms.len();
         for (address, branch, is_reported) in arms {
             self.indices.insert(address, self.arms.len());
-            let (is_reported, statement) = (is_reported && branch.is_some(), statement.clone());
+            let is_reported = is_reported && branch.is_some();
+            let statement = statement.clone();
             let (is_taken, is_uncertain) = Default::default();
             self.arms.push(ArmRecord {
                 label,
@@ -176,10 +178,8 @@ impl Program {
     /// Makes [`run`](Self::run) record the branches that its transitions take, outside mapping macros.
     pub fn record_branches(&self) {
         self.arms.get_or_init(|| {
-            let (mut table, bodies) = (
-                ArmTable::default(),
-                self.normal.archetypes.iter().chain(&self.normal.procedures),
-            );
+            let mut table = ArmTable::default();
+            let bodies = self.normal.archetypes.iter().chain(&self.normal.procedures);
             bodies
                 .flat_map(|body| &body.sections)
                 .for_each(|section| table.add_section(section, &self.model.environment));
@@ -235,8 +235,8 @@ impl Program {
                 .filter_map(|arm| arm.branch)
                 .collect()
         };
-        let (mut settled, uncertain) =
-            (having(|arm| &arm.is_taken), having(|arm| &arm.is_uncertain));
+        let mut settled = having(|arm| &arm.is_taken);
+        let uncertain = having(|arm| &arm.is_uncertain);
         let is_reached = |arm: &ArmRecord| {
             arms[arm.statement.clone()]
                 .iter()

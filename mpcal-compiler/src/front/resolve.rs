@@ -272,7 +272,8 @@ impl<'a> Resolver<'a, '_> {
                 .iter()
                 .map(|v| self.declare_variable(v, VariableKind::Local))
                 .collect();
-            let (name, span) = (p.name.text, p.name.span);
+            let name = p.name.text;
+            let span = p.name.span;
             self.model.procedures.push(Procedure {
                 name,
                 span,
@@ -288,10 +289,8 @@ impl<'a> Resolver<'a, '_> {
             .map(|_| self.hidden_parameters())
             .collect();
         for (n, p) in block.procedures.iter().enumerate() {
-            let (parameters, locals) = (
-                self.model.procedures[n].parameters.clone(),
-                self.model.procedures[n].locals.clone(),
-            );
+            let parameters = self.model.procedures[n].parameters.clone();
+            let locals = self.model.procedures[n].locals.clone();
             let seen: Vec<_> = hidden[n].iter().chain(&parameters).copied().collect();
             self.open(&seen, &locals);
             for (p, id) in p.parameters.iter().zip(&parameters) {
@@ -317,7 +316,8 @@ impl<'a> Resolver<'a, '_> {
             let mut body = self.stmts(&a.body);
             self.reject_captures(&mut body, a.name.span);
             self.scope.clear();
-            let (name, span) = (a.name.text, a.name.span);
+            let name = a.name.text;
+            let span = a.name.span;
             self.model.archetypes.push(Archetype {
                 name,
                 span,
@@ -462,7 +462,8 @@ impl<'a> Resolver<'a, '_> {
         };
         let parameters = self.model.archetypes[n].parameters.clone();
         if parameters.len() != i.arguments.len() {
-            let (takes, gets) = (parameters.len(), i.arguments.len());
+            let takes = parameters.len();
+            let gets = i.arguments.len();
             let message = format!(
                 "archetype `{}` expects {}, found {gets}",
                 i.archetype.text,
@@ -530,7 +531,8 @@ impl<'a> Resolver<'a, '_> {
             .into_iter()
             .map(|n| (parameters[n], Argument::Ref(globals[n], 0, Span::default())))
             .unzip();
-        let (name, span) = (p.name.text, p.name.span);
+        let name = p.name.text;
+        let span = p.name.span;
         self.model.archetypes.push(Archetype {
             name,
             span,

@@ -118,10 +118,8 @@ pub(crate) fn append(
         let Some(source) = sources.add(source) else {
             continue;
         };
-        let (mut module, is_translation) = (
-            syntax::parse_module(source, out),
-            translation_mark(source).is_some(),
-        );
+        let mut module = syntax::parse_module(source, out);
+        let is_translation = translation_mark(source).is_some();
         match instance::take(&mut module, &merged) {
             Some(instance) => {
                 let model = instance::units(own, block, loader, sources);

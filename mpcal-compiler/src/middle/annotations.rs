@@ -91,10 +91,8 @@ fn find_markers(file: &Source, block: Span) -> Vec<(Span, bool)> {
     let mut found = Vec::new();
     for (at, _) in file.text.match_indices(WORD) {
         let line = file.text[..at].rsplit('\n').next().unwrap_or_default();
-        let (by_line, by_block) = (
-            line.trim_end().ends_with("\\*"),
-            line.trim_end().ends_with("(*"),
-        );
+        let by_line = line.trim_end().ends_with("\\*");
+        let by_block = line.trim_end().ends_with("(*");
         if by_line || by_block {
             let rest = &file.text[at..];
             let rest = if by_line {
@@ -166,7 +164,8 @@ fn collect_aliases(file: &Source, found: &mut Annotations, out: &mut Diagnostics
         let text = strip_comment_markers(text);
         match text.split_once('=') {
             Some((name, value)) => {
-                let (name, value) = (name.trim(), value.trim());
+                let name = name.trim();
+                let value = value.trim();
                 match check_annotation(value, &found.aliases) {
                     Ok(()) => {
                         found.aliases.insert(name.into(), value.into());

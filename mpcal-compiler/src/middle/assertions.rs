@@ -193,7 +193,8 @@ impl AssertionBuilder<'_> {
         let Formula::Initially(holds) = &clause.formula else {
             return None;
         };
-        let (mut aliases, mut given) = (HashMap::new(), Vec::new());
+        let mut aliases = HashMap::new();
+        let mut given = Vec::new();
         for one in &clause.given {
             match one {
                 ClauseBinding::Is(
@@ -312,10 +313,8 @@ impl AssertionBuilder<'_> {
             if !self.stateful.contains(&id.index()) {
                 break;
             }
-            let (definition, arguments) = (
-                self.model.operators[id.index()].clone(),
-                std::mem::take(arguments),
-            );
+            let definition = self.model.operators[id.index()].clone();
+            let arguments = std::mem::take(arguments);
             if definition.recursive
                 || definition
                     .parameters
@@ -445,7 +444,9 @@ impl AssertionBuilder<'_> {
         binder: ProcessBinder,
         mut holds: Expr,
     ) -> Assertion {
-        let (span, mut variables, mut reads_pc) = (holds.span, HashSet::new(), false);
+        let span = holds.span;
+        let mut variables = HashSet::new();
+        let mut reads_pc = false;
         let self_name = binder.as_ref().map(|(name, _)| *name);
         replace(&mut holds, &mut |e| match self.local_access(e, self_name) {
             Some(Observation::OfProcess(_, variable)) => {
@@ -479,10 +480,8 @@ impl AssertionBuilder<'_> {
                 .map(|(_, set)| (Op::In, set)),
         );
         for (op, other) in conditions {
-            let (itself, other) = (
-                self.model.expr(ExprKind::SelfId, span),
-                AlphaRenamer::new(self.model).copy(&other),
-            );
+            let itself = self.model.expr(ExprKind::SelfId, span);
+            let other = AlphaRenamer::new(self.model).copy(&other);
             let is_one = self
                 .model
                 .expr(ExprKind::Builtin(op.row(), vec![itself, other]), span);

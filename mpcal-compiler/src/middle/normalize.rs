@@ -247,10 +247,8 @@ impl<'s> Normalizer<'s, '_, '_> {
                 StmtKind::If(c, a, b) if ends_section(a) || ends_section(b) => {
                     let c = self.purify(c, &mut steps);
                     let after = self.continuation(rest, after);
-                    let (a, b) = (
-                        self.block(stack_of(a), &after, false),
-                        self.block(stack_of(b), &after, false),
-                    );
+                    let a = self.block(stack_of(a), &after, false);
+                    let b = self.block(stack_of(b), &after, false);
                     return Block {
                         steps,
                         end: End::If(c, Box::new(a), Box::new(b)),
@@ -505,7 +503,8 @@ impl<'s> Normalizer<'s, '_, '_> {
         if is_stable(&e) {
             return e;
         }
-        let (origin, span) = (e.id, e.span);
+        let origin = e.id;
+        let span = e.span;
         let bound = self.model.new_bound("value", span, 0);
         out.push(Step::Let {
             bound,
@@ -542,7 +541,9 @@ impl<'s> Normalizer<'s, '_, '_> {
         let ExprKind::Read(parameter, indices) = &mut e.kind else {
             return;
         };
-        let (parameter, indices, span) = (*parameter, std::mem::take(indices), e.span);
+        let parameter = *parameter;
+        let indices = std::mem::take(indices);
+        let span = e.span;
         let uses = |e: &Expr, set: &HashSet<BoundId>| {
             e.any(&mut |x| matches!(x.kind, ExprKind::Bound(b) if set.contains(&b)))
         };

@@ -236,7 +236,9 @@ impl TraceInstrumenter<'_> {
             .position(|operator| operator.name == name);
         let at = known.unwrap_or_else(|| {
             let body = self.expr(ExprKind::Bool(true));
-            let (parts, parameters, span) = (vec![arguments.len()], Vec::new(), self.span);
+            let parts = vec![arguments.len()];
+            let parameters = Vec::new();
+            let span = self.span;
             self.model.operators.push(Definition {
                 name,
                 parts,
@@ -296,10 +298,8 @@ impl TraceInstrumenter<'_> {
             1 => indices.remove(0),
             _ => self.expr(ExprKind::Tuple(indices)),
         };
-        let (name, is_write) = (
-            self.expr(ExprKind::Str(name)),
-            self.expr(ExprKind::Bool(is_write)),
-        );
+        let name = self.expr(ExprKind::Str(name));
+        let is_write = self.expr(ExprKind::Bool(is_write));
         let arguments = vec![self.read(self.rest), name, is_write, index, value];
         let is_next = self.call("RecordedHas", arguments);
         let rest = vec![self.read(self.rest)];

@@ -82,10 +82,8 @@ pub(crate) fn specialize(model: &mut Model, normal: &mut Normal) {
         }
         cx.model.processes[p] = process;
     }
-    let (mut own, mut extended) = (
-        std::mem::take(&mut cx.model.assumes),
-        std::mem::take(&mut cx.model.extended_assumes),
-    );
+    let mut own = std::mem::take(&mut cx.model.assumes);
+    let mut extended = std::mem::take(&mut cx.model.extended_assumes);
     own.iter_mut().chain(&mut extended).for_each(|e| cx.expr(e));
     (cx.model.assumes, cx.model.extended_assumes) = (own, extended);
     let mut questions = cx.model.questions.take();
@@ -294,8 +292,10 @@ impl Specializer<'_> {
     /// The call is left unchanged if an argument cannot be resolved or [`MAX_COPIES`] is exceeded.
     fn call(&mut self, id: OperatorId, args: Vec<Expr>, span: Span) -> ExprKind {
         let parameters = self.model.operators[id.index()].parameters.clone();
-        let (mut given, mut counts) = (Vec::new(), Vec::new());
-        let (mut captured, mut values) = (Vec::new(), Vec::new());
+        let mut given = Vec::new();
+        let mut counts = Vec::new();
+        let mut captured = Vec::new();
+        let mut values = Vec::new();
         for (p, a) in parameters.iter().zip(&args) {
             let arity = self.model.bound(*p).arity;
             if arity == 0 {
@@ -484,7 +484,8 @@ impl Specializer<'_> {
         let ExprKind::Let(definitions, body) = &mut e.kind else {
             return;
         };
-        let (definitions, mut body) = (std::mem::take(definitions), (**body).clone());
+        let definitions = std::mem::take(definitions);
+        let mut body = (**body).clone();
         let mut all: Vec<FreeName> = Vec::new();
         for d in &definitions {
             let own: HashSet<_> = names.iter().chain(&d.parameters).copied().collect();

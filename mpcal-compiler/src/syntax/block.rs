@@ -248,7 +248,8 @@ fn part<'a>(i: Tokens<'a>, block: &mut Block) -> Res<'a, ()> {
             rest
         }
         "fair" if skip_fairness(i).is_symbol("{") => {
-            let (start, (i, fairness)) = (i, fairness(i));
+            let start = i;
+            let (i, fairness) = fairness(i);
             let (rest, stmts) = body(i)?;
             block.processes.push(uniprocess(
                 block,

@@ -53,7 +53,8 @@ pub(super) fn simple(i: Tokens<'_>) -> Res<'_, Expr> {
 /// This lookahead distinguishes the forms that start with the same bracket. The bindings of a quantifier, `CHOOSE` or
 /// `LAMBDA` are skipped, including the `:` that ends them.
 pub(super) fn separator_at_level(i: Tokens<'_>, separator: &'static str) -> bool {
-    let (mut depth, mut bound) = (0usize, 0usize);
+    let mut depth = 0usize;
+    let mut bound = 0usize;
     for token in i.all() {
         if depth > usize::from(i.cx.max_depth()) {
             return false;

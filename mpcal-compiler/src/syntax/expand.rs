@@ -132,7 +132,8 @@ impl Expander<'_, '_> {
         match &mut stmt.kind {
             StmtKind::Macro(name, _) if self.imported.contains(&name.text) => {}
             StmtKind::Macro(name, args) => {
-                let (name, args) = (name.clone(), std::mem::take(args));
+                let name = name.clone();
+                let args = std::mem::take(args);
                 stmt.expands = self.macros.get(&name.text).map(|m| {
                     let arguments = m
                         .parameters

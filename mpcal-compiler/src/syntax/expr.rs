@@ -422,13 +422,11 @@ fn fairness(start: Tokens<'_>) -> Res<'_, Expr> {
         }
         ExprKind::Qualified(mut parts) if parts.last().is_some_and(|(_, args)| args.len() == 1) => {
             let (last, args) = parts.last_mut().expect("a qualified name has parts");
-            let (span, action) = (
-                Span {
-                    end: last.span.end,
-                    ..subscript.span
-                },
-                args.remove(0),
-            );
+            let span = Span {
+                end: last.span.end,
+                ..subscript.span
+            };
+            let action = args.remove(0);
             fair(
                 Expr {
                     kind: ExprKind::Qualified(parts),
@@ -540,7 +538,8 @@ fn choose(start: Tokens<'_>) -> Res<'_, Expr> {
 /// Parses an `IF` expression. A chain of `ELSE IF` is parsed in a loop, so it does not count as nesting.
 fn if_then_else(start: Tokens<'_>) -> Res<'_, Expr> {
     let mut arms = Vec::new();
-    let (mut i, mut height) = (start, 0);
+    let mut i = start;
+    let mut height = 0;
     let (rest, mut e) = loop {
         let arm = (preceded(word("IF"), boxed), preceded(word("THEN"), boxed));
         let (read, inside) = measure_height(i, |i| terminated(arm, word("ELSE")).parse(i));

@@ -98,7 +98,8 @@ pub(crate) fn inner(s: &Stmt) -> Vec<&Stmt> {
 
 /// Returns the labels in `body`, in source order.
 pub(crate) fn labels(body: &[Stmt]) -> Vec<&Label> {
-    let (mut found, mut todo) = (Vec::new(), body.iter().rev().collect::<Vec<_>>());
+    let mut found = Vec::new();
+    let mut todo = body.iter().rev().collect::<Vec<_>>();
     while let Some(s) = todo.pop() {
         found.extend(&s.label);
         todo.extend(inner(s).into_iter().rev());
@@ -185,7 +186,9 @@ impl Adder {
         context: ListContext,
         before: &Assigned,
     ) -> (bool, Assigned) {
-        let (mut assigned, mut needed, mut labelled) = (before.clone(), context.first, false);
+        let mut assigned = before.clone();
+        let mut needed = context.first;
+        let mut labelled = false;
         let mut statements = Vec::new();
         flat(list, false, &mut statements);
         let mut statements = statements.into_iter().peekable();
@@ -275,7 +278,8 @@ impl Adder {
         context: ListContext,
         assigned: &mut Assigned,
     ) -> bool {
-        let (before, mut needed) = (assigned.clone(), false);
+        let before = assigned.clone();
+        let mut needed = false;
         for arm in arms {
             let (leaves, inside) = self.list(
                 std::slice::from_mut(arm),

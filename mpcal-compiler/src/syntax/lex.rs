@@ -277,7 +277,8 @@ impl<'s> Lexer<'s, '_> {
             self.advance(self.text.len());
         }
         let in_comment = until == LexerStop::BlockEnd && self.text[..self.at].contains("(*");
-        let (mut depth, mut modules) = (0usize, 0usize);
+        let mut depth = 0usize;
+        let mut modules = 0usize;
         while let Some(c) = self.rest().chars().next() {
             let rest = self.rest();
             if is_portable_space(c) {
@@ -521,7 +522,8 @@ impl<'s> Lexer<'s, '_> {
 /// Returns the length of the `(* … *)` comment at the start of `rest`, or `None` if it is unclosed. Comments nest.
 fn comment(rest: &str) -> Option<usize> {
     let bytes = rest.as_bytes();
-    let (mut at, mut depth) = (0, 0usize);
+    let mut at = 0;
+    let mut depth = 0usize;
     loop {
         let star = at + rest[at..].find('*')?;
         if star > at && bytes[star - 1] == b'(' {

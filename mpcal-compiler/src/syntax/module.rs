@@ -30,7 +30,8 @@ pub(super) fn parse_module(source: &Source, tokens: &[Token], out: &mut Diagnost
 
 /// Parses a whole module, and leaves its diagnostics in `cx`.
 pub(super) fn parse_in<'a>(cx: &'a ParseContext<'a>, tokens: &'a [Token]) -> Module {
-    let (source, start) = (cx.source, Tokens::new(cx, tokens, false));
+    let source = cx.source;
+    let start = Tokens::new(cx, tokens, false);
     match module(start) {
         Ok((rest, mut module)) => {
             module.instantiates = instantiated(source, &tokens[..tokens.len() - rest.all().len()]);

@@ -330,7 +330,9 @@ impl PSyntax {
 
     /// Parses an `if` statement. A chain of `elsif` is parsed in a loop, so it does not count as nesting.
     fn if_chain<'a>(&mut self, start: Tokens<'a>) -> Res<'a, StmtKind> {
-        let (mut i, mut arms, mut height) = (start, Vec::new(), 0);
+        let mut i = start;
+        let mut arms = Vec::new();
+        let mut height = 0;
         while arms.is_empty() || i.is_word("elsif") {
             let (read, inside) = measure_height(i, |i| match i.is_word("if") {
                 true => self.guarded(i, "if", "if", "then"),

@@ -71,7 +71,8 @@ pub(crate) fn replace_region(
     }
     let begin = unique_marker(source, region.begin, region, block, out);
     let end = unique_marker(source, region.end, region, block, out);
-    let (begin, end) = (begin?, end?);
+    let begin = begin?;
+    let end = end?;
     if end < begin {
         let span = source.span(end..end + region.end.len());
         out.push(Diagnostic::error(
@@ -156,7 +157,8 @@ fn region_lines(source: &Source, region: Region) -> Option<Range<usize>> {
 /// Returns the byte offset of the first line after the `(* … *)` comment that encloses the MPCal block `block`.
 fn line_after_comment(source: &Source, block: Span) -> Option<usize> {
     let start = source.range(block).end;
-    let (mut at, mut depth) = (start, 1);
+    let mut at = start;
+    let mut depth = 1;
     while depth > 0 {
         at += source.text[at..].find(['(', '*'])?;
         depth = match source.text.get(at..at + 2) {

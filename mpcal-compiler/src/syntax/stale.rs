@@ -111,7 +111,8 @@ fn desugared(source: &Source) -> Option<Block> {
 
 /// Returns a hash of everything in `block` that affects its translation. Layout and comments do not affect it.
 fn checksum(source: &Source, block: &Block) -> String {
-    let (spelling, mut hasher) = (Spelling::exact(), Hasher::new("algorithm"));
+    let spelling = Spelling::exact();
+    let mut hasher = Hasher::new("algorithm");
     let initial = |initial: &Initial| match initial {
         Initial::None => String::new(),
         Initial::Value(e) => format!("= {}", spelling.text(e)),
@@ -412,10 +413,8 @@ impl Translation<'_> {
             let ProcessKind::Plain(_, body) = &process.kind else {
                 continue;
             };
-            let (is_fair, is_strong) = (
-                process.fairness != Fairness::Unfair,
-                process.fairness == Fairness::Strong,
-            );
+            let is_fair = process.fairness != Fairness::Unfair;
+            let is_strong = process.fairness == Fairness::Strong;
             check(&process.name.text, process.span, is_fair, is_strong)?;
             for label in label::labels(body).into_iter().filter(|_| is_fair) {
                 // The condition of the process mentions a label with `-`. A label with `+` has a strong one of its own.

@@ -127,7 +127,8 @@ fn ends_in_block(s: &Stmt) -> bool {
 /// Stops at the `}` that closes the enclosing body, or at the first `;` at or after `error_at`. A `;` inside nested
 /// braces does not count. Nor does a `;` inside parentheses, where it separates `with` bindings.
 fn recover(i: Tokens<'_>, error_at: u32) -> Tokens<'_> {
-    let (mut braces, mut parentheses) = (0usize, 0usize);
+    let mut braces = 0usize;
+    let mut parentheses = 0usize;
     let end = i.all().iter().position(|t| match t.kind {
         TokenKind::Symbol("}") if braces == 0 => true,
         TokenKind::Symbol(";") => braces + parentheses == 0 && t.span.start >= error_at,
@@ -254,7 +255,8 @@ fn quoted(i: Tokens<'_>) -> Res<'_, Name> {
 /// Parses an `if` statement. A chain of `else if` is parsed in a loop, so it does not count as nesting.
 fn if_stmt(start: Tokens<'_>) -> Res<'_, StmtKind> {
     let mut arms = Vec::new();
-    let (mut i, mut height) = (start, 0);
+    let mut i = start;
+    let mut height = 0;
     let (rest, otherwise) = loop {
         let arm = (delimited(symbol("("), expr, symbol(")")), boxed);
         let (read, inside) = measure_height(i.skip(1), |i| {

@@ -265,7 +265,8 @@ fn edited(
     edits: &[(Span, String)],
     keeps_columns: bool,
 ) -> String {
-    let (mut text, mut copied) = (String::new(), 0);
+    let mut text = String::new();
+    let mut copied = 0;
     for (n, (span, replacement)) in edits.iter().enumerate() {
         let range = source.range(*span);
         text.push_str(&source.text[copied..range.start]);

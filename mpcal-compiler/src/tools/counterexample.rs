@@ -606,8 +606,12 @@ fn entries(value: &str) -> Option<Vec<(String, String)>> {
 
 /// Splits `text` at each `separator` that is outside brackets and strings, and trims the parts.
 fn split(text: &str, separator: &str) -> Vec<String> {
-    let (mut parts, mut depth, mut start, mut at) = (Vec::new(), 0i32, 0, 0);
-    let (mut in_string, mut escaped) = (false, false);
+    let mut parts = Vec::new();
+    let mut depth = 0i32;
+    let mut start = 0;
+    let mut at = 0;
+    let mut in_string = false;
+    let mut escaped = false;
     let bytes = text.as_bytes();
     while at < bytes.len() {
         let c = bytes[at];
@@ -662,7 +666,8 @@ mod tests {
                     assert x = 2;\n    after:\n      skip;\n";
         let mut origins = Origins::default();
         for label in ["loop", "inner", "after"] {
-            let (owner, span) = ("A".to_owned(), Default::default());
+            let owner = "A".to_owned();
+            let span = Default::default();
             let origin = LabelOrigin {
                 owner,
                 is_procedure: false,

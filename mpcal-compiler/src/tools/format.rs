@@ -90,7 +90,8 @@ pub fn format(source: &Source) -> Result<String, Vec<Diagnostic>> {
             "\n"
         };
         let range = source.range(block.span);
-        let (before, after) = (&source.text[..range.start], &source.text[range.end..]);
+        let before = &source.text[..range.start];
+        let after = &source.text[range.end..];
         Ok(format!("{before}{}{after}", text.replace('\n', newline)))
     })
 }
@@ -312,7 +313,8 @@ impl Printer<'_> {
             tail(p);
         };
         if !self.try_within(WIDTH, |p| print(p, Gap::None, Gap::Space, Gap::None)) {
-            let (item, close) = (Gap::line(depth + 1), Gap::closing(depth, depth + 1));
+            let item = Gap::line(depth + 1);
+            let close = Gap::closing(depth, depth + 1);
             print(self, item, item, close);
         }
     }

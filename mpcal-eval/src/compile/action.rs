@@ -237,7 +237,8 @@ impl<'s> Compiler<'s> {
                 self.value(t)
             });
         }
-        let (location, always) = (t.term.location, || Code::Constant(ValueId::TRUE));
+        let location = t.term.location;
+        let always = || Code::Constant(ValueId::TRUE);
         match &t.term.kind {
             TermKind::Local(..) | TermKind::Call(..) | TermKind::Let(..) => {
                 self.referenced_action(t, mode)
@@ -260,7 +261,8 @@ impl<'s> Compiler<'s> {
                     is_outermost: false,
                     ..mode
                 };
-                let (mut compiled, mut probes) = (Vec::new(), Vec::new());
+                let mut compiled = Vec::new();
+                let mut probes = Vec::new();
                 let guarded = arms.iter().map(|(guard, result)| (Some(guard), result));
                 for (guard, result) in guarded.chain(other.as_deref().map(|other| (None, other))) {
                     let guard = guard.map_or_else(always, |guard| self.value(t.with(guard)));
@@ -284,14 +286,13 @@ impl<'s> Compiler<'s> {
         operands: &'s [Term],
         mode: Mode,
     ) -> Action {
-        let (location, operand) = (t.term.location, |at: usize| t.with(&operands[at]));
-        let (nested, always) = (
-            Mode {
-                is_outermost: false,
-                ..mode
-            },
-            || Code::Constant(ValueId::TRUE),
-        );
+        let location = t.term.location;
+        let operand = |at: usize| t.with(&operands[at]);
+        let nested = Mode {
+            is_outermost: false,
+            ..mode
+        };
+        let always = || Code::Constant(ValueId::TRUE);
         let is_assignment = matches!(
             builtin,
             Builtin::Equal | Builtin::In | Builtin::SubsetOrEqual
@@ -307,7 +308,8 @@ impl<'s> Compiler<'s> {
         }
         match builtin {
             Builtin::And => {
-                let (mut mode, mut actions) = (nested, Vec::new());
+                let mut mode = nested;
+                let mut actions = Vec::new();
                 let last_output = operands
                     .iter()
                     .rposition(|part| self.summary(t.with(part)).has_output);
@@ -327,8 +329,9 @@ impl<'s> Compiler<'s> {
                 conjunction(location, actions)
             }
             Builtin::Or => {
-                let (mut parts, mut probes, first_count) =
-                    (Vec::new(), Vec::new(), self.named_count);
+                let mut parts = Vec::new();
+                let mut probes = Vec::new();
+                let first_count = self.named_count;
                 for part in operands {
                     let named_count = self.named_count;
                     let mut action = self.action(t.with(part), mode);
@@ -359,7 +362,8 @@ impl<'s> Compiler<'s> {
                         };
                         return self.probe_branch(term, otherwise, mode.goal, &mut Vec::new());
                     }
-                    let (mut arms, mut probes) = (Vec::new(), Vec::new());
+                    let mut arms = Vec::new();
+                    let mut probes = Vec::new();
                     let then = self.action(operand(1), nested);
                     for (at, guard, action) in [(1, condition, then), (2, always(), otherwise)] {
                         arms.push(match builtin {
@@ -400,7 +404,8 @@ impl<'s> Compiler<'s> {
 
     /// Compiles a local name, a call or a `LET` as an action.
     fn referenced_action(&mut self, t: Scoped<'s>, mode: Mode) -> Action {
-        let (call, named_count) = (self.callee(t), self.named_count);
+        let call = self.callee(t);
+        let named_count = self.named_count;
         if let Some((callee, arguments)) = call.clone().filter(|(callee, _)| callee.is_recursive) {
             return self.call_action(t, callee, arguments, mode);
         }

@@ -146,10 +146,8 @@ pub(super) fn substitutions_of(term: &Term) -> impl Iterator<Item = DefinitionId
 }
 
 fn substitutions(spec: &Spec) -> Vec<DefinitionId> {
-    let (mut found, mut stack) = (
-        Vec::new(),
-        spec.definitions.iter().map(|d| &d.body).collect::<Vec<_>>(),
-    );
+    let mut found = Vec::new();
+    let mut stack = spec.definitions.iter().map(|d| &d.body).collect::<Vec<_>>();
     while let Some(term) = stack.pop() {
         found.extend(substitutions_of(term));
         term.each_child(|child| stack.push(child));
@@ -162,7 +160,8 @@ fn substitutions(spec: &Spec) -> Vec<DefinitionId> {
 impl Analysis {
     pub(super) fn new(spec: &Spec) -> Self {
         let count = spec.definitions.len();
-        let (definitions, is_recursive) = (vec![Summary::default(); count], vec![false; count]);
+        let definitions = vec![Summary::default(); count];
+        let is_recursive = vec![false; count];
         let mut own = Self {
             definitions,
             is_recursive,
@@ -170,7 +169,8 @@ impl Analysis {
             reused: HashSet::default(),
             terms: HashMap::default(),
         };
-        let (mut edges, mut callers) = (vec![Vec::new(); count], vec![Vec::new(); count]);
+        let mut edges = vec![Vec::new(); count];
+        let mut callers = vec![Vec::new(); count];
         for (at, definition) in spec.definitions.iter().enumerate() {
             callees(&definition.body, &mut edges[at]);
             edges[at].sort_unstable();
@@ -197,7 +197,8 @@ impl Analysis {
         }
         let mut changed: Vec<_> = (0..count).filter(|at| waiting[*at] > 0).collect();
         for at in &changed {
-            let (mut seen, mut stack) = (HashSet::default(), edges[*at].clone());
+            let mut seen = HashSet::default();
+            let mut stack = edges[*at].clone();
             while let Some(next) = stack.pop() {
                 if waiting[next] > 0 && seen.insert(next) {
                     stack.extend(&edges[next]);
@@ -435,7 +436,8 @@ impl Analysis {
         if let Some(facts) = self.terms.get(&address(term)) {
             return facts.clone();
         }
-        let (mut parts, mut free) = (Summary::default(), Vec::new());
+        let mut parts = Summary::default();
+        let mut free = Vec::new();
         term.each_child(|child| {
             let facts = self.term(spec, child);
             parts = parts.join(facts.summary);

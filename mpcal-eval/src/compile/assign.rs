@@ -79,7 +79,8 @@ impl<'s> Compiler<'s> {
         let value = self.value(value);
         Code::at(t.term.location, move |m| {
             if m.state.is_assigned(variable) {
-                let (assigned, value) = (assigned_value(m, variable)?, value.run(m)?);
+                let assigned = assigned_value(m, variable)?;
+                let value = value.run(m)?;
                 return m.equal(assigned, value).map(ValueId::boolean);
             }
             match &update {
@@ -124,10 +125,8 @@ impl<'s> Compiler<'s> {
                 }
                 TermKind::Case(arms, other) => Some(own.case(t, arms, other.as_deref(), branch)),
                 TermKind::Except(base, updates) => {
-                    let (base, updates) = (
-                        own.update_in_place(variable, t.with(base), budget)?,
-                        own.updates(updates, t.scope),
-                    );
+                    let base = own.update_in_place(variable, t.with(base), budget)?;
+                    let updates = own.updates(updates, t.scope);
                     let depth = updates
                         .iter()
                         .map(|update| update.keys.len())
@@ -160,20 +159,19 @@ impl<'s> Compiler<'s> {
         set: Scoped<'s>,
         is_subset: bool,
     ) -> Action {
-        let (test, set) = (self.value(t), self.value(set));
+        let test = self.value(t);
+        let set = self.value(set);
         Action::branch(t.term.location, move |m, next| {
             if m.state.is_assigned(variable) {
                 return Ok(test.truth(m)? && next(m)?);
             }
             let set = set.run(m).and_then(|set| m.as_set(set))?;
-            let (set, mark) = (
-                if is_subset {
-                    m.store.symbolic(Symbolic::PowerSet, &[set])
-                } else {
-                    set
-                },
-                m.state.mark(),
-            );
+            let set = if is_subset {
+                m.store.symbolic(Symbolic::PowerSet, &[set])
+            } else {
+                set
+            };
+            let mark = m.state.mark();
             m.any_reclaiming(set, |m, element| {
                 let is_done = m.write_node(variable, element).and_then(|()| {
                     mark_assigned(m, variable);

@@ -103,15 +103,15 @@ impl<'s> Compiler<'s> {
         body: &'s Term,
         order: ChoiceOrder,
     ) -> Code {
-        let (mut scope, location) = (t.scope, t.term.location);
-        let (pattern, set) = (
-            self.pattern(binder, &mut scope),
-            self.value(t.with(&binder.set)),
-        );
+        let mut scope = t.scope;
+        let location = t.term.location;
+        let pattern = self.pattern(binder, &mut scope);
+        let set = self.value(t.with(&binder.set));
         let may_warn = self.machine.is_watching && !self.summary(t).is_impure;
         let body = self.loop_body(Scoped { term: body, scope });
         Code::at(location, move |m| {
-            let (set, mut chosen) = (set.run(m)?, ValueId::NONE);
+            let set = set.run(m)?;
+            let mut chosen = ValueId::NONE;
             let holds =
                 |m: &mut Machine, element| pattern.bind(m, element).and_then(|()| body.truth(m));
             let is_found = m.any_reclaiming(set, |m, element| {
@@ -261,7 +261,8 @@ impl<'s> Compiler<'s> {
         body: &'s Term,
         is_lazy: bool,
     ) -> Code {
-        let (domain, summary) = (self.domain(t, binders), self.summary(t));
+        let domain = self.domain(t, binders);
+        let summary = self.summary(t);
         let is_eager = !is_lazy
             && !binders
                 .iter()
@@ -273,7 +274,8 @@ impl<'s> Compiler<'s> {
             Laziness::IfUnused
         };
         let tabulate = move |m: &mut Machine, domain| {
-            let (start, domain) = (m.stack.len(), m.explicit_set(domain)?);
+            let start = m.stack.len();
+            let domain = m.explicit_set(domain)?;
             m.any_reclaiming(domain, |m, key| {
                 closure.pattern.bind(m, key)?;
                 let value = closure.body.part(m)?;
@@ -394,7 +396,8 @@ impl<'s> Compiler<'s> {
     ) -> Code {
         let domain = self.domain(t, binders);
         let (pattern, scope) = self.argument_pattern(binders, t.scope);
-        let (inner, facts) = (Scoped { term: body, scope }, self.facts(t));
+        let inner = Scoped { term: body, scope };
+        let facts = self.facts(t);
         let names: Vec<_> = binders
             .iter()
             .flat_map(|binder| binder.names.iter().copied())
@@ -407,7 +410,8 @@ impl<'s> Compiler<'s> {
             _ => self.value(inner),
         };
         let code = move |m: &mut Machine| {
-            let (key, domain) = (Code::Local(argument).forced(m)?, domain.run(m)?);
+            let key = Code::Local(argument).forced(m)?;
+            let domain = domain.run(m)?;
             bind_argument(m, &pattern, domain, key)?;
             body.run(m)
         };
@@ -437,7 +441,8 @@ impl<'s> Compiler<'s> {
         let (parts, cells) = self.with_cells(|own| {
             while own.level(function) >= mode.goal.level() {
                 if let TermKind::Function(binders, body) = &function.term.kind {
-                    let (key, domain) = (own.value(key), own.domain(function, binders));
+                    let key = own.value(key);
+                    let domain = own.domain(function, binders);
                     let (pattern, scope) = own.argument_pattern(binders, function.scope);
                     return Some((
                         key,
@@ -455,7 +460,8 @@ impl<'s> Compiler<'s> {
         };
         Action::branch(t.term.location, move |m, next| {
             m.empty_cells(&cells);
-            let (key, domain) = (key.forced(m)?, domain.run(m)?);
+            let key = key.forced(m)?;
+            let domain = domain.run(m)?;
             bind_argument(m, &pattern, domain, key)?;
             body.run(m, next)
         })
@@ -474,7 +480,8 @@ fn field_name<'t>(application: &Term, key: &'t Term) -> Option<&'t Value> {
 #[inline(always)]
 fn bind_argument(m: &mut Machine, pattern: &Pattern, domain: ValueId, key: ValueId) -> Eval<()> {
     if !m.contains(domain, key)? {
-        let (key, domain) = (m.excerpt(key), m.excerpt(domain));
+        let key = m.excerpt(key);
+        let domain = m.excerpt(domain);
         return Err(m.fail(format!(
             "{key} is not in the domain of the function, which is {domain}"
         )));

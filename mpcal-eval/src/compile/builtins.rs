@@ -55,7 +55,8 @@ pub(super) fn binary(
     match b {
         Code::Constant(b) => Code::at(location, move |m| a.run(m).and_then(|a| f(m, a, b))),
         b => Code::at(location, move |m| {
-            let (a, b) = (a.run(m)?, b.run(m)?);
+            let a = a.run(m)?;
+            let b = b.run(m)?;
             f(m, a, b)
         }),
     }
@@ -80,7 +81,8 @@ fn arithmetic(
     f: impl Fn(i64, i64) -> Result<i64, &'static str> + Send + Sync + Copy + 'static,
 ) -> Code {
     binary(location, operands, move |m, a, b| {
-        let (a, b) = (m.as_integer(a)?, m.as_integer(b)?);
+        let a = m.as_integer(a)?;
+        let b = m.as_integer(b)?;
         match f(a, b) {
             Ok(number) => m.integer(number),
             Err(problem) => Err(m.fail(format!("{problem} in {a} {symbol} {b}"))),
@@ -133,7 +135,8 @@ impl<'s> Compiler<'s> {
         builtin: Builtin,
         operands: &'s [Term],
     ) -> Code {
-        let (location, operand) = (t.term.location, |at: usize| t.with(&operands[at]));
+        let location = t.term.location;
+        let operand = |at: usize| t.with(&operands[at]);
         let constant = |own: &mut Self, form| Code::Constant(own.machine.store.symbolic(form, &[]));
         match builtin {
             Builtin::And | Builtin::Or => junction(
@@ -274,7 +277,8 @@ impl<'s> Compiler<'s> {
             Builtin::Greater => comparison(location, self.pair(t, operands), i64::gt),
             Builtin::GreaterOrEqual => comparison(location, self.pair(t, operands), i64::ge),
             Builtin::Interval => binary(location, self.pair(t, operands), |m, low, high| {
-                let (low, high) = (m.as_integer(low)?, m.as_integer(high)?);
+                let low = m.as_integer(low)?;
+                let high = m.as_integer(high)?;
                 Ok(m.interval(low, high))
             }),
             Builtin::Length => unary(location, self.value(operand(0)), length),
@@ -282,7 +286,8 @@ impl<'s> Compiler<'s> {
             Builtin::Assert => {
                 let [condition, message] = self.pair(t, operands);
                 Code::at(location, move |m| {
-                    let (holds, message) = (condition.truth(m)?, message.run(m)?);
+                    let holds = condition.truth(m)?;
+                    let message = message.run(m)?;
                     if holds {
                         return Ok(ValueId::TRUE);
                     }
@@ -313,7 +318,8 @@ impl<'s> Compiler<'s> {
             Code::Constant(ValueId::TRUE) => branch(1),
             Code::Constant(ValueId::FALSE) => branch(2),
             condition => {
-                let (then, otherwise) = (branch(1), branch(2));
+                let then = branch(1);
+                let otherwise = branch(2);
                 Code::at(t.term.location, move |m| {
                     if condition.truth(m)? {
                         then.run(m)
@@ -357,7 +363,8 @@ impl<'s> Compiler<'s> {
     /// Compiles `TLCCache(value, key)`. Only a value that has effects and reads no variable needs this cache, because
     /// any other is memoized anyway or changes with the state.
     fn cached(&mut self, value: Scoped<'s>, key: Scoped<'s>) -> Code {
-        let (code, site) = (self.value(value), address(value.term));
+        let code = self.value(value);
+        let site = address(value.term);
         if !self.summary(value).is_impure {
             return code;
         }
@@ -368,7 +375,8 @@ impl<'s> Compiler<'s> {
                 return Ok(m.store.intern_value(known));
             }
             let outer = std::mem::replace(&mut m.state.reads, ReadSet::EMPTY);
-            let (result, reads) = (code.forced(m), m.state.reads);
+            let result = code.forced(m);
+            let reads = m.state.reads;
             m.state.reads = reads.union(outer);
             let result = result?;
             if reads != ReadSet::EMPTY || result.kind() == Kind::Symbolic {
@@ -393,7 +401,8 @@ impl<'s> Compiler<'s> {
         self.has_commands |= native.runs_command();
         self.is_stateful |= native.effect == Effect::Stateful;
         self.is_impure |= matches!(native.effect, Effect::Stateful | Effect::Impure);
-        let (mut values, mut operators) = (Vec::new(), Vec::new());
+        let mut values = Vec::new();
+        let mut operators = Vec::new();
         for operand in operands {
             let (names, term) = match &operand.kind {
                 TermKind::Lambda(names, body) => (&names[..], &**body),
@@ -403,7 +412,8 @@ impl<'s> Compiler<'s> {
                     continue;
                 }
             };
-            let (mut scope, mut parameters) = (t.scope, Vec::new());
+            let mut scope = t.scope;
+            let mut parameters = Vec::new();
             for id in names {
                 let local;
                 (local, scope) = self.bind_local(*id, scope);
@@ -414,7 +424,8 @@ impl<'s> Compiler<'s> {
                 body: self.value(Scoped { term, scope }),
             });
         }
-        let (run, is_forced) = (native.run, native.passing == Passing::Forced);
+        let run = native.run;
+        let is_forced = native.passing == Passing::Forced;
         let code = Code::at(t.term.location, move |m| {
             let mut arguments = [ValueId::NONE; MAX_PARAMETERS];
             for (argument, code) in arguments.iter_mut().zip(&values) {

@@ -168,7 +168,8 @@ impl<'s> Compiler<'s> {
         } else {
             by_name
         };
-        let (mut key, mut has_scope) = (vec![address(callee.body.term)], false);
+        let mut key = vec![address(callee.body.term)];
+        let mut has_scope = false;
         if let TermKind::Local(id, _) = &t.term.kind {
             key.push(self.scopes.find(*id, t.scope));
             has_scope = true;
@@ -250,7 +251,8 @@ impl<'s> Compiler<'s> {
         }
         self.instances.open.push(key[0]);
         let ((subroutine, body), frame) = self.framed(|own| {
-            let (mut scope, mut parameters) = (callee.body.scope, Vec::new());
+            let mut scope = callee.body.scope;
+            let mut parameters = Vec::new();
             for (id, (argument, is_by_name)) in callee.parameters.iter().zip(arguments) {
                 if *is_by_name {
                     scope = own.bind_by_name(*id, *argument, scope, Level::Constant);
@@ -392,7 +394,8 @@ impl<'s> Compiler<'s> {
         }
         let mut plan = self.plan(function, callee, &[], Level::Temporal);
         plan.key.push(0);
-        let (body, is_recursive) = (plan.callee.body, plan.callee.is_recursive);
+        let body = plan.callee.body;
+        let is_recursive = plan.callee.is_recursive;
         let subroutine = match self.instances.values.get(&plan.key) {
             Some(known) => known.clone(),
             None if self
@@ -438,10 +441,8 @@ impl<'s> Compiler<'s> {
         arguments: &'s [Term],
         mode: Mode,
     ) -> Action {
-        let (plan, mode) = (
-            self.plan(t, callee, arguments, mode.goal.level()),
-            mode.inner(),
-        );
+        let plan = self.plan(t, callee, arguments, mode.goal.level());
+        let mode = mode.inner();
         let key = (plan.key.clone(), mode);
         let known = self.instances.actions.get(&key).cloned();
         let register = |all: &mut Instances, subroutine| _ = all.actions.insert(key, subroutine);
@@ -454,10 +455,8 @@ impl<'s> Compiler<'s> {
         Action::branch(t.term.location, move |m, next| {
             // The rest of the action belongs to the caller, so it runs with the caller's locals.
             let frame = &subroutine.body(m)?.1;
-            let (locals, cells) = (
-                m.locals[frame.locals.clone()].to_vec(),
-                m.cells[frame.cells.clone()].to_vec(),
-            );
+            let locals = m.locals[frame.locals.clone()].to_vec();
+            let cells = m.cells[frame.cells.clone()].to_vec();
             let resume: Continuation<'_> = &|m| {
                 frame.preserve(m, |m| {
                     m.locals[frame.locals.clone()].copy_from_slice(&locals);

@@ -31,10 +31,8 @@ impl<'s> Compiler<'s> {
         compile: impl FnOnce(&mut Self, Scoped<'s>) -> Code,
     ) -> usize {
         self.analysis.count_root(t.term);
-        let (is_step, code) = (
-            self.level(t) >= Level::Action,
-            self.in_new_epoch(false, |own| compile(own, t)),
-        );
+        let is_step = self.level(t) >= Level::Action;
+        let code = self.in_new_epoch(false, |own| compile(own, t));
         self.predicates.push(Predicate { code, is_step });
         self.predicates.len() - 1
     }
@@ -64,7 +62,8 @@ impl<'s> Compiler<'s> {
 
     /// Compiles [`Builtin::LibraryCall`](crate::spec::Builtin::LibraryCall).
     pub(super) fn library_call(&mut self, t: Scoped<'s>, operands: &'s [Term]) -> Code {
-        let (location, mut arguments) = (t.term.location, self.values(operands, t.scope));
+        let location = t.term.location;
+        let mut arguments = self.values(operands, t.scope);
         let call = arguments.remove(0);
         arguments.retain(|argument| !matches!(argument, Code::Constant(_)));
         Code::at(location, move |m| {

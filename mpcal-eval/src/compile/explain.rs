@@ -204,7 +204,8 @@ impl<'s> Compiler<'s> {
 
     /// Explains the false formula `t`.
     fn descend(&mut self, mut t: Scoped<'s>) -> Explanation {
-        let (mut found, mut holds) = (Explanation::default(), false);
+        let mut found = Explanation::default();
+        let mut holds = false;
         // The quantifiers of a property have been expanded, so their names are free in `t`.
         let free = self.analysis.term(self.spec, t.term).free.clone();
         let bindings = self.bindings(free, t);
@@ -451,7 +452,8 @@ impl<'s> Compiler<'s> {
             return None;
         };
         let [one, other] = [left, right].map(|term| self.value(t.with(term)));
-        let (m, mut path) = (&mut self.machine, Vec::new());
+        let m = &mut self.machine;
+        let mut path = Vec::new();
         let value = displayed(m, &one)?;
         if op == Builtin::Equal {
             let mut values = [value, displayed(m, &other)?];

@@ -70,7 +70,8 @@ impl<'s> Compiler<'s> {
 
     /// Compiles a guard for its truth value. If an alternative after a true one fails, that is only a difference from TLC.
     pub(crate) fn watched_guard(&mut self, t: Scoped<'s>) -> Code {
-        let (truth, location) = (self.value(t), t.term.location);
+        let truth = self.value(t);
+        let location = t.term.location;
         if !self.machine.is_watching || !self.has_choice(t, &mut { MAX_INSPECTED }) {
             return truth;
         }
@@ -143,13 +144,11 @@ impl<'s> Compiler<'s> {
         let location = t.term.location;
         match &t.term.kind {
             TermKind::Builtin(operator @ (Builtin::Or | Builtin::And), parts) => {
-                let (parts, is_sum) = (
-                    parts
-                        .iter()
-                        .map(|part| self.counter(t.with(part)))
-                        .collect::<Vec<_>>(),
-                    *operator == Builtin::Or,
-                );
+                let parts = parts
+                    .iter()
+                    .map(|part| self.counter(t.with(part)))
+                    .collect::<Vec<_>>();
+                let is_sum = *operator == Builtin::Or;
                 Code::new(move |m| {
                     let mut total = u64::from(!is_sum);
                     for part in &parts {
@@ -167,10 +166,8 @@ impl<'s> Compiler<'s> {
                 })
             }
             TermKind::Builtin(Builtin::Implies, parts) => {
-                let (condition, then) = (
-                    self.value(t.with(&parts[0])),
-                    self.counter(t.with(&parts[1])),
-                );
+                let condition = self.value(t.with(&parts[0]));
+                let then = self.counter(t.with(&parts[1]));
                 Code::at(location, move |m| {
                     if condition.truth(m)? {
                         then.run(m)

@@ -122,13 +122,11 @@ impl PathFinder {
             }
         }
         state.complete();
-        let (mut trail, mut path) = (
-            Trail {
-                action,
-                marks: Vec::new(),
-            },
-            Path::default(),
-        );
+        let mut trail = Trail {
+            action,
+            marks: Vec::new(),
+        };
+        let mut path = Path::default();
         self.machine
             .enter_bounded(STEP_BUDGET, |m| (self.relation)(m, &mut trail))
             .ok()
@@ -208,7 +206,8 @@ impl<'s> Compiler<'s> {
                 self.case_test(t, inner, Self::test)
             }
             TermKind::Builtin(Builtin::Equal, sides) if place != Place::Guard => {
-                let (whole, value) = (self.value(t), self.chosen_value(t.with(&sides[1]), inner));
+                let whole = self.value(t);
+                let value = self.chosen_value(t.with(&sides[1]), inner);
                 Box::new(move |m, trail| Ok(whole.truth(m)? && value(m, trail)?))
             }
             TermKind::Exists(binders, body) => self.existential_test(t, binders, body, place),
@@ -218,7 +217,8 @@ impl<'s> Compiler<'s> {
                 Box::new(move |m, trail| Ok(!bounds.any(m, |m| Ok(!body(m, trail)?))?))
             }
             TermKind::Builtin(Builtin::In, sides) if self.level(t) == Level::State => {
-                let (whole, element) = (self.value(t), self.value(t.with(&sides[0])));
+                let whole = self.value(t);
+                let element = self.value(t.with(&sides[0]));
                 Box::new(move |m, trail| {
                     trail.marks.extend(
                         m.catch(|m| element.run(m))?
@@ -263,7 +263,8 @@ impl<'s> Compiler<'s> {
     }
 
     fn disjunction_test(&mut self, t: Scoped<'s>, parts: &'s [Term], place: Place) -> Test {
-        let (count, mut tests) = (parts.len(), Vec::new());
+        let count = parts.len();
+        let mut tests = Vec::new();
         for part in parts {
             let named_count = self.named_count;
             let test = self.test(t.with(part), place);
@@ -349,7 +350,8 @@ impl<'s> Compiler<'s> {
         body: &'s Term,
         place: Place,
     ) -> Test {
-        let ((bounds, body), named_count) = (self.bounds(t, binders, body), self.named_count);
+        let (bounds, body) = self.bounds(t, binders, body);
+        let named_count = self.named_count;
         let test = self.test(body, place);
         // A named action already shows its arguments.
         let is_decision = place != Place::Guard && self.named_count == named_count;

@@ -82,7 +82,9 @@ impl<'s> Compiler<'s> {
     ///
     /// Implications in other places, such as a disjunct, may be skipped by an evaluation, so they get no probe.
     pub(crate) fn probe_implications(&mut self, name: &Arc<str>, term: &'s Term) {
-        let (spec, mut locals, mut visited) = (self.spec, HashMap::default(), HashSet::default());
+        let spec = self.spec;
+        let mut locals = HashMap::default();
+        let mut visited = HashSet::default();
         let mut pending: Vec<(&Term, Context)> = vec![(term, None)];
         while let Some((term, mut context)) = pending.pop() {
             // A definition that is used both below an implication and outside any is visited for each.
@@ -113,7 +115,8 @@ impl<'s> Compiler<'s> {
                 TermKind::Builtin(Builtin::Implies, sides)
                     if !is_dead_end(&sides[1], &|_| false) =>
                 {
-                    let (kind, location) = (ProbeKind::Antecedent, sides[0].location);
+                    let kind = ProbeKind::Antecedent;
+                    let location = sides[0].location;
                     self.probes.report(kind, location, name, context);
                     context = Some(Arc::new([self.probes.add(kind, location)]));
                     vec![&sides[1]]

@@ -290,7 +290,8 @@ impl<'s> Compiler<'s> {
         match (self.passed_binding(argument), &argument.term.kind) {
             (Some(index), TermKind::Lambda(..)) => self.scopes.alias(id, index, scope),
             (None, TermKind::Lambda(names, body)) => {
-                let (parameters, body) = (names[..].into(), argument.with(body));
+                let parameters = names[..].into();
+                let body = argument.with(body);
                 self.scopes.bind(
                     id,
                     Binding::Operator(Callee {
@@ -357,10 +358,8 @@ impl<'s> Compiler<'s> {
         // Only a `RECURSIVE` operator or a function refers to itself or to a later definition.
         let is_cyclic = (0..definitions.len()).any(|at| uses(at).any(|used| used >= at));
         let reachable = |from: usize| {
-            let (mut seen, mut stack) = (
-                vec![false; definitions.len()],
-                uses(from).collect::<Vec<_>>(),
-            );
+            let mut seen = vec![false; definitions.len()];
+            let mut stack = uses(from).collect::<Vec<_>>();
             while let Some(at) = stack.pop().filter(|_| is_cyclic) {
                 if !std::mem::replace(&mut seen[at], true) {
                     stack.extend(uses(at));

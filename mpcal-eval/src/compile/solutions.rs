@@ -48,7 +48,8 @@ impl<'w> Solution<'w> {
 /// The continuation that appends each solution to [`MemoTables::pending`](crate::machine::MemoTables::pending). It is a
 /// static so that [`memoized`] can recognize it by its address.
 pub(crate) static COLLECT: fn(&mut Machine) -> Eval<bool> = |m| {
-    let (state, pending) = (&m.state, &mut m.memo.pending);
+    let state = &m.state;
+    let pending = &mut m.memo.pending;
     pending.extend([state.label, state.weight, state.trail.len() as u32]);
     state
         .unassigned
@@ -107,7 +108,8 @@ fn record(
     action: &Action,
     is_collecting: bool,
 ) -> Eval<u32> {
-    let (lookup, start) = (m.begin(hash), m.memo.pending.len());
+    let lookup = m.begin(hash);
+    let start = m.memo.pending.len();
     let weight = std::mem::replace(&mut m.state.weight, 1);
     let result = action.run(m, &COLLECT);
     m.state.weight = weight;
@@ -125,7 +127,8 @@ fn replay(
     mut words: std::ops::Range<usize>,
     next: Continuation<'_>,
 ) -> Eval<bool> {
-    let (mark, outer) = (m.state.mark(), m.state.label);
+    let mark = m.state.mark();
+    let outer = m.state.label;
     while !words.is_empty() {
         let (solution, len) =
             Solution::decode(&m.memo.outcomes[words.clone()], m.state.unassigned.len());

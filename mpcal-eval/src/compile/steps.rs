@@ -43,10 +43,8 @@ fn unchanged_variables(location: Location, variables: Vec<usize>) -> Code {
             .find(|variable| !m.state.is_unchanged(**variable));
         if let Some(variable) = changed.filter(|_| m.is_watching) {
             // The two values may be of kinds that cannot be compared.
-            let (now, next) = (
-                m.build_place(2 * variable + NOW)?,
-                m.build_place(2 * variable + NEXT)?,
-            );
+            let now = m.build_place(2 * variable + NOW)?;
+            let next = m.build_place(2 * variable + NEXT)?;
             m.equal(now, next)?;
         }
         Ok(ValueId::boolean(changed.is_none()))
@@ -81,7 +79,8 @@ impl<'s> Compiler<'s> {
                 });
             }
             _ => {
-                let (now, next) = (self.value(t), self.primed(t));
+                let now = self.value(t);
+                let next = self.primed(t);
                 tests.push(Code::at(t.term.location, move |m| {
                     let now = now.run(m)?;
                     if let Some(variable) =
@@ -99,7 +98,8 @@ impl<'s> Compiler<'s> {
 
     /// Compiles `UNCHANGED t` as a test on a complete step.
     pub(super) fn unchanged(&mut self, t: Scoped<'s>) -> Code {
-        let (mut variables, mut tests) = (Vec::new(), Vec::new());
+        let mut variables = Vec::new();
+        let mut tests = Vec::new();
         self.split_subscript(t, false, &mut variables, &mut tests);
         let variables = unchanged_variables(t.term.location, variables);
         if tests.is_empty() {
@@ -122,7 +122,8 @@ impl<'s> Compiler<'s> {
 
     /// Compiles `UNCHANGED t` as an action, which assigns the variables that have no next value yet.
     pub(super) fn keep_unchanged(&mut self, t: Scoped<'s>) -> Code {
-        let (mut variables, mut tests) = (Vec::new(), Vec::new());
+        let mut variables = Vec::new();
+        let mut tests = Vec::new();
         self.split_subscript(t, true, &mut variables, &mut tests);
         let mut masks = vec![0_u64; self.spec.variables.len().div_ceil(64)];
         variables
@@ -167,7 +168,8 @@ impl<'s> Compiler<'s> {
         subscript: Scoped<'s>,
         allows_stuttering: bool,
     ) -> Code {
-        let (code, unchanged) = (self.value(action), self.unchanged(subscript));
+        let code = self.value(action);
+        let unchanged = self.unchanged(subscript);
         Code::at(action.term.location, move |m| {
             // TLC evaluates the action even on a stuttering step.
             let holds = code.truth(m)?;

@@ -120,7 +120,8 @@ fn error(t: Scoped<'_>, message: &str) -> Error {
 impl<'s> Compiler<'s> {
     /// Compiles `t` as a predicate, and returns its index.
     pub(crate) fn predicate(&mut self, t: Scoped<'s>) -> usize {
-        let (is_step, code) = (self.level(t) >= Level::Action, self.expression(t));
+        let is_step = self.level(t) >= Level::Action;
+        let code = self.expression(t);
         self.add_predicate(t, code, is_step)
     }
 
@@ -212,7 +213,8 @@ impl<'s> Compiler<'s> {
             let set = self.evaluate(t.with(&binder.set), |code, m| {
                 code.run(m).and_then(|set| m.explicit_set(set))
             })?;
-            let (elements, mut longer) = (self.machine.store.items(set).to_vec(), Vec::new());
+            let elements = self.machine.store.items(set).to_vec();
+            let mut longer = Vec::new();
             for (scope, element) in scopes
                 .iter()
                 .flat_map(|scope| elements.iter().map(move |element| (*scope, *element)))
@@ -298,7 +300,8 @@ impl<'s> Compiler<'s> {
 
     /// Splits a specification or a property into its conjuncts.
     pub(crate) fn obligations(&mut self, t: Scoped<'s>) -> Result<Vec<Obligation<'s>>, Error> {
-        let (mut found, mut stack) = (Vec::new(), vec![(t, 0)]);
+        let mut found = Vec::new();
+        let mut stack = vec![(t, 0)];
         while let Some((t, mut depth)) = stack.pop() {
             let t = self.temporal_head(t, &mut depth)?;
             match &t.term.kind {
@@ -423,7 +426,8 @@ impl<'s> Compiler<'s> {
             Builtin::Not => next().negated(),
             Builtin::Implies => Temporal::any([next().negated(), next()]),
             Builtin::Equivalent => {
-                let (one, other) = (next(), next());
+                let one = next();
+                let other = next();
                 conditional(one, other.clone(), other.negated())
             }
             Builtin::If => conditional(next(), next(), next()),

@@ -46,10 +46,8 @@ impl Drop for Session<'_> {
 
 impl<'e> Session<'e> {
     pub(super) fn new(expressions: &'e Expressions) -> Self {
-        let (home, prototype) = (
-            expressions.sessions.get_or_default(),
-            &expressions.prototype,
-        );
+        let home = expressions.sessions.get_or_default();
+        let prototype = &expressions.prototype;
         let is_small = |state: &ThreadState| {
             state.machine.store.bytes() + state.exchange.bytes()
                 < prototype.store.bytes() + MAX_BYTES
@@ -162,7 +160,8 @@ impl<'e> Session<'e> {
     /// Fails if the value is not a set, or cannot be enumerated.
     pub fn sample(&mut self, set: Handle) -> Result<(Option<Handle>, u64), Error> {
         self.enter(|m| {
-            let (set, mut first) = (m.as_set(set.0)?, None);
+            let set = m.as_set(set.0)?;
+            let mut first = None;
             let was_strict = std::mem::replace(&mut m.is_strict, false);
             let found = m.any(set, |_, element| {
                 Ok(first.replace(Handle(element)).is_none())
@@ -239,7 +238,8 @@ impl<'e> Session<'e> {
     pub fn is_unchanged(&mut self, expression: usize) -> Result<bool, Error> {
         let code = &self.expressions.codes[expression].code;
         self.enter(|m| {
-            let (now, next) = (code.forced(m)?, m.on_side(NEXT, |m| code.forced(m))?);
+            let now = code.forced(m)?;
+            let next = m.on_side(NEXT, |m| code.forced(m))?;
             m.equal(now, next)
         })
     }

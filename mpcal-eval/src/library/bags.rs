@@ -74,7 +74,8 @@ fn sum(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 fn difference(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (bag, other) = (m.explicit_function(a[0])?, m.explicit_function(a[1])?);
+    let bag = m.explicit_function(a[0])?;
+    let other = m.explicit_function(a[1])?;
     filter_map(m, bag, |m, element, count| {
         let left = m
             .as_integer(count)?
@@ -84,7 +85,8 @@ fn difference(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 fn is_sub_bag(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (bag, other) = (m.explicit_function(a[0])?, m.explicit_function(a[1])?);
+    let bag = m.explicit_function(a[0])?;
+    let other = m.explicit_function(a[1])?;
     for at in 0..m.store.len(bag) {
         let (element, count) = entry(m, bag, at);
         if m.as_integer(count)? > copies(m, other, element)? {
@@ -103,7 +105,8 @@ fn union(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 fn sub_bags(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, bag) = (m.stack.len(), m.explicit_function(a[0])?);
+    let start = m.stack.len();
+    let bag = m.explicit_function(a[0])?;
     let limits =
         (0..m.store.len(bag)).map(|at| Ok(m.as_integer(m.store.item(bag, at))?.max(0) as u64 + 1));
     let limits = limits.collect::<Eval<Vec<_>>>()?;
@@ -145,7 +148,8 @@ pub(super) fn bag_of_entries(m: &mut Machine, mut entries: Vec<(ValueId, ValueId
 }
 
 fn insert(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (bag, domain) = (m.explicit_function(a[0])?, m.store.sorted_set(&a[1..]));
+    let bag = m.explicit_function(a[0])?;
+    let domain = m.store.sorted_set(&a[1..]);
     let single = m
         .store
         .function(m.store.shape_of(domain), &[ValueId::index(1)]);
@@ -162,7 +166,8 @@ fn remove(m: &mut Machine, a: &[ValueId], all_copies: bool) -> Eval {
 }
 
 fn fold(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
-    let (mut result, bag) = (a[0], as_bag(m, a[1])?);
+    let mut result = a[0];
+    let bag = as_bag(m, a[1])?;
     for at in 0..m.store.len(bag) {
         let (element, count) = entry(m, bag, at);
         for _ in 0..m.as_integer(count)? {
@@ -175,7 +180,8 @@ fn fold(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
 /// Folds the copies of each element into the base separately, and then combines these results. As in the published
 /// definition, the operator that picks the next element is ignored.
 fn map_then_fold(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
-    let (mut result, bag) = (a[0], as_bag(m, a[1])?);
+    let mut result = a[0];
+    let bag = as_bag(m, a[1])?;
     for at in (0..m.store.len(bag)).rev() {
         let (element, count) = entry(m, bag, at);
         let image = o[1].call(m, &[element])?;

@@ -41,7 +41,8 @@ pub(super) fn tabulate(
     domain: ValueId,
     mut value: impl FnMut(&mut Machine, ValueId) -> Eval,
 ) -> Eval {
-    let (start, domain) = (m.stack.len(), m.explicit_set(domain)?);
+    let start = m.stack.len();
+    let domain = m.explicit_set(domain)?;
     for at in 0..m.store.len(domain) {
         m.tick()?;
         let value = value(m, m.store.item(domain, at))?;
@@ -58,10 +59,12 @@ pub(super) fn merge(
     [one, other]: [ValueId; 2],
     combine: impl Fn(&mut Machine, ValueId, ValueId) -> Eval,
 ) -> Eval {
-    let (left, right) = (keys(m, one)?, keys(m, other)?);
+    let left = keys(m, one)?;
+    let right = keys(m, other)?;
     let domain = m.union(left, right)?;
     // Both domains are subsequences of their union, so comparing ids is enough.
-    let (mut left_at, mut right_at) = (0, 0);
+    let mut left_at = 0;
+    let mut right_at = 0;
     tabulate(m, domain, |m, key| {
         let next = |keys, function, at: &mut usize| {
             let value =
@@ -89,7 +92,8 @@ pub(super) fn filter_map(
     function: ValueId,
     mut update: impl FnMut(&mut Machine, ValueId, ValueId) -> Eval<Option<ValueId>>,
 ) -> Eval {
-    let (start, len) = (m.stack.len(), m.store.len(function));
+    let start = m.stack.len();
+    let len = m.store.len(function);
     // The values fill the reserved slots, and the keys follow them.
     m.stack.resize(start + len, ValueId::NONE);
     let mut end = start;
@@ -169,7 +173,8 @@ pub(super) fn permutations(
     set: ValueId,
     finish: impl Fn(&mut Machine, usize) -> ValueId,
 ) -> Eval {
-    let (start, len) = (m.stack.len(), m.store.len(set));
+    let start = m.stack.len();
+    let len = m.store.len(set);
     m.check_size((1..=len as u64).fold(1, u64::saturating_mul))?;
     let mut order: Vec<_> = (0..len).collect();
     loop {

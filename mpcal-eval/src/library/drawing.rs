@@ -23,10 +23,12 @@ pub(super) const TABLE: &[Native] = &[
 fn write_element(m: &mut Machine, out: &mut String, element: ValueId) -> Eval<()> {
     m.descend()?;
     let mut text = |name| field(m, element, name).and_then(|text| m.as_string(text));
-    let (name, content) = (text("name")?, text("innerText")?);
+    let name = text("name")?;
+    let content = text("innerText")?;
     let mut function =
         |name| field(m, element, name).and_then(|function| m.explicit_function(function));
-    let (attributes, children) = (function("attrs")?, function("children")?);
+    let attributes = function("attrs")?;
+    let children = function("children")?;
     out.extend(["<", &name]);
     for at in 0..m.store.len(attributes) {
         let (key, value) = entry(m, attributes, at);
@@ -63,27 +65,30 @@ fn point(m: &mut Machine, x: f64, y: f64) -> ValueId {
 }
 
 fn point_on_circle(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (x, y, radius) = (number(m, a[0])?, number(m, a[1])?, number(m, a[2])?);
+    let x = number(m, a[0])?;
+    let y = number(m, a[1])?;
+    let radius = number(m, a[2])?;
     let angle = TAU / number(m, a[4])? * number(m, a[3])?;
     Ok(point(m, x + radius * angle.cos(), y + radius * angle.sin()))
 }
 
 fn point_on_line(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     let mut between = |name| {
-        let (from, to) = (number_field(m, a[0], name)?, number_field(m, a[1], name)?);
+        let from = number_field(m, a[0], name)?;
+        let to = number_field(m, a[1], name)?;
         Ok(from + (to - from) / number(m, a[2])?)
     };
-    let (x, y) = (between("x")?, between("y")?);
+    let x = between("x")?;
+    let y = between("y")?;
     Ok(point(m, x, y))
 }
 
 /// Places the nodes on an ellipse inside the view, whichever layout algorithm the options name.
 fn lay_out(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, nodes) = (m.stack.len(), m.explicit_set(a[0])?);
-    let (width, height) = (
-        number_field(m, a[2], "view_width")?,
-        number_field(m, a[2], "view_height")?,
-    );
+    let start = m.stack.len();
+    let nodes = m.explicit_set(a[0])?;
+    let width = number_field(m, a[2], "view_width")?;
+    let height = number_field(m, a[2], "view_height")?;
     for at in 0..m.store.len(nodes) {
         let angle = TAU * at as f64 / m.store.len(nodes) as f64;
         let place = point(
@@ -98,12 +103,11 @@ fn lay_out(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 
 /// Returns a graph in the DOT language. A node is identified by its position in the set of nodes.
 fn to_dot(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
-    let (nodes, edges) = (field(m, a[0], "node")?, field(m, a[0], "edge")?);
-    let (nodes, edges, mut text) = (
-        m.explicit_set(nodes)?,
-        m.explicit_set(edges)?,
-        "digraph MyGraph {".to_owned(),
-    );
+    let nodes = field(m, a[0], "node")?;
+    let edges = field(m, a[0], "edge")?;
+    let nodes = m.explicit_set(nodes)?;
+    let edges = m.explicit_set(edges)?;
+    let mut text = "digraph MyGraph {".to_owned();
     for at in 0..m.store.len(nodes) {
         let label = o[0].call(m, &[m.store.item(nodes, at)])?;
         text += &format!("{at}[label={}];", m.store.text(label));

@@ -86,7 +86,8 @@ fn watch_reversed(
 }
 
 fn map_then_fold(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
-    let (start, mut rest) = (m.stack.len(), m.explicit_set(a[1])?);
+    let start = m.stack.len();
+    let mut rest = m.explicit_set(a[1])?;
     while rest != m.store.empty_set {
         let next = o[2].call(m, &[rest])?;
         let at = m

@@ -24,7 +24,8 @@ pub(super) const TABLE: &[Native] = &[
 ];
 
 fn range(m: &mut Machine, function: ValueId) -> Eval {
-    let (start, function) = (m.stack.len(), m.explicit_function(function)?);
+    let start = m.stack.len();
+    let function = m.explicit_function(function)?;
     m.stack.extend_from_slice(m.store.items(function));
     Ok(m.finish_set(start))
 }
@@ -37,7 +38,8 @@ fn restrict_values(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
 }
 
 fn is_injective(m: &mut Machine, function: ValueId) -> Eval<bool> {
-    let (start, function) = (m.stack.len(), m.explicit_function(function)?);
+    let start = m.stack.len();
+    let function = m.explicit_function(function)?;
     m.stack.extend_from_slice(m.store.items(function));
     m.stack[start..].sort_unstable_by_key(|value| value.0);
     let is_injective = m.stack[start..].windows(2).all(|pair| pair[0] != pair[1]);
@@ -83,7 +85,9 @@ fn bounds(m: &mut Machine, set: ValueId) -> Eval<[ValueId; 2]> {
 }
 
 fn subsets_of_size(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, size, set) = (m.stack.len(), m.as_integer(a[0])?, m.explicit_set(a[1])?);
+    let start = m.stack.len();
+    let size = m.as_integer(a[0])?;
+    let set = m.explicit_set(a[1])?;
     if let Ok(size) = usize::try_from(size) {
         m.any_subset(set, size, &mut |m, subset| {
             m.stack.push(subset);

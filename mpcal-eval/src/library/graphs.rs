@@ -62,8 +62,10 @@ impl Graph {
         graph: ValueId,
         arcs: fn(&Machine, ValueId) -> Option<[[ValueId; 2]; 2]>,
     ) -> Eval<Self> {
-        let (nodes, edges) = (field(m, graph, "node")?, field(m, graph, "edge")?);
-        let (nodes, edges) = (m.explicit_set(nodes)?, m.explicit_set(edges)?);
+        let nodes = field(m, graph, "node")?;
+        let edges = field(m, graph, "edge")?;
+        let nodes = m.explicit_set(nodes)?;
+        let edges = m.explicit_set(edges)?;
         let mut successors = vec![Vec::new(); m.store.len(nodes)];
         for arc in m
             .store
@@ -82,7 +84,8 @@ impl Graph {
 
     /// Returns for each node whether a path, which may have no edges, leads to it from one of `starts`.
     fn reachable(&self, starts: &[usize]) -> Vec<bool> {
-        let (mut is_reached, mut pending) = (vec![false; self.successors.len()], starts.to_vec());
+        let mut is_reached = vec![false; self.successors.len()];
+        let mut pending = starts.to_vec();
         while let Some(node) = pending.pop() {
             if !std::mem::replace(&mut is_reached[node], true) {
                 pending.extend(&self.successors[node]);
@@ -130,7 +133,8 @@ fn is_strongly_connected(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval
 }
 
 fn components(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, graph) = (m.stack.len(), Graph::undirected(m, a[0])?);
+    let start = m.stack.len();
+    let graph = Graph::undirected(m, a[0])?;
     let mut is_placed = vec![false; graph.successors.len()];
     while let Some(first) = is_placed.iter().position(|is_placed| !is_placed) {
         m.tick()?;
@@ -152,7 +156,8 @@ fn components(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 
 /// Returns the transitive closure of a relation, which is a function from pairs to Booleans, on the set `a[1]`.
 fn transitive_closure(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, nodes) = (m.stack.len(), m.explicit_set(a[1])?);
+    let start = m.stack.len();
+    let nodes = m.explicit_set(a[1])?;
     let len = m.store.len(nodes);
     m.check_size(len as u64 * len as u64)?;
     let mut graph = Graph {
@@ -194,11 +199,14 @@ struct Event {
 /// Sorts a log so that no event precedes one of its causes. The nodes take turns, in ascending order. The operators
 /// return the clock of an event, the node of an event, and the nodes of a clock.
 fn causal_order(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
-    let (start, log) = (m.stack.len(), elements(m, a[0])?);
+    let start = m.stack.len();
+    let log = elements(m, a[0])?;
     let mut events = HashMap::<_, Vec<_>>::default();
     for &value in &log {
-        let (clock, node) = (o[0].call(m, &[value])?, o[1].call(m, &[value])?);
-        let (nodes, mut causes) = (o[2].call(m, &[clock])?, Vec::new());
+        let clock = o[0].call(m, &[value])?;
+        let node = o[1].call(m, &[value])?;
+        let nodes = o[2].call(m, &[clock])?;
+        let mut causes = Vec::new();
         let time_of =
             |m: &mut Machine, node| m.apply(clock, node).and_then(|time| natural(m, time));
         m.any(nodes, |m, other| {

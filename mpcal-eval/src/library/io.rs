@@ -102,7 +102,9 @@ fn strings(m: &mut Machine, sequence: ValueId) -> Eval<Vec<String>> {
 
 /// Fills in the placeholders `%s`, `%1$s`, `%n` and `%%` of a template for Java's `String.format`.
 fn fill(m: &mut Machine, template: &str, arguments: &[String]) -> Eval<String> {
-    let (mut text, mut rest, mut unnumbered) = (String::new(), template, arguments.iter());
+    let mut text = String::new();
+    let mut rest = template;
+    let mut unnumbered = arguments.iter();
     while let Some((before, placeholder)) = rest.split_once('%') {
         let (digits, after) =
             placeholder.split_at(placeholder.bytes().take_while(u8::is_ascii_digit).count());
@@ -129,11 +131,9 @@ fn fill(m: &mut Machine, template: &str, arguments: &[String]) -> Eval<String> {
 
 /// Returns the record that describes the outcome of a command or a file operation.
 fn outcome(m: &mut Machine, code: i32, stdout: &str, stderr: &str) -> ValueId {
-    let (code, stdout, stderr) = (
-        m.store.integer(code.into()),
-        m.store.string(stdout),
-        m.store.string(stderr),
-    );
+    let code = m.store.integer(code.into());
+    let stdout = m.store.string(stdout);
+    let stderr = m.store.string(stderr);
     record(
         m,
         &[("exitValue", code), ("stdout", stdout), ("stderr", stderr)],
@@ -147,7 +147,8 @@ fn execute(
     command: ValueId,
     arguments: Option<ValueId>,
 ) -> Eval {
-    let (environment, mut words) = (m.explicit_function(environment)?, strings(m, command)?);
+    let environment = m.explicit_function(environment)?;
+    let mut words = strings(m, command)?;
     let variables = (0..m.store.len(environment)).map(|at| {
         let (name, value) = entry(m, environment, at);
         Ok((m.as_string(name)?.to_string(), unquoted(m, value)))
@@ -255,7 +256,8 @@ fn texts(m: &Machine, function: ValueId) -> Vec<String> {
 }
 
 fn write_row(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (template, values) = (m.as_string(a[0])?, m.explicit_sequence(a[1])?);
+    let template = m.as_string(a[0])?;
+    let values = m.explicit_sequence(a[1])?;
     let row = fill(m, &template, &texts(m, values))?;
     write(m, a[2], &(row + "\n"), true)
 }
@@ -264,7 +266,8 @@ fn write_record(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     if !m.store.is_record(a[0]) && a[0] != m.store.empty_sequence {
         return Err(m.mismatch("a record", a[0]));
     }
-    let (delimiter, mut text) = (m.as_string(a[1])?, String::new());
+    let delimiter = m.as_string(a[1])?;
+    let mut text = String::new();
     if m.as_boolean(a[2])? {
         let names: Vec<_> = (0..m.store.len(a[0]))
             .map(|at| unquoted(m, entry(m, a[0], at).0))

@@ -21,7 +21,8 @@ pub(super) const TABLE: &[Native] = &[
     }),
     JSON.pure("ToJsonObject", &[0], to_object),
     JSON.impure("JsonSerialize", &[0, 0], |m, a, _| {
-        let (function, mut text) = (m.explicit_function(a[1])?, String::new());
+        let function = m.explicit_function(a[1])?;
+        let mut text = String::new();
         encode(m, &mut text, function)?;
         write(m, a[0], &text, false)
     }),
@@ -42,7 +43,8 @@ fn to_string(m: &mut Machine, value: ValueId) -> Eval {
 
 /// Encodes a function as an object. The keys of a sequence are its zero-based positions.
 fn to_object(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (function, mut text) = (m.explicit_function(a[0])?, String::new());
+    let function = m.explicit_function(a[0])?;
+    let mut text = String::new();
     encode_items(m, &mut text, function, true)?;
     Ok(m.store.string(&text))
 }
@@ -105,7 +107,8 @@ fn encode_items(
 }
 
 fn decode_lines(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, text) = (m.stack.len(), read_lines(m, a[0])?);
+    let start = m.stack.len();
+    let text = read_lines(m, a[0])?;
     for (at, line) in text
         .lines()
         .enumerate()
@@ -125,11 +128,9 @@ fn decode(m: &mut Machine, path: ValueId, text: &str, skipped_lines: usize) -> E
         .deserialize(&mut parser)
         .and_then(|value| parser.end().map(|()| value))
         .map_err(|error| {
-            let (message, line, column) = (
-                error.to_string(),
-                error.line() + skipped_lines,
-                error.column(),
-            );
+            let message = error.to_string();
+            let line = error.line() + skipped_lines;
+            let column = error.column();
             let cause = message
                 .rsplit_once(" at line ")
                 .map_or(&*message, |(cause, _)| cause);

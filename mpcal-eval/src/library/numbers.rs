@@ -58,7 +58,8 @@ fn shift_right(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 fn binomial(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (total, picked) = (natural(m, a[0])? as i128, natural(m, a[1])? as i128);
+    let total = natural(m, a[0])? as i128;
+    let picked = natural(m, a[1])? as i128;
     let step = |count: i64, at| i64::try_from(i128::from(count) * (total - at) / (at + 1)).ok();
     checked(
         m,
@@ -79,7 +80,8 @@ fn chi_square(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
             (0..m.store.len(function)).map(|at| Ok(natural(m, m.store.item(function, at))? as f64));
         counts.collect::<Eval<Vec<_>>>()
     };
-    let (expected, actual) = (counts(a[0])?, counts(a[1])?);
+    let expected = counts(a[0])?;
+    let actual = counts(a[1])?;
     if expected.len() < 2 || expected.len() != actual.len() || expected.contains(&0.0) {
         return Err(m.fail(
             "`ChiSquare` needs two or more positive expected counts, and as many actual counts",
@@ -105,7 +107,8 @@ fn chi_square(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 
 /// Returns the probability that a chi-squared variable with these degrees of freedom exceeds `statistic`.
 fn upper_tail(degrees: usize, statistic: f64) -> f64 {
-    let (shape, x) = (degrees as f64 / 2.0, statistic / 2.0);
+    let shape = degrees as f64 / 2.0;
+    let x = statistic / 2.0;
     if x > 2.0 * shape + 1000.0 {
         return 0.0;
     }
@@ -116,7 +119,8 @@ fn upper_tail(degrees: usize, statistic: f64) -> f64 {
         .map(|twice| (twice as f64 / 2.0).ln())
         .sum::<f64>()
         + (degrees % 2) as f64 * std::f64::consts::PI.sqrt().ln();
-    let (mut log_term, mut lower) = (shape * x.ln() - x - log_gamma, 0.0);
+    let mut log_term = shape * x.ln() - x - log_gamma;
+    let mut lower = 0.0;
     for step in 1..2 * x as usize + 100 {
         lower += log_term.exp();
         log_term += (x / (shape + step as f64)).ln();

@@ -78,7 +78,9 @@ fn toss_coins(m: &mut Machine, set: ValueId, probability: f64) -> Eval {
 }
 
 fn subset(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, count, set) = (m.stack.len(), natural(m, a[0])?, m.as_set(a[1])?);
+    let start = m.stack.len();
+    let count = natural(m, a[0])?;
+    let set = m.as_set(a[1])?;
     // Drawing until there are enough distinct elements is fast as long as most draws are new.
     if has_many_elements(m, set, count)? {
         m.check_size(count as u64)?;
@@ -113,8 +115,11 @@ fn has_many_elements(m: &mut Machine, set: ValueId, count: usize) -> Eval<bool> 
 }
 
 fn set_of_subsets(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (count, mean, set) = (natural(m, a[0])?, natural(m, a[1])?, m.explicit_set(a[2])?);
-    let (start, len) = (m.stack.len(), m.store.len(set));
+    let count = natural(m, a[0])?;
+    let mean = natural(m, a[1])?;
+    let set = m.explicit_set(a[2])?;
+    let start = m.stack.len();
+    let len = m.store.len(set);
     if len < 63 && count as u64 > 1 << len {
         return Err(m.fail(format!(
             "cannot pick {count} subsets of a set with {len} elements"

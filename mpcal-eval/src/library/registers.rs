@@ -84,7 +84,8 @@ fn get_and_set(m: &mut Machine, a: &[ValueId], o: &[Operator]) -> Eval {
 
 /// Evaluates `TLCGet("config")`. The host's settings take precedence over the defaults.
 fn configuration(m: &mut Machine) -> ValueId {
-    let (options, string) = (&m.run.options, |text: &str| Value::Str(text.into()));
+    let options = &m.run.options;
+    let string = |text: &str| Value::Str(text.into());
     let mut defaults = vec![
         (
             "mode",

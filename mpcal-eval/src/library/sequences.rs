@@ -59,7 +59,8 @@ fn tail(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 fn append(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, sequence) = (m.stack.len(), m.explicit_sequence(a[0])?);
+    let start = m.stack.len();
+    let sequence = m.explicit_sequence(a[0])?;
     m.stack.extend_from_slice(m.store.items(sequence));
     m.stack.push(a[1]);
     Ok(m.finish_sequence(start))
@@ -68,15 +69,14 @@ fn append(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 /// Evaluates `one \o other` for two sequences or two strings.
 pub(super) fn concatenate(m: &mut Machine, one: ValueId, other: ValueId) -> Eval {
     if one.kind() == Kind::String {
-        let (one, other) = (m.as_string(one)?, m.as_string(other)?);
+        let one = m.as_string(one)?;
+        let other = m.as_string(other)?;
         m.check_size((one.len() + other.len()) as u64 / 16)?;
         return Ok(m.store.string(&[&*one, &*other].concat()));
     }
-    let (start, one, other) = (
-        m.stack.len(),
-        m.explicit_sequence(one)?,
-        m.explicit_sequence(other)?,
-    );
+    let start = m.stack.len();
+    let one = m.explicit_sequence(one)?;
+    let other = m.explicit_sequence(other)?;
     if one == m.store.empty_sequence {
         return Ok(other);
     } else if other == m.store.empty_sequence {
@@ -166,7 +166,8 @@ fn select(
     value: ValueId,
     test: impl Fn(&mut Machine, ValueId) -> Eval<bool>,
 ) -> Eval {
-    let (start, sequence) = (m.stack.len(), m.explicit_sequence(value)?);
+    let start = m.stack.len();
+    let sequence = m.explicit_sequence(value)?;
     for at in 0..m.store.len(sequence) {
         let item = m.store.item(sequence, at);
         if test(m, item)? {

@@ -144,7 +144,8 @@ fn is_prefix(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
             m.as_string(a[1])?.starts_with(&**m.store.name(a[0])),
         ));
     }
-    let (part, whole) = (m.explicit_sequence(a[0])?, m.explicit_sequence(a[1])?);
+    let part = m.explicit_sequence(a[0])?;
+    let whole = m.explicit_sequence(a[1])?;
     let len = m.store.len(part);
     if len > m.store.len(whole) {
         return Ok(ValueId::FALSE);
@@ -164,7 +165,8 @@ fn is_prefix(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 fn suffixes(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, items) = (m.stack.len(), letters(m, a[0], a[0])?);
+    let start = m.stack.len();
+    let items = letters(m, a[0], a[0])?;
     for from in (0..=items.len()).rev() {
         m.tick()?;
         let suffix = word(m, a[0], &items[from..]);
@@ -174,7 +176,8 @@ fn suffixes(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 fn scattered_subsequences(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, items) = (m.stack.len(), elements(m, a[0])?);
+    let start = m.stack.len();
+    let items = elements(m, a[0])?;
     let count = 1 << items.len().min(63);
     m.check_size(count)?;
     for mask in 0..count {
@@ -238,7 +241,8 @@ fn flatten(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
     if a[0].kind() == Kind::String && m.store.name(a[0]).is_empty() {
         return Ok(a[0]);
     }
-    let (start, parts) = (m.stack.len(), m.explicit_sequence(a[0])?);
+    let start = m.stack.len();
+    let parts = m.explicit_sequence(a[0])?;
     let len = m.store.len(parts);
     if let Some(&first) = m
         .store
@@ -260,7 +264,8 @@ fn flatten(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 
 /// Returns the elements of two sequences in turn, each as a sequence of its own.
 fn interleave(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (one, other) = (elements(m, a[0])?, elements(m, a[1])?);
+    let one = elements(m, a[0])?;
+    let other = elements(m, a[1])?;
     if one.len() != other.len() {
         return Err(m.mismatch(&format!("a sequence of length {}", one.len()), a[1]));
     } else if one.is_empty() {
@@ -276,20 +281,20 @@ fn interleave(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 fn index_of_part(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (part, whole) = (letters(m, a[1], a[0])?, letters(m, a[1], a[1])?);
+    let part = letters(m, a[1], a[0])?;
+    let whole = letters(m, a[1], a[1])?;
     let at = (0..=whole.len()).find(|at| whole[*at..].starts_with(&part));
     at.map(|at| ValueId::index(at + 1)).ok_or_else(|| {
-        let (part, whole) = (m.excerpt(a[0]), m.excerpt(a[1]));
+        let part = m.excerpt(a[0]);
+        let whole = m.excerpt(a[1]);
         m.fail(format!("{part} does not occur in {whole}"))
     })
 }
 
 fn replace_at(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (new, old, whole) = (
-        letters(m, a[3], a[1])?,
-        letters(m, a[3], a[2])?,
-        letters(m, a[3], a[3])?,
-    );
+    let new = letters(m, a[3], a[1])?;
+    let old = letters(m, a[3], a[2])?;
+    let whole = letters(m, a[3], a[3])?;
     let at = a[0].sequence_position();
     let before = whole
         .get(..at)
@@ -308,15 +313,14 @@ fn replace_at(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 
 /// Replaces the first `limit` occurrences of `a[1]` in `a[2]` by `a[0]`. The empty sequence occurs before each element.
 fn replace(m: &mut Machine, a: &[ValueId], mut limit: usize) -> Eval {
-    let (new, old, whole) = (
-        letters(m, a[2], a[0])?,
-        letters(m, a[2], a[1])?,
-        letters(m, a[2], a[2])?,
-    );
+    let new = letters(m, a[2], a[0])?;
+    let old = letters(m, a[2], a[1])?;
+    let whole = letters(m, a[2], a[2])?;
     if old == whole {
         return Ok(a[0]);
     }
-    let (mut result, mut rest) = (Vec::new(), &whole[..]);
+    let mut result = Vec::new();
+    let mut rest = &whole[..];
     while let [first, after_first @ ..] = rest {
         m.tick()?;
         let after_match = rest.strip_prefix(&old[..]).filter(|_| limit > 0);

@@ -63,7 +63,8 @@ fn singleton(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
 }
 
 fn combine(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (one, other) = (m.explicit_function(a[0])?, m.explicit_function(a[1])?);
+    let one = m.explicit_function(a[0])?;
+    let other = m.explicit_function(a[1])?;
     if one == m.store.empty_sequence {
         Ok(other)
     } else if other == m.store.empty_sequence {
@@ -196,7 +197,8 @@ fn trace(m: &mut Machine, _: &[ValueId], _: &[Operator]) -> Eval {
 
 /// Returns the states of a counterexample, which holds them as pairs of a position and a state.
 fn to_trace(m: &mut Machine, a: &[ValueId], _: &[Operator]) -> Eval {
-    let (start, states) = (m.stack.len(), field(m, a[0], "state")?);
+    let start = m.stack.len();
+    let states = field(m, a[0], "state")?;
     m.any(states, |m, pair| {
         m.apply(pair, ValueId::index(2))
             .map(|state| m.stack.push(state))

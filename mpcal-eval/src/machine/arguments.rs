@@ -41,7 +41,8 @@ impl Machine {
         if self.work_limit != u64::MAX {
             return code.run(self).map(Some);
         }
-        let (depth, limit) = (self.stack.len(), self.work + SPECULATION_BUDGET);
+        let depth = self.stack.len();
+        let limit = self.work + SPECULATION_BUDGET;
         self.work_limit = limit;
         let result = code.run(self);
         self.work_limit = u64::MAX;

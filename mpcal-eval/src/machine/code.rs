@@ -138,7 +138,8 @@ impl Frame {
     /// Runs `work`, and then restores the frame's locals and cells.
     #[inline]
     pub(crate) fn preserve<T>(&self, m: &mut Machine, work: impl FnOnce(&mut Machine) -> T) -> T {
-        let (locals, cells) = (m.saved_locals.len(), m.saved_cells.len());
+        let locals = m.saved_locals.len();
+        let cells = m.saved_cells.len();
         m.saved_locals
             .extend_from_slice(&m.locals[self.locals.clone()]);
         m.saved_cells
@@ -222,8 +223,10 @@ impl Machine {
     pub(super) fn call_closure(&mut self, symbolic: ValueId, argument: ValueId) -> Eval {
         self.descend()?;
         let number = |at| self.store.item(symbolic, at).as_small().unwrap_or_default() as usize;
-        let (closure, side) = (self.closures[number(1)].clone(), number(2));
-        let (locals, cells) = (self.saved_locals.len(), self.saved_cells.len());
+        let closure = self.closures[number(1)].clone();
+        let side = number(2);
+        let locals = self.saved_locals.len();
+        let cells = self.saved_cells.len();
         for (at, local) in closure.captured.iter().enumerate() {
             let value = self.store.item(symbolic, CAPTURED + at);
             self.saved_locals

@@ -69,7 +69,8 @@ impl Machine {
                 return self.call_closure(function, key);
             }
         } else if !function.is_function() {
-            let (key, value) = (self.excerpt(key), self.excerpt(function));
+            let key = self.excerpt(key);
+            let value = self.excerpt(function);
             return Err(self.fail(format!(
                 "{value} is not a function, so it cannot be applied to {key}"
             )));
@@ -79,7 +80,8 @@ impl Machine {
 
     #[cold]
     pub(crate) fn outside_domain(&mut self, function: ValueId, key: ValueId) -> Failed {
-        let (key, function) = (self.excerpt(key), self.excerpt(function));
+        let key = self.excerpt(key);
+        let function = self.excerpt(function);
         self.fail(format!("{key} is not in the domain of {function}"))
     }
 
@@ -147,7 +149,8 @@ impl Machine {
             return self.except_symbolic(function, [from, to], new);
         }
         let function = self.explicit_function(function)?;
-        let (shape, len) = (self.store.shape(function), self.store.len(function));
+        let shape = self.store.shape(function);
+        let len = self.store.len(function);
         let Some(at) = self.store.key_position(shape, len, self.stack[from]) else {
             return self.except_outside(function, self.stack[from]);
         };
@@ -188,7 +191,8 @@ impl Machine {
         [from, to]: [usize; 2],
         new: &impl Fn(&mut Self, ValueId) -> Eval,
     ) -> Eval {
-        let (domain, key) = (self.store.item(function, 0), self.stack[from]);
+        let domain = self.store.item(function, 0);
+        let key = self.stack[from];
         if !self.contains(domain, key)? {
             return Ok(function);
         }
@@ -218,7 +222,8 @@ impl Machine {
                 m.apply(function, argument)
             }
         });
-        let (pattern, captured) = (Pattern::Name(3), vec![0, 1, 2]);
+        let pattern = Pattern::Name(3);
+        let captured = vec![0, 1, 2];
         self.closures.insert(
             UPDATE_CLOSURE,
             Arc::new(Closure {

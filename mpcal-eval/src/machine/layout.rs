@@ -109,7 +109,8 @@ impl Layout {
 
     /// Allocates the slots and descendants of `node`.
     fn place(&mut self, node: usize, shape: &Shape) {
-        let (start, first_child) = (self.slot_count as u32, self.nodes.len() as u32);
+        let start = self.slot_count as u32;
+        let first_child = self.nodes.len() as u32;
         match shape {
             Shape::Slot => {
                 self.slot_count += 1;

@@ -80,7 +80,8 @@ impl Machine {
         if element.kind() == Kind::Model {
             return Ok(self.reject_model_value(element));
         }
-        let (set, element) = (self.excerpt(set), self.excerpt(element));
+        let set = self.excerpt(set);
+        let element = self.excerpt(element);
         Err(self.fail(format!(
             "cannot test whether {element} is in {set}: the elements are of another kind"
         )))
@@ -361,7 +362,8 @@ impl Machine {
             return Ok(true);
         }
 
-        let (one, other) = (self.as_set(one)?, self.as_set(other)?);
+        let one = self.as_set(one)?;
+        let other = self.as_set(other)?;
         if one == other {
             return self.check_filter(one).map(|()| true);
         }
@@ -371,7 +373,8 @@ impl Machine {
                 Some(Symbolic::Interval),
                 Some(Symbolic::Interval | Symbolic::Naturals | Symbolic::Integers),
             ) => {
-                let (low, high) = (bound(0), bound(1));
+                let low = bound(0);
+                let high = bound(1);
                 return Ok(self.contains(other, low)? && self.contains(other, high)?);
             }
             (Some(Symbolic::Naturals), Some(Symbolic::Integers)) => return Ok(true),

@@ -122,7 +122,8 @@ const fn factor(seed: u64) -> u128 {
 
 /// The multipliers for the parts of a key other than registers: the side, the assigned variables and the locals.
 const FACTORS: [u128; 3 + Site::MAX_LOCALS] = {
-    let (mut factors, mut at) = ([0; 3 + Site::MAX_LOCALS], 0);
+    let mut factors = [0; 3 + Site::MAX_LOCALS];
+    let mut at = 0;
     while at < factors.len() {
         factors[at] = factor((1 << 40) + at as u64);
         at += 1;
@@ -169,7 +170,8 @@ impl Table {
     /// Ends a period: pauses the table if its hits have saved less work than its lookups have cost.
     #[cold]
     fn review(&mut self, key_len: usize) {
-        let (hits, misses) = (u64::from(self.hits), u64::from(self.misses));
+        let hits = u64::from(self.hits);
+        let misses = u64::from(self.misses);
         let lookup = LOOKUP_WORK
             + key_len as u64 / 4
             + if self.entries.len() > CACHED_PAIRS {
@@ -406,7 +408,8 @@ impl Machine {
             .take()
             .unwrap_or_else(|| {
                 self.memo.tables[site.table].entries = vec![[0; 2]; MIN_PAIRS];
-                let (selectors, common) = ([[UNSEEN; 2]; SELECTOR_COUNT], [UNSEEN; SELECTOR_COUNT]);
+                let selectors = [[UNSEEN; 2]; SELECTOR_COUNT];
+                let common = [UNSEEN; SELECTOR_COUNT];
                 Box::new(Predictor {
                     selectors,
                     common,

@@ -128,7 +128,8 @@ impl Run {
             memory,
             ..
         } = self.options;
-        let (own, states) = (store.bytes(), shared.bytes());
+        let own = store.bytes();
+        let states = shared.bytes();
         if interrupt.is_some_and(|flag| flag.load(Ordering::Relaxed)) {
             Some("the check was interrupted".to_owned())
         } else if deadline.is_some_and(|deadline| Instant::now() >= deadline) {

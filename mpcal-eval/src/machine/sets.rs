@@ -75,7 +75,8 @@ impl Machine {
 
     /// Pops the forced items of the stack from `start` on, and returns their set.
     pub(crate) fn finish_set(&mut self, start: usize) -> ValueId {
-        let (store, items) = (&self.store, &mut self.stack[start..]);
+        let store = &self.store;
+        let items = &mut self.stack[start..];
         self.work += items.len() as u64;
         if !items.is_sorted_by(|a, b| store.compare(*a, *b) == Ordering::Less) {
             // Removing duplicates by id first saves comparisons of values.
@@ -186,7 +187,8 @@ impl Machine {
     }
 
     pub(crate) fn union(&mut self, one: ValueId, other: ValueId) -> Eval {
-        let (one, other) = (self.operand(one)?, self.operand(other)?);
+        let one = self.operand(one)?;
+        let other = self.operand(other)?;
         if one == other || other == self.store.empty_set {
             Ok(one)
         } else if one == self.store.empty_set {
@@ -255,7 +257,8 @@ impl Machine {
         } else {
             (one, other)
         };
-        let (start, store) = (self.stack.len(), &self.store);
+        let start = self.stack.len();
+        let store = &self.store;
         let mut rest = store.items(large);
         for element in store.items(small) {
             self.work += 2;
@@ -281,7 +284,8 @@ impl Machine {
             return Ok(one);
         }
 
-        let (one, other) = (self.operand(one)?, self.operand(other)?);
+        let one = self.operand(one)?;
+        let other = self.operand(other)?;
         match (one.is_set(), other.is_set()) {
             _ if one == other => Ok(one),
             (true, _) => self.select(Operation::Intersection, one, other),
@@ -302,7 +306,8 @@ impl Machine {
             return Ok(one);
         }
 
-        let (one, other) = (self.operand(one)?, self.as_set(other)?);
+        let one = self.operand(one)?;
+        let other = self.as_set(other)?;
         if other == self.store.empty_set {
             Ok(one)
         } else if one.is_set() {
@@ -365,7 +370,8 @@ impl Machine {
         if self.store.form(sets) == Some(Symbolic::PowerSet) {
             return Ok(self.store.item(sets, 0));
         }
-        let (start, sets) = (self.stack.len(), self.explicit_set(sets)?);
+        let start = self.stack.len();
+        let sets = self.explicit_set(sets)?;
         self.stack.extend_from_slice(self.store.items(sets));
         self.finish_union(start)
     }

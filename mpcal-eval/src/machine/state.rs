@@ -408,8 +408,11 @@ impl Machine {
 
     /// Returns the value of a node on one side, built from its slots.
     pub(crate) fn build_place(&mut self, place: usize) -> Eval {
-        let (node, side) = (&self.state.layout.nodes[place / 2], place % 2);
-        let (shape, count, first) = (node.shape, node.child_count as usize, node.slots.start);
+        let node = &self.state.layout.nodes[place / 2];
+        let side = place % 2;
+        let shape = node.shape;
+        let count = node.child_count as usize;
+        let first = node.slots.start;
         self.state.reads = self.state.reads.union(node.reads.on_side(side));
         if self.state.built[place].0 == self.state.versions[side] {
             return Ok(self.state.built[place].1);
@@ -433,7 +436,8 @@ impl Machine {
 
     /// Compares the two sides of one variable slot by slot. Returns `None` for any other pair of values.
     pub(super) fn equal_places(&mut self, one: ValueId, other: ValueId) -> Option<bool> {
-        let (one, other) = (one.as_place()?, other.as_place()?);
+        let one = one.as_place()?;
+        let other = other.as_place()?;
         (one ^ other == 1 && one / 2 < self.state.layout.variables.len())
             .then(|| self.state.is_unchanged(one / 2))
     }
@@ -447,11 +451,9 @@ impl Machine {
         }
         self.work += 1;
         let own = &self.state.layout.nodes[node];
-        let (slots, first_child, count) = (
-            own.slots.clone(),
-            own.first_child as usize,
-            own.child_count as usize,
-        );
+        let slots = own.slots.clone();
+        let first_child = own.first_child as usize;
+        let count = own.child_count as usize;
         if count == 0 {
             self.state.write(slots.start as usize, value);
         } else if value.is_function()
@@ -487,7 +489,8 @@ impl Machine {
         [from, to]: [usize; 2],
         new: &impl Fn(&mut Self, ValueId) -> Eval,
     ) -> Eval<()> {
-        let (mut node, mut from) = (variable, from);
+        let mut node = variable;
+        let mut from = from;
         while from < to {
             let own = &self.state.layout.nodes[node];
             let position = || {
@@ -529,14 +532,13 @@ impl Machine {
     /// Runs `work` on a step from the state that is being read, in which nothing is assigned yet.
     #[inline]
     pub(crate) fn in_new_step<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
-        let (side, outer) = (
-            self.state.side,
-            std::mem::replace(&mut self.state.reads, ReadSet::EMPTY),
-        );
+        let side = self.state.side;
+        let outer = std::mem::replace(&mut self.state.reads, ReadSet::EMPTY);
         let is_free =
             side == NOW && self.state.assignments.is_empty() && self.state.trail.is_empty();
         let (result, reads) = if is_free {
-            let (mark, label) = (self.state.mark(), self.state.label);
+            let mark = self.state.mark();
+            let label = self.state.label;
             let result = work(self);
             self.state.undo(mark);
             self.state.label = label;

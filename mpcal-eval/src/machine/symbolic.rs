@@ -206,10 +206,8 @@ impl Machine {
 
     /// Returns the explicit function for a symbolic one.
     fn tabulate(&mut self, function: ValueId) -> Eval {
-        let (start, domain) = (
-            self.stack.len(),
-            self.explicit_set(self.store.item(function, 0))?,
-        );
+        let start = self.stack.len();
+        let domain = self.explicit_set(self.store.item(function, 0))?;
         self.any_reclaiming(domain, |m, key| {
             let value = m.call_closure(function, key)?;
             let value = m.force(value)?;
@@ -499,7 +497,8 @@ impl Machine {
         if let Some(equal) = self.equal_places(one, other) {
             return Ok(equal);
         }
-        let (one, other) = (self.resolve(one)?, self.resolve(other)?);
+        let one = self.resolve(one)?;
+        let other = self.resolve(other)?;
         let is_set = |value: ValueId| {
             value.is_set()
                 || self
@@ -518,7 +517,8 @@ impl Machine {
                 return Ok(false);
             }
         }
-        let (one, other) = (self.force(one)?, self.force(other)?);
+        let one = self.force(one)?;
+        let other = self.force(other)?;
         match (self.store.form(one), self.store.form(other)) {
             _ if one == other => Ok(true),
             (None, None) => self.equal(one, other),

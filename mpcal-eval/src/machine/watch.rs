@@ -118,7 +118,8 @@ impl Machine {
 
     /// Returns the first reason why TLC may be unable to build the forced value `value`.
     pub(crate) fn difference_in(&self, value: ValueId) -> Option<Difference> {
-        let (store, mut found) = (&self.store, None);
+        let store = &self.store;
+        let mut found = None;
         store.any_part(value, &mut |part| {
             found = match part.kind() {
                 Kind::Integer => store

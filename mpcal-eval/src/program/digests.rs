@@ -76,7 +76,8 @@ impl Permutations {
     /// Evaluates `code` to a set of permutations, and returns the group that they generate.
     pub(super) fn generated_by(m: &mut Machine, code: &Code) -> Eval<Self> {
         let set = code.run(m).and_then(|set| m.explicit_set(set))?;
-        let (functions, mut moved) = (m.store.items(set).to_vec(), Vec::new());
+        let functions = m.store.items(set).to_vec();
+        let mut moved = Vec::new();
         for function in functions
             .iter()
             .filter(|function| **function != m.store.empty_sequence)
@@ -88,7 +89,8 @@ impl Permutations {
                 .then(|| m.store.shape(function))
                 .filter(|shape| *shape != ValueId::SEQUENCE);
             let is_permutation = keys.is_some_and(|keys| {
-                let (keys, images) = (m.store.items(keys), m.store.items(function));
+                let keys = m.store.items(keys);
+                let images = m.store.items(function);
                 keys.iter()
                     .all(|key| key.kind() == Kind::Model && images.contains(key))
             });
@@ -117,8 +119,8 @@ impl Permutations {
         };
         let candidates: Vec<Vec<u32>> = functions.iter().map(image).collect();
         let mut images = vec![(0..moved.len() as u32).collect::<Vec<_>>()];
-        let (mut known, mut generators) =
-            (images.iter().cloned().collect::<HashSet<_>>(), Vec::new());
+        let mut known = images.iter().cloned().collect::<HashSet<_>>();
+        let mut generators = Vec::new();
         for candidate in candidates {
             if known.contains(&candidate) {
                 continue;
@@ -225,7 +227,8 @@ impl Digests {
         value: ValueId,
         key: u64,
     ) -> usize {
-        let (nodes, row) = (&m.state.layout.nodes, self.of_value(group, &m.store, value));
+        let nodes = &m.state.layout.nodes;
+        let row = self.of_value(group, &m.store, value);
         let mut hashes = self.hashes[row..][..group.len()].to_vec();
         let mut node = m.state.layout.leaves[slot] as usize;
         while let Some((parent, at)) = nodes[node].parent {
@@ -259,7 +262,8 @@ impl Digests {
             };
         }
         for slot in m.state.layout.slots.iter().map(|slot| *slot as usize) {
-            let (value, (known, old)) = (m.state.values[2 * slot], self.loaded[slot]);
+            let value = m.state.values[2 * slot];
+            let (known, old) = self.loaded[slot];
             if value != known {
                 let new = self.contribution(group, m, slot, value);
                 exchange(&mut self.current, &self.hashes, old as usize, new);

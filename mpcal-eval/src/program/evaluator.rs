@@ -137,11 +137,9 @@ impl Evaluator {
             .options
             .memory
             .map_or(MAX_GROWTH, |memory| MAX_GROWTH.min(memory / 4));
-        let (max_bytes, found, digests) = (
-            machine.store.bytes() + growth,
-            Successors::default(),
-            Digests::default(),
-        );
+        let max_bytes = machine.store.bytes() + growth;
+        let found = Successors::default();
+        let digests = Digests::default();
         Self {
             program,
             machine,
@@ -182,10 +180,8 @@ impl Evaluator {
         let Some((initial, _)) = &self.program.behaviour else {
             return Ok(());
         };
-        let (layout, sink) = (
-            self.machine.state.layout.clone(),
-            RefCell::new((visit, Vec::new())),
-        );
+        let layout = self.machine.state.layout.clone();
+        let sink = RefCell::new((visit, Vec::new()));
         self.machine.state.side = NEXT;
         let emit = |m: &mut Machine| {
             if !m.state.is_complete() {
@@ -307,7 +303,8 @@ impl Evaluator {
         let (Some((_, next)), labels) = (&self.program.behaviour, &self.program.labels) else {
             return Ok(());
         };
-        let (m, found) = (&mut self.machine, &mut self.found);
+        let m = &mut self.machine;
+        let found = &mut self.found;
         m.memo.pending.clear();
         let computed = m.enter(|m| m.tick().and_then(|()| next.run(m, collect)));
         let words = std::mem::take(&mut m.memo.pending);
@@ -338,10 +335,8 @@ impl Evaluator {
         let (Some((_, next)), labels) = (&self.program.behaviour, &self.program.labels) else {
             return String::new();
         };
-        let (found, m) = (
-            RefCell::new((0, labels[0].name.to_string())),
-            &mut self.machine,
-        );
+        let found = RefCell::new((0, labels[0].name.to_string()));
+        let m = &mut self.machine;
         let was_muted = std::mem::replace(&mut m.is_replaying, true);
         m.memo.is_tracing = true;
         // An error after the successor does not concern its name.
@@ -373,8 +368,8 @@ impl Evaluator {
     /// Selects the step to the successor with the index `at`.
     #[inline]
     pub fn select(&mut self, at: usize) {
-        let (Range { start, end }, state) =
-            (self.found.list[at].changes.clone(), &mut self.machine.state);
+        let Range { start, end } = self.found.list[at].changes.clone();
+        let state = &mut self.machine.state;
         state.rewind();
         self.found.writes[start as usize..end as usize]
             .iter()
@@ -429,10 +424,8 @@ impl Evaluator {
     pub fn digest(&mut self, successor: Option<usize>) -> Result<u128, Error> {
         if self.program.view.is_some() {
             successor.into_iter().for_each(|at| self.select(at));
-            let (view, side) = (
-                self.program.view.as_deref().unwrap_or_default(),
-                successor.map_or(NOW, |_| NEXT),
-            );
+            let view = self.program.view.as_deref().unwrap_or_default();
+            let side = successor.map_or(NOW, |_| NEXT);
             return self.machine.enter(|m| {
                 self.digests
                     .of_view(&self.program.permutations, m, view, side)
@@ -496,7 +489,8 @@ impl Evaluator {
 
     /// Returns the fields of the `ALIAS` on the selected step, or `None` if there is no alias or it is not a record.
     pub fn alias(&mut self) -> Option<Vec<(Arc<str>, Value)>> {
-        let (code, m) = (self.program.alias.as_ref()?, &mut self.machine);
+        let code = self.program.alias.as_ref()?;
+        let m = &mut self.machine;
         let record = m
             .enter(|m| code.forced(m))
             .ok()

@@ -46,7 +46,8 @@ pub(super) fn choose_layout(
     (machine.state.side, machine.is_replaying) = (NOW, false);
     *machine.run.registers.lock() = registers;
 
-    let (first, mut shapes) = (first.into_inner(), vec![Shape::Slot; depths.len()]);
+    let first = first.into_inner();
+    let mut shapes = vec![Shape::Slot; depths.len()];
     let mut slot_count = machine.state.layout.variables.len();
     let added = |shape: &Shape| {
         if *shape == Shape::Slot {

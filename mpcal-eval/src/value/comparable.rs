@@ -81,7 +81,8 @@ impl Store {
     pub(crate) fn refusal_in(&self, set: ValueId) -> Option<Difference> {
         let mut other_shapes: Vec<ValueId> = Vec::new();
         self.items(set).windows(2).find_map(|pair| {
-            let (previous, element) = (pair[0], pair[1]);
+            let previous = pair[0];
+            let element = pair[1];
             self.refusal(previous, element).or_else(|| {
                 if !previous.is_function()
                     || !element.is_function()

@@ -242,15 +242,14 @@ impl Exchange {
         let (template, [prefix, suffix]) = similar
             .or(same_shape.map(|other| (other, [0; 2])))
             .unwrap_or((id, [0; 2]));
-        let (len, shape) = (store.len(id), store.shape(id));
+        let len = store.len(id);
+        let shape = store.shape(id);
         let old = self
             .values
             .get(store.heap.link(template).0 as usize)
             .cloned();
-        let (removed, added) = (
-            prefix..old.as_ref().map_or(0, |_| store.len(template) - suffix),
-            prefix..len - suffix,
-        );
+        let removed = prefix..old.as_ref().map_or(0, |_| store.len(template) - suffix);
+        let added = prefix..len - suffix;
         let kept_count = match prefix + suffix {
             0 => 0,
             _ => self
@@ -311,7 +310,8 @@ impl Exchange {
 
     /// Builds the dynamic value of a collection from nothing but its items.
     fn build(&mut self, store: &mut Store, id: ValueId) -> Result<Value, ValueId> {
-        let (len, shape) = (store.len(id), store.shape(id));
+        let len = store.len(id);
+        let shape = store.shape(id);
         if id.is_function() && shape != ValueId::SEQUENCE {
             let entry = |at| {
                 Ok((
@@ -367,7 +367,8 @@ mod tests {
     #[test]
     fn edited_collections_equal_those_that_are_built_from_nothing() {
         let mut store = Store::new(Arc::new(Names::new(&[], Dialect::Rust)), Dialect::Rust);
-        let (mut exchange, mut random) = (Exchange::default(), fastrand::Rng::with_seed(1));
+        let mut exchange = Exchange::default();
+        let mut random = fastrand::Rng::with_seed(1);
         let mut entries: Vec<_> = (0..40).map(|key| (3 * key, 0)).collect();
         for _ in 0..2000 {
             let at = [0, entries.len() - 1, random.usize(..entries.len())][random.usize(..3)];

@@ -76,13 +76,12 @@ impl<const SHIFT: u32> Heap<SHIFT> {
 
     /// Returns the id of the node with this tag, shape and items, and adds the node if it is new.
     pub(super) fn intern(&mut self, tag: u32, shape: ValueId, items: &[ValueId]) -> ValueId {
-        let (hash, mask) = (hash(shape, items), self.table.len() - 1);
+        let hash = hash(shape, items);
+        let mask = self.table.len() - 1;
         let mut at = hash as usize & mask;
         while self.table[at] != 0 {
-            let (known, id) = (
-                (self.table[at] >> 32) as u32,
-                ValueId(self.table[at] as u32),
-            );
+            let known = (self.table[at] >> 32) as u32;
+            let id = ValueId(self.table[at] as u32);
             if known == hash
                 && id.tag() == tag
                 && self.shape(id) == shape

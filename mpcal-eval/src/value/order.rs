@@ -42,7 +42,8 @@ impl Store {
             if one.tag() != other.tag() || !one.is_collection() {
                 return Ok((one, other));
             }
-            let (left, right) = (self.items(one), self.items(other));
+            let left = self.items(one);
+            let right = self.items(other);
             if left.len() != right.len() {
                 return Err(left.len().cmp(&right.len()));
             }

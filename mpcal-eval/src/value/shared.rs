@@ -83,10 +83,8 @@ impl SharedStore {
         let mut heap = self.heap.lock();
         while let Some(([id, shape, len], rest)) = words.split_first_chunk() {
             let (items, rest) = rest.split_at_checked(*len as usize)?;
-            let (id, items) = (
-                ValueId(*id),
-                items.iter().copied().map(ValueId).collect::<Vec<_>>(),
-            );
+            let id = ValueId(*id);
+            let items = items.iter().copied().map(ValueId).collect::<Vec<_>>();
             if id.is_immediate()
                 || id.tag() == PLACE
                 || heap.intern(id.tag(), ValueId(*shape), &items) != id
@@ -195,7 +193,8 @@ fn export(
             return Err(Unstorable::Incomparable(one, other));
         }
     }
-    let (start, mut shape) = (scratch.len(), store.heap.shape(value));
+    let start = scratch.len();
+    let mut shape = store.heap.shape(value);
     if value.kind() == Kind::Function {
         shape = export(heap, local, store, shape, scratch, depth + 1)?;
     }

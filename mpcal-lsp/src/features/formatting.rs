@@ -22,14 +22,16 @@ pub(super) fn format(
             .sum()
     };
     let start = common_length(&mut old.split_inclusive('\n').zip(new.split_inclusive('\n')));
-    let (old_rest, new_rest) = (&old[start..], &new[start..]);
+    let old_rest = &old[start..];
+    let new_rest = &new[start..];
     let suffix_length = common_length(
         &mut old_rest
             .split_inclusive('\n')
             .rev()
             .zip(new_rest.split_inclusive('\n').rev()),
     );
-    let (old_end, new_end) = (old.len() - suffix_length, new.len() - suffix_length);
+    let old_end = old.len() - suffix_length;
+    let new_end = new.len() - suffix_length;
     if start == old_end && start == new_end {
         return Some(Vec::new());
     }

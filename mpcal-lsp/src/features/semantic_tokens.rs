@@ -65,7 +65,9 @@ pub(super) fn tokens(
     let snapshot = cx.snapshot(&params.text_document.uri)?;
     let names = snapshot.compilation().names();
     let end = snapshot.source.end().end;
-    let (mut data, mut line, mut start) = (Vec::new(), 0, 0);
+    let mut data = Vec::new();
+    let mut line = 0;
+    let mut start = 0;
     let mut last = None;
     for m in names.mentions.iter().take_while(|m| m.span.end <= end) {
         let (name, modifiers) = match m.meaning {

@@ -175,10 +175,8 @@ where
                     &self.take(&mut reader).await?,
                     &ReadOutcome::Blocked,
                 )?;
-                let (second, third) = (
-                    self.changed(&mut feed, 1).await,
-                    self.changed(&mut feed, 2).await,
-                );
+                let second = self.changed(&mut feed, 1).await;
+                let third = self.changed(&mut feed, 2).await;
                 self.expect_outcome(
                     "arrival",
                     "second read",

@@ -192,7 +192,8 @@ impl<C: Any + Send + Sync, I: Data> Process<C, I> {
     /// # Errors
     /// Fails if no model that was passed to `embed` has such a process, or if the node has ended.
     pub fn embedded<H: ProcessHandle>(&self) -> Result<H> {
-        let (cores, id) = (self.node().core.embedded(), self.id().to_value());
+        let cores = self.node().core.embedded();
+        let id = self.id().to_value();
         let mut candidates = cores
             .iter()
             .filter(|core| core.cluster.constants.is::<H::Constants>());

@@ -194,7 +194,8 @@ impl NodeCore {
     /// each index stands for.
     pub(super) fn peers<K: Data>(&self, channel: &str, receivers: Vec<(K, usize)>) -> Peers<K> {
         let peers: Peers<K> = Peers::new();
-        let (book, channel) = (peers.clone(), self.qualified(channel));
+        let book = peers.clone();
+        let channel = self.qualified(channel);
         let mut known = vec![None; receivers.len()];
         let mut update = move |addresses: &[Option<Address>]| {
             for ((index, process), known) in receivers.iter().zip(&mut known) {

@@ -226,7 +226,8 @@ impl Plan {
             .map(|(first, second, _)| (first, second))
             .chain(namesakes)
         {
-            let (first, second) = (root(&parents, first), root(&parents, second));
+            let first = root(&parents, first);
+            let second = root(&parents, second);
             parents[first.max(second)] = first.min(second);
         }
         let mut groups: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
@@ -318,7 +319,8 @@ impl Plan {
                         .replace((node, item))
                         .filter(|(other, _)| *other != node)
                     {
-                        let (process, other) = (self.describe(process), &nodes[other].name);
+                        let process = self.describe(process);
+                        let other = &nodes[other].name;
                         return Err(fault(format!(
                             "the process `{process}` is already on the node `{other}`"
                         )));
@@ -406,7 +408,8 @@ impl Plan {
 
 /// Checks that the nodes have distinct addresses, and distinct names that are safe in file names.
 fn check_nodes(nodes: &[NodeSpec]) -> Result<(), Fault> {
-    let (mut names, mut addresses) = (BTreeSet::new(), BTreeMap::new());
+    let mut names = BTreeSet::new();
+    let mut addresses = BTreeMap::new();
     for (node, NodeSpec { name, address, .. }) in nodes.iter().enumerate() {
         let is_valid = name
             .chars()

@@ -109,7 +109,8 @@ impl<M: Wiring> Deployment<M> {
         set_aside: Vec<String>,
     ) -> Result<()> {
         // From here on, signals no longer kill the process, which may spend a while on recovery.
-        let (shutdown, hangups) = (process::shutdown_signal(), process::Signals::hangups());
+        let shutdown = process::shutdown_signal();
+        let hangups = process::Signals::hangups();
         let status_requests = status::listen();
 
         let mut cluster = self.load(path)?;

@@ -70,7 +70,8 @@ impl NodeCore {
     }
 
     fn crdt_config(&self, target: &Target) -> CrdtConfig {
-        let (settings, default) = (target.settings(self), CrdtConfig::default());
+        let settings = target.settings(self);
+        let default = CrdtConfig::default();
         CrdtConfig {
             retry: settings.timeout.unwrap_or(default.retry),
             mailbox: self.mailbox_config(&settings),
@@ -84,14 +85,12 @@ impl NodeCore {
         self.shared(
             &format!("the replica {}", self.member_channel(group, target.process)),
             || {
-                let (
-                    Membership {
-                        id,
-                        listener,
-                        peers,
-                    },
-                    config,
-                ) = (self.join_group(group, target)?, self.crdt_config(target));
+                let Membership {
+                    id,
+                    listener,
+                    peers,
+                } = self.join_group(group, target)?;
+                let config = self.crdt_config(target);
                 let Some(stored) = stored else {
                     return Ok(Replica::open_with_peers(
                         id,
@@ -100,7 +99,8 @@ impl NodeCore {
                         &config,
                     )?);
                 };
-                let (wal, name) = (self.wal()?, self.stored_name(stored, Some(&id))?);
+                let wal = self.wal()?;
+                let name = self.stored_name(stored, Some(&id))?;
                 Ok(Replica::durable_with_peers(
                     id,
                     Some(listener),
@@ -131,7 +131,8 @@ impl NodeCore {
                     "each process that uses a replicated variable needs a node: add {absent} to the cluster"
                 )));
             }
-            let (settings, default) = (target.settings(self), ReplicatedConfig::default());
+            let settings = target.settings(self);
+            let default = ReplicatedConfig::default();
             let retry = settings.timeout.unwrap_or(default.retry);
             let config = ReplicatedConfig { retry, mailbox: self.mailbox_config(&settings), ..default };
             let Membership { id, listener, peers } = self.join_group(&group, target)?;

@@ -571,7 +571,8 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     /// then on, a termination signal causes a graceful shutdown.
     pub fn when_ready(&mut self, callback: impl FnOnce(&NodeHandle<C>) + Clone + Send + 'static) {
         for node in &mut self.nodes {
-            let (callback, handle) = (callback.clone(), node.handle());
+            let callback = callback.clone();
+            let handle = node.handle();
             node.tasks.node.when_ready(move || callback(&handle));
         }
     }
@@ -607,7 +608,8 @@ impl<C: Any + Send + Sync> RunningCluster<C> {
     /// # Errors
     /// Returns the first failure of any node.
     pub async fn run_processes<H: ProcessHandle<Constants = C>>(&mut self) -> Result<Counters> {
-        let (signal, is_absent) = (self.take_signal(), self.processes::<H>().is_empty());
+        let signal = self.take_signal();
+        let is_absent = self.processes::<H>().is_empty();
         self.run_nodes(signal, move |node| {
             is_absent || !node.processes::<H>().is_empty()
         })

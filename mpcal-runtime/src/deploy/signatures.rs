@@ -83,10 +83,8 @@ impl NodeCore {
             .filter(|signer| nodes[&signers[*signer]] == self.index)
             .collect();
         let [own] = local[..] else {
-            let (name, local) = (
-                &self.spec().name,
-                list(local.iter().map(|signer| &signers[*signer])),
-            );
+            let name = &self.spec().name;
+            let local = list(local.iter().map(|signer| &signers[*signer]));
             return Err(Error::new(format!(
                 "exactly one process of the node `{name}` must have a key in the keyring; those that do are {local}"
             )));
@@ -148,7 +146,8 @@ impl<C: Any + Send + Sync, I: Data> BindContext<C, I> {
                     )
                     .into());
                 }
-                let (signers, config) = (self.signers(keys)?, self.mailbox_config());
+                let signers = self.signers(keys)?;
+                let config = self.mailbox_config();
                 let (signed, certificates) =
                     Signed::certified_among(signers, self.listener()?, topics, quorum, &config)?;
                 self.node().drain(signed.mailboxes());

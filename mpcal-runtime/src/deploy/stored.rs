@@ -61,7 +61,8 @@ impl NodeCore {
         let owner = format!("`{}` of {role}`{}`", fill(pattern, index), self.model);
         match self.root().resources.lock().stored.entry(name.clone()) {
             Entry::Occupied(known) if *known.get() != owner => {
-                let (other, help) = (known.get(), "give each a name of its own with `stored_as`");
+                let other = known.get();
+                let help = "give each a name of its own with `stored_as`";
                 return Err(Error::new(format!(
                     "{other} and {owner} would both be stored as `{name}`: {help}"
                 )));

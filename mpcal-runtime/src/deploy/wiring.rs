@@ -191,7 +191,8 @@ impl<'a> NodeWiring<'a> {
 
     /// Visits the instance `id` of the process declaration `name`. Returns `None` if it runs on another node.
     pub fn process(&mut self, name: &'static str, id: &impl Data) -> Option<ProcessWiring<'_, 'a>> {
-        let (position, id) = (self.count, id.to_value());
+        let position = self.count;
+        let id = id.to_value();
         self.count += 1;
         match &mut self.mode {
             Mode::Survey(plan) => plan.processes.push(PlannedProcess {
@@ -290,7 +291,8 @@ impl<'a> ProcessWiring<'_, 'a> {
 
     fn drive<A: Archetype>(self, stepper: Stepper<A>) {
         if let Mode::Start(start) = &mut self.node.mode {
-            let (core, process) = (start.core.clone(), self.position);
+            let core = start.core.clone();
+            let process = self.position;
             start.spawns.push(Box::new(move |node| {
                 let mut driver = Driver::of(stepper);
                 let observer = core.clone();
@@ -365,7 +367,9 @@ impl Usage {
         else {
             return;
         };
-        let (process, keys, is_written) = (self.name, self.keys.clone(), self.is_written);
+        let process = self.name;
+        let keys = self.keys.clone();
+        let is_written = self.is_written;
         plan.aliases.entry(variable).or_default().push(Alias {
             process,
             parameter,
@@ -458,7 +462,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
 
     /// Declares one of the entries that the process uses. For a link, these are the inboxes that it reads.
     pub fn at(mut self, key: &impl Data) -> Self {
-        let (keys, key) = (self.usage.keys.get_or_insert_default(), key.to_value());
+        let keys = self.usage.keys.get_or_insert_default();
+        let key = key.to_value();
         if !keys.contains(&key) {
             keys.push(key);
         }

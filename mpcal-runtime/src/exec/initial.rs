@@ -32,7 +32,8 @@ thread_local! {
 /// # Errors
 /// Returns the first error that `make` returns.
 pub fn initial_states<T>(mut make: impl FnMut() -> Eval<T>) -> Eval<Vec<T>> {
-    let (mut all, mut path) = (Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut path = Vec::new();
     loop {
         let mut chooser = Chooser::default();
         chooser.begin_at(&path);

@@ -236,7 +236,8 @@ impl Node {
     }
 
     pub(crate) fn drive<A: Archetype>(&mut self, mut driver: Driver<A>) -> FinalState<A::State> {
-        let (stop, ended) = (self.stop.clone(), FinalState(Arc::default()));
+        let stop = self.stop.clone();
+        let ended = FinalState(Arc::default());
         if stop.is_stopped() {
             let error = driver.stopped_error();
             self.start(Box::pin(async { Err(error) }));

@@ -98,7 +98,8 @@ pub struct Stepper<A: Archetype> {
 impl<A: Archetype> Stepper<A> {
     /// Creates a stepper that runs `archetype` from its current state.
     pub fn new(archetype: A) -> Self {
-        let (section, label) = (Section::new(archetype.process()), archetype.label());
+        let section = Section::new(archetype.process());
+        let label = archetype.label();
         Self {
             archetype,
             section,

@@ -67,7 +67,8 @@ mod tests {
 
     /// Returns the number of commits in each of 200 turns, if a step takes `step`.
     async fn turn_lengths(step: Duration) -> Vec<u32> {
-        let (mut turn, mut lengths) = (Turn::new(Some(crate::host::now)), Vec::new());
+        let mut turn = Turn::new(Some(crate::host::now));
+        let mut lengths = Vec::new();
         for _ in 0..200 {
             turn.restart();
             for commits in 1.. {

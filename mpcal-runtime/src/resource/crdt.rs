@@ -421,7 +421,8 @@ impl<C: Crdt> LoggedResource for ReplicaCell<C> {
     }
 
     fn capture(&self) -> Option<ChangeEmitter> {
-        let ((_, name), id) = (self.durable.clone()?, self.id);
+        let (_, name) = self.durable.clone()?;
+        let id = self.id;
         let whole = self.state.lock().whole.clone();
         Some(Box::new(move |to| {
             Entry::whole(&name, &(id, &whole)).into_emitter()(to)
@@ -525,7 +526,8 @@ impl<C: Crdt> MappingMacro for Replica<C> {
         let changed = (is_recorded && self.0.durable.is_some()).then(|| state.whole.clone());
         let changed = changed.and_then(|mut whole| whole.merge(&delta).then_some(whole));
         (staged.delta, staged.content) = (Some(delta), Some(content));
-        let (found, next) = (state.version_after(0), state.version_after(1));
+        let found = state.version_after(0);
+        let next = state.version_after(1);
         state.step_log.record_access(section, true, found);
         if let Some(whole) = changed {
             state.step_log.record(|| ReplicaEvent::digest(next, &whole));

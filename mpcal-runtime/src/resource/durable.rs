@@ -90,7 +90,8 @@ impl<T: Data> Durable<T> {
 
     /// Waits until the variable's version differs from `seen`, and returns the new version.
     pub(crate) async fn changed(&self, seen: u64) -> u64 {
-        let (header, mut watched) = (&self.0.cell().header, WatchSet::default());
+        let header = &self.0.cell().header;
+        let mut watched = WatchSet::default();
         watched.add(header, seen, Awaits::Change);
         drop(watched.sleep(&Arc::default()).await);
         header.version()

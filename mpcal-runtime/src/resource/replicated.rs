@@ -294,7 +294,8 @@ impl<K: Data> ReplicatedSet<K> {
         );
         // The descriptor is replicated beside the value, under a name that no model can have.
         let descriptor_name = format!("\0{name}").into();
-        let (set, types) = (self.0.clone(), Arc::new(types));
+        let set = self.0.clone();
+        let types = Arc::new(types);
         Replicated {
             set,
             name: name.into(),
@@ -340,8 +341,11 @@ pub struct Replicated<K: Data, T: Data> {
 
 impl<K: Data, T: Data> Clone for Replicated<K, T> {
     fn clone(&self) -> Self {
-        let (set, name, decoded) = (self.set.clone(), self.name.clone(), self.decoded.clone());
-        let (descriptor_name, types) = (self.descriptor_name.clone(), self.types.clone());
+        let set = self.set.clone();
+        let name = self.name.clone();
+        let decoded = self.decoded.clone();
+        let descriptor_name = self.descriptor_name.clone();
+        let types = self.types.clone();
         Self {
             set,
             name,

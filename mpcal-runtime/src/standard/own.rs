@@ -42,7 +42,8 @@ impl<K: Data, R> Own<K, R> {
         if *index == self.id {
             return Ok(&mut self.resource);
         }
-        let (id, index) = (self.id.to_value(), index.to_value());
+        let id = self.id.to_value();
+        let index = index.to_value();
         let message = format!(
             "index {index} was accessed, but the resource holds only the entry of process {id}: \
              access it at `self`, or bind a `Family`"

@@ -280,10 +280,8 @@ mod tests {
     /// Returns the frames that a reader finds in the bytes of a file.
     fn frames_in(file: &[u8]) -> Vec<u8> {
         let has_tail = file[HEAD.len()..].starts_with(&tail::PREFIX);
-        let ((region, stream), mut frames) = (
-            file.split_at(if has_tail { tail::END } else { HEAD.len() }),
-            Vec::new(),
-        );
+        let (region, stream) = file.split_at(if has_tail { tail::END } else { HEAD.len() });
+        let mut frames = Vec::new();
         // The stream has no end mark.
         let _ = lz4_flex::frame::FrameDecoder::new(stream).read_to_end(&mut frames);
         frames.extend(tail::frames_after(region, frames.len() as u64).unwrap_or_default());
@@ -294,7 +292,8 @@ mod tests {
     fn the_file_has_every_frame_as_soon_as_it_is_written() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("1.steps");
-        let (mut file, mut expected) = (StepFile::create(&path).unwrap(), Vec::new());
+        let mut file = StepFile::create(&path).unwrap();
+        let mut expected = Vec::new();
         for (count, length) in [
             (1, 0),
             (9_000, 20),
@@ -330,7 +329,8 @@ mod tests {
         (0..100_u8).for_each(|n| file.write(|frames| frames.add(&n, &[n; 9])));
         let before = fs::read(&path).unwrap();
         drop(file);
-        let (after, expected) = (fs::read(&path).unwrap(), frames_in(&before));
+        let after = fs::read(&path).unwrap();
+        let expected = frames_in(&before);
         assert_eq!(expected.len(), 100 * 14);
         for end in before.len()..=after.len() {
             assert!(

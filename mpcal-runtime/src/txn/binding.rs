@@ -163,11 +163,9 @@ impl<I: Data, R: Data, W: Data> Resource<I, R, W> {
             .as_mut()
             .filter(|_| !self.bound.is_variable())
         {
-            let (parameter, index, value) = (
-                self.parameter.into(),
-                index.to_value(),
-                Some(value.to_value()),
-            );
+            let parameter = self.parameter.into();
+            let index = index.to_value();
+            let value = Some(value.to_value());
             accesses.push(mpcal_values::steps::Access {
                 parameter,
                 is_write,

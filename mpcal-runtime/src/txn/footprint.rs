@@ -543,7 +543,8 @@ impl Footprint {
             return None;
         }
         for at in self.order.iter().rev() {
-            let (seen, core) = (self.entries[*at].only_read()?, &self.headers[*at]);
+            let seen = self.entries[*at].only_read()?;
+            let core = &self.headers[*at];
             // The order of these checks matters: a reserving section changes the cell before it releases the
             // reservation.
             if !core.spin_until_applied() || core.is_reserved(self.id) || core.version() != seen {

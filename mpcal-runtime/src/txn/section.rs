@@ -431,10 +431,8 @@ impl Drop for Section {
             return self.footprint.abort();
         }
         // The replicas may still commit the section, so a background task must apply its local changes if they do.
-        let (mut footprint, mut barrier) = (
-            std::mem::take(&mut self.footprint),
-            std::mem::take(&mut self.barrier),
-        );
+        let mut footprint = std::mem::take(&mut self.footprint);
+        let mut barrier = std::mem::take(&mut self.barrier);
         host::spawn(async move {
             let decided = poll_fn(|cx| footprint.poll_pre_commit(&barrier, cx)).await;
             if decided.is_err() || footprint.commit(&mut barrier).is_err() {

@@ -126,7 +126,8 @@ impl WaitList {
     }
 
     fn wake_locked(&self, waiters: &mut Vec<Waiter>, version: &AtomicU64) {
-        let (version, count) = (version.load(Ordering::SeqCst), waiters.len());
+        let version = version.load(Ordering::SeqCst);
+        let count = waiters.len();
         waiters.retain(|waiter| {
             if waiter.seen == version {
                 return true;
@@ -257,10 +258,8 @@ impl WatchSet {
         if self.cells.len() <= LINEAR_SCAN_LIMIT {
             return self.cells.iter().position(|cell| cell.core.id == id);
         }
-        let (known, ids) = (
-            self.index_by_id.len(),
-            self.cells.iter().map(|cell| cell.core.id),
-        );
+        let known = self.index_by_id.len();
+        let ids = self.cells.iter().map(|cell| cell.core.id);
         self.index_by_id.extend(ids.zip(0..).skip(known));
         self.index_by_id.get(&id).copied()
     }

@@ -285,7 +285,8 @@ fn framed(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
         // The prefix is encoded at the end, where it also makes room for the shift.
         let end = out.len();
         encode_into(out, &(length as u64));
-        let (mut prefix, size) = ([0; 10], out.len() - end);
+        let mut prefix = [0; 10];
+        let size = out.len() - end;
         prefix[..size].copy_from_slice(&out[end..]);
         out.pop();
         out.copy_within(start + 1..end, start + size);
@@ -365,7 +366,8 @@ fn parse_change(change: &[u8]) -> Option<Change<EncodedParts<'_>>> {
         WHOLE => Change::Whole(EncodedParts::One(bytes)),
         ITEMS => {
             let (dropped, kept, added) = items_of(bytes)?;
-            let (dropped, kept) = (usize::try_from(dropped).ok()?, usize::try_from(kept).ok()?);
+            let dropped = usize::try_from(dropped).ok()?;
+            let kept = usize::try_from(kept).ok()?;
             Change::Items {
                 dropped,
                 kept,
@@ -414,7 +416,8 @@ pub(super) fn parse_intention(change: &[u8]) -> Option<(&[u8], NamedChanges<'_>)
     let (&INTENDED, mut rest) = change.split_first()? else {
         return None;
     };
-    let (proposal_id, mut entries) = (take_framed(&mut rest)?, Vec::new());
+    let proposal_id = take_framed(&mut rest)?;
+    let mut entries = Vec::new();
     while !rest.is_empty() {
         entries.push((
             std::str::from_utf8(take_framed(&mut rest)?).ok()?,

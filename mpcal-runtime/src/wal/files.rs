@@ -162,7 +162,8 @@ impl LogFiles {
         let numbers = self.segment_numbers()?;
         if !self.disk.exists(&self.path)? {
             if let Some(number) = numbers.first() {
-                let (first, other) = (self.path.display(), self.segment_path(*number));
+                let first = self.path.display();
+                let other = self.segment_path(*number);
                 return Err(damaged(format!(
                     "the log file {first} is missing, but its segment {} exists",
                     other.display()
@@ -183,7 +184,8 @@ impl LogFiles {
                 },
             )?;
             self.disk.rename(&self.temporary_path(), &self.path)?;
-            let (active_path, obsolete) = (self.path.clone(), Vec::new());
+            let active_path = self.path.clone();
+            let obsolete = Vec::new();
             return Ok(OpenedLog {
                 active,
                 active_path,
@@ -196,7 +198,9 @@ impl LogFiles {
         }
         let mut obsolete = vec![self.temporary_path()];
         let mut parts = self.parts(&numbers, config, &mut obsolete)?;
-        let (mut contents, mut bytes_since_snapshot, mut end) = (LogContents::default(), 0, 0);
+        let mut contents = LogContents::default();
+        let mut bytes_since_snapshot = 0;
+        let mut end = 0;
         let afters: Vec<u64> = parts.iter().skip(1).map(|part| part.header.after).collect();
         for (
             n,
@@ -213,7 +217,8 @@ impl LogFiles {
                 .map_err(with_path(path))?;
             bytes_since_snapshot += end - FILE_HEADER_LEN as u64 - header.snapshot_length;
         }
-        let (first, last) = (&parts[0], &parts[parts.len() - 1]);
+        let first = &parts[0];
+        let last = &parts[parts.len() - 1];
         if contents.last < first.header.until {
             // The records that follow a snapshot are in the next segment.
             let path = if parts.len() == 1 {

@@ -77,7 +77,8 @@ fn read_if_format_2(files: &LogFiles) -> io::Result<Option<Vec<u8>>> {
     if !files.disk.exists(files.first())? {
         return Ok(None);
     }
-    let (mut file, mut bytes) = (files.disk.open(files.first(), Access::Read)?, Vec::new());
+    let mut file = files.disk.open(files.first(), Access::Read)?;
+    let mut bytes = Vec::new();
     (&mut file).take(HEADER as u64).read_to_end(&mut bytes)?;
     if !bytes.starts_with(MAGIC) || number(&bytes, 8).map(u32::from_le_bytes) != Some(2) {
         return Ok(None);
@@ -149,7 +150,8 @@ impl<'b> Format2Record<'b> {
     fn read(bytes: &'b [u8]) -> Option<Self> {
         let length = usize::try_from(u64::from_le_bytes(number(bytes, 0)?)).ok()?;
         let (checked, rest) = bytes.get(LENGTH_AND_CHECKSUM..)?.split_at_checked(length)?;
-        let (position, entries) = (u64::from_le_bytes(number(checked, 0)?), checked.get(16..)?);
+        let position = u64::from_le_bytes(number(checked, 0)?);
+        let entries = checked.get(16..)?;
         let is_intact = position > 0 && crc32(checked) == u32::from_le_bytes(number(bytes, 8)?);
         is_intact.then_some(Self {
             position,
@@ -189,7 +191,8 @@ impl Log {
 /// Returns the bytes of a log file in the current format that replaces the old `log`. The file consists of a header and
 /// a snapshot of all the values in `log`.
 fn segment(log: &Log, nonce: u64) -> Vec<u8> {
-    let (mut records, last) = (Vec::new(), log.last_position);
+    let mut records = Vec::new();
+    let last = log.last_position;
     for (name, value) in &log.values {
         let change = match value {
             FinalValue::Whole(bytes) => [&[WHOLE], &bytes[..]].concat(),

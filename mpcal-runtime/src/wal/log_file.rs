@@ -61,7 +61,8 @@ impl LogFile {
             bytes_since_snapshot,
             ..
         } = opened;
-        let (compact_at, allocated_length) = (config.compact_at, active.length);
+        let compact_at = config.compact_at;
+        let allocated_length = active.length;
         let compaction_threshold = compact_at.max(snapshot_length);
         Self {
             files,
@@ -137,7 +138,9 @@ impl LogFile {
         let requests = std::mem::take(&mut *inner.compaction_requests.lock());
         let header = self.start_segment(inner.flushed())?;
         self.bytes_since_snapshot = 0;
-        let (inner, files, observer) = (inner.clone(), self.files.clone(), self.observer.clone());
+        let inner = inner.clone();
+        let files = self.files.clone();
+        let observer = self.observer.clone();
         let (done, compaction) = oneshot::channel();
         self.compaction = Some(compaction);
         host::run_apart("wal-compact", async move {

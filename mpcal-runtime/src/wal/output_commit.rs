@@ -166,12 +166,14 @@ fn relay(
 /// delivered to the outside. The recovered log must account for all of them.
 async fn run_until_crash(disk: &SharedDisk) -> Vec<i64> {
     let wal = Wal::on(disk.clone());
-    let (mut node, mut others) = (Node::new(), Node::new());
+    let mut node = Node::new();
+    let mut others = Node::new();
     node.stop_with(&wal);
     let (requests, received) = input(64);
     let outputs: Vec<_> = (0..5).map(|_| output::<i64>(256)).collect();
     let (outs, answers): (Vec<_>, Vec<_>) = outputs.into_iter().unzip();
-    let ((linked, mut link_end), seen) = (link(64), Shared::new(0i64));
+    let (linked, mut link_end) = link(64);
+    let seen = Shared::new(0i64);
     let mut local = Mailboxes::<i64, i64>::local([0], &crate::resource::MailboxConfig::default());
     let (mut mail, mut remote) = mailboxes().await;
     let routes = OutputRoutes {
@@ -191,9 +193,12 @@ async fn run_until_crash(disk: &SharedDisk) -> Vec<i64> {
         move |section| local.read(section, &0),
         move |section, n| out.write(section, &(), n),
     ));
-    let (mut seen, mut last, mut out) = (seen, Shared::new(0i64), outs[3].clone());
+    let mut seen = seen;
+    let mut last = Shared::new(0i64);
+    let mut out = outs[3].clone();
     let newer = move |section: &mut crate::Section| {
-        let (before, now) = (last.read(section, &())?, seen.read(section, &())?);
+        let before = last.read(section, &())?;
+        let now = seen.read(section, &())?;
         section.wait_for(now > before)?;
         last.write(section, &(), now)?;
         Ok(now)
@@ -289,10 +294,12 @@ fn recover_items(disk: &FailingDisk, path: &Path) -> Vec<i64> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_answer_that_left_is_in_the_log_after_a_crash() {
-    let (target, seed) = (setting("ANSWERS", 40_000) as usize, setting("SEED", 1));
+    let target = setting("ANSWERS", 40_000) as usize;
+    let seed = setting("SEED", 1);
     println!("ANSWERS={target} SEED={seed}");
     let directory = tempfile::tempdir().expect("a temporary directory can be created");
-    let (mut answered, mut crashes) = (0, 0);
+    let mut answered = 0;
+    let mut crashes = 0;
     while answered < target {
         crashes += 1;
         let disk = SharedDisk(Arc::new(Mutex::new(FailingDisk::new(stream_rng(

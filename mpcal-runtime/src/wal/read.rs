@@ -121,7 +121,8 @@ impl<R: Read> LogReader<R> {
 
     /// Returns the header and total length of the next record without consuming it, or the reason why it is invalid.
     fn record(&mut self, nonce: u64) -> io::Result<Result<(RecordHeader, usize), RecordFault>> {
-        let (at, left) = (self.at, self.length - self.at);
+        let at = self.at;
+        let left = self.length - self.at;
         let bytes = self.peek(RECORD_HEADER_LEN)?;
         if bytes.len() < RECORD_HEADER_LEN {
             return Ok(Err(RecordFault::Torn));
@@ -151,7 +152,8 @@ impl<R: Read> LogReader<R> {
     /// The flag is `true` if the scan finds a record header that proves that the log was flushed beyond `last`. The
     /// invalid bytes are then corruption, and not a torn write.
     fn scan_tail(&mut self, nonce: u64, last: u64) -> io::Result<(u64, bool)> {
-        let (mut end, mut was_flushed) = (self.at, false);
+        let mut end = self.at;
+        let mut was_flushed = false;
         loop {
             let at = self.at;
             let bytes = self.peek(READ_BUFFER_BYTES)?;

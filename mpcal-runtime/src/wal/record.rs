@@ -208,7 +208,8 @@ impl RecordHeader {
     /// sequence number `last`. Every record header stores how far the log had been flushed when the record was created.
     pub(super) fn reports_flush(nonce: u64, bytes: &[u8], last: u64) -> bool {
         let number = |at| number(bytes, at).map_or(0, u64::from_le_bytes);
-        let (position, durable) = (number(8), number(16));
+        let position = number(8);
+        let durable = number(16);
         position > durable && durable > last && Self::read(nonce, bytes).is_some()
     }
 

@@ -156,7 +156,9 @@ impl Tail {
 /// `window` and the sequence number of the last record before the tail. Returns `None` if the window does not hold the
 /// whole tail.
 fn find_tail(window: &[u8], header: &FileHeader, last: u64) -> Option<(usize, u64)> {
-    let (mut start, mut position, mut last_record) = (window.len(), last, None);
+    let mut start = window.len();
+    let mut position = last;
+    let mut last_record = None;
     let is_flushed = |position: u64, last_record: Option<&[u8]>| {
         position == header.after
             || last_record

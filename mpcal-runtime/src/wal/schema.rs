@@ -397,10 +397,8 @@ impl Converter<'_> {
         if index != PAYLOAD {
             return self.describe(index, problem, "keep the stored keys in the model");
         }
-        let (name, next) = (
-            &self.types.name,
-            self.types.current.version.saturating_add(1),
-        );
+        let name = &self.types.name;
+        let next = self.types.current.version.saturating_add(1);
         self.describe(
             index,
             problem,

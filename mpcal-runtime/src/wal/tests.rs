@@ -20,10 +20,12 @@ use crate::MappingMacro;
 /// Returns the size in bytes of the largest delta. Some edits start from an outdated version of the value; their deltas
 /// are checked but not measured.
 fn check_deltas<T: Data>(initial: T, mut change: impl FnMut(&mut fastrand::Rng, &mut T)) -> usize {
-    let (mut numbers, mut largest) = (fastrand::Rng::with_seed(11), 0);
+    let mut numbers = fastrand::Rng::with_seed(11);
+    let mut largest = 0;
     let name: Arc<str> = "value".into();
     for _ in 0..50 {
-        let (mut logged, mut content) = (initial.clone(), ResourceContent::of(&initial));
+        let mut logged = initial.clone();
+        let mut content = ResourceContent::of(&initial);
         logged.mark();
         let mut older = logged.clone();
         for _ in 0..20 {
@@ -176,8 +178,10 @@ fn deltas_of_a_record_reproduce_it() {
 /// share structure.
 #[test]
 fn a_delta_skips_shared_structure() {
-    let (mut numbers, mut current) = (fastrand::Rng::with_seed(7), snapshot(20_000));
-    let (mut logged, mut content) = (current.clone(), ResourceContent::of(&current));
+    let mut numbers = fastrand::Rng::with_seed(7);
+    let mut current = snapshot(20_000);
+    let mut logged = current.clone();
+    let mut content = ResourceContent::of(&current);
     for _ in 0..30 {
         logged.mark();
         (0..50).for_each(|_| change_snapshot(&mut numbers, &mut current));
@@ -211,7 +215,8 @@ fn records_are_migrated_field_by_field() {
         }
         _ => Ok(bytes.to_vec()),
     };
-    let (before, mut content) = (snapshot(3), ResourceContent::default());
+    let before = snapshot(3);
+    let mut content = ResourceContent::default();
     let mut after = before.clone();
     after.recent.push(9);
     after.term = 5;
@@ -252,10 +257,8 @@ fn records_are_migrated_field_by_field() {
         (Part::Field, b"term") | (Part::Value, _) => Ok(bytes.to_vec()),
         _ => Ok(Vec::new()),
     };
-    let (mut content, entry) = (
-        ResourceContent::default(),
-        Entry::change(&"value".into(), &after, None),
-    );
+    let mut content = ResourceContent::default();
+    let entry = Entry::change(&"value".into(), &after, None);
     content
         .add(&byte_migration::migrate_change("value", 7, &entry.change, migrate).unwrap())
         .expect("the delta has a base");
@@ -270,7 +273,8 @@ fn a_large_value_is_split_into_chunks() {
         (0..2000).map(texts).collect(),
         (0..2000).map(|n| (texts(n), n)).collect(),
     );
-    let (mut all, mut pieces) = (ResourceContent::of(&items), 0);
+    let mut all = ResourceContent::of(&items);
+    let mut pieces = 0;
     encode_in_chunks(&items, |_| pieces += 1);
     assert!(pieces > 5);
     assert_eq!(all.take(Seq::new()), Some(items));
@@ -306,7 +310,8 @@ impl TestResources {
     async fn step(&mut self, n: i64) {
         let step = commit(|s| {
             self.total.write(s, &(), n)?;
-            let (mut map, mut log) = (self.map.read(s, &())?, self.log.read(s, &())?);
+            let mut map = self.map.read(s, &())?;
+            let mut log = self.log.read(s, &())?;
             *map.at_mut(&(n % 100))? = n;
             log.push(n);
             if log.len() > 50 {
@@ -333,20 +338,19 @@ impl TestResources {
 #[tokio::test]
 async fn a_crash_at_any_step_of_a_compaction_loses_nothing() {
     let directory = tempfile::tempdir().unwrap();
-    let (path, copies) = (
-        directory.path().join("log/wal"),
-        directory.path().join("copies"),
-    );
+    let path = directory.path().join("log/wal");
+    let copies = directory.path().join("copies");
     fs::create_dir_all(path.parent().unwrap()).unwrap();
-    let (answered, steps) = (Arc::new(AtomicI64::new(0)), Arc::new(AtomicUsize::new(0)));
+    let answered = Arc::new(AtomicI64::new(0));
+    let steps = Arc::new(AtomicUsize::new(0));
     let observer = {
-        let (log, copies) = (path.parent().unwrap().to_owned(), copies.clone());
-        let (answered, steps) = (answered.clone(), steps.clone());
+        let log = path.parent().unwrap().to_owned();
+        let copies = copies.clone();
+        let answered = answered.clone();
+        let steps = steps.clone();
         move || {
-            let (step, answered) = (
-                steps.fetch_add(1, Ordering::SeqCst),
-                answered.load(Ordering::SeqCst),
-            );
+            let step = steps.fetch_add(1, Ordering::SeqCst);
+            let answered = answered.load(Ordering::SeqCst);
             let copy = copies.join(format!("{step}-{answered}"));
             fs::create_dir_all(&copy).unwrap();
             for file in fs::read_dir(&log).unwrap().map(|f| f.unwrap()) {
@@ -359,7 +363,8 @@ async fn a_crash_at_any_step_of_a_compaction_loses_nothing() {
         ..WalConfig::default()
     };
     let wal = Wal::open_observed(&path, &config, false, Arc::new(observer)).unwrap();
-    let (mut values, mut last) = (TestResources::of(&wal).unwrap(), 0);
+    let mut values = TestResources::of(&wal).unwrap();
+    let mut last = 0;
     while last < 100 || steps.load(Ordering::SeqCst) < 30 {
         last += 1;
         values.step(last).await;
@@ -493,7 +498,8 @@ async fn compaction_captures_a_value_under_its_commit_lock() {
 async fn a_log_is_created_atomically() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
-    let (seen, is_done) = (path.clone(), Arc::new(AtomicBool::new(false)));
+    let seen = path.clone();
+    let is_done = Arc::new(AtomicBool::new(false));
     let done = is_done.clone();
     let observer = std::thread::spawn(move || {
         let mut shortest = u64::MAX;
@@ -574,7 +580,8 @@ async fn several_files(path: &Path) -> (Vec<PathBuf>, i64) {
         Arc::new(|| panic!("injected compaction failure")),
     )
     .unwrap();
-    let (mut values, mut last) = (TestResources::of(&wal).unwrap(), 0);
+    let mut values = TestResources::of(&wal).unwrap();
+    let mut last = 0;
     while !LogFiles::new(path).segment_path(2).exists() {
         last += 1;
         values.step(last).await;
@@ -712,10 +719,8 @@ fn flushes_do_not_wake_a_task_that_waits_for_failure() {
     let wal =
         Wal::open(directory.path().join("log"), &WalConfig::default()).expect("the log opens");
     let mut value = Durable::new(&wal, "value", 0i64).expect("the name is unused");
-    let (woken, mut failure) = (
-        Arc::new(WakeCounter(AtomicUsize::new(0))),
-        Box::pin(wal.failure()),
-    );
+    let woken = Arc::new(WakeCounter(AtomicUsize::new(0)));
+    let mut failure = Box::pin(wal.failure());
     let waker = Waker::from(woken.clone());
     let mut poll = || failure.as_mut().poll(&mut Context::from_waker(&waker));
     assert!(poll().is_pending());

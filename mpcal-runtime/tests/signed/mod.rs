@@ -29,7 +29,8 @@ type Processes = BTreeMap<i64, (SocketAddr, VerifyingKey)>;
 async fn processes<S, T: Data>(
     honest: impl Fn(i64, Listener, &Processes) -> S,
 ) -> (S, S, ByzantineLinks<T>) {
-    let (mut listeners, mut processes) = (Vec::new(), BTreeMap::new());
+    let mut listeners = Vec::new();
+    let mut processes = BTreeMap::new();
     for id in 1..=3 {
         let listener = Listener::bind(SocketAddr::from(([127, 0, 0, 1], 0)))
             .await
@@ -42,7 +43,8 @@ async fn processes<S, T: Data>(
     }
     let mut listeners = listeners.into_iter();
     let mut open = |id| honest(id, listeners.next().unwrap(), &processes);
-    let (one, two) = (open(1), open(2));
+    let one = open(1);
+    let two = open(2);
     let addresses = processes
         .iter()
         .map(|(id, (address, _))| (*id, *address))

@@ -254,8 +254,10 @@ impl SimulatedCluster {
                 pending::<Result<(), BoxError>>().await
             }
         });
-        let (cluster, name) = (cluster.clone(), name.to_owned());
-        let (is_fail_stop, mut has_started) = (self.is_fail_stop.clone(), false);
+        let cluster = cluster.clone();
+        let name = name.to_owned();
+        let is_fail_stop = self.is_fail_stop.clone();
+        let mut has_started = false;
         move || match std::mem::replace(&mut has_started, true)
             && is_fail_stop.load(Ordering::Relaxed)
         {

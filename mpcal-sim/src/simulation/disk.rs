@@ -212,7 +212,8 @@ impl Seek for OpenFile {
 
 impl DiskFile for OpenFile {
     fn sync(&mut self) -> io::Result<()> {
-        let (fails, started) = (self.faults.fails_flush(), self.faults.count_change());
+        let fails = self.faults.fails_flush();
+        let started = self.faults.count_change();
         if fails {
             // Seeding with the hash of all writes keeps the outcome deterministic.
             self.content.lock().fail_flush(&mut Rng::with_seed(

@@ -44,7 +44,8 @@ enum IncarnationState {
 
 impl SimulatedHost {
     pub(super) fn new(world: World, node: NodeId, disk: Arc<SimulatedDisk>) -> Arc<Self> {
-        let (state, ended) = (Mutex::new(IncarnationState::Running), Notify::new());
+        let state = Mutex::new(IncarnationState::Running);
+        let ended = Notify::new();
         Arc::new_cyclic(|me| Self {
             me: me.clone(),
             world,

@@ -123,11 +123,9 @@ impl Liveness {
     /// The faults begin in the second half of the fault phase, so they overlap the temporary faults of the core.
     pub(super) fn plan(&self, seed: u64, nodes: &[String], end: Duration) -> LivenessPlan {
         let mut rng = Rng::with_seed(seed.rotate_left(32) ^ 0x6c69_7665_6e65_7373);
-        let (outsiders, fates, end) = (
-            self.outsiders(&mut rng, nodes),
-            self.fates(),
-            end.max(MIN_FAULT_PHASE),
-        );
+        let outsiders = self.outsiders(&mut rng, nodes);
+        let fates = self.fates();
+        let end = end.max(MIN_FAULT_PHASE);
         let mut faults = Vec::new();
         for node in &outsiders {
             let at = end.mul_f64(0.5 + rng.f64() / 2.0);

@@ -193,10 +193,8 @@ impl World {
             .await
             .map_err(|_| io::ErrorKind::TimedOut)?;
         let (life, listener) = network.find(to).ok_or(io::ErrorKind::ConnectionRefused)?;
-        let ((here, near), (far, there)) = (
-            tokio::io::duplex(BUFFER_SIZE),
-            tokio::io::duplex(BUFFER_SIZE),
-        );
+        let (here, near) = tokio::io::duplex(BUFFER_SIZE);
+        let (far, there) = tokio::io::duplex(BUFFER_SIZE);
         let address = SocketAddr::from(([10, 255, 0, from.node.0 as u8], self.port()));
         self.log_detail(format_args!(
             "{} connects to {}",
@@ -206,7 +204,8 @@ impl World {
         listener
             .send((Stream::new(there), address))
             .map_err(|_| io::ErrorKind::ConnectionRefused)?;
-        let (world, nodes) = (self.clone(), [from.node, node]);
+        let world = self.clone();
+        let nodes = [from.node, node];
         let task = tokio::spawn(async move { world.run_connection([from, life], near, far).await })
             .abort_handle();
         let mut connections = network.connections.lock();
@@ -226,7 +225,8 @@ impl World {
         far: DuplexStream,
     ) {
         let [a, b] = [one.node, other.node];
-        let ((from_a, to_a), (from_b, to_b)) = (tokio::io::split(near), tokio::io::split(far));
+        let (from_a, to_a) = tokio::io::split(near);
+        let (from_b, to_b) = tokio::io::split(far);
         let gone = async {
             tokio::select! {
                 biased;
@@ -271,7 +271,8 @@ impl World {
         mut reader: ReadHalf<DuplexStream>,
         in_flight: Sender<Packet>,
     ) -> io::Result<()> {
-        let (mut buffer, mut due) = (vec![0; MAX_PACKET_SIZE], self.start());
+        let mut buffer = vec![0; MAX_PACKET_SIZE];
+        let mut due = self.start();
         loop {
             let count = reader.read(&mut buffer).await?;
             due = due.max(self.arrival_time(from));
@@ -313,7 +314,9 @@ impl World {
 
     /// Adds the delivery of `bytes` to the trace, with their length and hash.
     pub(super) fn log_delivery(&self, bytes: &[u8], from: NodeId, to: NodeId) {
-        let (count, from, to) = (bytes.len(), self.name(from), self.name(to));
+        let count = bytes.len();
+        let from = self.name(from);
+        let to = self.name(to);
         self.log_detail(format_args!(
             "{count} bytes from {from} to {to}, hash {:08x}",
             checksum(bytes) as u32

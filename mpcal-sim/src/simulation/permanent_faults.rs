@@ -99,7 +99,8 @@ impl World {
         | PermanentFault::InboundPartition(name, _)
         | PermanentFault::OutboundPartition(name, _) = &fault
         {
-            let (kind, nodes) = (mpcal_view::FaultKind::Partition, std::slice::from_ref(name));
+            let kind = mpcal_view::FaultKind::Partition;
+            let nodes = std::slice::from_ref(name);
             self.record(|recorder, _| recorder.begin_fault(kind, nodes, String::new(), false));
         }
         match &fault {

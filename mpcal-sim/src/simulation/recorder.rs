@@ -155,15 +155,14 @@ impl Recorder {
                 ),
                 state: None,
             });
-        let (lane, before) = (
-            Some(process.lane),
-            process.state.replace(after.clone()).filter(|_| !is_start),
-        );
+        let lane = Some(process.lane);
+        let before = process.state.replace(after.clone()).filter(|_| !is_start);
         let key = before
             .as_ref()
             .map(|before| (before.name.to_owned(), before.label.to_owned()));
         let (source, span) = key.and_then(|key| self.sections.get(&key).copied()).unzip();
-        let (mut step, mut accesses) = (Step::default(), Vec::new());
+        let mut step = Step::default();
+        let mut accesses = Vec::new();
         (step.lane, step.time) = (lane, Some(at.as_secs_f64()));
         if is_start {
             (step.kind, step.text) = (Some(StepKind::Note), Some(format!("{name} starts")));

@@ -48,10 +48,8 @@ impl fmt::Display for CheckSummary {
             simulated,
             elapsed,
         } = self;
-        let (hours, ratio) = (
-            simulated.as_secs_f64() / 3600.0,
-            simulated.as_secs_f64() / elapsed.as_secs_f64(),
-        );
+        let hours = simulated.as_secs_f64() / 3600.0;
+        let ratio = simulated.as_secs_f64() / elapsed.as_secs_f64();
         write!(
             f,
             "{seeds} seeds, {faults} faults, {hours:.1} h in {elapsed:.1?}, {ratio:.0} times as fast as real time"
@@ -167,10 +165,12 @@ pub fn check<T>(seeds: u64, run: impl Fn(Simulation) -> Run<T>) -> CheckSummary 
 /// The method is delta debugging: each pass tries to remove groups of consecutive faults, and the next pass halves the
 /// group size.
 fn shrink<T>(run: &impl Fn(Simulation) -> Run<T>, mut smallest: Run<T>, limit: Duration) -> Run<T> {
-    let (start, mut attempts, mut size) =
-        (Instant::now(), 0, smallest.fault_indices.len().div_ceil(2));
+    let start = Instant::now();
+    let mut attempts = 0;
+    let mut size = smallest.fault_indices.len().div_ceil(2);
     while size > 0 {
-        let (mut at, before) = (0, smallest.fault_indices.len());
+        let mut at = 0;
+        let before = smallest.fault_indices.len();
         while at < smallest.fault_indices.len() {
             attempts += 1;
             if attempts > MAX_SHRINK_ATTEMPTS || start.elapsed() >= limit {

@@ -89,7 +89,8 @@ impl TargetedFaults {
     /// A node is only hit while a `Fault::Ambush` for `trigger` is active. The outage ends no later than that ambush
     /// does.
     fn draw_fault(&mut self, name: &str, trigger: Trigger) -> Option<Fault> {
-        let (Self { rng, armed, .. }, now) = (self, Instant::now());
+        let Self { rng, armed, .. } = self;
+        let now = Instant::now();
         armed.retain(|entry| now < entry.until);
         let entry = armed
             .iter()
@@ -100,7 +101,8 @@ impl TargetedFaults {
         } else {
             Duration::from_secs_f64(MAX_OUTAGE_SECONDS * rng.f64())
         };
-        let (name, time) = (name.to_owned(), time.min(entry.until - now));
+        let name = name.to_owned();
+        let time = time.min(entry.until - now);
         Some(match rng.u8(..4) {
             0 => Fault::Partition(vec![name], time),
             1 => Fault::Kill(name, time),

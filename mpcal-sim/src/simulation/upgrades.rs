@@ -63,7 +63,8 @@ impl Rollout {
     /// Schedules an upgrade for each of `programs`. The seeded ones never overlap, and end within `period`.
     pub(super) fn new(seed: u64, programs: &[NextProgram], period: Duration) -> Self {
         let mut rng = Rng::with_seed(seed.rotate_left(32) ^ 0x7570_6772_6164_6573);
-        let (mut seeded, mut fixed) = (Vec::new(), Vec::new());
+        let mut seeded = Vec::new();
+        let mut fixed = Vec::new();
         for (index, NextProgram { node, at, .. }) in programs.iter().enumerate() {
             let version = 2 + programs[..index]
                 .iter()

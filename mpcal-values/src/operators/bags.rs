@@ -120,7 +120,8 @@ mod tests {
 
     #[test]
     fn bags_count() {
-        let (a, b) = (bag(&[(1, 2), (2, 1)]), bag(&[(1, 1), (3, 4)]));
+        let a = bag(&[(1, 2), (2, 1)]);
+        let b = bag(&[(1, 1), (3, 4)]);
         assert_eq!(bag_plus(&a, &b), Ok(bag(&[(1, 3), (2, 1), (3, 4)])));
         assert_eq!(bag_minus(&a, &b), bag(&[(1, 1), (2, 1)]));
         assert_eq!(bag_minus(&a, &a), Bag::new());

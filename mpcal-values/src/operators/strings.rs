@@ -103,7 +103,8 @@ mod tests {
 
     #[test]
     fn strings_and_sequences_do_not_mix() {
-        let (s, t) = (Str::literal("a").to_value(), Value::Seq(Seq::new()));
+        let s = Str::literal("a").to_value();
+        let t = Value::Seq(Seq::new());
         assert!(value_concat(&s, &t).is_err() && value_concat(&t, &s).is_err());
         assert_eq!(value_concat(&t, &t), Ok(t.clone()));
         assert_eq!((value_len(&s), value_len(&t)), (Ok(1), Ok(0)));

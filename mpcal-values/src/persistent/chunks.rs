@@ -228,7 +228,9 @@ impl Chunks {
             return others.len() + 1;
         }
         // Bisect over whole leaves, because one lookup in the tree costs as much as many calls of `test`.
-        let (mut focus, mut from, mut to) = (others.focus(), 0, others.len());
+        let mut focus = others.focus();
+        let mut from = 0;
+        let mut to = others.len();
         while from < to {
             let (range, leaf) = focus.chunk_at(usize::midpoint(from, to));
             if !leaf.first().is_some_and(&test) {

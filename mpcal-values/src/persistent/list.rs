@@ -92,7 +92,8 @@ impl<T: Item> List<T> {
         match at.checked_sub(self.first_len()) {
             None => self.first_items().get(at),
             Some(offset) => {
-                let (chunk, at) = (1 + offset / Self::CHUNK, offset % Self::CHUNK);
+                let chunk = 1 + offset / Self::CHUNK;
+                let at = offset % Self::CHUNK;
                 let items = self.chunks.get(chunk)?.items();
                 items
                     .get(at)
@@ -106,7 +107,8 @@ impl<T: Item> List<T> {
     /// The item must lie beyond the first chunk. `offset` is its index in the list minus `first_len`.
     #[inline]
     fn locate(&self, offset: usize) -> Option<(usize, usize)> {
-        let (chunk, at) = (1 + offset / Self::CHUNK, offset % Self::CHUNK);
+        let chunk = 1 + offset / Self::CHUNK;
+        let at = offset % Self::CHUNK;
         let length = self.chunks.get(chunk)?.items::<T>().len();
         Some(if at < length {
             (chunk, at)
@@ -153,7 +155,8 @@ impl<T: Item> List<T> {
             return;
         }
         self.set_lengths(self.first_len(), self.len() + 1);
-        let (count, has_overflow) = (self.chunks.len(), self.has_overflow());
+        let count = self.chunks.len();
+        let has_overflow = self.has_overflow();
         let used = if count == 1 {
             self.first_len()
         } else {
@@ -324,7 +327,8 @@ impl<T: Item + PartialEq> List<T> {
     /// Walks through both lists in step, and calls `each` with one slice from each list. The two slices always cover
     /// the same indices. Stops when `each` returns `false` or a list ends.
     fn zip_slices(&self, other: &Self, mut each: impl FnMut(&[T], &[T]) -> bool) {
-        let (mut ours, mut theirs) = (self.iter(), other.iter());
+        let mut ours = self.iter();
+        let mut theirs = other.iter();
         let (mut a, mut b): (&[T], &[T]) = (&[], &[]);
         loop {
             if a.is_empty() {
@@ -351,7 +355,8 @@ impl<T: Item + PartialEq> PartialEq for List<T> {
 
 impl<T: Item> FromIterator<T> for List<T> {
     fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
-        let (mut list, mut items) = (Self::new(), items.into_iter().fuse());
+        let mut list = Self::new();
+        let mut items = items.into_iter().fuse();
         loop {
             let chunk: Vec<T> = items.by_ref().take(Self::CHUNK).collect();
             if chunk.is_empty() {
@@ -400,7 +405,8 @@ mod tests {
     fn compare<const SIZE: usize>() {
         let item = |n: usize| [n; SIZE];
         let mut rng = fastrand::Rng::with_seed(1);
-        let (mut list, mut vector) = (List::new(), Vec::new());
+        let mut list = List::new();
+        let mut vector = Vec::new();
         let mut saved = Vec::new();
         for round in 0..3_000 {
             let length = vector.len();

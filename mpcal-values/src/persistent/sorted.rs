@@ -140,8 +140,10 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
         other: &'s Self,
         mut each: impl FnMut(&'s K, Option<&P>, Option<&P>),
     ) {
-        let (mut ours, mut theirs) = (self.iter(), other.iter());
-        let (mut a, mut b) = (&[][..], &[][..]);
+        let mut ours = self.iter();
+        let mut theirs = other.iter();
+        let mut a = &[][..];
+        let mut b = &[][..];
         loop {
             if a.is_empty() {
                 a = ours.next_slice().unwrap_or_default();
@@ -161,10 +163,8 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
                 }
                 (Some((ours, _)), Some((theirs, _))) => ours.cmp(theirs),
             };
-            let (own, other) = (
-                a.first().filter(|_| order.is_le()),
-                b.first().filter(|_| order.is_ge()),
-            );
+            let own = a.first().filter(|_| order.is_le());
+            let other = b.first().filter(|_| order.is_ge());
             if let Some((key, _)) = own.or(other) {
                 each(
                     key,
@@ -251,7 +251,8 @@ impl<K: Item + Ord, P: Item> Sorted<K, P> {
 }
 
 fn binary_search<K: Ord, P>(entries: &[(K, P)], key: &K) -> Result<usize, usize> {
-    let (mut from, mut to) = (0, entries.len());
+    let mut from = 0;
+    let mut to = entries.len();
     while from < to {
         let middle = usize::midpoint(from, to);
         match entries[middle].0.cmp(key) {
@@ -314,7 +315,8 @@ mod tests {
                     .all(|key| sorted.get(&key) == map.get(&key)),
                 "{map:?}"
             );
-            let (from, to) = (rng.usize(..1_600), rng.usize(..1_600));
+            let from = rng.usize(..1_600);
+            let to = rng.usize(..1_600);
             let between = map.range(from..to.max(from)).map(|(key, _)| key);
             assert!(
                 sorted.range(&from, &to).map(|(key, _)| key).eq(between),

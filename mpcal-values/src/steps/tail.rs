@@ -80,7 +80,8 @@ impl Tail {
 #[must_use]
 pub fn frames_after(region: &[u8], position: u64) -> Option<&[u8]> {
     let word = |at: usize| Some(u64::from_le_bytes(*region.get(at..)?.first_chunk()?));
-    let (mut tail, state) = (Tail::new(word(START_AT)?), word(STATE_AT)?);
+    let mut tail = Tail::new(word(START_AT)?);
+    let state = word(STATE_AT)?;
     let frames = region.get(FRAMES_AT..)?.get(..state as u32 as usize)?;
     let mut rest = frames;
     while let Some(length) = rest.first_chunk() {
@@ -100,7 +101,8 @@ mod tests {
 
     #[test]
     fn only_an_intact_tail_that_continues_the_stream_is_read() {
-        let (frames, mut tail) = ([[1, 0, 0, 0, 7], [1, 0, 0, 0, 8]], Tail::new(100));
+        let frames = [[1, 0, 0, 0, 7], [1, 0, 0, 0, 8]];
+        let mut tail = Tail::new(100);
         frames.iter().for_each(|frame| tail.add(frame));
         let words = [tail.start(), tail.state()].map(u64::to_le_bytes).concat();
         let region = [HEAD, &PREFIX, &words, frames.as_flattened(), &[9; 20]].concat();

@@ -200,7 +200,8 @@ impl<K: Data, V: Data> Function<K, V> {
                         self.values.get(at)?,
                     ))
                 };
-                let (mut start, mut end) = (0, self.len());
+                let mut start = 0;
+                let mut end = self.len();
                 while start < end {
                     let middle = usize::midpoint(start, end);
                     match entry(middle).is_some_and(|(key, _)| key < *from) {
@@ -422,7 +423,8 @@ impl<'f, K: Data, V: Data> Iterator for Iter<'f, K, V> {
     fn next(&mut self) -> Option<Self::Item> {
         match self {
             Iter::From(next, values) => {
-                let (value, key) = (values.next()?, K::from_ordinal(*next)?);
+                let value = values.next()?;
+                let key = K::from_ordinal(*next)?;
                 *next = next.wrapping_add(1);
                 Some((key, value))
             }
@@ -490,7 +492,8 @@ impl<K: Data, V: Data> Ord for Function<K, V> {
     /// Compares by the size of the domain, then entry by entry, key before value.
     fn cmp(&self, other: &Self) -> Ordering {
         let mut order = self.len().cmp(&other.len());
-        let (mut entries, mut others) = (self.iter(), other.iter());
+        let mut entries = self.iter();
+        let mut others = other.iter();
         while let (Ordering::Equal, Some(a), Some(b)) = (order, entries.next(), others.next()) {
             order = a.cmp(&b);
         }
@@ -577,10 +580,8 @@ mod tests {
 
     #[test]
     fn dense_and_sorted_representations_are_equal() {
-        let (dense, sorted) = (
-            of([(2, 20), (3, 30), (1, 10)]),
-            of([(1, 10), (3, 30), (2, 20)]),
-        );
+        let dense = of([(2, 20), (3, 30), (1, 10)]);
+        let sorted = of([(1, 10), (3, 30), (2, 20)]);
         assert!(matches!(
             (&dense.index, &sorted.index),
             (KeyIndex::Dense(1), KeyIndex::Sorted(_))
@@ -613,7 +614,8 @@ mod tests {
 
     #[test]
     fn merge_prefers_the_left_value_where_both_are_defined() {
-        let (f, g) = (of([(5, 50)]), of([(4, 60), (5, 60)]));
+        let f = of([(5, 50)]);
+        let g = of([(4, 60), (5, 60)]);
         assert_eq!(f.clone().merge(g.clone()), of([(4, 60), (5, 50)]));
         assert_eq!(g.clone().merge(f), g);
         assert_eq!(of([(9, 70)]).merge(g), of([(4, 60), (5, 60), (9, 70)]));

@@ -296,7 +296,8 @@ impl<'de> Visitor<'de> for &Schema {
                 "expected {self}, found a map"
             )));
         };
-        let ((key, value), mut function) = (&**both, Function::new());
+        let (key, value) = &**both;
+        let mut function = Function::new();
         while let Some((key, value)) = access.next_entry_seed(key, value)? {
             function.insert(key, value);
         }

@@ -408,7 +408,8 @@ impl<T: Data> Ord for Seq<T> {
     /// such functions in the same order.
     fn cmp(&self, other: &Self) -> Ordering {
         let mut order = self.len().cmp(&other.len());
-        let (mut items, mut others) = (self.items.iter(), other.items.iter());
+        let mut items = self.items.iter();
+        let mut others = other.items.iter();
         while let (Ordering::Equal, Some(a), Some(b)) = (order, items.next(), others.next()) {
             order = a.cmp(b);
         }
@@ -456,7 +457,8 @@ mod tests {
     #[test]
     fn marked_sequence_tracks_the_retained_range() {
         let mut rng = fastrand::Rng::with_seed(1);
-        let (mut kept, mut front) = (0, 0);
+        let mut kept = 0;
+        let mut front = 0;
         for _ in 0..2000 {
             let mut saved: Seq<i64> = (0..rng.i64(0..200)).collect();
             saved.mark();

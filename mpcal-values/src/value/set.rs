@@ -320,7 +320,8 @@ impl<T: Data> Ord for Set<T> {
     /// Compares by size, then element by element.
     fn cmp(&self, other: &Self) -> Ordering {
         let mut order = self.len().cmp(&other.len());
-        let (mut items, mut others) = (self.iter(), other.iter());
+        let mut items = self.iter();
+        let mut others = other.iter();
         while let (Ordering::Equal, Some(a), Some(b)) = (order, items.next(), others.next()) {
             order = a.cmp(b);
         }
@@ -411,7 +412,8 @@ mod tests {
 
     #[test]
     fn operations_work_across_representations() {
-        let (small, large) = (set(0..=63), set(60..=66));
+        let small = set(0..=63);
+        let large = set(60..=66);
         assert_eq!(small.union(&large), set(0..=66));
         assert_eq!(large.union(&small), set(0..=66));
         assert_eq!(small.intersection(&large), set(60..=63));

@@ -103,7 +103,8 @@ impl Ord for Str {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         // The first byte tells most field names apart, without a call of `memcmp`.
-        let (own, other) = (self.as_bytes(), other.as_bytes());
+        let own = self.as_bytes();
+        let other = other.as_bytes();
         own.first().cmp(&other.first()).then_with(|| own.cmp(other))
     }
 }

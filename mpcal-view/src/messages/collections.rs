@@ -155,13 +155,15 @@ impl Comparison<'_> {
 
     fn queues(&mut self, old: &Seq<Value>, new: &Seq<Value>) {
         let prefix = old.common_prefix(new);
-        let (old, new) = (old.part(prefix, old.len()), new.part(prefix, new.len()));
+        let old = old.part(prefix, old.len());
+        let new = new.part(prefix, new.len());
         let suffix = common_suffix(&old, &new);
         // The items that remain are in the same order in both versions.
         let mut rest: Vec<_> = (prefix + 1..)
             .zip(new.iter().take(new.len() - suffix))
             .collect();
-        let (mut next, mut added) = (0, Vec::new());
+        let mut next = 0;
+        let mut added = Vec::new();
         for (position, item) in (prefix + 1..).zip(old.iter().take(old.len() - suffix)) {
             match rest[next..]
                 .iter()

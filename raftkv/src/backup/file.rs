@@ -148,7 +148,8 @@ impl Reader {
     /// Fails if the file cannot be read, is not a backup, is damaged or has a newer format.
     pub fn open(path: &Path, verifies: bool) -> Result<Self> {
         let mut file = BufReader::with_capacity(1 << 16, File::open(path)?);
-        let (size, start) = (file.get_ref().metadata()?.len(), file.fill_buf()?);
+        let size = file.get_ref().metadata()?.len();
+        let start = file.fill_buf()?;
         if start.get(16..20) == Some(&BBOLT) {
             bail!(
                 "this is a snapshot of etcd, not of raftkv: restore it with etcdutl, start that etcd, and run `raftkv \
@@ -163,24 +164,24 @@ impl Reader {
             size % BLOCK == CHECKSUM,
             damaged(&format!("no complete backup has {size} bytes"))
         );
-        let (mut hash, mut body) = (Sha256::new(), file.take(size - CHECKSUM));
+        let mut hash = Sha256::new();
+        let mut body = file.take(size - CHECKSUM);
         while let piece @ [_, ..] = body.fill_buf()? {
             hash.update(piece);
             let length = piece.len();
             body.consume(length);
         }
-        let (mut file, checksum, mut stored) = (
-            body.into_inner(),
-            <[u8; 32]>::from(hash.finalize()),
-            [0; 32],
-        );
+        let mut file = body.into_inner();
+        let checksum = <[u8; 32]>::from(hash.finalize());
+        let mut stored = [0; 32];
         file.read_exact(&mut stored)?;
         ensure!(
             !verifies || stored == checksum,
             damaged("its SHA-256 checksum does not match")
         );
         file.rewind()?;
-        let (mut body, mut line) = (file.take(size - CHECKSUM), Vec::new());
+        let mut body = file.take(size - CHECKSUM);
+        let mut line = Vec::new();
         body.read_exact(&mut [0; SIGNATURE.len()])
             .map_err(|_| damaged("it has no header"))?;
         body.by_ref()

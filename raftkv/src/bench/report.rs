@@ -35,7 +35,8 @@ impl Report {
         latencies: &Histogram<u64>,
     ) -> Self {
         let (commands, failures, pause) = counters.totals();
-        let (seconds, micros) = (elapsed.as_secs_f64(), |nanos: u64| nanos as f64 / 1e3);
+        let seconds = elapsed.as_secs_f64();
+        let micros = |nanos: u64| nanos as f64 / 1e3;
         Self {
             clients,
             commands,

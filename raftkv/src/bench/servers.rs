@@ -120,7 +120,8 @@ impl Servers {
                 client.run(command).await.map(drop).map_err(Into::into)
             }
             Self::Etcd(etcd) => {
-                let (key, range_end) = (from.to_owned().into(), to.to_owned().into());
+                let key = from.to_owned().into();
+                let range_end = to.to_owned().into();
                 let request = RangeRequest {
                     key,
                     range_end,
@@ -164,7 +165,8 @@ impl Servers {
         match self {
             Self::Raftkv(client) => client.put(key, value).await.map(drop).map_err(Into::into),
             Self::Etcd(etcd) => {
-                let (key, value) = (key.to_owned().into(), value.to_owned().into());
+                let key = key.to_owned().into();
+                let value = value.to_owned().into();
                 let request = PutRequest {
                     key,
                     value,

@@ -117,7 +117,8 @@ mod tests {
     /// Generates 100,000 operations of the workload `mix`, and returns the fraction of them that satisfy the predicate
     /// `counts`.
     fn count(mix: Mix, keys: u32, counts: impl Fn(BenchOperation) -> bool) -> f64 {
-        let (workload, mut random) = (Workload::new(mix, keys), fastrand::Rng::with_seed(7));
+        let workload = Workload::new(mix, keys);
+        let mut random = fastrand::Rng::with_seed(7);
         (0..100_000)
             .filter(|_| counts(workload.next(&mut random)))
             .count() as f64
@@ -169,7 +170,8 @@ mod tests {
 
     #[test]
     fn mix_d_reads_recently_inserted_keys() {
-        let (workload, mut random) = (Workload::new(Mix::D, 10), fastrand::Rng::with_seed(7));
+        let workload = Workload::new(Mix::D, 10);
+        let mut random = fastrand::Rng::with_seed(7);
         let mut keys = 10;
         for _ in 0..10_000 {
             match workload.next(&mut random) {

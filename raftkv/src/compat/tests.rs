@@ -13,7 +13,8 @@ fn key(random: &mut fastrand::Rng) -> Str {
 }
 
 fn action(random: &mut fastrand::Rng, revision: i64) -> model::Action {
-    let (from, lease) = (key(random), random.i64(0..3));
+    let from = key(random);
+    let lease = random.i64(0..3);
     let to =
         [from.clone(), key(random), text::END, "a\u{10ffff}".into()][random.usize(..4)].clone();
     match random.u8(..16) {

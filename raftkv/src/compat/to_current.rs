@@ -75,7 +75,8 @@ fn action(old: &model::Action) -> Action {
             ref value,
             lease,
         } => {
-            let (key, value) = (blob(key), blob(value));
+            let key = blob(key);
+            let value = blob(value);
             let size = store::content_size(&key, &value);
             Action::Put {
                 key,
@@ -143,16 +144,14 @@ fn content(key: &Blob, old: &model::Content) -> Content {
     if old.version == 0 {
         return store::absent();
     }
-    let (
-        value,
-        model::Content {
-            version,
-            created,
-            modified,
-            lease,
-            ..
-        },
-    ) = (blob(&old.value), old.clone());
+    let value = blob(&old.value);
+    let model::Content {
+        version,
+        created,
+        modified,
+        lease,
+        ..
+    } = old.clone();
     Content {
         size: store::content_size(key, &value),
         value,
@@ -257,10 +256,8 @@ pub(crate) fn store(old: &model::Store, history_limit: i64) -> Store {
         grant: 0,
         keys: old.keys.iter().map(|key| blob(key)).collect(),
     };
-    let (keys, history) = (
-        contents(&old.keys),
-        old.history.iter().map(delta).collect::<Seq<_>>(),
-    );
+    let keys = contents(&old.keys);
+    let history = old.history.iter().map(delta).collect::<Seq<_>>();
     Store {
         live: keys.values().map(|content| content.size).sum(),
         past: history.iter().map(|delta| delta.size).sum(),

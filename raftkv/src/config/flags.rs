@@ -169,10 +169,8 @@ impl Options {
     fn peer_tls(&mut self, is_secure: bool) -> Result<Option<Tls>> {
         let files =
             ["peer-trusted-ca-file", "peer-cert-file", "peer-key-file"].map(|name| self.path(name));
-        let (is_mutual, skips_names) = (
-            self.is_on("peer-client-cert-auth")?,
-            self.is_on("peer-skip-client-san-verification")?,
-        );
+        let is_mutual = self.is_on("peer-client-cert-auth")?;
+        let skips_names = self.is_on("peer-skip-client-san-verification")?;
         match files {
             [None, None, None] if !is_secure && !is_mutual => Ok(None),
             _ if !is_secure && is_mutual => bail!("--peer-client-cert-auth needs https peer URLs"),
@@ -247,10 +245,8 @@ impl Options {
         }
         let milliseconds =
             |name| anyhow::Ok(self.number(name, 1..=50_000)?.map(Duration::from_millis));
-        let (heartbeat, election) = (
-            milliseconds("heartbeat-interval")?,
-            milliseconds("election-timeout")?,
-        );
+        let heartbeat = milliseconds("heartbeat-interval")?;
+        let election = milliseconds("election-timeout")?;
         // If only one is given, the other follows it. etcd's defaults are ten heartbeats apart.
         settings.election_timeout = election
             .or(heartbeat.map(|interval| interval * 10))
@@ -343,10 +339,8 @@ impl Options {
     }
 
     fn listeners(&mut self, clients: &[Url]) -> Result<Vec<ClientListener>> {
-        let (tls, monitoring) = (
-            self.client_tls()?,
-            self.parse("listen-metrics-urls", urls)?.unwrap_or_default(),
-        );
+        let tls = self.client_tls()?;
+        let monitoring = self.parse("listen-metrics-urls", urls)?.unwrap_or_default();
         let monitoring: Vec<_> = monitoring.iter().map(bindable).collect();
         for url in clients.iter().filter(|url| tls.is_some() && !url.is_secure) {
             self.notice(format!(
@@ -373,10 +367,8 @@ impl Options {
 
     fn client_tls(&mut self) -> Result<Option<ClientTls>> {
         let profile = self.tls_profile()?;
-        let (authority, names_users) = (
-            self.path("trusted-ca-file"),
-            self.is_on("client-cert-auth")?,
-        );
+        let authority = self.path("trusted-ca-file");
+        let names_users = self.is_on("client-cert-auth")?;
         ensure!(
             authority.is_some() || !names_users,
             "--client-cert-auth needs --trusted-ca-file"

@@ -42,7 +42,8 @@ pub(crate) struct DataDirectory {
 impl DataDirectory {
     /// Opens the directory, after creating it if necessary. The data of an earlier release is converted in memory.
     pub(crate) fn open(settings: &ConsensusSettings, constants: &Arc<Constants>) -> Result<Self> {
-        let (directory, path) = (&settings.data, settings.data.join("log"));
+        let directory = &settings.data;
+        let path = settings.data.join("log");
         host::disk()
             .create_directory(directory)
             .with_context(|| format!("cannot create {}", directory.display()))?;
@@ -106,11 +107,9 @@ impl DataDirectory {
 
     /// Returns the id of the member that the directory belongs to, or `None` if the directory is new.
     pub(crate) fn member(&self, settings: &ConsensusSettings) -> Result<Option<i64>> {
-        let (stored, data, source) = (
-            self.identity.load().server,
-            settings.data.display(),
-            &settings.source,
-        );
+        let stored = self.identity.load().server;
+        let data = settings.data.display();
+        let source = &settings.source;
         let configured = settings.own().ok().and_then(|own| own.id);
         if self.is_released() {
             let missing = || {
@@ -135,7 +134,8 @@ impl DataDirectory {
         settings: &ConsensusSettings,
         constants: &Constants,
     ) -> Result<Origin> {
-        let (identity, none) = (self.identity.load(), constants.no_configuration()?);
+        let identity = self.identity.load();
+        let none = constants.no_configuration()?;
         if identity.disk != 0 {
             return Ok(Origin(Beginning {
                 identity,
@@ -189,10 +189,8 @@ impl MappingMacro for Origin {
 /// # Errors
 /// Fails if the directory already holds a server's data or cannot be written, or if the settings are invalid.
 pub async fn create_data_directory(settings: &ConsensusSettings, store: Store) -> Result<()> {
-    let (constants, server) = (
-        Arc::new(defaults::server_constants(settings, None)),
-        settings.id_of(settings.own()?),
-    );
+    let constants = Arc::new(defaults::server_constants(settings, None));
+    let server = settings.id_of(settings.own()?);
     let mut configuration = settings.initial_configuration()?;
     let mut names: Vec<_> = settings
         .initial_cluster

@@ -29,7 +29,8 @@ impl MappingMacro for Fate {
     }
 
     fn write(&mut self, _: &mut Section, (): &(), reason: Str) -> StepResult<()> {
-        let (id, data) = (self.id, self.data.display());
+        let id = self.id;
+        let data = self.data.display();
         if reason == DISMISSED {
             if !self.is_removed.send_replace(true) {
                 tracing::warn!("this member has been removed from the cluster, and shuts down; {data} can be deleted");

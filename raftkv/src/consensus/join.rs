@@ -87,7 +87,8 @@ impl Lookup {
 /// Asks the other servers in `initial_cluster` for the id of the member at this server's address, and enters the
 /// members into the address books of `port`.
 pub(crate) async fn find_id(port: &PeerPort, settings: &ConsensusSettings) -> Result<i64> {
-    let (own, source) = (&settings.own()?.peers, &settings.source);
+    let own = &settings.own()?.peers;
+    let source = &settings.source;
     let others: Vec<_> = settings
         .initial_cluster
         .iter()

@@ -62,12 +62,11 @@ pub(super) fn open(
     settings: &ConsensusSettings,
     constants: &Constants,
 ) -> Result<ReleasedLog> {
-    let (file, history) = (settings.clone(), constants.history);
+    let file = settings.clone();
+    let history = constants.history;
     wal.migrate("snapshot", 1, move |old: model::Snapshot| {
-        let (machine, configuration) = (
-            to_current::machine(&old.machine, history),
-            configuration(old.from, &old.members, &file),
-        );
+        let machine = to_current::machine(&old.machine, history);
+        let configuration = configuration(old.from, &old.members, &file);
         Ok(Snapshot {
             index: old.index,
             machine,
@@ -79,14 +78,12 @@ pub(super) fn open(
     })?;
     let snapshot = Durable::new(wal, "snapshot", constants.no_snapshot()?)?;
 
-    let (
-        file,
-        Snapshot {
-            from,
-            configuration: base,
-            ..
-        },
-    ) = (settings.clone(), snapshot.load());
+    let file = settings.clone();
+    let Snapshot {
+        from,
+        configuration: base,
+        ..
+    } = snapshot.load();
     // A server that had taken no snapshot had stored none.
     let voters = if base.voters.is_empty() {
         listed(settings)

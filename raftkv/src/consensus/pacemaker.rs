@@ -33,12 +33,10 @@ pub(crate) fn start(
         .open()?;
     let (running, stopped) = oneshot::channel::<()>();
     if host::is_os() {
-        let (config, members, leader, timer) = (
-            port.config.clone(),
-            port.peers.clone(),
-            leader.clone(),
-            timer.clone(),
-        );
+        let config = port.config.clone();
+        let members = port.peers.clone();
+        let leader = leader.clone();
+        let timer = timer.clone();
         let pulse = async move {
             let peers = Peers::new();
             let mailboxes = Mailboxes::<i64, i64>::builder(&config)
@@ -60,7 +58,8 @@ pub(crate) fn start(
             }
         })?;
     }
-    let (leader, timer) = (leader.clone(), timer.clone());
+    let leader = leader.clone();
+    let timer = timer.clone();
     Ok(async move {
         let _running = running;
         loop {
@@ -83,7 +82,9 @@ async fn send_pulses(
 ) {
     loop {
         host::sleep(timer.heartbeat_interval / 2).await;
-        let (members, leader, is_stalled) = (members.to_map(), leader.load(), timer.is_stalled());
+        let members = members.to_map();
+        let leader = leader.load();
+        let is_stalled = timer.is_stalled();
         for former in peers
             .to_map()
             .keys()

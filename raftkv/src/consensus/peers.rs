@@ -61,7 +61,8 @@ impl PeerPort {
         channels: &Arc<Channels>,
         model: Identity,
     ) -> Self {
-        let (secret, tls) = (settings.secret.clone(), settings.tls.clone());
+        let secret = settings.secret.clone();
+        let tls = settings.tls.clone();
         let config = MailboxConfig {
             delivery: Delivery::Relaxed,
             model,
@@ -108,7 +109,8 @@ impl PeerPort {
     pub(crate) fn update(&self, configuration: &Configuration) {
         let mut founders = 0;
         for (id, member) in configuration.members.iter() {
-            let (details, listed) = (Details::of(member), self.file.get(&id));
+            let details = Details::of(member);
+            let listed = self.file.get(&id);
             let in_file = listed
                 .filter(|_| !details.is_updated)
                 .map(|listed| listed.peers.clone());
@@ -143,7 +145,8 @@ impl PeerPort {
 
     /// Keeps the address books up to date. Never returns.
     pub(crate) async fn follow(self, configuration: Shared<Configuration>) {
-        let (mut version, mut known) = (0, None);
+        let mut version = 0;
+        let mut known = None;
         loop {
             version = configuration.changed(version).await;
             let current = Some(configuration.load());
@@ -255,7 +258,8 @@ impl MappingMacro for Inbox {
 
     fn read(&mut self, section: &mut Section, id: &i64) -> StepResult<Envelope> {
         let (peers, clients, mut envelope) = self.mailboxes.read(section, id)?;
-        let (from, ours) = (*envelope.message.from(), self.settled.get(section).cluster);
+        let from = *envelope.message.from();
+        let ours = self.settled.get(section).cluster;
         let is_foreign = ours != 0 && ![0, ours].contains(&envelope.cluster);
         if is_foreign
             && self
@@ -263,7 +267,8 @@ impl MappingMacro for Inbox {
                 .is_none_or(|at| host::now() - at >= WARNING_INTERVAL)
         {
             self.warned = Some(host::now());
-            let (address, theirs) = (peers.as_str(), envelope.cluster);
+            let address = peers.as_str();
+            let theirs = envelope.cluster;
             tracing::warn!(
                 "refusing the server at {address}, which belongs to cluster {theirs:x} and not to {ours:x}: check the \
                  addresses and data directories of both servers"

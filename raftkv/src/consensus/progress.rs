@@ -71,14 +71,12 @@ pub(crate) fn open(
         progress: signal::Sender::default(),
         released: Arc::default(),
     };
-    let ((sender, updates), recovered) = (
-        output(MAX_UPDATES),
-        Mark {
-            index,
-            term,
-            commit: 0,
-        },
-    );
+    let (sender, updates) = output(MAX_UPDATES);
+    let recovered = Mark {
+        index,
+        term,
+        commit: 0,
+    };
     let marker = Marker {
         recovered,
         machine: machine.clone(),

@@ -33,7 +33,8 @@ impl MappingMacro for Requests {
     type Write = Seq<Submission>;
 
     fn read(&mut self, section: &mut Section, _: &i64) -> StepResult<Seq<Submission>> {
-        let (mut batch, mut end) = (Seq::new(), 0);
+        let mut batch = Seq::new();
+        let mut end = 0;
         while batch.len() < MAX_BATCH && end < MAX_BATCH_BYTES {
             let request = match self.queue.read(section, &()) {
                 Err(Abort::Retry) if !batch.is_empty() => break,

@@ -50,7 +50,8 @@ impl Schedule {
 impl ElectionTimer {
     /// Starts a timer that expires after one to two times `timeout`, or at once if the server `is_alone`.
     pub(crate) fn new(heartbeat_interval: Duration, timeout: Duration, is_alone: bool) -> Self {
-        let (now, length) = (host::now(), host::between(&(timeout..2 * timeout)));
+        let now = host::now();
+        let length = host::between(&(timeout..2 * timeout));
         let schedule = Schedule {
             length,
             started: now,

@@ -195,10 +195,13 @@ impl EtcdService {
         name: &[u8],
         contender: &Contender,
     ) -> Result<Option<i64>, Status> {
-        let (queue, key, created) = (queue(name), store::blob(&contender.key), contender.created);
+        let queue = queue(name);
+        let key = store::blob(&contender.key);
+        let created = contender.created;
         // The contender's own transaction has been applied here, so this store is recent enough.
         let mut store = self.state.wait_for_revision(created).await;
-        let (mut waiting, mut has_waited) = (None, false);
+        let mut waiting = None;
+        let mut has_waited = false;
         while exists(&store, &key, created) {
             let earlier = queue
                 .select(&store.keys)

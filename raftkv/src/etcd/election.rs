@@ -63,10 +63,8 @@ impl election_server::Election for EtcdService {
         &self,
         request: Request<LeaderRequest>,
     ) -> Result<Response<LeaderResponse>, Status> {
-        let (queue, store) = (
-            contenders::queue(&request.into_inner().name),
-            self.linearizable_store().await?,
-        );
+        let queue = contenders::queue(&request.into_inner().name);
+        let store = self.linearizable_store().await?;
         let (key, content) = contenders::first(&store, &queue).ok_or(NO_LEADER)?;
         Ok(Response::new(self.leader_response(
             state::revision(&store),

@@ -78,7 +78,8 @@ impl Timekeeper {
 
     fn evaluate(&self, term: i64, queries: &[Query]) -> Vec<Answer> {
         let mut running = self.running.lock();
-        let (leases, now) = (self.state.now().leases, host::now());
+        let leases = self.state.now().leases;
+        let now = host::now();
         let mut clocks = running
             .as_mut()
             .filter(|(since, _)| *since == term)
@@ -153,7 +154,8 @@ impl Timekeeper {
     /// Invalidates all earlier `Expire` commands. Returns the new epoch, or `None` if that failed.
     async fn advance_epoch(&self, term: i64) -> Option<i64> {
         self.confirm(term).await.then_some(())?;
-        let (name, value) = (Str::literal(EPOCH), Blob::new(term.to_string().into()));
+        let name = Str::literal(EPOCH);
+        let value = Blob::new(term.to_string().into());
         let action = Action::SetMeta {
             name: name.clone(),
             version: epoch(&self.state.now()),
@@ -175,7 +177,8 @@ impl Timekeeper {
     /// Expires each lease that reaches its deadline. Returns if leadership cannot be confirmed or the epoch has ended.
     async fn expire_overdue(&self, term: i64, epoch: i64) {
         let mut state = self.state.clone();
-        let (mut searched, mut search_at) = (None, host::now());
+        let mut searched = None;
+        let mut search_at = host::now();
         loop {
             let mut wake_at = host::now() + MAX_SLEEP;
             let found = self.with_clocks(|clocks, store, now| {

@@ -197,10 +197,8 @@ impl Connection {
         permit: OwnedSemaphorePermit,
     ) -> Response<Body> {
         let service = &self.port.service;
-        let (path, query) = (
-            request.uri().path(),
-            request.uri().query().unwrap_or_default(),
-        );
+        let path = request.uri().path();
+        let query = request.uri().query().unwrap_or_default();
         let route = path
             .strip_prefix("/v3/")
             .or_else(|| path.strip_prefix("/v3beta/"));

@@ -32,10 +32,8 @@ fn leads(service: &EtcdService) -> bool {
 
 async fn replicate_limits(service: &EtcdService) {
     let settings = &service.settings.storage;
-    let (history, quota) = (
-        settings.history.unwrap_or(UNCHECKED),
-        settings.quota_bytes.try_into().unwrap_or(UNCHECKED),
-    );
+    let history = settings.history.unwrap_or(UNCHECKED);
+    let quota = settings.quota_bytes.try_into().unwrap_or(UNCHECKED);
     let mut state = service.state.clone();
     loop {
         let current = Some(state.now()).map(|store| (store.history_limit, store.quota));
@@ -143,7 +141,8 @@ mod tests {
 
     /// Returns the minute and the revision of each compaction, if the store gains 10 revisions a minute.
     fn compactions(policy: AutoCompaction, minutes: i64) -> Vec<(i64, i64)> {
-        let (mut schedule, start) = (Schedule::new(policy), Instant::now());
+        let mut schedule = Schedule::new(policy);
+        let start = Instant::now();
         let at = |minute: i64| start + Duration::from_secs(60 * minute.unsigned_abs());
         (0..=minutes)
             .filter_map(|minute| Some((minute, schedule.due(at(minute), 10 * minute)?)))

@@ -53,10 +53,8 @@ impl EtcdService {
     async fn set_alarm(&self, member: u64, is_raised: bool) -> Result<bool, Status> {
         loop {
             let (store, name): (_, Str) = (self.linearizable_store().await?, NO_SPACE_ALARM);
-            let (mut members, version) = (
-                alarmed_members(&store),
-                store.meta.get(&name).map_or(0, |meta| meta.version),
-            );
+            let mut members = alarmed_members(&store);
+            let version = store.meta.get(&name).map_or(0, |meta| meta.version);
             if !if is_raised {
                 members.insert(member)
             } else {
@@ -174,7 +172,8 @@ impl EtcdService {
     }
 
     async fn hash_keys(&self, store: &Store, revision: i64) -> Fnv {
-        let (mut hasher, all) = (Fnv::default(), KeyRange::all());
+        let mut hasher = Fnv::default();
+        let all = KeyRange::all();
         let view = self.state.view(store, &all, revision);
         for (key, content) in view.iter() {
             let numbers = [

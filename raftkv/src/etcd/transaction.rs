@@ -191,7 +191,9 @@ impl<'r> Writes<'r> {
     /// Like etcd, this allows a put together with a deletion that has no upper bound, or that is in a later nested
     /// transaction.
     fn of(operations: &'r [RequestOp]) -> Result<Self, EtcdError> {
-        let (mut writes, mut nested, mut puts) = (Self::default(), Vec::new(), Vec::new());
+        let mut writes = Self::default();
+        let mut nested = Vec::new();
+        let mut puts = Vec::new();
         for request in operations
             .iter()
             .filter_map(|operation| operation.request.as_ref())
@@ -204,10 +206,8 @@ impl<'r> Writes<'r> {
             }
         }
         for transaction in nested {
-            let (then, otherwise) = (
-                Self::of(&transaction.success)?,
-                Self::of(&transaction.failure)?,
-            );
+            let then = Self::of(&transaction.success)?;
+            let otherwise = Self::of(&transaction.failure)?;
             then.puts
                 .union(&otherwise.puts)
                 .try_for_each(|key| writes.put(key))?;
@@ -349,7 +349,8 @@ impl Responder<'_> {
 
     fn operation(&mut self, request: &Request, action: &Action) -> Result<Response, EtcdError> {
         const FITS: &str = "the outcome has a result for each action that the command ran";
-        let (command, outcome) = (self.command, self.outcome);
+        let command = self.command;
+        let outcome = self.outcome;
         self.results += i64::from(!matches!(request, Request::RequestTxn(_)));
         let result = outcome.results.at(self.results).ok();
         Ok(match request {
@@ -357,10 +358,8 @@ impl Responder<'_> {
                 let index = *action
                     .index()
                     .expect("a nested transaction becomes a `Nest` action");
-                let (nested, met) = (
-                    command.nested.at(index).expect(FITS),
-                    outcome.nested.at(index).expect(FITS),
-                );
+                let nested = command.nested.at(index).expect(FITS);
+                let met = outcome.nested.at(index).expect(FITS);
                 Response::ResponseTxn(self.transaction(
                     request,
                     *met,

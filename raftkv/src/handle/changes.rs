@@ -70,10 +70,8 @@ impl Handle {
             peer_urls: peer_urls.to_vec(),
             ..Details::default()
         };
-        let (random, mut added) = (
-            members::random_id().map_err(|_| ChangeError::TimedOut)?,
-            None,
-        );
+        let random = members::random_id().map_err(|_| ChangeError::TimedOut)?;
+        let mut added = None;
         let plan = |configuration: &Configuration| {
             let member = added.and_then(|id| configuration.members.get(&id));
             if member.is_some_and(|member| Details::of(member).peer_urls == peer_urls) {
@@ -186,10 +184,8 @@ impl Handle {
         self.read_barrier()
             .await
             .map_err(|_| ChangeError::TimedOut)?;
-        let (mut leadership, mut settled) = (
-            self.leadership(),
-            self.parts.published.configuration.subscribe(),
-        );
+        let mut leadership = self.leadership();
+        let mut settled = self.parts.published.configuration.subscribe();
         let moved = async {
             while self.leader() != Some(id) {
                 let configuration = self.parts.configuration.load();

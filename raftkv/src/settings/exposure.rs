@@ -9,7 +9,8 @@ impl Settings {
     /// `has_users` is `true` if etcd's authentication is enabled.
     #[must_use]
     pub fn exposures(&self, has_users: bool) -> Vec<String> {
-        let (consensus, mut warnings) = (&self.consensus, Vec::new());
+        let consensus = &self.consensus;
+        let mut warnings = Vec::new();
         let mut warn = |address: &Address, risk: &str, remedy: &str| {
             if !is_loopback(address) {
                 warnings.push(format!(
@@ -17,10 +18,8 @@ impl Settings {
                 ));
             }
         };
-        let (has_secret, risk) = (
-            consensus.secret.is_some(),
-            "read, change and delete all data",
-        );
+        let has_secret = consensus.secret.is_some();
+        let risk = "read, change and delete all data";
         if !has_users && (!has_secret || self.api.allow_anonymous) {
             for listener in self
                 .api

@@ -171,7 +171,9 @@ impl Import<'_> {
 
     /// Writes all keys as they were at `revision`, and returns their number.
     async fn copy_keys(&mut self, revision: i64) -> Result<usize> {
-        let (mut key, mut limit, mut count) = (Bytes::from_static(&[0]), PAGE_KEYS.0, 0);
+        let mut key = Bytes::from_static(&[0]);
+        let mut limit = PAGE_KEYS.0;
+        let mut count = 0;
         loop {
             let range_end = Bytes::from_static(&[0]);
             let request = RangeRequest {

@@ -120,7 +120,8 @@ pub(super) async fn run(arguments: &Arguments) -> Result<()> {
     let mut reader =
         Reader::open(&arguments.file, !arguments.skip_hash_check).with_context(unreadable)?;
     let store = backup::restore(&mut reader, bump).with_context(unreadable)?;
-    let (key_count, revision) = (store.keys.len(), store.compacted);
+    let key_count = store.keys.len();
+    let revision = store.compacted;
     // Servers with different contents must never take each other for members of one cluster.
     settings.token = format!("{} {} {revision}", settings.token, reader.checksum());
     if let Err(error) = cluster::create_data_directory(&settings, store).await {

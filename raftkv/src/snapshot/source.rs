@@ -119,7 +119,8 @@ impl Source {
             "invalid --from `{url}`: give one URL, such as http://127.0.0.1:2379"
         );
         let address: Address = authority.parse().context("invalid --from")?;
-        let (tls, credentials) = (arguments.tls()?, arguments.credentials()?);
+        let tls = arguments.tls()?;
+        let credentials = arguments.credentials()?;
         let endpoint =
             Endpoint::from_shared(format!("http://{authority}"))?.timeout(REQUEST_TIMEOUT);
         let endpoint = endpoint

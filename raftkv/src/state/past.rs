@@ -43,7 +43,8 @@ impl PastIndex {
         range: &'s KeyRange,
         revision: i64,
     ) -> View<'s> {
-        let (mut view, now) = (View::new(&store.keys, range), super::revision(store));
+        let mut view = View::new(&store.keys, range);
+        let now = super::revision(store);
         let is_unchanged = range.is_single()
             && store
                 .keys
@@ -130,10 +131,8 @@ impl<'s> View<'s> {
 
     /// Iterates over the keys and their contents, in key order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Blob, &'s Content)> + '_ {
-        let (mut current, mut replaced) = (
-            self.range.select(self.keys).peekable(),
-            self.replaced.iter().peekable(),
-        );
+        let mut current = self.range.select(self.keys).peekable();
+        let mut replaced = self.replaced.iter().peekable();
         let merged = std::iter::from_fn(move || {
             let former =
                 replaced.next_if(|(key, _)| current.peek().is_none_or(|(next, _)| key <= next));

@@ -30,7 +30,8 @@ fn new_store() -> Store {
 
 #[test]
 fn a_view_equals_the_keys_at_its_revision() {
-    let (mut random, index) = (fastrand::Rng::with_seed(1), PastIndex::default());
+    let mut random = fastrand::Rng::with_seed(1);
+    let index = PastIndex::default();
     let range = |random: &mut fastrand::Rng| match (blob(&[random.u8(..20)]), random.u8(..30)) {
         (from, to @ ..20) => KeyRange::new(from, Some(blob(&[to]))),
         (from, ..23) => KeyRange::new(from, None),
@@ -71,18 +72,14 @@ fn a_view_equals_the_keys_at_its_revision() {
         });
         // Concurrent readers have stores of different ages.
         let reader = &stores[random.usize(stores.len().saturating_sub(30)..stores.len())];
-        let (past, keys) = (
-            random.i64(reader.compacted..=revision(reader)),
-            range(&mut random),
-        );
+        let past = random.i64(reader.compacted..=revision(reader));
+        let keys = range(&mut random);
         let then = stores
             .iter()
             .find(|store| revision(store) == past)
             .expect("every revision is kept");
-        let (view, expected) = (
-            index.view(reader, &keys, past),
-            Vec::from_iter(keys.select(&then.keys)),
-        );
+        let view = index.view(reader, &keys, past);
+        let expected = Vec::from_iter(keys.select(&then.keys));
         assert_eq!(
             (view.count(), view.iter().collect()),
             (expected.len(), expected),
@@ -121,7 +118,8 @@ fn a_long_transaction_does_not_exhaust_the_stack() {
 
 #[test]
 fn the_session_table_discards_old_large_results() {
-    let (constants, key) = (constants(), blob(b"key"));
+    let constants = constants();
+    let key = blob(b"key");
     let mut machine = constants.new_machine().expect("the expression is constant");
     machine.store = run(
         machine.store,

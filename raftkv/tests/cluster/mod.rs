@@ -77,7 +77,8 @@ impl Cluster {
             "known to servers and clients",
         )
         .expect("a file can be written");
-        let (servers, environment) = (vec![None, None, None], Vec::new());
+        let servers = vec![None, None, None];
+        let environment = Vec::new();
         let cluster = Self {
             directory,
             ports,
@@ -91,7 +92,8 @@ impl Cluster {
 
     fn write(&self, name: &str, peer: impl Fn(usize) -> u16) {
         let servers = (0..3).map(|server| {
-            let (clients, etcd) = (self.ports[2 * server + 1], self.etcd[server]);
+            let clients = self.ports[2 * server + 1];
+            let etcd = self.etcd[server];
             let addresses = [
                 ("peers", peer(server)),
                 ("clients", clients),

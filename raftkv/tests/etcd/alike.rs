@@ -50,15 +50,11 @@ impl Drop for Etcd {
 
 impl Etcd {
     fn start() -> Self {
-        let (data, port, peers) = (
-            tempfile::tempdir().expect("a directory can be made"),
-            free_port(),
-            free_port(),
-        );
-        let (clients, peers) = (
-            format!("http://127.0.0.1:{port}"),
-            format!("http://127.0.0.1:{peers}"),
-        );
+        let data = tempfile::tempdir().expect("a directory can be made");
+        let port = free_port();
+        let peers = free_port();
+        let clients = format!("http://127.0.0.1:{port}");
+        let peers = format!("http://127.0.0.1:{peers}");
         let log = fs::File::create(data.path().join("log")).expect("a file can be written");
         let process = Command::new("etcd")
             .args([
@@ -261,7 +257,9 @@ impl RequestGenerator {
     fn watch(&mut self, start_revision: i64) -> WatchCreateRequest {
         let filter = [FilterType::Noput, FilterType::Nodelete][self.0.usize(..2)];
         let filters = Vec::from_iter(self.chance(30).then_some(filter.into()));
-        let (key, range_end, prev_kv) = (self.key().into(), self.end().into(), self.chance(50));
+        let key = self.key().into();
+        let range_end = self.end().into();
+        let prev_kv = self.chance(50);
         WatchCreateRequest {
             key,
             range_end,
@@ -312,7 +310,8 @@ async fn send_random_request(
         9 => call!(kv.delete_range(random.delete()), response => {}),
         10..=15 => call!(kv.txn(random.safe_transaction(now)), response => {}),
         16 => {
-            let (ttl, id) = (1000 + random.below(5), 1 + random.below(LEASES));
+            let ttl = 1000 + random.below(5);
+            let id = 1 + random.below(LEASES);
             call!(lease.lease_grant(LeaseGrantRequest { ttl, id }), response => {})
         }
         17 => {
@@ -372,11 +371,10 @@ async fn responses_match_etcd() {
             .unwrap_or(or)
     };
     let (seed, count): (u64, u64) = (number("SEED", 1), number("REQUESTS", 500));
-    let (etcd, cluster) = (Etcd::start(), Cluster::start());
-    let (mut theirs, mut ours) = (
-        Connection::to(etcd.port).await,
-        Connection::to(cluster.etcd[0]).await,
-    );
+    let etcd = Etcd::start();
+    let cluster = Cluster::start();
+    let mut theirs = Connection::to(etcd.port).await;
+    let mut ours = Connection::to(cluster.etcd[0]).await;
     let started = async {
         while theirs
             .kv
@@ -393,7 +391,9 @@ async fn responses_match_etcd() {
     timeout(STARTUP_TIMEOUT, started)
         .await
         .expect("etcd starts");
-    let (mut revision, mut our_revision, mut last_compaction) = (1, 1, 1);
+    let mut revision = 1;
+    let mut our_revision = 1;
+    let mut last_compaction = 1;
     // The last fifth compacts nothing, so that watches can replay it.
     for number in 0..count {
         let may_compact = number < count * 4 / 5;

@@ -86,10 +86,8 @@ impl WatchClientStream {
 #[tokio::test]
 async fn watches_report_past_and_future_changes() {
     let cluster = Cluster::start();
-    let (mut writer, mut reader) = (
-        Connection::to(cluster.etcd[0]).await,
-        Connection::to(cluster.etcd[1]).await,
-    );
+    let mut writer = Connection::to(cluster.etcd[0]).await;
+    let mut reader = Connection::to(cluster.etcd[1]).await;
     for value in ["1", "2", "3"] {
         put(&mut writer, "a", value, 0).await;
         put(&mut writer, "b", value, 0).await;
@@ -108,10 +106,8 @@ async fn watches_report_past_and_future_changes() {
     let mut seen = Vec::new();
     while seen.last() != Some(&last) {
         for event in watches.next().await.events {
-            let (kv, before) = (
-                event.kv.expect("the field is set"),
-                event.prev_kv.expect("the key existed before"),
-            );
+            let kv = event.kv.expect("the field is set");
+            let before = event.prev_kv.expect("the key existed before");
             assert_eq!((&*kv.key, event.r#type), (&b"a"[..], EventType::Put.into()));
             assert_eq!(kv.version, before.version + 1);
             seen.push(kv.mod_revision);
@@ -175,7 +171,8 @@ async fn watches_report_past_and_future_changes() {
 #[tokio::test]
 async fn leases_expire_unless_renewed() {
     let cluster = Cluster::start();
-    let (mut connection, started) = (Connection::to(cluster.etcd[2]).await, Instant::now());
+    let mut connection = Connection::to(cluster.etcd[2]).await;
+    let started = Instant::now();
     for (id, ttl) in [(7, 100), (8, 5)] {
         let granted = connection
             .lease

@@ -140,7 +140,8 @@ async fn permissions_cover_ranges_transactions_and_leases() {
 async fn a_revocation_deletes_no_key_that_its_user_may_not_write() {
     let mut cluster = Cluster::start();
     let leader = cluster.leader();
-    let (follower, others) = ((leader + 1) % 3, [leader, (leader + 2) % 3]);
+    let follower = (leader + 1) % 3;
+    let others = [leader, (leader + 2) % 3];
     let root = Gateway::new(cluster.etcd[leader]).enable_auth().await;
     root.add_user("app").await;
     root.grant("app", "WRITE", "b", "c").await;
@@ -502,7 +503,8 @@ async fn a_secret_closes_the_etcd_port_unless_anonymous_clients_are_allowed() {
 async fn a_lagging_follower_enforces_the_current_users() {
     let cluster = Cluster::start();
     let leader = cluster.leader();
-    let (follower, anonymous) = ((leader + 1) % 3, Gateway::new(cluster.etcd[leader]));
+    let follower = (leader + 1) % 3;
+    let anonymous = Gateway::new(cluster.etcd[leader]);
     anonymous.add_user("root").await;
     let mut waiting = Vec::new();
     for route in ["kv/put", "kv/range", "maintenance/hashkv"] {

@@ -39,11 +39,9 @@ impl Connection {
         let endpoint =
             Channel::from_shared(format!("http://127.0.0.1:{port}")).expect("the address is valid");
         let channel = endpoint.connect_lazy();
-        let (kv, lease, watch) = (
-            KvClient::new(channel.clone()),
-            LeaseClient::new(channel.clone()),
-            WatchClient::new(channel),
-        );
+        let kv = KvClient::new(channel.clone());
+        let lease = LeaseClient::new(channel.clone());
+        let watch = WatchClient::new(channel);
         Self { kv, lease, watch }
     }
 }

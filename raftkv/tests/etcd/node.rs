@@ -33,11 +33,10 @@ impl Node {
 
     /// Starts a server whose client URL has the given scheme.
     pub async fn launch(scheme: &str, flags: &[(&str, &str)]) -> Self {
-        let (directory, port) = (tempfile::tempdir().unwrap(), free_port());
-        let (clients, peers) = (
-            format!("{scheme}://127.0.0.1:{port}"),
-            format!("http://127.0.0.1:{}", free_port()),
-        );
+        let directory = tempfile::tempdir().unwrap();
+        let port = free_port();
+        let clients = format!("{scheme}://127.0.0.1:{port}");
+        let peers = format!("http://127.0.0.1:{}", free_port());
         let data = directory.path().to_str().unwrap();
         let own = [
             ("data-dir", data),

@@ -260,10 +260,8 @@ fn a_cluster_file_is_validated() {
 
 #[test]
 fn the_history_has_a_default_limit_if_nothing_can_compact_it() {
-    let (plain, with_etcd) = (
-        server("a:1", "a:2", ""),
-        server("b:1", "b:2", "etcd = 'b:3'"),
-    );
+    let plain = server("a:1", "a:2", "");
+    let with_etcd = server("b:1", "b:2", "etcd = 'b:3'");
     for (text, expected) in [
         (plain.clone(), Some(10_000)),
         (format!("{plain}{with_etcd}"), None),

@@ -102,7 +102,8 @@ async fn the_port_serves_health_version_and_metrics() {
 #[tokio::test]
 async fn the_json_gateway_has_etcds_encoding_streams_and_errors() {
     let node = Node::start(&[]).await;
-    let (gateway, key) = (Gateway::new(node.port), base64("key"));
+    let gateway = Gateway::new(node.port);
+    let key = base64("key");
     let mut watch = BufReader::new(connect(node.port).await);
     let requests = format!(
         r#"{{"create_request": {{"key": "{key}"}}, "note": "\"}}"}} {{"progress_request": {{}}}}"#
@@ -263,10 +264,8 @@ async fn calls_that_require_a_leader_fail_without_one() {
 
 #[tokio::test]
 async fn a_learner_answers_only_from_its_own_state() {
-    let (own, other) = (
-        format!("http://127.0.0.1:{}", free_port()),
-        format!("http://127.0.0.1:{}", free_port()),
-    );
+    let own = format!("http://127.0.0.1:{}", free_port());
+    let other = format!("http://127.0.0.1:{}", free_port());
     let leader = Node::start(&[("listen-peer-urls", &other)]).await;
     let addition = json!({ "peerURLs": [own], "isLearner": true });
     Gateway::new(leader.port)
@@ -282,7 +281,8 @@ async fn a_learner_answers_only_from_its_own_state() {
     ];
     let learner = Node::start(&flags).await;
     learner.server.handle.read_barrier().await.unwrap();
-    let (gateway, key) = (Gateway::new(learner.port), base64("key"));
+    let gateway = Gateway::new(learner.port);
+    let key = base64("key");
     for route in ["kv/put", "kv/range", "watch"] {
         let error = gateway
             .call(route, json!({ "key": key }))
@@ -373,7 +373,8 @@ async fn streams_requests_and_commands_beyond_their_limits_get_errors() {
         errors.contains(&None) && errors.contains(&Some("etcdserver: too many requests".into())),
         "{errors:?}"
     );
-    let (shared, mut watches) = (channel(node.port), Vec::new());
+    let shared = channel(node.port);
+    let mut watches = Vec::new();
     for _ in 0..20 {
         watches.push(
             WatchClient::new(shared.clone())

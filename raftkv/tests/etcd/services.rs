@@ -47,10 +47,8 @@ fn simulate<F: Future<Output = Result<()>>>(
     faults: &[(u32, Fault)],
     workload: impl FnOnce(Servers) -> F,
 ) {
-    let (mut simulation, handles) = (
-        Simulation::new(1),
-        Arc::<Mutex<BTreeMap<u8, Handle>>>::default(),
-    );
+    let mut simulation = Simulation::new(1);
+    let handles = Arc::<Mutex<BTreeMap<u8, Handle>>>::default();
     simulation.faults(Faults::none());
     for (at, fault) in faults {
         simulation.fault(*at * SECOND, fault.clone());

@@ -28,10 +28,8 @@ fn etcdctl_session_matches_the_documentation() {
         .stdout(Stdio::piped())
         .spawn()
         .expect("`sh` starts");
-    let (mut commands, printed) = (
-        shell.stdin.take().expect("the stream is piped"),
-        shell.stdout.take().expect("the stream is piped"),
-    );
+    let mut commands = shell.stdin.take().expect("the stream is piped");
+    let printed = shell.stdout.take().expect("the stream is piped");
     let (line, lines) = mpsc::channel();
     thread::spawn(move || {
         BufReader::new(printed)

@@ -64,7 +64,8 @@ impl Single {
     }
 
     async fn until(&self, holds: impl Fn(&Store) -> bool) {
-        let (machine, mut version) = (self.server.handle.state_machine(), 0);
+        let machine = self.server.handle.state_machine();
+        let mut version = 0;
         while !holds(&machine.load().store) {
             version = tokio::time::timeout(TIMEOUT, machine.changed(version))
                 .await

@@ -28,10 +28,8 @@ impl Authority {
     }
 
     fn issue(&self, name: &str) -> (Certificate, KeyPair) {
-        let (mut params, key) = (
-            CertificateParams::new(["127.0.0.1".to_owned()]).unwrap(),
-            KeyPair::generate().unwrap(),
-        );
+        let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
+        let key = KeyPair::generate().unwrap();
         params.distinguished_name.push(DnType::CommonName, name);
         params
             .distinguished_name
@@ -75,7 +73,8 @@ impl Authority {
 
 #[tokio::test]
 async fn a_client_certificate_admits_its_holder_as_the_user_that_it_names() {
-    let (authority, directory) = (Authority::new(), tempfile::tempdir().unwrap());
+    let authority = Authority::new();
+    let directory = tempfile::tempdir().unwrap();
     let file = |name: &str, text: String| {
         fs::write(directory.path().join(name), text).unwrap();
         directory.path().join(name).to_str().unwrap().to_owned()

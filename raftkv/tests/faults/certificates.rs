@@ -11,15 +11,14 @@ use rcgen::{
 /// Writes `ca.pem` into `directory`. For each of `names`, writes a certificate for servers and clients to `NAME.pem`,
 /// its private key to `NAME.key` and its public key to `NAME.pub`.
 pub fn create(directory: &Path, names: &[&str]) -> Result<()> {
-    let (mut authority, key) = (CertificateParams::default(), KeyPair::generate()?);
+    let mut authority = CertificateParams::default();
+    let key = KeyPair::generate()?;
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     fs::write(directory.join("ca.pem"), authority.self_signed(&key)?.pem())?;
     let issuer = Issuer::new(authority, key);
     for name in names {
-        let (mut subject, key) = (
-            CertificateParams::new(["127.0.0.1".to_owned()])?,
-            KeyPair::generate()?,
-        );
+        let mut subject = CertificateParams::new(["127.0.0.1".to_owned()])?;
+        let key = KeyPair::generate()?;
         subject.distinguished_name.push(DnType::CommonName, *name);
         subject.extended_key_usages = vec![
             ExtendedKeyUsagePurpose::ServerAuth,

@@ -109,7 +109,8 @@ async fn call(server: &mut KvClient<Channel>, input: &KeyCommand) -> Result<Opti
             Ok(server.range(range).await?.into_inner().kvs.pop().map(entry))
         }
         KeyCommand::Put(key, value) => {
-            let (key, new) = (key.clone().into(), value.clone().into());
+            let key = key.clone().into();
+            let new = value.clone().into();
             let put = PutRequest {
                 key,
                 value: new,
@@ -151,7 +152,10 @@ pub async fn run(
     mut store: Store,
     answered: Arc<AtomicU64>,
 ) -> Vec<HistoryEntry> {
-    let (id, start, mut history, mut incarnation) = (context.id, context.start, Vec::new(), 0);
+    let id = context.id;
+    let start = context.start;
+    let mut history = Vec::new();
+    let mut incarnation = 0;
     // Commands of earlier clients may still take effect, so no key of theirs is used.
     let first_period = id / CLIENTS_PER_ROUND * 1_000_000;
     while !context.is_stopped() {
@@ -160,10 +164,8 @@ pub async fn run(
             + context.rng.u64(..KEYS);
         let command = KeyCommand::new(context.rng.u64(..3), key, format!("{id}/{}", history.len()));
         let called = start.elapsed();
-        let (client, answer) = (
-            id + incarnation * CLIENTS_PER_ROUND,
-            store.send(&command).await,
-        );
+        let client = id + incarnation * CLIENTS_PER_ROUND;
+        let answer = store.send(&command).await;
         // After a lost response, the client continues under a new id.
         incarnation += u64::from(matches!(answer, CallResult::Lost));
         let returned = match answer {

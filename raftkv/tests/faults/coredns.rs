@@ -34,10 +34,8 @@ fn on_etcd() {
 }
 
 async fn run(system: System, directory: &Path) -> Result<()> {
-    let (mut servers, port) = (
-        Servers::start(system, Profile::Quick, directory).await?,
-        free_port(),
-    );
+    let mut servers = Servers::start(system, Profile::Quick, directory).await?;
+    let port = free_port();
     let endpoints = Vec::from_iter((0..SERVERS).map(|server| servers.client_url(server))).join(" ");
     let zone = format!("example.test:{port} {{\n bind 127.0.0.1\n errors\n etcd {{\n  endpoint {endpoints}\n }}\n}}\n");
     fs::write(directory.join("Corefile"), zone)?;
@@ -108,11 +106,13 @@ async fn publish(
 
 /// Asks the DNS server on a loopback port for the record. Returns `None` if the name does not exist.
 async fn resolve(port: u16) -> Result<Option<Ipv4Addr>> {
-    let (socket, mut buffer) = (UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await?, [0; 512]);
+    let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await?;
+    let mut buffer = [0; 512];
     socket.connect((Ipv4Addr::LOCALHOST, port)).await?;
     socket.send(QUERY).await?;
     let length = socket.recv(&mut buffer).await?;
-    let (code, answers) = (buffer[3] & 0xf, buffer[7]);
+    let code = buffer[3] & 0xf;
+    let answers = buffer[7];
     if code == NXDOMAIN {
         return Ok(None);
     }

@@ -87,7 +87,8 @@ impl HttpClient {
 
     /// Sends a request, and returns the body of the response. Returns an error unless the status means success.
     pub async fn text(&self, method: &str, path: &str, body: &Value) -> Result<String> {
-        let (mut response, mut text) = (self.send(method, path, body).await?, String::new());
+        let mut response = self.send(method, path, body).await?;
+        let mut text = String::new();
         response.body.read_to_string(&mut text).await?;
         ensure!(
             (200..300).contains(&response.status),
@@ -109,7 +110,8 @@ async fn exchange(
 ) -> Result<HttpResponse> {
     stream.write_all(request.as_bytes()).await?;
     stream.flush().await?;
-    let (mut body, mut head) = (Box::new(BufReader::new(stream)), String::new());
+    let mut body = Box::new(BufReader::new(stream));
+    let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
         ensure!(
             body.read_line(&mut head).await? > 0,

@@ -100,10 +100,8 @@ fn variable(name: &str) -> Result<Option<u64>> {
 impl Injector {
     /// Creates an injector from the variables `SEED`, `FAULTS`, `FAULT_KINDS` and `MINUTES`.
     pub fn from_environment(default_faults: u64, servers: &Servers) -> Result<Self> {
-        let (seed, goal) = (
-            variable("SEED")?.unwrap_or(1),
-            variable("FAULTS")?.unwrap_or(default_faults),
-        );
+        let seed = variable("SEED")?.unwrap_or(1);
+        let goal = variable("FAULTS")?.unwrap_or(default_faults);
         let limit = variable("MINUTES")?.map_or(Duration::MAX, |minutes| {
             Duration::from_secs(minutes.saturating_mul(60))
         });
@@ -163,17 +161,16 @@ impl Injector {
             self.deck = self.kinds.clone();
             self.rng.shuffle(&mut self.deck);
         }
-        let (fault, mut rng) = (
-            self.deck.pop().expect("the deck was just refilled"),
-            self.rng.fork(),
-        );
+        let fault = self.deck.pop().expect("the deck was just refilled");
+        let mut rng = self.rng.fork();
         sleep(Duration::from_millis(rng.u64(..300))).await;
         if self.count > 0 && self.count.is_multiple_of(FAULTS_PER_BURST) {
             servers.wait_until_healthy().await?;
             sleep(Duration::from_millis(rng.u64(500..3000))).await;
         }
         servers.supervise()?;
-        let (random, leader) = (rng.usize(..SERVERS), servers.leader().await);
+        let random = rng.usize(..SERVERS);
+        let leader = servers.leader().await;
         let server = if rng.bool() {
             leader.unwrap_or(random)
         } else {
@@ -312,7 +309,8 @@ async fn inject(
 /// Lets the current fault last for a random time, and returns that time. Half of the faults also last until a write has
 /// succeeded, which must happen because a majority of the servers is connected.
 async fn hold(servers: &mut Servers, rng: &mut Rng) -> Result<Duration> {
-    let (start, time) = (Instant::now(), Duration::from_millis(rng.u64(50..800)));
+    let start = Instant::now();
+    let time = Duration::from_millis(rng.u64(50..800));
     sleep(time).await;
     if rng.bool() {
         let channels = servers.endpoints.channels[..SERVERS].to_vec();

@@ -51,10 +51,8 @@ async fn run(system: System, directory: &Path) -> Result<()> {
     create(&mut servers, &api, "/api/v1/namespaces", &namespace).await?;
     let before = create_large_secret(&mut servers, &api, "before").await?;
 
-    let (mut injector, stop) = (
-        Injector::from_environment(100, &servers)?,
-        Arc::new(AtomicBool::new(false)),
-    );
+    let mut injector = Injector::from_environment(100, &servers)?;
+    let stop = Arc::new(AtomicBool::new(false));
     let workloads =
         [CACHED, UNCACHED].map(|resource| Workload::start(&api, resource, injector.seed, &stop));
     loop {
@@ -106,7 +104,8 @@ async fn run(system: System, directory: &Path) -> Result<()> {
 
 /// Starts kube-apiserver on loopback, and waits until it is ready.
 async fn start_apiserver(servers: &mut Servers, directory: &Path) -> Result<(Process, HttpClient)> {
-    let (port, token) = (free_port(), format!("{:032x}", fastrand::u128(..)));
+    let port = free_port();
+    let token = format!("{:032x}", fastrand::u128(..));
     fs::write(
         directory.join("tokens.csv"),
         format!("{token},admin,1,system:masters\n"),

@@ -75,7 +75,8 @@ impl LeaseHolder {
         probes.extend(self.checks_list.then_some(Call::Leases));
         probes.extend(self.call(Call::Attach).await.map(|_| Call::ReadKey));
         let with_renewals = [&probes[..], &[Call::KeepAlive; 2]].concat();
-        let (mut outcome, renewing_calls) = (None, self.context.rng.u32(..12));
+        let mut outcome = None;
+        let renewing_calls = self.context.rng.u32(..12);
         for _ in 0..renewing_calls {
             if outcome != Some(Outcome::Gone) && !self.context.is_stopped() {
                 outcome = self.call_one_of(&with_renewals).await;
@@ -110,8 +111,8 @@ impl LeaseHolder {
         {
             sleep(THINK_TIME).await;
         }
-        let ((server, channel), sent) =
-            (self.context.random_server(), self.context.start.elapsed());
+        let (server, channel) = self.context.random_server();
+        let sent = self.context.start.elapsed();
         let outcome = match respond(self.send(call, channel)).await {
             Ok(outcome) => outcome,
             Err(status) if status.message() != "etcdserver: requested lease not found" => {
@@ -119,10 +120,8 @@ impl LeaseHolder {
             }
             Err(_) => Outcome::Gone,
         };
-        let (source, returned) = (
-            format!("{call:?} on server-{}", server + 1),
-            self.context.start.elapsed(),
-        );
+        let source = format!("{call:?} on server-{}", server + 1);
+        let returned = self.context.start.elapsed();
         self.history.push(Observation {
             lease: self.lease,
             outcome,
@@ -138,11 +137,9 @@ impl LeaseHolder {
         call: Call,
         channel: tonic::transport::Channel,
     ) -> Result<Response<Outcome>, Status> {
-        let (mut leases, mut kv, id) = (
-            LeaseClient::new(channel.clone()),
-            KvClient::new(channel),
-            self.lease,
-        );
+        let mut leases = LeaseClient::new(channel.clone());
+        let mut kv = KvClient::new(channel);
+        let id = self.lease;
         let seconds = |ttl: i64| Duration::from_secs(ttl.unsigned_abs());
         let alive_if = |is_alive| {
             if is_alive {

@@ -30,7 +30,8 @@ impl Links {
     /// Starts a proxy for `server`, which listens for its peers on the port `target`. Returns the proxy's port.
     pub async fn proxy(&self, server: usize, target: u16) -> Result<u16> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-        let (port, links) = (listener.local_addr()?.port(), self.clone());
+        let port = listener.local_addr()?.port();
+        let links = self.clone();
         tokio::spawn(async move {
             while let Ok((near, source)) = listener.accept().await {
                 tokio::spawn(
@@ -71,7 +72,8 @@ impl Links {
         let find = move || (0..3).find_map(|_| owner(source, proxy, &processes));
         let from = tokio::task::spawn_blocking(find).await.ok()??;
         near.set_nodelay(true).and(far.set_nodelay(true)).ok()?;
-        let (near, far) = (near.into_split(), far.into_split());
+        let near = near.into_split();
+        let far = far.into_split();
         tokio::select! {
             ended = self.forward(near.0, far.1, (from, to)) => ended,
             ended = self.forward(far.0, near.1, (to, from)) => ended,
@@ -85,7 +87,8 @@ impl Links {
         mut to: OwnedWriteHalf,
         direction: Direction,
     ) -> Option<()> {
-        let (mut buffer, mut blocked) = (vec![0; 1 << 16], self.blocked.subscribe());
+        let mut buffer = vec![0; 1 << 16];
+        let mut blocked = self.blocked.subscribe();
         loop {
             let count = from.read(&mut buffer).await.unwrap_or(0);
             blocked
@@ -102,10 +105,8 @@ impl Links {
 
 /// Returns the server that owns the TCP socket from the local port `source` to the local port `target`.
 fn owner(source: u16, target: u16, processes: &BTreeMap<usize, u32>) -> Option<usize> {
-    let (table, ports) = (
-        fs::read_to_string("/proc/net/tcp").ok()?,
-        [source, target].map(|port| format!(":{port:04X}")),
-    );
+    let table = fs::read_to_string("/proc/net/tcp").ok()?;
+    let ports = [source, target].map(|port| format!(":{port:04X}"));
     let mut rows = table
         .lines()
         .filter(|row| row.contains(&ports[0]))

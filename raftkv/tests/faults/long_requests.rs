@@ -67,7 +67,9 @@ fn a_long_request_causes_no_election() {
         let long = transaction(
             std::iter::repeat_n(Request::RequestRange(all), OPERATIONS).chain([put(0)]),
         );
-        let (mut keys, mut wanted, mut elections) = (0, OPERATIONS, 0);
+        let mut keys = 0;
+        let mut wanted = OPERATIONS;
+        let mut elections = 0;
         loop {
             servers.wait_until_healthy().await?;
             let leader = servers.leader().await.unwrap_or(0);
@@ -81,7 +83,8 @@ fn a_long_request_causes_no_election() {
                     .await?;
                 keys += OPERATIONS;
             }
-            let (before, start) = (term(&mut servers).await?, Instant::now());
+            let before = term(&mut servers).await?;
+            let start = Instant::now();
             let is_answered = client.txn(long.clone()).await.is_ok();
             let time = start.elapsed();
             servers.wait_until_healthy().await?;

@@ -46,10 +46,8 @@ async fn run(system: System, directory: &Path) -> Result<()> {
 
     let leader = servers.leader().await.unwrap_or(0);
     servers.kill(leader);
-    let (request, survivor) = (
-        json!({"leader": "first", "candidate": "second"}),
-        others(leader)[0],
-    );
+    let request = json!({"leader": "first", "candidate": "second"});
+    let survivor = others(leader)[0];
     let switch_over = async || {
         // An earlier attempt may have succeeded without a response.
         if second
@@ -93,7 +91,8 @@ impl Node {
         servers: &Servers,
         directory: &Path,
     ) -> Result<Self> {
-        let (home, api_port) = (directory.join(name), free_port());
+        let home = directory.join(name);
+        let api_port = free_port();
         let [api, postgres] = [api_port, free_port()].map(|port| format!("127.0.0.1:{port}"));
         let hosts = Vec::from_iter(
             servers.all[..SERVERS]

@@ -83,7 +83,8 @@ async fn run_round(
     let _ = respond(KvClient::new(servers.endpoints.channels[0].clone()).compact(compaction)).await;
 
     let [stop, stop_watching] = [(); 2].map(|()| Arc::new(AtomicBool::new(false)));
-    let (start, mut ids) = (Instant::now(), round * CLIENTS_PER_ROUND..);
+    let start = Instant::now();
+    let mut ids = round * CLIENTS_PER_ROUND..;
     let mut context = |stop: &Arc<AtomicBool>| {
         let id = ids.next().expect("the range has no end");
         Context {
@@ -94,7 +95,8 @@ async fn run_round(
             stop: stop.clone(),
         }
     };
-    let (answered, own) = (Arc::new(AtomicU64::new(0)), own_client(servers)?);
+    let answered = Arc::new(AtomicU64::new(0));
+    let own = own_client(servers)?;
     let clients = Vec::from_iter((0..CLIENTS).map(|number| {
         let mut context = context(&stop);
         let store = own
@@ -110,7 +112,8 @@ async fn run_round(
         (0..LEASE_HOLDERS).map(|_| spawn(LeaseHolder::new(context(&stop), checks_list).run())),
     );
     let kinds = (0..SERVERS).map(|server| (Some(server), String::new()));
-    let (mut watchers, mut positions) = (Vec::new(), Vec::new());
+    let mut watchers = Vec::new();
+    let mut positions = Vec::new();
     for (server, prefix) in kinds.chain([(None, String::new()), (None, writers::prefix(0))]) {
         let position = Arc::new(AtomicI64::new(first.revision));
         positions.extend(server.map(|_| position.clone()));
@@ -157,7 +160,8 @@ async fn run_round(
     }
     stop_watching.store(true, Ordering::Relaxed);
     let sessions = Vec::from_iter(try_join_all(watchers).await?.into_iter().flatten());
-    let (observations, writes) = (try_join_all(holders).await?, writes.concat());
+    let observations = try_join_all(holders).await?;
+    let writes = writes.concat();
 
     let responses = || sessions.iter().flat_map(|session| &session.responses);
     println!(
@@ -227,10 +231,8 @@ async fn wait_until_leases_expire(servers: &mut Servers, server: usize) -> Resul
 
 /// Reads all keys from `server`.
 async fn snapshot(servers: &mut Servers, server: usize) -> Result<Snapshot> {
-    let (mut client, (key, range_end)) = (
-        KvClient::new(servers.endpoints.channels[server].clone()),
-        range_of(""),
-    );
+    let mut client = KvClient::new(servers.endpoints.channels[server].clone());
+    let (key, range_end) = range_of("");
     let range = RangeRequest {
         key: key.into(),
         range_end: range_end.into(),

@@ -112,7 +112,8 @@ pub fn others(server: usize) -> Vec<usize> {
 impl Servers {
     /// Starts three servers with their files in `directory`, and waits until they are healthy.
     pub async fn start(system: System, profile: Profile, directory: &Path) -> Result<Self> {
-        let (links, mut all) = (Links::default(), Vec::new());
+        let links = Links::default();
+        let mut all = Vec::new();
         for server in 0..=SPARE {
             let [client, second_client, peer] = [(); 3].map(|()| free_port());
             let proxy = links.proxy(server, peer).await?;
@@ -269,10 +270,9 @@ impl Servers {
                         .concat()
                 )
             });
-        let (file, settings) = (
-            format!("{}.toml", name(server)),
-            "data = 'data'\nsecret_file = 'secret'\nkeep = 50\n[options]\nallow-anonymous = true\n",
-        );
+        let file = format!("{}.toml", name(server));
+        let settings =
+            "data = 'data'\nsecret_file = 'secret'\nkeep = 50\n[options]\nallow-anonymous = true\n";
         fs::write(
             self.directory.join(&file),
             settings.to_owned() + &tables.collect::<String>(),

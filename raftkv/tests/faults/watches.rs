@@ -94,7 +94,8 @@ impl Watcher {
                     )
                 }
             };
-            let (prefix, start) = (self.prefix.clone(), start.max(self.first));
+            let prefix = self.prefix.clone();
+            let start = start.max(self.first);
             let mut session = Session {
                 server,
                 prefix,
@@ -110,7 +111,8 @@ impl Watcher {
 
     /// Opens the stream of `session`, and records its responses until it ends or `length` has passed.
     async fn record(&self, context: &Context, session: &mut Session, length: Duration) {
-        let ((key, range_end), start) = (range_of(&self.prefix), Instant::now());
+        let (key, range_end) = range_of(&self.prefix);
+        let start = Instant::now();
         let create = RequestUnion::CreateRequest(WatchCreateRequest {
             key: key.into(),
             range_end: range_end.into(),

@@ -23,7 +23,8 @@ pub fn prefix(server: usize) -> String {
 /// reads that missed one.
 pub async fn run(mut context: Context, server: usize) -> (Vec<Vec<Event>>, Vec<Violation>) {
     let mut client = KvClient::new(context.endpoints.channels[server].clone());
-    let (mut writes, mut violations) = (Vec::new(), Vec::new());
+    let mut writes = Vec::new();
+    let mut violations = Vec::new();
     for number in 0.. {
         tokio::time::sleep(THINK_TIME).await;
         if context.is_stopped() {
@@ -31,10 +32,8 @@ pub async fn run(mut context: Context, server: usize) -> (Vec<Vec<Event>>, Vec<V
         }
         let mut keys = ["a", "b", "c"].map(|key| prefix(server) + key);
         context.rng.shuffle(&mut keys);
-        let (keys, value) = (
-            &keys[context.rng.usize(..keys.len())..],
-            format!("{}/{number}", context.id),
-        );
+        let keys = &keys[context.rng.usize(..keys.len())..];
+        let value = format!("{}/{number}", context.id);
         let put = |key: &String| PutRequest {
             key: key.clone().into(),
             value: value.clone().into(),

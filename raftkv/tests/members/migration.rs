@@ -50,10 +50,8 @@ async fn write_released(length: usize, compacted: usize) -> Result<()> {
         entries[..compacted].iter().cloned().collect(),
         entries[compacted..length].iter().cloned().collect(),
     );
-    let (machine, index) = (
-        constants.carry_out_all(constants.new_machine()?, 1, &applied)?,
-        compacted as i64,
-    );
+    let machine = constants.carry_out_all(constants.new_machine()?, 1, &applied)?;
+    let index = compacted as i64;
     let taken = Snapshot {
         index,
         from: index,
@@ -70,10 +68,8 @@ async fn write_released(length: usize, compacted: usize) -> Result<()> {
             ..WalConfig::default()
         },
     )?;
-    let (mut term, mut stored) = (
-        Durable::new(&wal, "term", 0_i64)?,
-        DurableLog::new(&wal, "log")?,
-    );
+    let mut term = Durable::new(&wal, "term", 0_i64)?;
+    let mut stored = DurableLog::new(&wal, "log")?;
     let mut snapshot = Durable::new(&wal, "snapshot", constants.no_snapshot()?)?;
     let written = commit(|section| {
         if compacted > 0 {
@@ -98,7 +94,8 @@ fn servers_with_different_snapshots_migrate_to_the_same_state() {
             for node in 1..=3 {
                 operator.start(node, file_settings(node, 3)).await;
             }
-            let (first, second) = (operator.handle(1), operator.handle(2));
+            let first = operator.handle(1);
+            let second = operator.handle(2);
             // The leader stores the quota in the background.
             until(|| first.state_machine().load().store.quota > 0).await;
             first.run(put(["d", "e"][restart])).await?;

@@ -37,7 +37,8 @@ fn a_follower_answers_after_it_has_applied_the_entry() {
 fn a_request_for_a_dead_leader_is_resent_as_soon_as_there_is_another() {
     scenario(|operator| async move {
         let (leader, follower, _) = operator.found().await;
-        let (old, server) = (operator.handle(leader).id, operator.handle(follower));
+        let old = operator.handle(leader).id;
+        let server = operator.handle(follower);
         server.run(put("first")).await?;
         operator.stop(leader).await;
         let elected = async {
@@ -187,7 +188,8 @@ fn a_backup_that_is_restored_on_one_server_is_refused_and_kept() {
         operator.handle(leader).run(put("old")).await?;
         let store = operator.handle(leader).state_machine().load().store;
         let restore = |node| {
-            let (store, mut settings) = (store.clone(), settings(node, 3, "restored").consensus);
+            let store = store.clone();
+            let mut settings = settings(node, 3, "restored").consensus;
             settings.token += " checksum";
             operator.execute(node, async move {
                 cluster::create_data_directory(&settings, store).await
@@ -362,7 +364,8 @@ fn the_directory_of_another_member_is_refused() {
 fn a_member_is_reached_at_its_updated_address() {
     scenario(|operator| async move {
         let (leader, moved, other) = operator.found().await;
-        let (id, address) = (operator.handle(moved).id, format!("10.0.0.{moved}:2381"));
+        let id = operator.handle(moved).id;
+        let address = format!("10.0.0.{moved}:2381");
         operator
             .handle(other)
             .update_member(id, &[format!("http://{address}")])

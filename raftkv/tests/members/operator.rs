@@ -33,7 +33,8 @@ pub struct Operator(Arc<Mutex<BTreeMap<usize, NodeState>>>);
 
 /// Runs `workload` in a simulation without random faults.
 pub fn scenario<F: Future<Output = Result<()>>>(workload: impl FnOnce(Operator) -> F) {
-    let (mut simulation, operator) = (Simulation::new(1), Operator::default());
+    let mut simulation = Simulation::new(1);
+    let operator = Operator::default();
     for node in 1..=3 {
         let operator = operator.clone();
         simulation.node(format!("node {node}"), move || {
@@ -175,7 +176,9 @@ impl Operator {
     /// Stops the server on `node`, and copies a directory.
     pub async fn copy(&self, node: usize, from: &'static str, to: &'static str) {
         let program = async move {
-            let (disk, from, to) = (host::disk(), Path::new(from), Path::new(to));
+            let disk = host::disk();
+            let from = Path::new(from);
+            let to = Path::new(to);
             disk.create_directory(to)?;
             for name in disk.names(from)? {
                 let mut copy = disk.open(&to.join(&name), Access::Create)?;

@@ -43,7 +43,8 @@ fn a_busy_leader_keeps_its_term() -> Result<()> {
     };
     write(&servers[0])?;
     let leader = usize::from(servers[0].0.handle.leader() != Some(servers[0].0.handle.id));
-    let (term, runtime) = (servers[leader].0.handle.term(), &servers[leader].1);
+    let term = servers[leader].0.handle.term();
+    let runtime = &servers[leader].1;
     runtime.block_on(runtime.spawn(async { std::thread::sleep(3 * ELECTION_TIMEOUT) }))?;
     let follower = &servers[1 - leader];
     assert_eq!(

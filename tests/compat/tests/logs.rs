@@ -81,7 +81,8 @@ async fn variables_archetypes_crdts_and_replicated_variables_of_formats_4_and_5_
     for (release, name) in LOGS {
         let directory = copy(release, name);
         for rounds in OPENINGS {
-            let (wal, last) = (open(&directory, "node.wal"), *rounds.end());
+            let wal = open(&directory, "node.wal");
+            let last = *rounds.end();
             let mut values = network::agree(&wal, rounds.clone()).await.unwrap();
             values += &store::replicate(&wal, rounds).await.unwrap();
             values += &store::edit(&wal, last).await.unwrap();
@@ -96,7 +97,8 @@ async fn variables_archetypes_and_crdts_of_format_2_are_migrated() {
     for name in ["log", "compacted"] {
         let directory = copy("8b4ce3d", name);
         for rounds in OPENINGS {
-            let (wal, last) = (open(&directory, "node.wal"), *rounds.end());
+            let wal = open(&directory, "node.wal");
+            let last = *rounds.end();
             let mut values = store_8b4ce3d::replicate(&wal, rounds).await.unwrap();
             values += &store_8b4ce3d::edit(&wal, last).await.unwrap();
             assert_values(&values, "8b4ce3d", last);
@@ -135,10 +137,8 @@ async fn a_recursive_value_of_format_2_gets_its_type() {
 
 /// Returns the variable `finished` and the replicated variable `sum` of a log of b166118, which are integers.
 async fn integers<T: Data>(directory: &TempDir, initial: T) -> [Value; 2] {
-    let (wal, listener) = (
-        open(directory, "node.wal"),
-        tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap(),
-    );
+    let wal = open(directory, "node.wal");
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addresses = BTreeMap::from([(0, listener.local_addr().unwrap())]);
     let set = ReplicatedSet::durable(
         0,
@@ -254,7 +254,8 @@ async fn undelivered_messages_of_formats_4_and_5_arrive_once_and_in_order() {
     for (release, name) in LOGS {
         let directory = copy(release, name);
         for opening in openings {
-            let (node, peer) = (open(&directory, "node.wal"), open(&directory, "peer.wal"));
+            let node = open(&directory, "node.wal");
+            let peer = open(&directory, "peer.wal");
             let [near, far] = network::mailboxes(&node, &peer).await.unwrap();
             let routes = [(&near, 1, &far), (&far, 0, &near), (&near, 2, &near)];
             for ((sender, mailbox, receiver), (sent, received)) in routes.into_iter().zip(opening) {

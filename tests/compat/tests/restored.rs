@@ -51,7 +51,8 @@ async fn a_builder_converts_strings() {
 
 #[tokio::test]
 async fn a_durable_driver_does_not_repeat_its_steps() {
-    let (directory, constants) = (tempfile::tempdir().unwrap(), Arc::new(Constants {}));
+    let directory = tempfile::tempdir().unwrap();
+    let constants = Arc::new(Constants {});
     for _ in 0..2 {
         let wal = Wal::open(directory.path().join("wal"), &WalConfig::default()).unwrap();
         let total = Durable::new(&wal, "total", 0).unwrap();

@@ -24,8 +24,10 @@ fn main() -> ExitCode {
         return ExitCode::from(2);
     };
     let tools = Tools::get();
-    let (start, end) = (Instant::now(), seed.saturating_add(count));
-    let (mut next, mut total) = (seed, FuzzReport::default());
+    let start = Instant::now();
+    let end = seed.saturating_add(count);
+    let mut next = seed;
+    let mut total = FuzzReport::default();
     while next < end && start.elapsed() < Duration::from_secs(seconds) {
         let last = end.min(next + kind.batch_size());
         let report = compare(&tools, kind, next..last);

@@ -50,10 +50,8 @@ async fn run(
     let address = addresses
         .get(&me)
         .ok_or("no ADDRESS argument for this ID")?;
-    let (listener, wal) = (
-        TcpListener::bind(address).await?,
-        Wal::open(file, &WalConfig::default())?,
-    );
+    let listener = TcpListener::bind(address).await?;
+    let wal = Wal::open(file, &WalConfig::default())?;
     let set = ReplicatedSet::durable(
         me,
         listener,
@@ -76,7 +74,8 @@ async fn run(
     println!("{}", total.load());
     loop {
         let added = commit(|section| {
-            let (count, durable_count) = (counts.add(section, id)?, total.read(section, &())?);
+            let count = counts.add(section, id)?;
+            let durable_count = total.read(section, &())?;
             section.assert(
                 count == durable_count,
                 "the replicated and the durable counter commit atomically",

@@ -45,7 +45,8 @@ macro_rules! run {
 #[must_use]
 pub fn evaluate(modules: &[&str], texts: &[String]) -> Vec<Result<String, String>> {
     let extended: String = modules.iter().map(|name| format!(", {name}")).collect();
-    let (mut results, mut rust) = (BTreeMap::new(), BTreeMap::new());
+    let mut results = BTreeMap::new();
+    let mut rust = BTreeMap::new();
     for (n, expression) in texts.iter().enumerate() {
         let (expression, operators) = without_operators(expression);
         let model = format!(
@@ -76,7 +77,8 @@ pub fn evaluate(modules: &[&str], texts: &[String]) -> Vec<Result<String, String
         "expressions",
     );
     while !rust.is_empty() {
-        let (mut main, mut runs) = (RUN.to_owned(), String::new());
+        let mut main = RUN.to_owned();
+        let mut runs = String::new();
         for (name, text) in &rust {
             scratch.write(&format!("src/{name}.rs"), text);
             let _ = writeln!(main, "mod {name};");

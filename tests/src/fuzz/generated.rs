@@ -44,7 +44,9 @@ pub(super) fn models(texts: &[String]) -> Vec<FuzzOutcome> {
     );
     scratch.write("src/tier.rs", include_str!("../tier.rs"));
     scratch.write("src/world.rs", include_str!("../world.rs"));
-    let (mut main, mut runs, mut rejected) = (RUN.to_owned(), String::new(), HashMap::new());
+    let mut main = RUN.to_owned();
+    let mut runs = String::new();
+    let mut rejected = HashMap::new();
     for (n, model) in texts.iter().enumerate() {
         match Config::new()
             .untyped(n % 8 == 6)

@@ -165,10 +165,8 @@ fn a_mismatch_names_the_read_or_guard_and_its_line() {
           or { await x > 0; x := 0; }; }; }
         variables net = <<>>, x = 0;
         process (a = 1) == instance A(ref net, ref x) mapping net via Link;";
-    let (send, receive) = (
-        |n| step("A", 1, &[("net", true, n)]),
-        |n| step("A", 1, &[("net", false, n)]),
-    );
+    let send = |n| step("A", 1, &[("net", true, n)]);
+    let receive = |n| step("A", 1, &[("net", false, n)]);
     let reset = step("A", 1, &[("x", false, 3), ("x", true, 0)]);
     for (steps, expected) in [
         (vec![send(1), send(2), send(3)], "m.tla:8: the guard `n < 2` is false"),
@@ -481,7 +479,8 @@ impl Archetype for Appender {
 #[tokio::test]
 async fn large_values_behind_a_mapping_macro_are_validated() {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let (path, mut node) = (directory.path().join("1.steps"), Node::new());
+    let path = directory.path().join("1.steps");
+    let mut node = Node::new();
     node.record(&StepLog::create(&path).unwrap());
     node.spawn(Appender(
         100,
@@ -516,7 +515,8 @@ fn each_received_message_has_the_id_of_a_sent_one() {
     );
     let output = run.env("MPCAL_STEP_LOG", directory.path()).output();
     assert!(output.expect("the example runs").status.success());
-    let (mut sent, mut received) = (HashMap::new(), HashMap::new());
+    let mut sent = HashMap::new();
+    let mut received = HashMap::new();
     for record in files(directory.path(), "steps")
         .iter()
         .flat_map(|log| read(log))
@@ -552,23 +552,20 @@ const LOSSY: &str = "mapping macro Link {
 /// Three senders send equal messages, which are lost and overtake each other, and the receiver's clock is far behind.
 #[test]
 fn message_ids_spare_the_search_all_backtracking() {
-    let (mut random, mut steps, mut ids, mut pairs) = (
-        fastrand::Rng::with_seed(1),
-        Vec::new(),
-        Vec::new(),
-        Vec::new(),
-    );
-    let (mut queues, mut counts) = ([const { Vec::new() }; 4], [0; 4]);
+    let mut random = fastrand::Rng::with_seed(1);
+    let mut steps = Vec::new();
+    let mut ids = Vec::new();
+    let mut pairs = Vec::new();
+    let mut queues = [const { Vec::new() }; 4];
+    let mut counts = [0; 4];
     while steps.len() < 300 {
         let sender = random.usize(1..=3);
         if random.bool() {
-            let (value, id) = (
-                random.i64(1..=2),
-                MessageId {
-                    stream: sender as u32,
-                    number: counts[sender],
-                },
-            );
+            let value = random.i64(1..=2);
+            let id = MessageId {
+                stream: sender as u32,
+                number: counts[sender],
+            };
             steps.push(step("Sender", sender as i64, &[("net", true, value)]));
             ids.push(Cause::Sent(0, id));
             queues[sender].extend((random.u8(..4) > 0).then_some((value, id)));
@@ -677,7 +674,8 @@ impl Incarnation {
 
 /// Returns the log of a random run of [`COUNTER`], and the number of its steps that crashes have undone.
 fn counter_run(seed: u64, has_crashes: bool) -> (Vec<Record>, usize) {
-    let (mut random, mut undone) = (fastrand::Rng::with_seed(seed), 0);
+    let mut random = fastrand::Rng::with_seed(seed);
+    let mut undone = 0;
     let mut replicas = [0, 1].map(|id| Incarnation {
         id,
         history: Vec::new(),
@@ -694,7 +692,8 @@ fn counter_run(seed: u64, has_crashes: bool) -> (Vec<Record>, usize) {
             time as usize % 2
         };
         let [own, peer] = replicas.get_disjoint_mut([n, 1 - n]).unwrap();
-        let (len, mut state) = (own.history.len(), own.history.last().unwrap().0);
+        let len = own.history.len();
+        let mut state = own.history.last().unwrap().0;
         if has_crashes
             && time < 290
             && own.history.iter().any(|(_, is_step)| *is_step)
@@ -713,7 +712,8 @@ fn counter_run(seed: u64, has_crashes: bool) -> (Vec<Record>, usize) {
             };
             records.push(own.push(state, false));
         } else if !(2..298).contains(&time) || random.bool() {
-            let (id, sum) = (n as i64 + 1, state[0] + state[1]);
+            let id = n as i64 + 1;
+            let sum = state[0] + state[1];
             let access = |is_write, value| ("count", is_write, Value::Int(id), Value::Int(value));
             let mut new = log_of(&[(
                 "A",
@@ -784,7 +784,8 @@ fn digests_show_what_a_crash_of_a_replica_has_undone() {
 /// Trace validation evaluates most expressions without `mpcal-eval`. Both must find the same steps.
 #[test]
 fn the_shortcut_agrees_with_the_evaluator() {
-    let (mut random, mut compared) = (fastrand::Rng::with_seed(1), 0);
+    let mut random = fastrand::Rng::with_seed(1);
+    let mut compared = 0;
     for path in files(&fixtures("models"), "tla") {
         let model = fs::read_to_string(&path).unwrap();
         // Only trace validation leaves the budgets of standard macros unspent.
@@ -898,7 +899,8 @@ fn assert_shortcut_agrees(texts: &[String]) {
     let process = |(n, text): (usize, &String)| {
         format!("process (p{n} = {n}) {{ step{n}: result := {text}; }}\n")
     };
-    let (mut value_count, mut error_count) = (0, 0);
+    let mut value_count = 0;
+    let mut error_count = 0;
     for batch in texts.chunks(50) {
         let block: String = batch.iter().enumerate().map(process).collect();
         let modules = "Integers, Sequences, FiniteSets, Bags, TLC";

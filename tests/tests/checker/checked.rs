@@ -18,7 +18,8 @@ include!(concat!(env!("OUT_DIR"), "/examples.rs"));
 /// Uses the example's configuration without its invariants and properties.
 fn tlc_counts(tools: &Tools, example: &str) -> (u64, u64, u64) {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let (file, config) = (format!("{example}.tla"), format!("{example}.cfg"));
+    let file = format!("{example}.tla");
+    let config = format!("{example}.cfg");
     let source = released_example(example);
     fs::copy(source.join(&file), directory.path().join(&file)).expect("the model can be copied");
     let config_text =

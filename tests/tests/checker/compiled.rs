@@ -64,10 +64,8 @@ fn verify_module(directory: &Path, config: &str, arguments: &str) -> (Option<i32
 /// Creates a directory with a fake `cargo` script that reports the prebuilt checker binary as its build artifact.
 fn with_fake_cargo() -> tempfile::TempDir {
     let directory = tempfile::tempdir().expect("a directory can be made");
-    let (cargo, built) = (
-        directory.path().join("cargo"),
-        json!({ "executable": env!("CARGO_BIN_EXE_first-verified") }),
-    );
+    let cargo = directory.path().join("cargo");
+    let built = json!({ "executable": env!("CARGO_BIN_EXE_first-verified") });
     fs::write(&cargo, format!("#!/bin/sh\necho '{built}'\n")).expect("the file can be written");
     fs::set_permissions(cargo, fs::Permissions::from_mode(0o755))
         .expect("the script can be made executable");

@@ -60,7 +60,8 @@ fn compare(all: &[PathBuf], seconds: u32, min_count: usize) {
         command: env!("CARGO_BIN_EXE_mpcal"),
         seconds,
     };
-    let (mut equal, mut large) = (0, 0);
+    let mut equal = 0;
+    let mut large = 0;
     for model in all {
         let directory = prepare(model);
         let copy = directory.path().join(format!("{}.tla", name(model)));

@@ -15,7 +15,8 @@ use mpcal_tests::{fixtures, text};
 /// Each log is valid, and becomes invalid when a value in its last step is changed.
 #[test]
 fn hard_logs_are_validated_correctly() {
-    let (none, int) = (Value::Seq([].into_iter().collect()), Value::Int);
+    let none = Value::Seq([].into_iter().collect());
+    let int = Value::Int;
     let wrote = |parameter, index: &Value, value| (parameter, true, index.clone(), int(value));
     let written = |value| vec![wrote("other", &none, value)];
     let pair = Value::Seq([6, 7].map(int).into_iter().collect());
@@ -203,9 +204,11 @@ fn a_read_value_must_be_in_the_set_of_choices() {
 #[test]
 fn a_restart_resets_local_variables() {
     let log = |adds: [i64; 2]| {
-        let (none, mut sum) = (Value::Seq([].into_iter().collect()), 0);
+        let none = Value::Seq([].into_iter().collect());
+        let mut sum = 0;
         let steps = adds.map(|n| {
-            let (read, written) = (Value::Int(sum), Value::Int(sum + n));
+            let read = Value::Int(sum);
+            let written = Value::Int(sum + n);
             sum += n;
             (
                 "A",
@@ -459,15 +462,19 @@ fn black_box_histories_are_valid_exactly_if_linearizable() {
         fs::copy(fixtures("book").join(file), directory.path().join(file))
             .expect("the file can be copied");
     }
-    let (mut random, mut counts) = (fastrand::Rng::with_seed(7), [0, 0]);
+    let mut random = fastrand::Rng::with_seed(7);
+    let mut counts = [0, 0];
     for _ in 0..60 {
-        let (mut history, mut lines) = (Vec::new(), String::new());
+        let mut history = Vec::new();
+        let mut lines = String::new();
         for client in 1..=3 {
             let mut now = random.i64(1..10);
             for n in 1..=3 {
-                let (called, returned) = (now, now + random.i64(1..30));
+                let called = now;
+                let returned = now + random.i64(1..30);
                 now = returned + random.i64(1..10);
-                let (is_write, value) = (random.bool(), random.i64(0..3));
+                let is_write = random.bool();
+                let value = random.i64(0..3);
                 let returned = (n < 3 || random.bool()).then_some(returned);
                 let time = returned.map_or(String::new(), |time| format!("\"time\": {time}, "));
                 let access = if is_write { "write" } else { "read" };

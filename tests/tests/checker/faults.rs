@@ -54,7 +54,8 @@ async fn idle_workload(world: World) -> io::Result<()> {
 
 /// Runs a server that answers each byte with its uptime in whole seconds, measured by its own clock.
 async fn clock_server() -> io::Result<()> {
-    let (listener, start) = (Listener::bind(address(1)).await?, host::now());
+    let listener = Listener::bind(address(1)).await?;
+    let start = host::now();
     loop {
         let (mut stream, _) = listener.accept().await?;
         while stream.read_u8().await.is_ok() {
@@ -76,7 +77,8 @@ async fn query_clock(world: World) -> io::Result<(u64, Option<u8>)> {
 
 #[test]
 fn process_link_and_clock_faults_take_effect() {
-    let (three, five) = (3 * SECOND + SECOND / 4, 5 * SECOND + SECOND / 4);
+    let three = 3 * SECOND + SECOND / 4;
+    let five = 5 * SECOND + SECOND / 4;
     for (faults, expected) in [
         (vec![], (1, Some(1))),
         (vec![Fault::Pause(n(), three)], (4, Some(4))),
@@ -130,7 +132,8 @@ fn clocks_drift_up_to_the_configured_bound() {
         run.outcome.expect("the clock answers")
     };
     let all: Vec<_> = (1..=30).map(reading).collect();
-    let (min, max) = (all.iter().min(), all.iter().max());
+    let min = all.iter().min();
+    let max = all.iter().max();
     assert!(
         matches!((min, max), (Some(90..95), Some(106..=110))),
         "{all:?}"
@@ -170,7 +173,8 @@ fn disk_faults_take_effect_and_the_process_restarts() {
         (Fault::FailedFlush(n()), &["Other at 1", "done at 2"]),
         (Fault::SlowDisk(n(), 3 * SECOND, SECOND), &["done at 4"]),
     ] {
-        let (start, outcomes) = (Arc::default(), Arc::<Mutex<Vec<String>>>::default());
+        let start = Arc::default();
+        let outcomes = Arc::<Mutex<Vec<String>>>::default();
         let node_outcomes = outcomes.clone();
         let run = single_node([fault.clone()], move || {
             create_log(Arc::clone(&start), node_outcomes.clone())
@@ -210,8 +214,9 @@ fn datagrams_are_lost_duplicated_and_reordered() {
     };
     let arrivals = |faults: Vec<Fault>| {
         let run = single_node(faults, sends).run(|_| async {
-            let (socket, mut buffer, mut all) =
-                (DatagramSocket::bind(address(2)).await?, [0], Vec::new());
+            let socket = DatagramSocket::bind(address(2)).await?;
+            let mut buffer = [0];
+            let mut all = Vec::new();
             while let Ok(received) =
                 host::timeout(5 * SECOND, socket.receive_from(&mut buffer)).await
             {
@@ -243,9 +248,11 @@ fn swim_detects_the_missing_member_for_every_seed() {
         let addresses: BTreeMap<i64, _> = (1..=4).map(|id| (id, address(id as u8))).collect();
         let detectors = Arc::new(Mutex::new(BTreeMap::new()));
         for id in 1..=3 {
-            let (addresses, detectors) = (addresses.clone(), detectors.clone());
+            let addresses = addresses.clone();
+            let detectors = detectors.clone();
             simulation.node(format!("n{id}"), move || {
-                let (addresses, detectors) = (addresses.clone(), detectors.clone());
+                let addresses = addresses.clone();
+                let detectors = detectors.clone();
                 async move {
                     let socket = DatagramSocket::bind(addresses[&id]).await?;
                     detectors.lock().insert(
@@ -296,7 +303,8 @@ pub fn plan(report: &str) -> Vec<&str> {
 fn a_plan_is_shrunk_to_what_causes_the_same_failure() {
     let report = report(|mut simulation| {
         let incarnations = Arc::new(AtomicU8::new(0));
-        let (started, seen) = (incarnations.clone(), incarnations.clone());
+        let started = incarnations.clone();
+        let seen = incarnations.clone();
         simulation.node(n(), move || {
             started.fetch_add(1, Ordering::Relaxed);
             pending::<io::Result<()>>()

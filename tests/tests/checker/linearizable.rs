@@ -86,7 +86,8 @@ fn history(
     max_operations: usize,
     all_return: bool,
 ) -> Vec<RegisterOperation> {
-    let (mut operations, mut state) = (Vec::new(), 0);
+    let mut operations = Vec::new();
+    let mut state = 0;
     let mut free_at = [0_u64; 4];
     for _ in 0..1 + numbers.below(max_operations) {
         let client = numbers.below(free_at.len());
@@ -175,7 +176,8 @@ fn assert_linearization(history: &[RegisterOperation], order: &[usize]) {
 
 #[test]
 fn small_histories_match_brute_force() {
-    let (mut numbers, mut linearizable) = (RandomSource::new(1), 0);
+    let mut numbers = RandomSource::new(1);
+    let mut linearizable = 0;
     for round in 0..4_000 {
         let history = history(&mut numbers, 7, false);
         let expected =
@@ -314,7 +316,8 @@ type JepsenOperation = Operation<(String, Vec<i64>), Result<i64, ()>>;
 
 /// Parses a Jepsen log into a history. Line numbers serve as timestamps.
 fn jepsen(text: &str) -> Vec<JepsenOperation> {
-    let (mut operations, mut open) = (Vec::new(), BTreeMap::new());
+    let mut operations = Vec::new();
+    let mut open = BTreeMap::new();
     for (at, line) in (0..).map(Duration::from_nanos).zip(text.lines()) {
         let Some(event) = line.split(" - ").nth(1) else {
             continue;
@@ -359,7 +362,9 @@ fn jepsen(text: &str) -> Vec<JepsenOperation> {
 #[ignore = "needs PORCUPINE_CHECKOUT: cargo xtask corpus"]
 fn jepsen_register_verdicts_match_porcupine() {
     let (expected, data) = porcupine();
-    let (start, mut count, mut operations) = (Instant::now(), 0, 0);
+    let start = Instant::now();
+    let mut count = 0;
+    let mut operations = 0;
     for test in expected.split("checkJepsen(t, ").skip(1) {
         let Some((number, expected_verdict)) = test
             .split(')')
@@ -436,7 +441,8 @@ fn field<'t>(line: &'t str, key: &str) -> &'t str {
 #[ignore = "needs PORCUPINE_CHECKOUT: cargo xtask corpus"]
 fn key_value_verdicts_match_porcupine() {
     let (expected, data) = porcupine();
-    let (start, mut count) = (Instant::now(), 0);
+    let start = Instant::now();
+    let mut count = 0;
     for test in expected.split("checkKv(t, \"").skip(1) {
         let mut words = test.split(')').next().unwrap_or_default().split(", ");
         let (Some(name), Some(expected_verdict), Some("true")) =
@@ -447,7 +453,8 @@ fn key_value_verdicts_match_porcupine() {
         let name = name.trim_end_matches('"');
         let text =
             fs::read_to_string(data.join(format!("kv/{name}.txt"))).expect("the file can be read");
-        let (mut history, mut open) = (Vec::new(), BTreeMap::new());
+        let mut history = Vec::new();
+        let mut open = BTreeMap::new();
         for (at, line) in (0..).map(Duration::from_nanos).zip(text.lines()) {
             let client: u64 = field(line, "process").parse().expect("clients are numbers");
             if field(line, "type") == "invoke" {

@@ -33,7 +33,8 @@ impl Explorer {
             .current_dir(directory.path())
             .stdout(Stdio::piped())
             .stderr(Stdio::null());
-        let (mut child, mut line) = (command.spawn().unwrap(), String::new());
+        let mut child = command.spawn().unwrap();
+        let mut line = String::new();
         BufReader::new(child.stdout.as_mut().unwrap())
             .read_line(&mut line)
             .unwrap();
@@ -61,7 +62,8 @@ impl Explorer {
 
     /// Sends a request, and returns the status and the body of the response.
     fn request(&self, head: &str, body: &str) -> (u16, String) {
-        let (mut stream, mut response) = (TcpStream::connect(&self.address).unwrap(), Vec::new());
+        let mut stream = TcpStream::connect(&self.address).unwrap();
+        let mut response = Vec::new();
         let request = format!(
             "{head}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
             body.len()
@@ -188,10 +190,8 @@ fn a_plain_specification_is_explored_only_by_its_own_page() {
         json!({ "value": { "set": [2] } })
     );
 
-    let (head, back) = (
-        explorer.head(),
-        r#"{"op": "back", "step": -1, "revision": 2}"#,
-    );
+    let head = explorer.head();
+    let back = r#"{"op": "back", "step": -1, "revision": 2}"#;
     for (head, body, status) in [
         (
             format!("GET / HTTP/1.1\r\nHost: {}", explorer.address),

@@ -58,7 +58,8 @@ impl System for ExplicitSystem {
     }
 
     fn worker(&self) -> Result<Self, EvalError> {
-        let (initial, steps) = (self.initial.clone(), self.steps.clone());
+        let initial = self.initial.clone();
+        let steps = self.steps.clone();
         Ok(Self {
             initial,
             steps,
@@ -248,7 +249,8 @@ fn random_formula(numbers: &mut RandomSource, depth: usize) -> (Formula, String)
 
 /// Returns the four common liveness patterns and four random formulas, each with its TLA+ text.
 fn formulas(seed: u64) -> Vec<(Formula, String)> {
-    let (mut numbers, p) = (RandomSource::new(!seed), || Formula::Holds(0));
+    let mut numbers = RandomSource::new(!seed);
+    let p = || Formula::Holds(0);
     let usual = [
         (p().eventually(), "<>P"),
         (p().eventually().always(), "[]<>P"),
@@ -271,9 +273,12 @@ fn random_systems_have_the_verdicts_of_tlc(tools: Option<&Tools>) {
         .and_then(|n| n.parse().ok());
     let count = requested.unwrap_or(scale(1, 4));
     let systems = count.max(scale(300, 1000)) as usize;
-    let (mut violations, mut stuttering, mut compared) = (0, 0, 0);
+    let mut violations = 0;
+    let mut stuttering = 0;
+    let mut compared = 0;
     for seed in 1..=systems as u64 {
-        let (system, formulas) = (ExplicitSystem::random(seed), formulas(seed));
+        let system = ExplicitSystem::random(seed);
+        let formulas = formulas(seed);
         let graph = Graph::of(&system).expect("the system can be explored");
         let refute = |formula| {
             violated(
@@ -295,7 +300,8 @@ fn random_systems_have_the_verdicts_of_tlc(tools: Option<&Tools>) {
             .iter()
             .for_each(|lasso| system.expect_lasso(lasso));
         for (index, (formula, text)) in formulas.into_iter().enumerate() {
-            let (lasso, module) = (refute(formula.clone()), system.module(&text));
+            let lasso = refute(formula.clone());
+            let module = system.module(&text);
             match &lasso {
                 Some(lasso) => {
                     assert!(!system.satisfies(lasso, &formula, 0), "{lasso:?}\n{module}")

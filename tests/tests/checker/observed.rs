@@ -75,9 +75,12 @@ async fn workers(ids: &[i64], binding: Binding) -> Result<(), Error> {
         ids
     };
     let all: Family<_, _> = entries.iter().map(|id| (*id, Shared::new(0))).collect();
-    let (constants, mut node) = (Arc::new(model::Constants::checked()), Node::new());
+    let constants = Arc::new(model::Constants::checked());
+    let mut node = Node::new();
     for id in ids.iter().copied() {
-        let (begun, finished, bell) = (all.clone(), Shared::new(0), Shared::new(0));
+        let begun = all.clone();
+        let finished = Shared::new(0);
+        let bell = Shared::new(0);
         node.spawn(match binding {
             Binding::Opaque => Worker::new(
                 id,
@@ -305,9 +308,11 @@ fn a_configuration_without_invariants_is_refused() {
 #[test]
 fn an_invariant_in_rust_is_evaluated_after_each_step() {
     let finished = Shared::new(0);
-    let (node_finished, mut simulation) = (finished.clone(), Simulation::new(1));
+    let node_finished = finished.clone();
+    let mut simulation = Simulation::new(1);
     simulation.node("n1", move || {
-        let (begun, bell) = (Family::from_iter([(1, Shared::new(0))]), Shared::new(0));
+        let begun = Family::from_iter([(1, Shared::new(0))]);
+        let bell = Shared::new(0);
         let parameters = WorkerParameters {
             begun,
             finished: node_finished.clone(),
@@ -350,7 +355,8 @@ mod polling {
 fn a_busy_waiting_archetype_is_reported() {
     let mut simulation = Simulation::new(1);
     simulation.faults(Faults::none()).node("n1", || async {
-        let (constants, mut node) = (Arc::new(polling::Constants::checked()), Node::new());
+        let constants = Arc::new(polling::Constants::checked());
+        let mut node = Node::new();
         node.spawn(polling::Poller::new(
             1,
             &constants,

@@ -50,10 +50,8 @@ fn page(directory: &TempDir, arguments: &str, input: &str) -> (Page, String) {
         .unwrap()
         .write_all(input.as_bytes())
         .unwrap();
-    let (output, path) = (
-        text(&child.wait_with_output().unwrap()),
-        directory.path().join("m.html"),
-    );
+    let output = text(&child.wait_with_output().unwrap());
+    let path = directory.path().join("m.html");
     assert!(path.exists(), "{output}");
     (Page::read(&path), output)
 }
@@ -291,10 +289,8 @@ Stops == <>[](hour = 0)";
 fn a_plain_specification_has_a_timeline_with_its_cycle() {
     let directory = module(CLOCK, "SPECIFICATION Spec PROPERTY Stops");
     let (cycle, _) = page(&directory, "verify m.tla", "");
-    let (hours, start) = (
-        cycle.values("hour"),
-        cycle.0["outcome"]["cycle"].as_u64().unwrap() as usize,
-    );
+    let hours = cycle.values("hour");
+    let start = cycle.0["outcome"]["cycle"].as_u64().unwrap() as usize;
     assert!(
         list(&cycle.0["lanes"]).is_empty()
             && hours.len() == start + 4
@@ -426,10 +422,8 @@ fn a_page_does_not_replace_an_input() {
 /// The browser tests open the page that this test leaves in the target directory.
 #[test]
 fn a_failed_simulation_writes_a_page() {
-    let (address, second) = (
-        SocketAddr::from(([10, 0, 0, 1], 7000)),
-        Duration::from_secs(1),
-    );
+    let address = SocketAddr::from(([10, 0, 0, 1], 7000));
+    let second = Duration::from_secs(1);
     let report = crate::faults::report(|mut simulation| {
         simulation.node("sender", move || async move {
             for number in 1..=4 {
@@ -518,14 +512,12 @@ fn text_cannot_become_markup() {
 }
 
 fn random_value(random: &mut fastrand::Rng, depth: u8) -> Value {
-    let (kind, length) = (
-        if depth == 0 {
-            0
-        } else {
-            depth % 3 + random.u8(..12) / 11 + 1
-        },
-        random.usize(..7),
-    );
+    let kind = if depth == 0 {
+        0
+    } else {
+        depth % 3 + random.u8(..12) / 11 + 1
+    };
+    let length = random.usize(..7);
     let mut inner = || random_value(random, depth.saturating_sub(1));
     match kind {
         1 => Value::Set((0..length).map(|_| inner()).collect()),

@@ -308,10 +308,8 @@ fn each_injected_raft_bug_is_found(tools: Option<&Tools>) {
             "{}: TLC did not find the bug\n{output}",
             fault.description
         );
-        let (our_length, tlc_length) = (
-            report["behaviour"].as_array().map_or(0, Vec::len),
-            output.matches("\nState ").count(),
-        );
+        let our_length = report["behaviour"].as_array().map_or(0, Vec::len);
+        let tlc_length = output.matches("\nState ").count();
         println!(
             "{}: {our_length} states, {} s; TLC {tlc_length} states, {tlc_time:.1?}",
             fault.description, report["seconds"]

@@ -217,10 +217,8 @@ fn constraints_on_random_models_match_tlc() {
         .unwrap_or(scale(1, 4));
     for seed in first..first + count {
         let mut numbers = generate::RandomSource::new(seed);
-        let (name, state) = (
-            format!("cut{seed}"),
-            numbers.one_of(&["x < 3", "x # y", "Len(queue) < 2", "box[1] < 2"]),
-        );
+        let name = format!("cut{seed}");
+        let state = numbers.one_of(&["x < 3", "x # y", "Len(queue) < 2", "box[1] < 2"]);
         let step = numbers.one_of(&[
             "x' >= x",
             "y' # x",

@@ -204,7 +204,8 @@ fn check_resumption(extra_arguments: &[&str]) {
     }
     // Each block starts with its length and a hash. Drop the last block, so that the file is truncated but every
     // remaining hash is valid.
-    let (mut last, mut next) = (0, 0);
+    let mut last = 0;
+    let mut next = 0;
     while next < checkpoint.len() {
         let length = checkpoint[next..][..8]
             .try_into()

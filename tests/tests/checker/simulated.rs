@@ -234,7 +234,8 @@ fn a_volatile_receiver_is_caught_losing_messages() {
         let snapshot = Arc::new(Mutex::new(Seq::new()));
         let node_snapshot = snapshot.clone();
         simulation.node("receiver", move || {
-            let (snapshot, received) = (node_snapshot.clone(), Arc::new(Mutex::new(Vec::new())));
+            let snapshot = node_snapshot.clone();
+            let received = Arc::new(Mutex::new(Vec::new()));
             let sink = received.clone();
             async move {
                 let watch = async {

@@ -176,7 +176,8 @@ fn plain_specifications_have_their_expected_verdicts_and_states() {
 #[test]
 #[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
 fn tlc_confirms_the_expectations() {
-    let (tools, copy) = (Tools::get(), copy_of_models(&fixtures("specs")));
+    let tools = Tools::get();
+    let copy = copy_of_models(&fixtures("specs"));
     let is_supported = |case: &Case| !cfg!(tlc_2_15) || case.comment("needs") != Some("recent TLC");
     let cases = sample(Case::all().into_iter().filter(is_supported), 2);
     assert_expected(&cases, |case| case.check_with_tlc(&tools, copy.path()));

@@ -553,10 +553,8 @@ fn drop_write(log: &mut [Record], name: &str) -> bool {
 /// Returns the index of the first step that answers a command, or a read if `is_command` is `false`. Steps that also
 /// receive a request are skipped.
 fn answer(log: &[Record], is_command: bool) -> Option<usize> {
-    let (receives, applies) = (
-        steps_with(log, "requests", false),
-        steps_with(log, "machine", true),
-    );
+    let receives = steps_with(log, "requests", false);
+    let applies = steps_with(log, "machine", true);
     let mut answers = steps_with(log, "answer", true).into_iter();
     answers.find(|at| !receives.contains(at) && applies.contains(at) == is_command)
 }
@@ -633,10 +631,8 @@ fn is_explained_by_tlc(run: &Run, tools: &Tools, directory: &Path) -> bool {
         &file,
         &format!("{}.cfg", run.example),
     );
-    let (is_explained, is_rejected) = (
-        printed.contains("Unexplained is violated"),
-        printed.contains("No error has been found"),
-    );
+    let is_explained = printed.contains("Unexplained is violated");
+    let is_rejected = printed.contains("No error has been found");
     // A sabotaged log can make TLC compare values of different types, which is an error in TLC and counts as a
     // rejection.
     assert!(
@@ -650,7 +646,8 @@ fn is_explained_by_tlc(run: &Run, tools: &Tools, directory: &Path) -> bool {
 #[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
 fn tlc_agrees_on_step_logs() {
     let tools = Tools::get();
-    let (arguments, constants) = ("--consumers 2 --items 15", "NumConsumers = 2 NumItems = 15");
+    let arguments = "--consumers 2 --items 15";
+    let constants = "NumConsumers = 2 NumItems = 15";
     let run = Run {
         arguments,
         constants,
@@ -748,10 +745,8 @@ fn step_logs_export_to_shiviz_itf_and_html() {
     let trace: serde_json::Value =
         serde_json::from_slice(&fs::read(trace).expect("the ITF file exists"))
             .expect("the output is JSON");
-    let (steps, states) = (
-        report["steps"].as_u64(),
-        trace["states"].as_array().expect("the trace has states"),
-    );
+    let steps = report["steps"].as_u64();
+    let states = trace["states"].as_array().expect("the trace has states");
     assert!(
         code == Some(0) && steps == Some(states.len() as u64 - 1),
         "{report}"

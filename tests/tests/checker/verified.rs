@@ -151,7 +151,8 @@ const CI_MODELS: [&str; 2] = ["commit", "echo"];
 #[cfg_attr(not(tlc), ignore = "needs TLA2TOOLS_JAR and Java")]
 fn every_model_has_the_states_that_tlc_finds() {
     let tools = Tools::get();
-    let (models, compared) = (Mutex::new(models().into_iter()), AtomicUsize::new(0));
+    let models = Mutex::new(models().into_iter());
+    let compared = AtomicUsize::new(0);
     let next = || {
         models
             .lock()
@@ -206,10 +207,8 @@ fn seam_violations_are_detected() {
             "invariant ToldRight is violated",
         ),
     ] {
-        let (directory, file) = (
-            copy_of_models(&root().join("examples/modular")),
-            format!("{model}.tla"),
-        );
+        let directory = copy_of_models(&root().join("examples/modular"));
+        let file = format!("{model}.tla");
         let text = fs::read_to_string(directory.path().join(&file)).expect("the model exists");
         assert!(
             text.contains(right),
@@ -278,8 +277,9 @@ fn properties_of_every_form_match_tlc(tools: Option<&Tools>) {
     let specifications: Vec<_> = std::iter::once("Spec")
         .chain(marked("SPECIFICATION"))
         .collect();
-    let (mut checked_count, mut violated_count, mut holding) =
-        (0, 0, BTreeMap::<&str, String>::new());
+    let mut checked_count = 0;
+    let mut violated_count = 0;
+    let mut holding = BTreeMap::<&str, String>::new();
     let head = |specification: &str| {
         format!("SPECIFICATION {specification}\nCONSTANTS Most = 2 defaultInitValue = defaultInitValue\n")
     };

@@ -255,12 +255,15 @@ const NOT_RUST: [(&str, (&str, &str)); 11] = [
 #[test]
 #[ignore = "needs PUBLIC_PLUSCAL, PLUSCAL_TESTS, TLA_LIBRARY and COMMUNITY_MODULES: cargo xtask corpus"]
 fn published_pluscal_parses_and_compiles() {
-    let (examples, mut paths) = (required_path("PUBLIC_PLUSCAL"), Vec::new());
+    let examples = required_path("PUBLIC_PLUSCAL");
+    let mut paths = Vec::new();
     modules(&examples, &mut paths);
     modules(&required_path("PLUSCAL_TESTS"), &mut paths);
     let community = required_path("COMMUNITY_MODULES").display().to_string();
-    let (mut valid_count, mut parsed_count, mut compiled_count, mut unexpected) =
-        (0, 0, 0, String::new());
+    let mut valid_count = 0;
+    let mut parsed_count = 0;
+    let mut compiled_count = 0;
+    let mut unexpected = String::new();
     // The Toolbox keeps a copy of a module for each of its models.
     for path in paths
         .iter()

@@ -40,10 +40,8 @@ fn run(directory: &Path) -> (Vec<String>, String) {
         .env_remove("OUT_DIR")
         .output()
         .expect("the script runs");
-    let (stdout, stderr) = (
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr),
-    );
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(
         output.status.code(),
         Some(i32::from(!stderr.is_empty())),

@@ -94,7 +94,8 @@ fn rewriting_is_idempotent_and_keeps_the_rest() {
                 .map(str::to_owned)
                 .collect::<Vec<_>>()
         };
-        let (a, b) = (marker(&before), marker(&once));
+        let a = marker(&before);
+        let b = marker(&once);
         assert_eq!(
             (a.first(), a.last()),
             (b.first(), b.last()),
@@ -139,7 +140,8 @@ fn tla_is_written_in_place_or_to_a_separate_module() {
             .map(str::to_owned)
             .collect::<Vec<_>>()
     };
-    let (old, new) = (parts(&before), parts(&read("macros.tla")));
+    let old = parts(&before);
+    let new = parts(&read("macros.tla"));
     assert_eq!(
         (old.first(), old.last()),
         (new.first(), new.last()),
@@ -194,7 +196,8 @@ fn tla_is_written_in_place_or_to_a_separate_module() {
 #[test]
 fn a_build_script_writes_the_separate_module_but_never_over_a_handwritten_one() {
     let directory = tempfile::tempdir().unwrap();
-    let (before, path) = (model(directory.path()), directory.path().join("macros.tla"));
+    let before = model(directory.path());
+    let path = directory.path().join("macros.tla");
     let build = |module| {
         mpcal_build::Config::new()
             .out_dir(directory.path())
@@ -225,7 +228,8 @@ fn a_build_script_writes_the_separate_module_but_never_over_a_handwritten_one() 
 #[test]
 fn a_saved_file_is_translated_again() {
     let directory = tempfile::tempdir().unwrap();
-    let (untranslated, path) = (model(directory.path()), directory.path().join("macros.tla"));
+    let untranslated = model(directory.path());
+    let path = directory.path().join("macros.tla");
     let mut command = Command::new(env!("CARGO_BIN_EXE_mpcal"));
     let mut child = command
         .args(["tla", "--watch"])

@@ -114,7 +114,8 @@ fn tokens(text: &str) -> Vec<usize> {
     at += text[at..]
         .find('{')
         .expect("the block has an opening brace");
-    let (mut starts, mut depth) = (Vec::new(), 0);
+    let mut starts = Vec::new();
+    let mut depth = 0;
     while at < text.len() {
         let rest = &text[at..];
         let first = rest.chars().next().expect("there is text left");
@@ -163,7 +164,8 @@ fn comment_length(text: &str) -> usize {
     if text.starts_with("\\*") {
         return text.find('\n').unwrap_or(text.len());
     }
-    let (mut depth, mut at) = (0, 0);
+    let mut depth = 0;
+    let mut at = 0;
     loop {
         match text.get(at..at + 2) {
             Some("(*") => (depth, at) = (depth + 1, at + 2),
@@ -272,7 +274,8 @@ fn check_every_position(
         );
         true
     };
-    let (mut preserved, mut unplaceable) = (0, 0);
+    let mut preserved = 0;
+    let mut unplaceable = 0;
     for start in 0..STRIDE.min(all.len()) {
         let offsets: Vec<usize> = all.iter().copied().skip(start).step_by(STRIDE).collect();
         // If a comment breaks a list, bisect to find it.
@@ -295,7 +298,8 @@ fn check_all_models(
     name: &str,
     insert: CommentStyle,
 ) -> (usize, usize) {
-    let (mut preserved, mut unplaceable) = (0, 0);
+    let mut preserved = 0;
+    let mut unplaceable = 0;
     for (path, text) in models {
         let laid_out =
             formatted(text).unwrap_or_else(|| panic!("{} does not parse", path.display()));

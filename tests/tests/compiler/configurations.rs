@@ -95,7 +95,8 @@ fn entry(rng: &mut Rng, tokens: &mut Vec<&'static str>) {
 
 /// Generates a random configuration. For odd seeds, it is mutated at one token.
 fn generate(seed: u64) -> String {
-    let (rng, mut tokens) = (&mut Rng::with_seed(seed), Vec::new());
+    let rng = &mut Rng::with_seed(seed);
+    let mut tokens = Vec::new();
     for _ in 0..rng.usize(1..5) {
         match rng.u8(..4) {
             0 => tokens.extend([pick(rng, &SINGLE), pick(rng, &NAMES)]),
@@ -110,10 +111,8 @@ fn generate(seed: u64) -> String {
         }
     }
     if seed % 2 == 1 {
-        let (at, damage) = (
-            rng.usize(..tokens.len()),
-            pick(rng, &DAMAGE.split(' ').collect::<Vec<_>>()),
-        );
+        let at = rng.usize(..tokens.len());
+        let damage = pick(rng, &DAMAGE.split(' ').collect::<Vec<_>>());
         match rng.u8(..4) {
             0 => drop(tokens.remove(at)),
             1 => tokens[at] = damage,
@@ -233,7 +232,8 @@ fn configurations_are_read_as_tlc_reads_them() {
     fs::write(path("m.tla"), "--mpcal M { { a: skip; } }").unwrap();
     let mut cases = Vec::new();
     for seed in 0..count {
-        let (text, file) = (generate(seed), path(&format!("{seed}.cfg")));
+        let text = generate(seed);
+        let file = path(&format!("{seed}.cfg"));
         fs::write(&file, &text).unwrap();
         let ours = read(&path("m.tla"), &file);
         if let Ok(printed) = &ours {

@@ -12,7 +12,8 @@ use mpcal_tests::{check_blessed, fixtures};
 
 /// Runs the command on a fixture, and returns the code and line of each diagnostic together with the rendered report.
 fn run(fixture: &Fixture) -> (Vec<(String, u64)>, String) {
-    let (name, path) = (&fixture.name, &fixture.path);
+    let name = &fixture.name;
+    let path = &fixture.path;
     let extra_arguments = fixture
         .expected("check")
         .unwrap_or_default()
@@ -148,10 +149,8 @@ fn each_code_has_a_fixture_and_an_explanation() {
 /// Returns the byte range of each word, string and punctuation character in a module's block. Line comments are
 /// skipped.
 fn tokens(text: &str) -> Vec<std::ops::Range<usize>> {
-    let (mut found, mut at) = (
-        Vec::new(),
-        text.find("--mpcal").expect("the module has a block"),
-    );
+    let mut found = Vec::new();
+    let mut at = text.find("--mpcal").expect("the module has a block");
     let end = text
         .find("\\* BEGIN PLUSCAL")
         .expect("the module has translation markers");
@@ -180,7 +179,8 @@ fn tokens(text: &str) -> Vec<std::ops::Range<usize>> {
 /// normally. A missing bracket may give two or three, because it is detected only later.
 #[test]
 fn one_mistake_gives_one_message() {
-    let (mut mistakes, mut cascades) = (0, Vec::new());
+    let mut mistakes = 0;
+    let mut cascades = Vec::new();
     for name in ["macros", "procedures", "mapping_forms", "choices"] {
         let text = fs::read_to_string(fixtures("models").join(format!("{name}.tla")))
             .expect("the fixture can be read");

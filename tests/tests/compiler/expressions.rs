@@ -11,7 +11,8 @@ use mpcal_tests::Tools;
 /// Returns three counts (equal values, errors on both sides, expressions skipped because TLC cannot evaluate them) and
 /// a description of each difference.
 fn compare(tools: &Tools, texts: &[String]) -> ([usize; 3], Vec<String>) {
-    let (mut counts, mut different) = ([0; 3], Vec::new());
+    let mut counts = [0; 3];
+    let mut different = Vec::new();
     for comparison in fuzz::expressions(tools, NAMES, None, texts) {
         match comparison {
             FuzzOutcome::Equal => counts[0] += 1,

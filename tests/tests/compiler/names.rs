@@ -492,7 +492,8 @@ fn duplicate_names_are_renamed_as_by_pcal_trans(tools: Option<&Tools>) {
         .filter(|named| is_allowed(named))
         .take(scale(16, 200));
     for (n, named) in all.enumerate() {
-        let (name, body) = (format!("N{n}"), fill(PLAIN, "", &named));
+        let name = format!("N{n}");
+        let body = fill(PLAIN, "", &named);
         let (succeeded, output) = pluscal(
             ours.path(),
             &name,
@@ -515,7 +516,8 @@ fn duplicate_names_are_renamed_as_by_pcal_trans(tools: Option<&Tools>) {
         .into_iter()
         .filter(|(_, reason)| reason.is_empty())
     {
-        let (theirs, ours) = (read(direct.path(), &name), read(ours.path(), &name));
+        let theirs = read(direct.path(), &name);
+        let ours = read(ours.path(), &name);
         assert_eq!(
             translation(&theirs),
             translation(&ours),

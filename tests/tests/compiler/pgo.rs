@@ -145,7 +145,8 @@ fn diagnostics_match_the_annotations() {
         paths.len(),
         checkout.display()
     );
-    let (mut agreed, mut problems) = (0, String::new());
+    let mut agreed = 0;
+    let mut problems = String::new();
     for path in &paths {
         let model = fs::read_to_string(path).expect("a model can be read");
         let annotations = annotations(&model);
@@ -212,7 +213,8 @@ fn systems_have_the_states_of_the_published_translation() {
             .and_then(|s| s.to_str())
             .expect("a file has a name")
             .to_owned();
-        let (published, ours) = (copy(&path), copy(&path));
+        let published = copy(&path);
+        let ours = copy(&path);
         let (succeeded, report) = run(ours.path(), &["pluscal", name(&path)]);
         assert!(succeeded, "{system}: {report}");
         tools.translate(ours.path(), name(&path));

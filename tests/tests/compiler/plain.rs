@@ -30,7 +30,8 @@ fn random_algorithms_match_pcal_trans() {
 fn fixtures_match_pcal_trans() {
     let tools = Tools::get();
     for fixture in sample(Fixture::all("plain"), 2) {
-        let (name, block) = (&fixture.name, &fixture.text);
+        let name = &fixture.name;
+        let block = &fixture.text;
         let is_marker = |l: &&str| l.contains("PLUSCAL TRANSLATION");
         let algorithm: String = block
             .lines()
@@ -52,7 +53,8 @@ fn fixtures_match_pcal_trans() {
             fs::write(side.join(format!("{name}.tla")), text).expect("a file can be written");
             fs::write(side.join("all.cfg"), CONFIGURATION).expect("a file can be written");
         }
-        let (command, directory) = (env!("CARGO_BIN_EXE_mpcal"), directory.path());
+        let command = env!("CARGO_BIN_EXE_mpcal");
+        let directory = directory.path();
         let twice = TranslationComparison {
             tools: &tools,
             command,

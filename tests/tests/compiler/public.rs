@@ -231,14 +231,12 @@ fn published_algorithms_match_pcal_trans() {
 fn published_algorithms_are_verified_as_by_tlc() {
     let tools = Tools::get();
     let seconds = corpus_seconds();
-    let (checkers, mut verdicts) = (
-        Checkers {
-            tools: &tools,
-            command: env!("CARGO_BIN_EXE_mpcal"),
-            seconds,
-        },
-        Vec::new(),
-    );
+    let checkers = Checkers {
+        tools: &tools,
+        command: env!("CARGO_BIN_EXE_mpcal"),
+        seconds,
+    };
+    let mut verdicts = Vec::new();
     for algorithm in published() {
         for (root, config) in configurations(&algorithm.path) {
             let directory = tempfile::tempdir().expect("a directory can be made");
@@ -279,10 +277,8 @@ fn published_algorithms_are_verified_as_by_tlc() {
 }
 
 fn remove_properties(config: &Path) {
-    let (text, mut is_inside) = (
-        fs::read_to_string(config).expect("the file can be read"),
-        false,
-    );
+    let text = fs::read_to_string(config).expect("the file can be read");
+    let mut is_inside = false;
     let kept = text.split_inclusive('\n').filter(|line| {
         let starts = |section: &&str| line.trim_start().starts_with(section);
         let section = [
@@ -345,8 +341,11 @@ macro_rules! run {
 #[ignore = "needs PUBLIC_PLUSCAL, TLA_LIBRARY and COMMUNITY_MODULES: cargo xtask corpus"]
 fn published_algorithms_compile_to_rust() {
     let scratch = Scratch::new(env!("CARGO_TARGET_TMPDIR"), "public");
-    let (mut main, mut unexpected) = (String::from("#![allow(dead_code)]\n"), String::new());
-    let (mut refused, mut translated, mut runs) = (0, 0, String::new());
+    let mut main = String::from("#![allow(dead_code)]\n");
+    let mut unexpected = String::new();
+    let mut refused = 0;
+    let mut translated = 0;
+    let mut runs = String::new();
     let published = published();
     for (n, algorithm) in published.iter().enumerate() {
         let directory = tempfile::tempdir().expect("a directory can be made");

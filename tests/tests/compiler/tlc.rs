@@ -84,7 +84,8 @@ fn sizes(path: &Path) -> (usize, usize) {
         };
         translation.iter().filter(is_copy).count()
     };
-    let (mut count, mut copies) = (0, 1);
+    let mut count = 0;
+    let mut copies = 1;
     for line in &block {
         if ["archetype ", "procedure "]
             .iter()
@@ -191,7 +192,8 @@ fn each_model_has_a_twin() {
 #[test]
 #[cfg_attr(not(tlc_2_15), ignore = "needs TLC 2.15 in TLA2TOOLS_JAR, and Java")]
 fn models_reach_the_states_of_their_twins() {
-    let (tools, models) = (Tools::get(), Fixture::all("models"));
+    let tools = Tools::get();
+    let models = Fixture::all("models");
     let directory = tempfile::tempdir().expect("a directory can be made");
     let write = |name: &str, text: &str| {
         fs::write(directory.path().join(name), text).expect("a file can be written")
@@ -602,10 +604,8 @@ fn assert_verify_agrees(directory: &Path, file: &str, tlc_output: &str) {
         .current_dir(directory);
     let output = command.output().expect("the command runs");
     let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    let (our_length, tlc_length) = (
-        report["behaviour"].as_array().map_or(0, Vec::len),
-        tlc_output.matches("\nState ").count(),
-    );
+    let our_length = report["behaviour"].as_array().map_or(0, Vec::len);
+    let tlc_length = tlc_output.matches("\nState ").count();
     let tlc_time = tlc_output
         .split("Finished in ")
         .nth(1)

@@ -37,7 +37,9 @@ fn evaluations(path: &Path, steps: usize) -> (u64, u64) {
         .coverage(path, steps);
     let found = found.unwrap_or_else(|e| panic!("{}: {e}", path.display()));
     let name = name(path);
-    let ((a, b), (c, d), (e, f)) = (found.evaluations, found.variables, found.fields);
+    let (a, b) = found.evaluations;
+    let (c, d) = found.variables;
+    let (e, f) = found.fields;
     println!(
         "{name:20} {a:9} {b:7} {:6.2} % {c:4} {d:3} {e:4} {f:3}",
         found.share() * 100.0
@@ -86,7 +88,8 @@ fn most_of_the_fixtures_is_typed() {
 fn pgo_systems_are_statically_typed() {
     let checkout = mpcal_tests::required_path("PGO_CHECKOUT");
     heading();
-    let (mut typed, mut dynamic) = (0, 0);
+    let mut typed = 0;
+    let mut dynamic = 0;
     for system in files_below(&checkout.join("systems")) {
         // The shopping cart also fails in TLC: it adds at an index outside a function's domain.
         if system.ends_with("shopcart.tla") || system.to_string_lossy().contains("badspecs") {
@@ -285,11 +288,9 @@ impl Random for raft::Entry {
 
 impl Random for raft::Message {
     fn random(numbers: &mut RandomSource) -> Self {
-        let (from, term, n) = (
-            i64::random(numbers),
-            i64::random(numbers),
-            i64::random(numbers),
-        );
+        let from = i64::random(numbers);
+        let term = i64::random(numbers);
+        let n = i64::random(numbers);
         let flag = bool::random(numbers);
         match numbers.below(5) {
             0 => Self::Done {
@@ -461,8 +462,10 @@ fn assert_same_semantics<T: Random>(oracle: &mut Oracle, seed: u64) {
         oracle.add_set(&elements);
     }
     for _ in 0..400 {
-        let (a, b) = (T::random(&mut numbers), T::random(&mut numbers));
-        let (x, y) = (a.to_value(), b.to_value());
+        let a = T::random(&mut numbers);
+        let b = T::random(&mut numbers);
+        let x = a.to_value();
+        let y = b.to_value();
         assert_eq!(T::from_value(&x).as_ref(), Ok(&a));
         assert_eq!(a == b, x == y, "{x} and {y}");
         assert_eq!(a.cmp(&b), x.cmp(&y), "{x} and {y}");
@@ -542,11 +545,10 @@ fn typed_functions_behave_like_dynamic_functions(tools: Option<&Tools>) {
             );
         }
         for _ in 0..400 {
-            let (f, g) = (
-                Function::<K, V>::random(&mut numbers),
-                Function::<K, V>::random(&mut numbers),
-            );
-            let (x, y) = (f.to_value(), g.to_value());
+            let f = Function::<K, V>::random(&mut numbers);
+            let g = Function::<K, V>::random(&mut numbers);
+            let x = f.to_value();
+            let y = g.to_value();
             assert_eq!(Function::from_value(&x).as_ref(), Ok(&f));
             assert_eq!((f == g, f.cmp(&g)), (x == y, x.cmp(&y)), "{x} and {y}");
             let both = rt::merge(&f, &g);

@@ -52,11 +52,9 @@ fn check_reports_the_diagnostics_of_the_back_ends() {
                     json(&output).iter().map(Value::to_string).collect();
                 (output.status.code(), diagnostics)
             };
-            let (pluscal, rust, types) = (
-                run(&["pluscal", "--stdout"]),
-                run(&["rust"]),
-                run(&["types"]),
-            );
+            let pluscal = run(&["pluscal", "--stdout"]);
+            let rust = run(&["rust"]);
+            let types = run(&["types"]);
             assert_eq!(run(&["check", "--only", "pluscal"]), pluscal, "{file}");
             assert_eq!(run(&["check", "--only", "rust"]), rust, "{file}");
             assert!(types.1.is_subset(&rust.1), "{file}: {types:?} and {rust:?}");

@@ -118,8 +118,11 @@ fn code_samples_come_from_compiled_sources() {
             .chain([&compiled])
             .map(|text| normalize_whitespace(text)),
     );
-    let (models, configurations) = (sources("tla"), sources("cfg"));
-    let (units, manifests, scripts) = (sources("service"), sources("yaml"), sources("sh"));
+    let models = sources("tla");
+    let configurations = sources("cfg");
+    let units = sources("service");
+    let manifests = sources("yaml");
+    let scripts = sources("sh");
     let mut failures = String::new();
     for document in documents() {
         for block in document.blocks() {
@@ -166,7 +169,8 @@ fn code_samples_come_from_compiled_sources() {
 
 #[cfg(unix)]
 fn documented_commands_print_the_output_shown(tools: Option<&Tools>) {
-    let (command, first) = (env!("CARGO_BIN_EXE_mpcal"), env!("CARGO_BIN_EXE_first"));
+    let command = env!("CARGO_BIN_EXE_mpcal");
+    let first = env!("CARGO_BIN_EXE_first");
     let failures: Vec<_> = documents()
         .flat_map(|d| transcript::run(&d, command.as_ref(), first.as_ref(), tools.is_some()))
         .collect();

@@ -73,10 +73,8 @@ fn lock_service_reports_json() {
         (Some(15), Some(0)),
         "{report}"
     );
-    let (seconds, rate) = (
-        report["seconds"].as_f64().unwrap(),
-        report["operations_per_second"].as_f64().unwrap(),
-    );
+    let seconds = report["seconds"].as_f64().unwrap();
+    let rate = report["operations_per_second"].as_f64().unwrap();
     assert!((seconds * rate - 15.0).abs() < 1e-6, "{report}");
 }
 
@@ -130,7 +128,8 @@ fn port_in_use_is_reported() {
     let _taken = TcpListener::bind(("127.0.0.1", port)).expect("the port is free");
     for example in executables().keys() {
         let output = run(example, &format!("--base-port {port}"));
-        let (text, message) = (text(&output), format!("cannot listen on 127.0.0.1:{port}"));
+        let text = text(&output);
+        let message = format!("cannot listen on 127.0.0.1:{port}");
         assert!(
             output.status.code() == Some(1)
                 && text.contains(&message)

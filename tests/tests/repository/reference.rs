@@ -241,7 +241,8 @@ fn community_module_sections() -> String {
 
 #[test]
 fn the_operator_reference_is_up_to_date() {
-    let (standard, community) = (standard_module_sections(), community_module_sections());
+    let standard = standard_module_sections();
+    let community = community_module_sections();
     let text = format!("{OPERATORS_INTRODUCTION}{standard}{COMMUNITY_INTRODUCTION}{community}");
     check_blessed(&page("operators.md"), &text);
 }

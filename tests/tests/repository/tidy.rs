@@ -144,7 +144,8 @@ fn dependencies_are_confined_to_wrapper_modules() {
     ];
     for krate in crates.map(|name| format!("mpcal-{name}/src")) {
         for path in rust_files(&root().join(&krate)) {
-            let (name, text) = (name(&path), fs::read_to_string(&path).unwrap());
+            let name = name(&path);
+            let text = fs::read_to_string(&path).unwrap();
             for (dependency, allowed) in wrappers.iter().filter(|(_, a)| a[0].starts_with(&krate)) {
                 let is_allowed = allowed.iter().any(|a| name.starts_with(a));
                 assert!(
@@ -179,7 +180,8 @@ fn first_segments(text: &str) -> Vec<&str> {
     let Some(group) = text.strip_prefix('{') else {
         return vec![leading_name(text)];
     };
-    let (mut segments, mut depth) = (vec![leading_name(group)], 0);
+    let mut segments = vec![leading_name(group)];
+    let mut depth = 0;
     for (at, c) in group.char_indices() {
         match c {
             '{' => depth += 1,
@@ -337,7 +339,8 @@ fn files_have_a_module_comment() {
         "tests/tests",
     ] {
         for path in rust_files(&root().join(krate)) {
-            let (name, text) = (name(&path), fs::read_to_string(&path).unwrap());
+            let name = name(&path);
+            let text = fs::read_to_string(&path).unwrap();
             assert!(
                 text.starts_with("//!"),
                 "{name} does not start with a `//!` comment"
@@ -452,7 +455,8 @@ fn only_four_crates_are_optimized_for_tests() {
             .parse::<toml::Table>()
             .unwrap()
     };
-    let (manifest, lock) = (read("Cargo.toml"), read("Cargo.lock"));
+    let manifest = read("Cargo.toml");
+    let lock = read("Cargo.lock");
     let members = lock["package"]
         .as_array()
         .unwrap()

@@ -171,7 +171,8 @@ impl sink::In for Input<i64> {}
 /// A whole system serves as a resource of another system, whose critical sections stay atomic.
 #[tokio::test]
 async fn nested_system_acts_as_a_resource() {
-    let ((requests, store_input), (store_output, answers)) = (input(16), output(16));
+    let (requests, store_input) = input(16);
+    let (store_output, answers) = output(16);
     let mut inner = Node::new();
     inner.spawn(
         store::Keeper::new(
@@ -212,7 +213,8 @@ async fn nested_system_acts_as_a_resource() {
 /// The reply to a read that was sent before a write must not satisfy a read after that write.
 #[tokio::test]
 async fn nested_system_returns_no_stale_reads() {
-    let ((requests, store_input), (store_output, answers)) = (input(16), output(16));
+    let (requests, store_input) = input(16);
+    let (store_output, answers) = output(16);
     let mut inner = Node::new();
     inner.spawn(
         store::Keeper::new(
@@ -362,7 +364,8 @@ async fn swim_detects_a_crashed_member() {
         suspicion: Duration::from_millis(150),
         secret: Some(Secret::new("sesame")),
     };
-    let (mut addresses, mut sockets) = (BTreeMap::new(), Vec::new());
+    let mut addresses = BTreeMap::new();
+    let mut sockets = Vec::new();
     for index in 0..COUNT {
         let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
         addresses.insert(index, socket.local_addr().unwrap());

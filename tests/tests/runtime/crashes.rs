@@ -162,7 +162,8 @@ impl Cluster {
             return;
         }
         let mut bad = good.clone();
-        let (at, bit) = (self.rng.u64(..bytes - 300) as usize, self.rng.u64(..8));
+        let at = self.rng.u64(..bytes - 300) as usize;
+        let bit = self.rng.u64(..8);
         bad[at] ^= 1 << bit;
         fs::write(self.file(id), bad).expect("the file can be written");
         let mut child = self.command(id, None);
@@ -232,8 +233,11 @@ fn acknowledged_writes_survive_crashes() {
     for id in 1..=3 {
         assert_eq!(cluster.start(id, None), Some(Vec::new()));
     }
-    let (mut next, mut answered) = (1, BTreeSet::new());
-    let (mut torn, mut flipped, mut full) = (0, 0, 0);
+    let mut next = 1;
+    let mut answered = BTreeSet::new();
+    let mut torn = 0;
+    let mut flipped = 0;
+    let mut full = 0;
     for _ in 0..crashes {
         // Submit a burst of writes, so that some are still unacknowledged at the next crash.
         for _ in 0..cluster.rng.u64(..40) {

@@ -129,7 +129,8 @@ impl Cell for Remote {
 #[tokio::test]
 async fn rejected_pre_commit_cancels_pending_writes() {
     let remote = |refuses| {
-        let (pending, aborted) = (AtomicUsize::new(0), AtomicUsize::new(0));
+        let pending = AtomicUsize::new(0);
+        let aborted = AtomicUsize::new(0);
         Arc::new(Remote {
             core: CellHeader::new(),
             refuses,
@@ -180,7 +181,8 @@ impl PlainVariable for PanicOnWrite {}
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_panic_leaves_shared_variables_usable() {
     let counter = Shared::new(0);
-    let (mut others, mut failing) = (Node::new(), Node::new());
+    let mut others = Node::new();
+    let mut failing = Node::new();
     others.spawn(
         model::Spinner::new(
             2,
@@ -243,7 +245,8 @@ fn set(elements: &[i64]) -> Set<i64> {
 /// peers after it commits, and not before.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn open_sections_neither_lose_nor_leak_replicated_state() {
-    let (mut addresses, mut listeners) = (BTreeMap::new(), Vec::new());
+    let mut addresses = BTreeMap::new();
+    let mut listeners = Vec::new();
     for index in 0..2 {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         addresses.insert(index, listener.local_addr().unwrap());
@@ -253,7 +256,8 @@ async fn open_sections_neither_lose_nor_leak_replicated_state() {
         Replica::<AddWinsSet<i64>>::open(index, Some(listener), &addresses, &CrdtConfig::default())
             .unwrap()
     });
-    let (mut local, mut remote) = (replicas.next().unwrap(), replicas.next().unwrap());
+    let mut local = replicas.next().unwrap();
+    let mut remote = replicas.next().unwrap();
     let wait = |replica: &Replica<AddWinsSet<i64>>, expected: &[i64]| {
         let since = Instant::now();
         while replica.load().unwrap() != set(expected) {

@@ -300,7 +300,8 @@ async fn slow_disk_applies_backpressure() {
     let wal = Wal::on(storage.clone());
     let limit = WalConfig::default().max_waiting;
     let committed = Arc::new(AtomicUsize::new(0));
-    let (log, count) = (wal.clone(), committed.clone());
+    let log = wal.clone();
+    let count = committed.clone();
     let writer = tokio::spawn(async move {
         let mut value = Durable::new(&log, "value", Str::from("")).unwrap();
         for _ in 0..150 {
@@ -457,7 +458,8 @@ async fn outputs_wait_for_the_flush() {
 /// A message is acknowledged only once its effects are on disk, so it is redelivered if the receiver crashes earlier.
 #[tokio::test]
 async fn acknowledgements_wait_for_the_flush() {
-    let (storage, config) = (FaultyStorage::default(), MailboxConfig::default());
+    let storage = FaultyStorage::default();
+    let config = MailboxConfig::default();
     let wal = Wal::on(storage.clone());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addresses = BTreeMap::from([(1, listener.local_addr().unwrap())]);
@@ -708,7 +710,8 @@ fn killed_process_loses_no_acknowledged_write() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("wal");
     let mut numbers = RandomSource::new(7);
-    let (mut answered, mut sent) = (0i64, 0i64);
+    let mut answered = 0i64;
+    let mut sent = 0i64;
     for round in 0..rounds {
         let mut command = Command::new(env!("CARGO_BIN_EXE_ledger"));
         let command = command

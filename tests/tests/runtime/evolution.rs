@@ -414,11 +414,9 @@ async fn compaction_keeps_the_types_of_claimed_and_unclaimed_values() {
 async fn an_archetype_resumes_at_the_same_label_inside_a_procedure() {
     let log = Log::new();
     let wal = log.open();
-    let (status, job, message) = (
-        Shared::new(old::Status::Active),
-        Shared::new(old_job()),
-        Shared::new(old_put()),
-    );
+    let status = Shared::new(old::Status::Active);
+    let job = Shared::new(old_job());
+    let message = Shared::new(old_put());
     let runner = old::Runner::new(
         1,
         &Arc::new(old::Constants {}),
@@ -436,13 +434,11 @@ async fn an_archetype_resumes_at_the_same_label_inside_a_procedure() {
     wal.close().await.unwrap();
 
     let wal = log.open();
-    let (status, job) = (
-        Shared::new(renamed::Status::Active),
-        Shared::new(renamed::Job {
-            number: 0,
-            state: renamed::Status::Active,
-        }),
-    );
+    let status = Shared::new(renamed::Status::Active);
+    let job = Shared::new(renamed::Job {
+        number: 0,
+        state: renamed::Status::Active,
+    });
     let runner = renamed::Runner::new(
         1,
         &Arc::new(renamed::Constants {}),
@@ -457,11 +453,9 @@ async fn an_archetype_resumes_at_the_same_label_inside_a_procedure() {
         "{error}"
     );
 
-    let (status, job, message) = (
-        Shared::new(new::Status::Active),
-        Shared::new(new_job(0)),
-        Shared::new(new::MessageRead::Cancel),
-    );
+    let status = Shared::new(new::Status::Active);
+    let job = Shared::new(new_job(0));
+    let message = Shared::new(new::MessageRead::Cancel);
     let parameters = new::RunnerParameters {
         status: status.clone(),
         job,
@@ -510,11 +504,9 @@ fn listen(listener: TcpListener) -> Listener {
 
 #[tokio::test]
 async fn pending_messages_are_delivered_in_the_new_type() {
-    let (logs, ([first, second], addresses), config) = (
-        [Log::new(), Log::new()],
-        listeners(),
-        MailboxConfig::default(),
-    );
+    let logs = [Log::new(), Log::new()];
+    let ([first, second], addresses) = listeners();
+    let config = MailboxConfig::default();
     let wal = logs[0].open();
     let mut sender =
         Mailboxes::durable(None::<Listener>, [1], &addresses, &config, &wal, "network").unwrap();
@@ -523,7 +515,8 @@ async fn pending_messages_are_delivered_in_the_new_type() {
     drop(sender);
     wal.close().await.unwrap();
 
-    let (before, wal) = (logs[0].files(), logs[0].open());
+    let before = logs[0].files();
+    let wal = logs[0].open();
     let refused = Mailboxes::<_, (renamed::Status, old::MessageRead)>::durable(
         None::<Listener>,
         [1],
@@ -567,7 +560,9 @@ async fn pending_messages_are_delivered_in_the_new_type() {
 async fn replica_after_edit<Old: Crdt, New: Crdt>(
     contents: [Old::Content; 2],
 ) -> io::Result<New::Content> {
-    let (log, addresses, config) = (Log::new(), BTreeMap::<i64, _>::new(), CrdtConfig::default());
+    let log = Log::new();
+    let addresses = BTreeMap::<i64, _>::new();
+    let config = CrdtConfig::default();
     let wal = log.open();
     let mut replica =
         Replica::<Old>::durable(1, None::<Listener>, &addresses, &config, &wal, "replica").unwrap();
@@ -589,10 +584,8 @@ async fn replica_after_edit<Old: Crdt, New: Crdt>(
 #[tokio::test]
 async fn replicas_of_every_kind_keep_their_elements() {
     use old::Status::{Active, Done};
-    let (sets, expected) = (
-        [Set::from_iter([Active]), Set::from_iter([Done])],
-        Set::from_iter([new::Status::Done]),
-    );
+    let sets = [Set::from_iter([Active]), Set::from_iter([Done])];
+    let expected = Set::from_iter([new::Status::Done]);
     assert_eq!(
         replica_after_edit::<AddWinsSet<_>, AddWinsSet<_>>(sets.clone())
             .await
@@ -622,12 +615,11 @@ async fn replicas_of_every_kind_keep_their_elements() {
 
 #[tokio::test]
 async fn a_replicated_variable_and_its_members_keep_their_names() {
-    let (log, config, ([first, second], addresses)) =
-        (Log::new(), ReplicatedConfig::default(), listeners());
-    let (wal, members) = (
-        log.open(),
-        BTreeMap::from([(old::Status::Done, addresses[&1])]),
-    );
+    let log = Log::new();
+    let config = ReplicatedConfig::default();
+    let ([first, second], addresses) = listeners();
+    let wal = log.open();
+    let members = BTreeMap::from([(old::Status::Done, addresses[&1])]);
     let set = ReplicatedSet::durable(
         old::Status::Done,
         listen(first),
@@ -642,10 +634,8 @@ async fn a_replicated_variable_and_its_members_keep_their_names() {
     drop(set);
     wal.close().await.unwrap();
 
-    let (wal, members) = (
-        log.open(),
-        BTreeMap::from([(new::Status::Done, addresses[&2])]),
-    );
+    let wal = log.open();
+    let members = BTreeMap::from([(new::Status::Done, addresses[&2])]);
     let set = ReplicatedSet::durable(
         new::Status::Done,
         listen(second),

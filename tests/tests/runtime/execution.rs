@@ -23,7 +23,8 @@ async fn stopping_a_node_is_idempotent() {
 /// Two loops that never block both make progress on one thread, and both obey a stop request.
 #[tokio::test]
 async fn a_loop_that_never_blocks_causes_no_starvation() {
-    let (a, b) = (Shared::new(0), Shared::new(0));
+    let a = Shared::new(0);
+    let b = Shared::new(0);
     let mut node = Node::new();
     node.spawn(
         model::Spinner::new(
@@ -163,7 +164,8 @@ async fn sections_over_one_variable_are_serializable() {
 /// snapshot, although it holds no lock while it reads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn readers_see_consistent_snapshots() {
-    let (a, b) = (Shared::new(0), Shared::new(0));
+    let a = Shared::new(0);
+    let b = Shared::new(0);
     let mut movers = Node::new();
     movers.spawn(
         model::Transfer::new(
@@ -357,7 +359,8 @@ impl PlainVariable for SnapshotProbe {}
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn nothing_is_evaluated_on_a_torn_snapshot() {
     let constants = Arc::new(torn::Constants {});
-    let (x, y) = (Shared::new(0), Shared::new(0));
+    let x = Shared::new(0);
+    let y = Shared::new(0);
     let mut movers = Node::new();
     for _ in 0..2 {
         let both = torn::MoverParameters {
@@ -366,7 +369,8 @@ async fn nothing_is_evaluated_on_a_torn_snapshot() {
         };
         movers.spawn(torn::Mover::new(1, &constants, both).unwrap());
     }
-    let (noted, count) = (Arc::default(), Arc::<AtomicU64>::default());
+    let noted = Arc::default();
+    let count = Arc::<AtomicU64>::default();
     let first = SnapshotProbe {
         variable: x.clone(),
         noted: Arc::clone(&noted),

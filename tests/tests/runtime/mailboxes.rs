@@ -255,19 +255,15 @@ impl Authority {
     /// Returns the configuration of a node that trusts `root` and this authority, and has a certificate for `names`
     /// from this authority. The node expects its peers to have the first of these names.
     fn node(&self, root: &Self, names: &[&str]) -> MailboxConfig {
-        let (key, owned) = (
-            rcgen::KeyPair::generate().unwrap(),
-            names.iter().map(ToString::to_string),
-        );
+        let key = rcgen::KeyPair::generate().unwrap();
+        let owned = names.iter().map(ToString::to_string);
         let certificate = rcgen::CertificateParams::new(Vec::from_iter(owned))
             .unwrap()
             .signed_by(&key, &self.1)
             .unwrap();
-        let (root, certificate, key) = (
-            root.0.pem() + &self.0.pem(),
-            certificate.pem(),
-            key.serialize_pem(),
-        );
+        let root = root.0.pem() + &self.0.pem();
+        let certificate = certificate.pem();
+        let key = key.serialize_pem();
         let tls = Tls::from_pem(
             root.as_bytes(),
             certificate.as_bytes(),
@@ -286,7 +282,8 @@ impl Authority {
 /// With TLS, nodes communicate only if both have a certificate for the cluster's name from the trusted authority.
 #[tokio::test]
 async fn tls_requires_a_trusted_certificate_on_both_sides() {
-    let (ours, theirs) = (Authority::new(), Authority::new());
+    let ours = Authority::new();
+    let theirs = Authority::new();
     let receiver = receiver(&ours.node(&ours, &["cluster", "elsewhere"])).await;
     let strangers = [
         theirs.node(&ours, &["cluster"]),
@@ -478,10 +475,8 @@ async fn small_outbox_is_acknowledged_promptly() {
 #[tokio::test]
 async fn two_nodes_need_one_connection() {
     let config = MailboxConfig::default();
-    let (first, second) = (
-        TcpListener::bind("127.0.0.1:0").await.unwrap(),
-        TcpListener::bind("127.0.0.1:0").await.unwrap(),
-    );
+    let first = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let second = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addresses = BTreeMap::from([
         (0, first.local_addr().unwrap()),
         (1, second.local_addr().unwrap()),

@@ -142,15 +142,11 @@ fn env_number(name: &str) -> Option<u64> {
 
 #[test]
 fn replicated_variables_survive_single_and_total_crashes() {
-    let (kills, seed) = (
-        env_number("KILLS").unwrap_or(scale(4, 12)),
-        env_number("SEED").unwrap_or(1),
-    );
-    let (mut cluster, mut rng, mut longest) = (
-        Cluster::start(),
-        fastrand::Rng::with_seed(seed),
-        Duration::ZERO,
-    );
+    let kills = env_number("KILLS").unwrap_or(scale(4, 12));
+    let seed = env_number("SEED").unwrap_or(1);
+    let mut cluster = Cluster::start();
+    let mut rng = fastrand::Rng::with_seed(seed);
+    let mut longest = Duration::ZERO;
     for round in 0..kills {
         (0..3).for_each(|id| cluster.assert_progress(id));
         std::thread::sleep(Duration::from_millis(rng.u64(..32)));

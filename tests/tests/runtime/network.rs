@@ -171,7 +171,8 @@ async fn receiver_survives_a_connection_storm() {
         let got = timeout(LIMIT, receiver.received.receive())
             .await
             .expect("a message arrives");
-        let (id, number) = (got / 1000, got % 1000);
+        let id = got / 1000;
+        let number = got % 1000;
         let before = last.insert(id, number).unwrap_or(0);
         assert_eq!(number, before + 1, "message of sender {id} is out of order");
     }
@@ -198,9 +199,11 @@ async fn aborted_sections_neither_send_nor_consume_messages() {
     let mut outbox: Mailboxes<i64, i64> =
         Mailboxes::open(None::<Listener>, [0], &addresses, &config()).unwrap();
     let sending = tokio::spawn(async move {
-        let (mut rng, mut next) = (fastrand::Rng::with_seed(1), 1);
+        let mut rng = fastrand::Rng::with_seed(1);
+        let mut next = 1;
         while next <= LAST {
-            let (count, aborts) = (rng.i64(0..4), rng.u8(..3) == 0);
+            let count = rng.i64(0..4);
+            let aborts = rng.u8(..3) == 0;
             let step = conformance::commit(|section| {
                 (next..next + count).try_for_each(|n| outbox.write(section, &1, n))?;
                 if aborts {
@@ -216,10 +219,12 @@ async fn aborted_sections_neither_send_nor_consume_messages() {
         }
         outbox
     });
-    let (mut rng, mut got) = (fastrand::Rng::with_seed(2), Vec::new());
+    let mut rng = fastrand::Rng::with_seed(2);
+    let mut got = Vec::new();
     let receiving = async {
         while got.last().is_none_or(|last| *last < LAST) {
-            let (count, aborts) = (rng.u8(..4), rng.u8(..3) == 0);
+            let count = rng.u8(..4);
+            let aborts = rng.u8(..3) == 0;
             let step = conformance::commit(|section| {
                 let some: Vec<i64> = (0..count)
                     .map(|_| inbox.read(section, &1))
@@ -249,7 +254,9 @@ async fn three_nodes(
     Vec<(TcpListener, BTreeMap<i64, SocketAddr>)>,
     Vec<FaultyProxy>,
 ) {
-    let (mut nodes, mut networks, mut real) = (Vec::new(), Vec::new(), Vec::new());
+    let mut nodes = Vec::new();
+    let mut networks = Vec::new();
+    let mut real = Vec::new();
     for _ in 0..3 {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         real.push(listener.local_addr().unwrap());
@@ -312,13 +319,14 @@ async fn replicas_agree_over_bad_networks() {
         .collect();
     let mut adders = JoinSet::new();
     for (counter, variable) in counters.iter().zip(&variables) {
-        let (mut counter, mut variable) = (counter.clone(), variable.clone());
+        let mut counter = counter.clone();
+        let mut variable = variable.clone();
         adders.spawn(async move {
             for _ in 0..EACH {
                 // Update both in one section, which is retried until it commits.
                 let both = |section: &mut Section| {
-                    let (counted, value) =
-                        (counter.read(section, &())?, variable.read(section, &())?);
+                    let counted = counter.read(section, &())?;
+                    let value = variable.read(section, &())?;
                     counter.write(section, &(), counted + 1)?;
                     variable.write(section, &(), value + 1)
                 };

@@ -119,10 +119,8 @@ fn program(path: &Path, name: &str, fallback: &str) -> Option<Program> {
         });
     }
     let temporary = tempfile::tempdir().expect("a directory can be made");
-    let (model, constants) = (
-        temporary.path().join("model.tla"),
-        temporary.path().join("model.cfg"),
-    );
+    let model = temporary.path().join("model.tla");
+    let constants = temporary.path().join("model.cfg");
     let text = fs::read_to_string(path).expect("the model is readable");
     let text = OPERATORS
         .iter()

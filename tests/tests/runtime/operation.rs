@@ -226,7 +226,8 @@ async fn supervisor_restarts_an_archetype_up_to_a_limit() {
         pause: Duration::from_millis(1),
         ..Restarts::default()
     };
-    let (shared, count) = (counter.clone(), starts.clone());
+    let shared = counter.clone();
+    let count = starts.clone();
     let mut node = Node::new();
     node.supervise(restarts, move || {
         count.fetch_add(1, Ordering::Relaxed);

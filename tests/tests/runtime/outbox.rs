@@ -163,12 +163,14 @@ fn messages_survive_crashes_of_both_ends() {
             .and_then(|n| n.parse().ok())
             .unwrap_or(default)
     };
-    let (deaths, seed) = (number("DEATHS", scale(20, 60)), number("SEED", 42));
+    let deaths = number("DEATHS", scale(20, 60));
+    let seed = number("SEED", 42);
     println!("seed {seed}");
     let mut pair = Pair::new(seed);
     let mut last = 100;
     let mut processes = [0, 1].map(|id| Some(pair.start(id, last, 0)));
-    let (mut both, mut torn) = (0, 0);
+    let mut both = 0;
+    let mut torn = 0;
     for _ in 0..deaths {
         let pause = Duration::from_micros(pair.rng.u64(..60_000));
         processes
@@ -413,10 +415,8 @@ async fn configuration_selects_durable_mailboxes() {
         NodeConfig::<i64>::parse(text, directory.path().join("node.toml"))
             .expect("the configuration is valid")
     };
-    let (volatile, durable) = (
-        parse(text),
-        parse(&format!("{text}delivery = \"durable\"\n")),
-    );
+    let volatile = parse(text);
+    let durable = parse(&format!("{text}delivery = \"durable\"\n"));
     let wal = durable
         .open_log(&WalConfig::default())
         .expect("the log opens");

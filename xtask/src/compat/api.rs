@@ -35,7 +35,8 @@ pub(super) fn list(crates: &[Value], frozen: &BTreeSet<String>) -> BTreeSet<Stri
             .next()
             .is_some_and(|line| line.starts_with(&start))
     };
-    let (mut renamed, mut exported) = (HashMap::new(), Vec::new());
+    let mut renamed = HashMap::new();
+    let mut exported = Vec::new();
     let no_renames = HashMap::new();
     for krate in crates {
         let api = Api::new(krate, &no_renames);
@@ -166,10 +167,8 @@ impl<'k> Api<'k> {
                 format!("{generics} {}", names.unwrap_or_default())
             }
             "trait" => {
-                let (supertraits, all) = (
-                    signatures.bounds(&inner["bounds"]),
-                    self.all(&inner["items"]),
-                );
+                let supertraits = signatures.bounds(&inner["bounds"]);
+                let all = self.all(&inner["items"]);
                 all.iter().for_each(|member| {
                     self.describe(&format!("{path}::{}", text(&member["name"])), member)
                 });
@@ -215,10 +214,8 @@ impl<'k> Api<'k> {
     fn implementations(&mut self, path: &str, ids: &Value, is_trait: bool) {
         for block in self.all(ids).into_iter().map(|item| &item["inner"]["impl"]) {
             let signatures = &self.signatures;
-            let (generics, target) = (
-                signatures.generics(&block["generics"]),
-                signatures.of(&block["for"]),
-            );
+            let generics = signatures.generics(&block["generics"]);
+            let target = signatures.of(&block["for"]);
             let members = self.all(&block["items"]);
             if block["trait"].is_null() {
                 // The bounds of the block are part of each method's signature.

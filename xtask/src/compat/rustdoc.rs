@@ -84,7 +84,8 @@ pub(crate) fn stand_in(output: OsString) -> Result<()> {
     if !published()?.contains(&package) {
         return Ok(());
     }
-    let (mut rustdoc, mut arguments) = (Command::new("rustdoc"), env::args_os().skip(1));
+    let mut rustdoc = Command::new("rustdoc");
+    let mut arguments = env::args_os().skip(1);
     while let Some(argument) = arguments.next() {
         match argument.to_str() {
             Some("--test") => {}

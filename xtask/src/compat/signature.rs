@@ -183,7 +183,8 @@ impl Signatures<'_> {
             .iter()
             .filter(|p| p["kind"]["type"]["is_synthetic"] != true);
         let parameters = declared.map(|parameter| {
-            let (name, (_, kind)) = (text(&parameter["name"]), variant(&parameter["kind"]));
+            let name = text(&parameter["name"]);
+            let (_, kind) = variant(&parameter["kind"]);
             let bounds = self.bounds(&kind["bounds"]) + &self.of(&kind["type"]);
             format!(
                 "{name}{}{}",
@@ -210,7 +211,8 @@ impl Signatures<'_> {
     }
 
     pub(super) fn function(&self, function: &Value) -> String {
-        let (signature, header) = (&function["sig"], &function["header"]);
+        let signature = &function["sig"];
+        let header = &function["header"];
         let inputs = join(&signature["inputs"], ", ", |input| {
             format!(
                 "{}{}",

@@ -44,7 +44,9 @@ impl Arguments {
         let network = self.delay.map_or(Ok(Network::loopback()), |delay| {
             Network::with_delay(most, delay)
         })?;
-        let (mut differences, mut own_count, mut public_count) = (Vec::new(), 0, 0);
+        let mut differences = Vec::new();
+        let mut own_count = 0;
+        let mut public_count = 0;
         for example in examples()?.iter().filter(|_| !self.only_public) {
             for module in models(example)?
                 .into_iter()
@@ -153,7 +155,8 @@ fn public_models(session: &Session, checkout: &Path) -> Result<Vec<Model>> {
             .arg(super::existing(checkout)?.join("specifications"))
             .arg(&session.directory),
     )?;
-    let (mut found, mut directories) = (Vec::new(), vec![session.directory.join("specifications")]);
+    let mut found = Vec::new();
+    let mut directories = vec![session.directory.join("specifications")];
     while let Some(directory) = directories.pop() {
         let files = entries(&directory)?;
         directories.extend(files.iter().filter(|path| path.is_dir()).cloned());

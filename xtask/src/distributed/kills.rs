@@ -20,7 +20,8 @@ pub(super) fn run(
     kill_count: usize,
     random: &mut fastrand::Rng,
 ) -> Result<()> {
-    let (checkpoint, network) = (session.directory.join("search.states"), Network::loopback());
+    let checkpoint = session.directory.join("search.states");
+    let network = Network::loopback();
     let start = |count: usize| {
         let flags = [
             "--threads",
@@ -53,12 +54,11 @@ pub(super) fn run(
     while done < kill_count {
         // The file is missing if the last search has ended before its first checkpoint.
         let _ = fs::remove_file(&checkpoint);
-        let (count, later_count, moment) = (
-            random.usize(2..=4),
-            random.usize(1..=4),
-            random.usize(..=longest_ms),
-        );
-        let (mut run, victim) = (start(count)?, random.usize(..count));
+        let count = random.usize(2..=4);
+        let later_count = random.usize(1..=4);
+        let moment = random.usize(..=longest_ms);
+        let mut run = start(count)?;
+        let victim = random.usize(..count);
         if run.wait_for(Duration::from_millis(moment as u64))? {
             ensure!(moment > 0, "the model is too small to be killed");
             longest_ms = moment;

@@ -54,10 +54,8 @@ fn print_traffic(outcome: &Outcome) {
 pub(super) fn memory(session: &Session, model: &Model, count: usize) -> Result<()> {
     let [single, several] = both(session, model, "1", count)?;
     print_traffic(&several);
-    let (one, largest) = (
-        single.peaks[0],
-        several.peaks.iter().copied().max().unwrap_or(0),
-    );
+    let one = single.peaks[0];
+    let largest = several.peaks.iter().copied().max().unwrap_or(0);
     ensure!(
         one > 0,
         "cannot measure memory: the search is too short, or there is no /proc"
@@ -82,11 +80,9 @@ pub(super) fn speed(session: &Session, model: &Model, repetitions: usize) -> Res
         }
     }
     shares.sort_by(f64::total_cmp);
-    let (worst, median, best) = (
-        shares[0],
-        shares[shares.len() / 2],
-        shares[shares.len() - 1],
-    );
+    let worst = shares[0];
+    let median = shares[shares.len() / 2];
+    let best = shares[shares.len() - 1];
     println!("two processes have {median:.0} % of the speed of two threads ({worst:.0} to {best:.0} %; target: 60 %)");
     Ok(())
 }

@@ -126,7 +126,8 @@ impl<'s> Run<'s> {
 
     /// Waits until all processes have exited, and returns `true`, or until `limit` has passed.
     pub(super) fn wait_for(&mut self, limit: Duration) -> Result<bool> {
-        let (start, mut last_note) = (Instant::now(), Instant::now());
+        let start = Instant::now();
+        let mut last_note = Instant::now();
         loop {
             let mut is_over = true;
             for (child, peak) in self.children.iter_mut().zip(&mut self.peaks) {

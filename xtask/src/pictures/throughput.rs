@@ -53,7 +53,8 @@ pub(super) fn chart(text: &str) -> Result<String> {
             top + 2 * BAR - 2
         )?;
         for (n, (rate, (_, _, colour))) in rates.iter().zip(SYSTEMS).enumerate() {
-            let (y, width) = (top + n * BAR, (rate / max_rate * LONGEST).round() as usize);
+            let y = top + n * BAR;
+            let width = (rate / max_rate * LONGEST).round() as usize;
             writeln!(
                 out,
                 r#"<rect x="{LEFT}" y="{y}" width="{width}" height="{}" fill="{colour}"/>"#,

@@ -70,7 +70,8 @@ fn write_nodes_and_edges(
     style: DotStyle,
     out: &mut impl Write,
 ) -> io::Result<()> {
-    let (mut numbers, mut queue) = (HashMap::new(), VecDeque::new());
+    let mut numbers = HashMap::new();
+    let mut queue = VecDeque::new();
     let mut number = |key, state, queue: &mut VecDeque<Vec<u32>>| {
         let next = numbers.len();
         match numbers.entry(key) {
@@ -84,13 +85,16 @@ fn write_nodes_and_edges(
     initial
         .into_iter()
         .for_each(|state| _ = number(worker.key(&state), state, &mut queue));
-    let (initial_count, mut is_written, mut written_count, mut edges) =
-        (queue.len(), Vec::new(), 0, Vec::new());
+    let initial_count = queue.len();
+    let mut is_written = Vec::new();
+    let mut written_count = 0;
+    let mut edges = Vec::new();
     while let Some(state) = queue
         .pop_front()
         .filter(|_| written_count < extent.state_count)
     {
-        let (from, mut steps) = (is_written.len(), Vec::new());
+        let from = is_written.len();
+        let mut steps = Vec::new();
         let is_expanded = written_count < extent.expanded_count;
         let status = is_expanded.then(|| {
             worker.steps(&state, &mut |action, next| {

@@ -163,7 +163,8 @@ impl Printer {
     }
 
     pub(super) fn initial_states(&self, generated: u64, distinct: u64) {
-        let (plural, now) = (if generated == 1 { "" } else { "s" }, now());
+        let plural = if generated == 1 { "" } else { "s" };
+        let now = now();
         let (code, counts) = match generated == distinct {
             true => (
                 Code::InitialStates,
@@ -245,8 +246,8 @@ fn grouped(number: u64) -> String {
 pub(super) fn extent(sources: &Sources, span: Span) -> (&str, [usize; 4]) {
     let file = sources.file(span);
     let span = file.origin(span);
-    let ((line, column), (end_line, after)) =
-        (file.line_column(span.start), file.line_column(span.end));
+    let (line, column) = file.line_column(span.start);
+    let (end_line, after) = file.line_column(span.end);
     (
         file.file_name().trim_end_matches(".tla"),
         [line, column, end_line, after.saturating_sub(1).max(1)],

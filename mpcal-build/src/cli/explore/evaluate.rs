@@ -99,7 +99,8 @@ impl Scope {
                     _ => "the expression cannot be evaluated".to_owned(),
                 }
             })?;
-        let (program, mut found) = (Arc::new(program), None);
+        let program = Arc::new(program);
+        let mut found = None;
         let mut keep = |state: &[u32]| {
             found = Some(state.to_vec());
             ControlFlow::Break(())

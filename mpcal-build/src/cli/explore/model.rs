@@ -141,7 +141,8 @@ impl Loader<'_> {
     fn diagnostics(&self) -> String {
         let Self { file, config, .. } = *self;
         let render = || {
-            let (source, configuration) = (config.source(file)?, config.configuration_of(file)?);
+            let source = config.source(file)?;
+            let configuration = config.configuration_of(file)?;
             let compilation = config.compilation(file)?;
             let configuration = configuration.or_else(|| route::bundled_configuration(&source));
             Ok::<_, crate::Error>(

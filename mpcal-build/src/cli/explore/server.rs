@@ -105,9 +105,11 @@ async fn accept(
             sleep(ACCEPT_DELAY).await;
             continue;
         };
-        let (gate, session) = (gate.clone(), session.clone());
+        let gate = gate.clone();
+        let session = session.clone();
         let service = service_fn(move |request| {
-            let (gate, session) = (gate.clone(), session.clone());
+            let gate = gate.clone();
+            let session = session.clone();
             async move {
                 Ok::<_, Infallible>(response(
                     serve(&gate, &session, request)

@@ -101,7 +101,8 @@ impl<'s> Session<'s> {
                 let expression = call["expression"]
                     .as_str()
                     .ok_or_else(|| invalid("`expression` must be a string"))?;
-                let (behaviour, step) = (self.walk.behaviour(), index("step")?);
+                let behaviour = self.walk.behaviour();
+                let step = index("step")?;
                 // A failed step is on the page, but has no state of its own.
                 let states = &behaviour[..behaviour.len().min(step.saturating_add(1))];
                 if states.is_empty() || step > behaviour.len() {
@@ -126,7 +127,8 @@ impl<'s> Session<'s> {
 
     /// Takes the step with the index `choice`. Returns `false` if there is none.
     fn take(&mut self, choice: usize) -> bool {
-        let (mut choices, length) = (self.walk.choices(), self.walk.behaviour().len());
+        let mut choices = self.walk.choices();
+        let length = self.walk.behaviour().len();
         if !self.walk.take(choice) {
             return false;
         }

@@ -26,7 +26,8 @@ impl<'s> Listing<'s> {
 
     pub(super) fn span(&self, run: &mut Run, span: Span) -> SpanId {
         let file = self.sources.file(span);
-        let (source, span) = (embed(run, file), file.origin(span));
+        let source = embed(run, file);
+        let span = file.origin(span);
         run.span(
             source,
             file.line_column(span.start),
@@ -61,10 +62,8 @@ impl<'s> Listing<'s> {
         let first = lines.next()?;
         let is_continued =
             |(_, line): &(usize, &str)| line.starts_with([' ', '\t']) && !line.trim().is_empty();
-        let ((last, line), source) = (
-            lines.take_while(is_continued).last().unwrap_or(first),
-            embed(run, file),
-        );
+        let (last, line) = lines.take_while(is_continued).last().unwrap_or(first);
+        let source = embed(run, file);
         Some(run.span(source, (first.0, 1), (last, line.chars().count() + 1)))
     }
 
@@ -88,10 +87,8 @@ impl<'s> Listing<'s> {
         let text = user_text(file);
         let line = text.lines().nth(number.checked_sub(1)?)?;
         let column = |part: &str| part.chars().count() + 1;
-        let (indentation, source) = (
-            &line[..line.len() - line.trim_start().len()],
-            embed(run, file),
-        );
+        let indentation = &line[..line.len() - line.trim_start().len()];
+        let source = embed(run, file);
         Some(run.span(
             source,
             (number, column(indentation)),

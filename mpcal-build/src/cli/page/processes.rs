@@ -64,14 +64,16 @@ impl<'m> Processes<'m> {
         step.values = self.values(run, before, &next.components);
         self.described = actor.map(|actor| (actor, None));
         let Some(actor) = actor else { return step };
-        let (program, process) = (self.program, &self.processes[actor].2);
+        let program = self.program;
+        let process = &self.processes[actor].2;
         let script: Option<Vec<_>> = logged.map(|accesses| {
             let mapped = accesses
                 .iter()
                 .filter(|access| program.mapped(process, access).is_some());
             mapped.filter_map(|access| access.value.clone()).collect()
         });
-        let (old, new) = (globals(before), globals(&next.components));
+        let old = globals(before);
+        let new = globals(&next.components);
         let paths = self
             .paths
             .entry(actor)

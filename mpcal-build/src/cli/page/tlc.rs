@@ -24,13 +24,12 @@ pub(in crate::cli) fn write(
     format: MessageFormat,
 ) -> Result<(), Exit> {
     let unreadable = |error| report::file_error(format, &error);
-    let (compilation, source) = (
-        config.compilation(file).map_err(unreadable)?,
-        config.source(file).map_err(unreadable)?,
-    );
+    let compilation = config.compilation(file).map_err(unreadable)?;
+    let source = config.source(file).map_err(unreadable)?;
     let behaviour = counterexample::behaviour(output);
     let document = with_stack(|| {
-        let (printed, outcome) = (states(&behaviour), outcome(&behaviour, output));
+        let printed = states(&behaviour);
+        let outcome = outcome(&behaviour, output);
         of_model(file, &compilation, &printed, outcome.clone()).unwrap_or_else(|| {
             let configuration = config.configuration_of(file).ok().flatten();
             of_specification(
@@ -174,11 +173,9 @@ fn of_specification(
     );
     page.extend(printed);
     let explain = || {
-        let (spec, last, name) = (
-            compilation.spec()?,
-            printed.last()?,
-            violated_invariant(&outcome.summary)?,
-        );
+        let spec = compilation.spec()?;
+        let last = printed.last()?;
+        let name = violated_invariant(&outcome.summary)?;
         let invariant = spec
             .invariants
             .iter()

@@ -109,7 +109,8 @@ impl<'t> Parser<'t> {
 
     /// Parses a string after its opening quote.
     fn string(&mut self) -> Option<Value> {
-        let (mut characters, mut text) = (self.rest.chars(), String::new());
+        let mut characters = self.rest.chars();
+        let mut text = String::new();
         loop {
             text.push(match characters.next()? {
                 '"' => break,

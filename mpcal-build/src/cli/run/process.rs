@@ -45,8 +45,8 @@ impl Process {
         else {
             unreachable!("all three streams are piped");
         };
-        let ((requests, queued), (printer, printing)) =
-            (mpsc::channel::<String>(), mpsc::channel());
+        let (requests, queued) = mpsc::channel::<String>();
+        let (printer, printing) = mpsc::channel();
         let process = Self {
             child,
             group,
@@ -77,7 +77,8 @@ impl Process {
         let is_ready = self.is_ready.clone();
         let has_prompted = self.has_prompted.clone();
         let print_lines = move || {
-            let (mut pipe, mut bytes) = (BufReader::new(pipe), Vec::new());
+            let mut pipe = BufReader::new(pipe);
+            let mut bytes = Vec::new();
             while pipe
                 .by_ref()
                 .take(MAX_LINE)

@@ -41,7 +41,8 @@ pub(super) struct Harvest {
 
 impl Harvest {
     pub(super) fn run(&self, format: MessageFormat) -> Result<Exit, Exit> {
-        let (mut distinct_runs, mut exit) = (Vec::new(), Exit::Success);
+        let mut distinct_runs = Vec::new();
+        let mut exit = Exit::Success;
         for run in 1..=self.runs {
             let directory = self.directory.join(run.to_string());
             let status = self.run_once(&directory);
@@ -56,7 +57,8 @@ impl Harvest {
                 .processes
                 .iter()
                 .map(|process| process.steps.iter().map(steps).collect::<Vec<_>>());
-            let (all, count) = (all.collect::<Vec<_>>(), recording.len());
+            let all = all.collect::<Vec<_>>();
+            let count = recording.len();
             let same = distinct_runs
                 .iter()
                 .find(|(_, other)| *other == all)

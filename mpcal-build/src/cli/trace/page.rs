@@ -55,7 +55,8 @@ fn note_omitted(run: &mut Run, first: usize, last: usize) {
 
 /// Returns the page of the recorded steps alone, in order of time.
 pub(super) fn of_recording(recording: &Recording) -> Document {
-    let (mut run, clock) = (Run::new("step logs", Origin::Trace), clock(recording));
+    let mut run = Run::new("step logs", Origin::Trace);
+    let clock = clock(recording);
     let mut steps = Vec::new();
     for log in &recording.processes {
         let lane = run.lane(name(log), Some(log.id.clone()), None);
@@ -145,7 +146,8 @@ pub(super) fn of_validation(
         behaviour.len().saturating_sub(omitted + MAX_STEPS + 1),
     );
     outcome.step = violation.map(|(at, _)| at - omitted);
-    let (mut senders, mut positions) = (HashMap::<StepId, Vec<StepId>>::new(), HashMap::new());
+    let mut senders = HashMap::<StepId, Vec<StepId>>::new();
+    let mut positions = HashMap::new();
     messages
         .iter()
         .for_each(|(send, receive)| senders.entry(*receive).or_default().push(*send));
@@ -241,7 +243,8 @@ fn reject(
                 page.run.push(step);
                 continue;
             }
-            let (process, why) = (&unmatched.process, &unmatched.why);
+            let process = &unmatched.process;
+            let why = &unmatched.why;
             (step.kind, step.text, step.span) = (Some(kind), Some(why.clone()), page.line_in(why));
             if outcome.step.is_none() {
                 outcome.details.push(format!(

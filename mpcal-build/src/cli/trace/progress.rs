@@ -24,7 +24,8 @@ pub(super) struct Meter {
 
 impl Meter {
     pub(super) fn new(format: MessageFormat) -> Self {
-        let (is_terminal, now) = (io::stderr().is_terminal(), Instant::now());
+        let is_terminal = io::stderr().is_terminal();
+        let now = Instant::now();
         Self {
             is_terminal,
             is_silent: !is_terminal && matches!(format, MessageFormat::Json),
@@ -51,7 +52,8 @@ impl Meter {
             return;
         }
         self.last = Instant::now();
-        let (percent, seconds) = (100 * explained / all.max(1), self.start.elapsed().as_secs());
+        let percent = 100 * explained / all.max(1);
+        let seconds = self.start.elapsed().as_secs();
         let line = format!("{explained} of {all} steps matched ({percent} %), {states} states visited, {seconds} s");
         // A closed terminal must not stop the search.
         let _ = if self.is_terminal {

@@ -19,7 +19,8 @@ pub(super) fn text(recording: &Recording) -> String {
         })
         .collect();
     steps.sort_by_key(|(_, step)| step.time);
-    let (mut clocks, mut text) = (VectorClocks::default(), format!("{EXPRESSION}\n\n"));
+    let mut clocks = VectorClocks::default();
+    let mut text = format!("{EXPRESSION}\n\n");
     for (host, step) in steps {
         let clock = serde_json::json!(clocks.advance(&host, step));
         let accesses: String = step
@@ -38,7 +39,9 @@ pub(super) fn text(recording: &Recording) -> String {
 /// Returns a process name as a ShiViz host name, which must not contain white space. White space inside a string
 /// literal is escaped instead of dropped, so that different processes keep different names.
 fn host(process: &str) -> String {
-    let (mut name, mut in_string, mut is_escaped) = (String::new(), false, false);
+    let mut name = String::new();
+    let mut in_string = false;
+    let mut is_escaped = false;
     for c in process.chars() {
         // JavaScript's `\s` includes U+FEFF.
         match c.is_whitespace() || c == '\u{feff}' {

@@ -128,7 +128,8 @@ fn module(following: &TraceSpecification, recording: &Recording) -> Option<Strin
         .iter()
         .map(|process| steps(process, following, &request_ids))
         .collect();
-    let (ids, steps) = (ids.join(", "), steps.join("\n    [] "));
+    let ids = ids.join(", ");
+    let steps = steps.join("\n    [] ");
     let recorded = format!("Recorded ==\n  [process \\in {{{ids}}} |->\n    CASE {steps}]\n");
     Some(format!(
         "{before}{recorded}{DEFINITIONS}\n{BEGIN}{translation}{END}{end}\n\n{UNEXPLAINED}{after}"

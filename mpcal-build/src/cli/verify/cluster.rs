@@ -180,10 +180,8 @@ impl ClusterFlags {
 fn read_hosts(file: &Path) -> Result<Vec<String>, String> {
     crate::destinations::add_input(file).map_err(|error| error.to_string())?;
 
-    let (text, mut addresses) = (
-        fs::read_to_string(file).map_err(|error| error.to_string())?,
-        Vec::<String>::new(),
-    );
+    let text = fs::read_to_string(file).map_err(|error| error.to_string())?;
+    let mut addresses = Vec::<String>::new();
     for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
         let address = line.split('#').next().unwrap_or_default().trim();
         let is_valid = |(host, port): (&str, &str)| {

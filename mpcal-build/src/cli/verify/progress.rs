@@ -23,14 +23,16 @@ pub(super) fn show(progress: Progress, format: MessageFormat) {
         elapsed,
     } = progress;
     if format == MessageFormat::Json {
-        let (phase, seconds) = (format!("{phase:?}").to_lowercase(), elapsed.as_secs_f64());
+        let phase = format!("{phase:?}").to_lowercase();
+        let seconds = elapsed.as_secs_f64();
         let progress = json!({
             "phase": phase, "generated": generated, "distinct": distinct, "depth": depth, "left": left, "seconds": seconds,
         });
         let _ = writeln!(io::stderr(), "{}", json!({ "progress": progress }));
         return;
     }
-    let (is_terminal, minutes) = (io::stderr().is_terminal(), elapsed.as_secs() / 60);
+    let is_terminal = io::stderr().is_terminal();
+    let minutes = elapsed.as_secs() / 60;
     let (before, after) = if is_terminal {
         ("\r\x1b[K", "")
     } else {

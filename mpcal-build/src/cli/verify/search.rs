@@ -58,7 +58,8 @@ impl<'r> Run<'r> {
             .max_time
             .filter(|_| !writes_files && !flags.cluster.is_secondary())
         {
-            let (counts, watch) = (counts.clone(), watch.clone());
+            let counts = counts.clone();
+            let watch = watch.clone();
             std::thread::spawn(move || {
                 std::thread::sleep(limits::time_left(limit.saturating_add(OVERTIME)));
                 // A violation must be reported, however late.

@@ -155,9 +155,11 @@ impl Components {
     /// variable is listed among that process's local variables, as in the model.
     pub(super) fn decode(&self, state: &StateVector) -> Vec<Component> {
         let (variables, processes) = state.split_at(self.variables.len());
-        let (mut shown, mut own) = (Vec::new(), Vec::new());
+        let mut shown = Vec::new();
+        let mut own = Vec::new();
         for (variable, value) in self.variables.iter().zip(variables) {
-            let (name, value) = (variable.name().to_owned(), variable.decode(*value));
+            let name = variable.name().to_owned();
+            let value = variable.decode(*value);
             match variable.instance() {
                 Some(id) => own.push((id, (name, value))),
                 None => shown.push(Component {

@@ -320,10 +320,8 @@ impl<T: MappingMacro> Environment<T> {
         let start = |row: &Vec<u32>| (0, 0, row.clone(), vec![0; ends.len()]);
         let mut open: BinaryHeap<(isize, usize, Vec<u32>, Vec<usize>)> =
             self.starts.iter().map(start).collect();
-        let (mut seen, mut furthest) = (
-            HashSet::new(),
-            (self.starts[0].clone(), vec![0; ends.len()]),
-        );
+        let mut seen = HashSet::new();
+        let mut furthest = (self.starts[0].clone(), vec![0; ends.len()]);
         while let Some((promise, _, row, cut)) = open.pop() {
             if cut.iter().sum::<usize>() >= furthest.1.iter().sum() {
                 furthest = (row.clone(), cut.clone());
@@ -344,7 +342,8 @@ impl<T: MappingMacro> Environment<T> {
                     continue;
                 }
                 for way in self.components.run(n, &row).1.transitions {
-                    let (mut row, mut cut) = (row.clone(), cut.clone());
+                    let mut row = row.clone();
+                    let mut cut = cut.clone();
                     apply_changes(&mut row, &way.changes);
                     let promise = promise + if user.is_some() { 1 } else { -1 };
                     if let Some(user) = user {

@@ -144,7 +144,8 @@ fn group(generating_set: &[BTreeMap<Value, Value>]) -> Vec<BTreeMap<Value, Value
             .map(|(from, to)| (from.clone(), by.get(to).unwrap_or(to).clone()))
             .collect()
     };
-    let (mut found, mut generators) = (BTreeSet::from([identity.clone()]), Vec::new());
+    let mut found = BTreeSet::from([identity.clone()]);
+    let mut generators = Vec::new();
     for by in generating_set {
         if found.contains(&compose(&identity, by)) {
             continue;
@@ -275,7 +276,8 @@ impl ModelContext {
             numbers: vec![Vec::new(); state.len()],
             ..Images::default()
         });
-        let (mut least, mut next) = (None::<Vec<u32>>, state.to_vec());
+        let mut least = None::<Vec<u32>>;
+        let mut next = state.to_vec();
         for (permutation, Images { numbers, parts }) in permutations.iter().zip(images) {
             if parts.get_mut().len() * permutations.len() > MAX_PARTS {
                 parts.get_mut().clear();

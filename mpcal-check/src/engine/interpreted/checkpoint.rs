@@ -51,7 +51,8 @@ pub(super) fn restore<'s>(
     let mismatch = || "the checkpoint belongs to another model or another configuration".to_owned();
     let ((model_hash, values, typed), rest): (SavedInterners, _) =
         postcard::take_from_bytes(saved).map_err(|_| mismatch())?;
-    let (globals, processes) = (&shared.globals, &shared.processes);
+    let globals = &shared.globals;
+    let processes = &shared.processes;
     if model_hash != model(shared) || values.len() != globals.len() + processes.len() {
         return Err(mismatch());
     }

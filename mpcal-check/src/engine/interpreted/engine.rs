@@ -59,10 +59,8 @@ impl Engine {
                 sampler,
             });
         };
-        let (cells, width) = (
-            shared.program.cells(&shared.first),
-            shared.component(shared.first.len()),
-        );
+        let cells = shared.program.cells(&shared.first);
+        let width = shared.component(shared.first.len());
         if shared.globals.len() + cells.len() != code.cell_count
             || code.initial.iter().any(|row| row.len() != width)
         {
@@ -161,7 +159,8 @@ impl Engine {
         let (Some(suspects), Some(generated)) = (&self.shared.suspects, &self.generated) else {
             return false;
         };
-        let (program, number) = (&self.shared.program, state[self.shared.component(n)]);
+        let program = &self.shared.program;
+        let number = state[self.shared.component(n)];
         let is_suspect = || suspects.contains(program, &self.control(n, number));
         let Some(reason) = self
             .sampler

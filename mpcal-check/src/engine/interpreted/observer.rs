@@ -136,10 +136,8 @@ impl ObservedVariable {
     /// read and, separately, the parts of a process that were read, such as a local variable. So if a predicate reads
     /// `x` of one process and `y` of another, the result has both `x` and `y` for both processes.
     fn read_by<'j>(evaluation: &'j Evaluation, state: &State) -> impl Iterator<Item = Self> + 'j {
-        let (globals, width) = (
-            state.globals.len(),
-            state.globals.len() + state.processes.len(),
-        );
+        let globals = state.globals.len();
+        let width = state.globals.len() + state.processes.len();
         // The interpreter numbers the globals, then the processes, then both again for the next state. `% width` maps a
         // primed index to its unprimed one.
         evaluation
@@ -169,7 +167,8 @@ impl Observer {
             .into_iter()
             .next()
             .ok_or("the model has no initial state")?;
-        let (mut hidden, mut ghosts) = (BTreeMap::new(), Ghosts::default());
+        let mut hidden = BTreeMap::new();
+        let mut ghosts = Ghosts::default();
         for (n, process) in state.processes.iter().enumerate() {
             for parameter in shared
                 .program
@@ -370,7 +369,8 @@ impl Observer {
 
     /// Returns the `ref` parameters of process `n` that have a standard mapping macro.
     fn standard_parameters(&self, n: usize) -> impl Iterator<Item = (Ref<'_>, Standard)> {
-        let (program, process) = (&self.shared.program, &self.shared.first[n]);
+        let program = &self.shared.program;
+        let process = &self.shared.first[n];
         program
             .refs(process)
             .filter_map(move |own| Some((own, program.standard_macro(process, own.name)?)))
@@ -444,15 +444,13 @@ impl Observer {
         n: usize,
         [last, before]: [&State; 2],
     ) -> Result<(), Failure> {
-        let (
-            ModelContext {
-                program,
-                sources,
-                predicates,
-                ..
-            },
-            now,
-        ) = (&*self.shared, &self.state);
+        let ModelContext {
+            program,
+            sources,
+            predicates,
+            ..
+        } = &*self.shared;
+        let now = &self.state;
         let NamedPredicate { name, kind } = &predicates[index];
         let has_changed = |variable: ObservedVariable| variable.value(last) != variable.value(now);
         let evaluation = match (kind, &self.evaluations[index]) {
@@ -489,10 +487,8 @@ impl Observer {
                 ))
             }
             Err(fault) => {
-                let (why, report) = (
-                    describe_fault(sources, fault),
-                    self.report(n, before, &evaluation),
-                );
+                let why = describe_fault(sources, fault);
+                let report = self.report(n, before, &evaluation);
                 return Err(Failure::Unchecked(format!(
                     "{name} cannot be evaluated: {why}; {report}"
                 )));
@@ -606,7 +602,8 @@ impl Observe for Observer {
         let Some(n) = self.find(archetype)? else {
             return Ok(());
         };
-        let (shared, last) = (self.shared.clone(), self.state.clone());
+        let shared = self.shared.clone();
+        let last = self.state.clone();
         // The processes of a node restart together, so all of their snapshots are applied before the node's first step.
         self.apply_starts(node);
         let before = self.state.clone();
@@ -676,8 +673,8 @@ impl Observe for Observer {
                 .standard_parameters(n)
                 .filter(|(_, own)| *own == Standard::Crash)
             {
-                let (variable, process) =
-                    (ObservedVariable::behind(&parameter, n), self.process_id(n));
+                let variable = ObservedVariable::behind(&parameter, n);
+                let process = self.process_id(n);
                 let indices = vec![process.clone(); parameter.index_count];
                 operations.push(Operation {
                     variable,

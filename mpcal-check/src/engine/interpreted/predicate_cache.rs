@@ -232,7 +232,8 @@ fn project(
     target: usize,
     state: u32,
 ) -> u32 {
-    let (n, at) = (columns[target].process, state as usize);
+    let n = columns[target].process;
+    let at = state as usize;
     let needs_variables = columns
         .iter()
         .any(|column| column.process == n && column.part != Part::Control);
@@ -318,9 +319,11 @@ impl PredicateMemo {
         engine: &Engine,
         columns: &mut Vec<Projection>,
     ) -> Vec<Dependency> {
-        let (width, mut dependencies) = (shared.globals.len() + shared.processes.len(), Vec::new());
+        let width = shared.globals.len() + shared.processes.len();
+        let mut dependencies = Vec::new();
         for place in self.touched.iter().copied().map(usize::from) {
-            let (is_primed, place) = (place >= width, place % width);
+            let is_primed = place >= width;
+            let place = place % width;
             let Some(process) = place.checked_sub(shared.globals.len()) else {
                 dependencies.push(Dependency {
                     is_primed,

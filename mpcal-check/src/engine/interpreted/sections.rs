@@ -187,7 +187,8 @@ impl Sections {
             ..
         }: &Interpreted,
     ) -> Result<Self, EvalError> {
-        let (engine, cache) = (Engine::new(shared)?, PredicateCache::new(shared));
+        let engine = Engine::new(shared)?;
+        let cache = PredicateCache::new(shared);
         Ok(Self {
             evaluator: PropertyEvaluator {
                 shared: shared.clone(),
@@ -362,12 +363,10 @@ impl Worker for Sections {
     }
 
     fn fair(&self, state: &StateVector, action: Action, to: &mut Vec<u16>) {
-        let (
-            ModelContext {
-                program, processes, ..
-            },
-            n,
-        ) = (&*self.evaluator.shared, action.process as u16);
+        let ModelContext {
+            program, processes, ..
+        } = &*self.evaluator.shared;
+        let n = action.process as u16;
         match program.fairness(&self.process(state, action)) {
             Fairness::Unfair => {}
             Fairness::Weak => to.push(2 * n),
@@ -391,7 +390,8 @@ impl Worker for Sections {
             program, sources, ..
         } = &*self.evaluator.shared;
         self.evaluator.engine.with_state(state, |seen| {
-            let (globals, mut reasons) = (globals(seen), Vec::new());
+            let globals = globals(seen);
+            let mut reasons = Vec::new();
             for process in &seen.processes {
                 let name = shared.name(process);
                 if program.run(&globals, process).ways.is_empty() {
@@ -437,15 +437,13 @@ impl Worker for Sections {
     }
 
     fn taken(&self) -> Vec<(String, String, u64)> {
-        let (
-            ModelContext {
-                program,
-                sources,
-                first,
-                ..
-            },
-            mut found,
-        ) = (&*self.evaluator.shared, Vec::new());
+        let ModelContext {
+            program,
+            sources,
+            first,
+            ..
+        } = &*self.evaluator.shared;
+        let mut found = Vec::new();
         for (n, first) in first.iter().enumerate() {
             let mut counts = HashMap::<&str, u64>::default();
             for (state, count) in self.memo_client.taken(n) {

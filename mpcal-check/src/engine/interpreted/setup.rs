@@ -292,7 +292,8 @@ fn filter_initial_states(
     shared: &Arc<ModelContext>,
     rows: Vec<Vec<u32>>,
 ) -> Result<Vec<u32>, String> {
-    let (engine, mut all) = (Engine::new(shared).map_err(|why| why.0)?, Vec::new());
+    let engine = Engine::new(shared).map_err(|why| why.0)?;
+    let mut all = Vec::new();
     for row in rows {
         if engine
             .with_state(&row, |seen| shared.program.allows_initial_state(seen))

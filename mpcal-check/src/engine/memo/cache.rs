@@ -301,7 +301,9 @@ impl TransitionCache {
         });
         // Pass 1: tries the direct index. Passes 1 and 2 have no data-dependent branches: they always write the index,
         // and advance the count only if it belongs in the list.
-        let (mut opens, mut differings, mut alikes) = (0, 0, 0);
+        let mut opens = 0;
+        let mut differings = 0;
+        let mut alikes = 0;
         for (at, (state, found)) in states.iter().zip(&mut *found).enumerate() {
             *found = self.find_direct(state);
             open[opens] = at as u32;

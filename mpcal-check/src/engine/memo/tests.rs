@@ -20,10 +20,8 @@ struct RandomSections {
 impl SectionRunner for RandomSections {
     fn run(&mut self, n: usize, state: &StateVector) -> (Vec<u16>, Outcomes) {
         self.runs += 1;
-        let (mut rng, mut touched) = (
-            Rng::with_seed(u64::from(state[VARIABLES + n]) << 8 | n as u64),
-            Vec::new(),
-        );
+        let mut rng = Rng::with_seed(u64::from(state[VARIABLES + n]) << 8 | n as u64);
+        let mut touched = Vec::new();
         while touched.len() < 4 && rng.u8(..3) > 0 {
             let variable = rng.usize(..VARIABLES);
             touched.push(variable as u16);
@@ -70,7 +68,8 @@ type ExpandedState = (Vec<Vec<u32>>, Result<StateStatus, Failure>);
 
 /// Computes the successors of `state` without memoization.
 fn expected(state: &StateVector) -> ExpandedState {
-    let (mut next, mut may_end) = (Vec::new(), true);
+    let mut next = Vec::new();
+    let mut may_end = true;
     for n in 0..WIDTH - VARIABLES {
         let Outcomes {
             transitions,
@@ -157,8 +156,10 @@ fn two_threads() -> [MemoClient; 2] {
 
 #[test]
 fn caching_publishing_and_resetting_preserve_successors() {
-    let (mut threads, mut rng, mut state, mut count) =
-        (two_threads(), Rng::with_seed(1), [0; WIDTH], 0);
+    let mut threads = two_threads();
+    let mut rng = Rng::with_seed(1);
+    let mut state = [0; WIDTH];
+    let mut count = 0;
     for _ in 0..1000 {
         let client = &mut threads[rng.usize(..2)];
         count += expand(
@@ -184,9 +185,12 @@ fn caching_publishing_and_resetting_preserve_successors() {
 
 #[test]
 fn no_thread_reruns_a_cached_section() {
-    let (mut threads, mut rng, mut state) = (two_threads(), Rng::with_seed(2), [0; WIDTH]);
+    let mut threads = two_threads();
+    let mut rng = Rng::with_seed(2);
+    let mut state = [0; WIDTH];
     for _ in 0..300 {
-        let (states, mut again) = (block(&mut rng, &mut state), RandomSections::default());
+        let states = block(&mut rng, &mut state);
+        let mut again = RandomSections::default();
         expand(&mut threads[0], &states, &mut RandomSections::default());
         threads
             .iter_mut()
@@ -203,7 +207,8 @@ fn concurrent_threads_compute_correct_successors() {
             let mut client = MemoClient::new(VARIABLES..WIDTH, &memo);
             scope.spawn(move || {
                 // Each pair of threads shares a seed, so both threads look up the same states.
-                let (mut rng, mut state) = (Rng::with_seed(thread / 2), [0; WIDTH]);
+                let mut rng = Rng::with_seed(thread / 2);
+                let mut state = [0; WIDTH];
                 for round in 1..300 {
                     expand(
                         &mut client,

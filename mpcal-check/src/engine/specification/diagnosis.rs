@@ -72,7 +72,8 @@ impl Specification {
     /// Returns `None` if it is not false there, and if it has an effect or depends on the search or on chance.
     #[must_use]
     pub fn explain(&self, name: &str, state: &StateVector) -> Option<Explanation> {
-        let (spec, program) = (&*self.spec, &self.context.program);
+        let spec = &*self.spec;
+        let program = &self.context.program;
         let found = with_stack(|| {
             let mut evaluator = Evaluator::new(program.clone());
             evaluator.load(state.get(..program.width())?);
@@ -101,7 +102,8 @@ impl Specification {
     /// explored every state without a violation.
     #[must_use]
     pub fn vacuity(&self, report: &Report) -> Option<Vacuity> {
-        let (program, sources) = (&self.context.program, &self.context.sources);
+        let program = &self.context.program;
+        let sources = &self.context.sources;
         let mut vacuity = Vacuity::after(report).filter(|_| self.finds_vacuity)?;
         for (_, name) in report.never_taken() {
             let Some(span) = self

@@ -95,7 +95,8 @@ impl Distributable for Specification {
     }
 
     fn findings(&self) -> Vec<u8> {
-        let (program, counts) = (&self.context.program, self.context.witness_counts.iter());
+        let program = &self.context.program;
+        let counts = self.context.witness_counts.iter();
         let named = |(Location { start, end }, difference)| {
             Difference::NAMES
                 .iter()

@@ -333,7 +333,8 @@ impl SpecificationWorker {
             batch,
             ..
         } = self;
-        let (level, checks) = (context.load(evaluator, state), context.program.checks());
+        let level = context.load(evaluator, state);
+        let checks = context.program.checks();
         if !context.is_stack_search() {
             context.admit(evaluator, state, level)?;
         }
@@ -372,7 +373,8 @@ impl SpecificationWorker {
         if let Some(batch) = batch.as_mut().filter(|_| !evaluator.is_muted()) {
             batch.count_generated(evaluator.successors());
         }
-        let (count, mut followed) = (evaluator.successors().len(), 0);
+        let count = evaluator.successors().len();
+        let mut followed = 0;
         if context.program.is_stateful() && !evaluator.is_muted() {
             context
                 .program
@@ -388,10 +390,8 @@ impl SpecificationWorker {
         .any(|list| !list.is_empty())
             || !doubtful.is_empty();
         for at in 0..count {
-            let (label, weight) = (
-                evaluator.successors()[at].label,
-                evaluator.successors()[at].weight,
-            );
+            let label = evaluator.successors()[at].label;
+            let weight = evaluator.successors()[at].weight;
             let (admission, violated) = if has_step_checks {
                 evaluator.select(at);
                 context
@@ -581,7 +581,8 @@ impl Worker for SpecificationWorker {
         states: &[&StateVector],
         scratch: &'e mut Expansion,
     ) -> ExpansionView<'e> {
-        let (needs_digests, mut changes) = (self.context.program.needs_digests(), Vec::new());
+        let needs_digests = self.context.program.needs_digests();
+        let mut changes = Vec::new();
         let history = self.context.history.clone();
         self.batch.iter_mut().for_each(|batch| batch.steps.clear());
 

@@ -36,12 +36,14 @@ where
         else {
             return Ok(());
         };
-        let (is_initial, violations) = (queue.is_at_initial_states(), queue.take());
+        let is_initial = queue.is_at_initial_states();
+        let violations = queue.take();
         if violations.is_empty() {
             return Ok(());
         }
         // A worker of the search would count the steps of the traces as coverage.
-        let (mut worker, mut seen) = (self.system.worker()?, HashSet::new());
+        let mut worker = self.system.worker()?;
+        let mut seen = HashSet::new();
         for Violation {
             failure,
             state,

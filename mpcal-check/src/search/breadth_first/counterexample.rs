@@ -81,7 +81,8 @@ where
                     return Ok(None);
                 }
                 if let Err(failure) = checked {
-                    let (key, state) = (worker.key(state), state.to_vec());
+                    let key = worker.key(state);
+                    let state = state.to_vec();
                     return Ok(Some(FailedState {
                         position: 0,
                         key,
@@ -166,7 +167,8 @@ where
             ControlFlow::Break(())
         })?;
         let Some(first) = first else { return Ok(None) };
-        let (mut at, mut steps) = (first.clone(), Vec::new());
+        let mut at = first.clone();
+        let mut steps = Vec::new();
         for next in path.iter().skip(1) {
             let mut all = Vec::new();
             // A failure in a state does not invalidate the successors that were visited before it.

@@ -29,8 +29,10 @@ where
         worker: &mut S::Worker,
         next: &mut Frontier,
     ) -> io::Result<Result<(), EvalError>> {
-        let (system, mut rows, mut since, mut stored) =
-            (self.system, Vec::new(), Instant::now(), Ok(()));
+        let system = self.system;
+        let mut rows = Vec::new();
+        let mut since = Instant::now();
+        let mut stored = Ok(());
         let listed = system.each_initial(&mut |state| {
             rows.extend_from_slice(state);
             if rows.len() < BATCH * state.len() && since.elapsed() < BATCH_TIME {

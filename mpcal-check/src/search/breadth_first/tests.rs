@@ -52,7 +52,8 @@ fn the_first_failure_is_the_one_that_checking_on_discovery_finds() {
 
 #[test]
 fn an_invalid_initial_state_ends_a_long_enumeration() {
-    let (initial_count, invariant) = (u32::MAX, |state| state != 5000);
+    let initial_count = u32::MAX;
+    let invariant = |state| state != 5000;
     let system = TestSystem {
         initial_count,
         invariant,
@@ -203,7 +204,8 @@ fn a_watch_sees_only_the_violations_of_its_own_searches() {
         invariant: |state| state < 1,
         ..TestSystem::new(|_| vec![1])
     };
-    let (watch, other) = (ViolationWatch::default(), ViolationWatch::default());
+    let watch = ViolationWatch::default();
+    let other = ViolationWatch::default();
     for way in STRATEGIES {
         other.observe(|| {
             watch.observe(|| {
@@ -223,8 +225,10 @@ fn a_watch_sees_only_the_violations_of_its_own_searches() {
 
 #[test]
 fn a_limit_does_not_hide_a_liveness_violation_whose_trace_is_being_built() {
-    let (watch, is_stopped) = (ViolationWatch::default(), Arc::new(AtomicBool::new(false)));
-    let (seen, stop) = (watch.clone(), is_stopped.clone());
+    let watch = ViolationWatch::default();
+    let is_stopped = Arc::new(AtomicBool::new(false));
+    let seen = watch.clone();
+    let stop = is_stopped.clone();
     // Once the violation is known, the system abandons its evaluations and can repeat no step.
     let successors = move |state| {
         stop.store(seen.has_violation(), Ordering::Relaxed);

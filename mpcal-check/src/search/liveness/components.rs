@@ -40,10 +40,8 @@ struct Accepting {
 
 impl Accepting {
     fn new(state_count: u32, wanted: Option<u32>) -> Self {
-        let (stuttering, touring) = (
-            StateSetBuilder::new(state_count),
-            StateSetBuilder::new(state_count),
-        );
+        let stuttering = StateSetBuilder::new(state_count);
+        let touring = StateSetBuilder::new(state_count);
         Self {
             stuttering,
             touring,
@@ -128,7 +126,8 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             }
         }
         while let Some(states) = partition.next_cyclic()? {
-            let (mut accepting, mut todo) = (Accepting::new(graph.len(), None), Vec::new());
+            let mut accepting = Accepting::new(graph.len(), None);
+            let mut todo = Vec::new();
             let component = Subgraph {
                 states: states.clone(),
                 filters: Vec::new(),
@@ -136,7 +135,8 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             };
             own.test_component(component, &mut accepting, &mut todo)?;
             own.refine(todo, TRUE, &mut accepting)?;
-            let (region, still) = (accepting.touring.finish(), accepting.stuttering.finish());
+            let region = accepting.touring.finish();
+            let still = accepting.stuttering.finish();
             if lists_traps && region.is_empty() && still.is_empty() && own.is_closed(&states)? {
                 own.traps.add(&states);
             }
@@ -152,7 +152,8 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
 
     /// Returns `true` if no edge leads from `states` to another expanded state.
     fn is_closed(&mut self, states: &StateSet) -> Result<bool, Halt> {
-        let (graph, mut is_closed) = (self.evaluator.graph, true);
+        let graph = self.evaluator.graph;
+        let mut is_closed = true;
         self.mark(states, true);
         for state in states.iter().rev() {
             if graph
@@ -224,7 +225,8 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         if let Some(known) = self.has_cycle.get(&acceptance) {
             return Ok(*known);
         }
-        let (mut found, stuttering) = (false, std::mem::take(&mut self.stuttering));
+        let mut found = false;
+        let stuttering = std::mem::take(&mut self.stuttering);
         for state in stuttering.iter() {
             found = self.accepts_stuttering(acceptance, state)?;
             if found {
@@ -258,10 +260,8 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
     /// Records which states in the region of `member` lie on a fair cycle that meets `acceptance`. Returns `true` if any
     /// does.
     fn search_region(&mut self, acceptance: FormulaId, member: u32) -> Result<bool, Halt> {
-        let (region, table) = (
-            self.region(member),
-            self.on_cycle.entry(acceptance).or_default(),
-        );
+        let region = self.region(member);
+        let table = self.on_cycle.entry(acceptance).or_default();
         if table.get(member).is_some() {
             return Ok(region.iter().any(|state| table.get(state) == Some(true)));
         }
@@ -343,8 +343,9 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             clauses: all,
         }) = todo.pop()
         {
-            let (mut clauses, mut invariants, mut kept) =
-                (Vec::new(), Vec::new(), StateSet::default());
+            let mut clauses = Vec::new();
+            let mut invariants = Vec::new();
+            let mut kept = StateSet::default();
             for clause in all {
                 match self.formulas.node(clause) {
                     Node::Temporal(All, condition) if self.formulas.reads_step(*condition) => {
@@ -399,7 +400,9 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         {
             component.clauses.swap(0, at);
         }
-        let (mut met, mut open, mut is_possible) = (Vec::new(), Vec::new(), true);
+        let mut met = Vec::new();
+        let mut open = Vec::new();
+        let mut is_possible = true;
         self.mark(&component.states, true);
         for clause in &component.clauses {
             match self.test(*clause, &component)? {
@@ -494,7 +497,8 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
             }
             Node::Temporal(..) => Outcome::Met,
             Node::Junction(quantifier, parts) => {
-                let (mut rest, mut is_open) = (Vec::new(), false);
+                let mut rest = Vec::new();
+                let mut is_open = false;
                 for part in parts.iter() {
                     match (quantifier, self.test(*part, component)?) {
                         (All, decisive @ Outcome::Impossible) | (Any, decisive @ Outcome::Met) => {
@@ -527,7 +531,8 @@ impl<'a, W: Worker> CycleFinder<'a, W> {
         value: bool,
         component: &Subgraph,
     ) -> Result<bool, Halt> {
-        let (graph, reads_step) = (self.evaluator.graph, self.formulas.reads_step(condition));
+        let graph = self.evaluator.graph;
+        let reads_step = self.formulas.reads_step(condition);
         for state in component.states.iter() {
             if !reads_step {
                 if self

@@ -24,7 +24,8 @@ impl<W: Worker> CycleFinder<'_, W> {
         for clause in &component.clauses {
             self.require(*clause, &component, &mut missing)?;
         }
-        let (mut cycle, mut at) = (Vec::new(), start);
+        let mut cycle = Vec::new();
+        let mut at = start;
         while !missing.is_empty() {
             let wanted = self.formulas.junction(Any, &missing);
             let path = self.path(&component, at, |own, step| {

@@ -240,10 +240,8 @@ impl Formulas {
 
     /// Returns the acceptance condition for the fairness condition with index `n`.
     pub(super) fn fairness(&mut self, n: u16, is_strong: bool) -> FormulaId {
-        let (disabled, taken) = (
-            self.literal(Atom::Enabled(n), false),
-            self.literal(Atom::Taken(n), true),
-        );
+        let disabled = self.literal(Atom::Enabled(n), false);
+        let taken = self.literal(Atom::Taken(n), true);
         let parts = [
             self.temporal(if is_strong { All } else { Any }, disabled),
             self.temporal(Any, taken),
@@ -254,7 +252,9 @@ impl Formulas {
     /// Returns the conjunction or disjunction of `parts`. Conditions keep their order, because one may guard the next
     /// against an evaluation error.
     pub(super) fn junction(&mut self, quantifier: Quantifier, parts: &[FormulaId]) -> FormulaId {
-        let (mut conditions, mut temporal, mut seen) = (Vec::new(), Vec::new(), HashSet::default());
+        let mut conditions = Vec::new();
+        let mut temporal = Vec::new();
+        let mut seen = HashSet::default();
         let mut todo: Vec<_> = parts.iter().rev().copied().collect();
         while let Some(part) = todo.pop() {
             match self.node(part) {
@@ -343,7 +343,8 @@ impl Formulas {
             return (own, parts.to_vec());
         }
         // Only the first operand can be a condition, so this one is a junction with a temporal operand.
-        let (at, mut parts) = (anchored[1], parts.to_vec());
+        let at = anchored[1];
+        let mut parts = parts.to_vec();
         let (mut factors, constant): (Vec<_>, Vec<_>) = self
             .operands(outer, parts[at])
             .into_iter()
@@ -406,7 +407,8 @@ impl Formulas {
     /// Following the alternatives separately avoids a subset construction. A conjunction of several disjunctions is
     /// left whole, because multiplying it out would be exponential as well.
     pub(super) fn alternatives(&mut self, id: FormulaId) -> Vec<FormulaId> {
-        let (mut todo, mut all) = (self.operands(Any, id), Vec::new());
+        let mut todo = self.operands(Any, id);
+        let mut all = Vec::new();
         todo.reverse();
         while let Some(id) = todo.pop() {
             let mut parts = self.operands(All, id);

@@ -50,7 +50,8 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
         properties: &[Property],
         spill: Option<&Spill>,
     ) -> Result<Self, EvalError> {
-        let (worker, checker) = (system.worker()?, LivenessChecker::new(system, properties)?);
+        let worker = system.worker()?;
+        let checker = LivenessChecker::new(system, properties)?;
         let keeps_successors = checker.formulas.has_step_predicates() && !system.has_exact_keys();
         let graph = BehaviourGraph::new(system.width(), keeps_successors, spill);
         Ok(Self {
@@ -181,10 +182,8 @@ impl<'s, S: System> LivenessMonitor<'s, S> {
             self.outcome = Err((too_large(), None));
             return Ok(true);
         }
-        let (reporter, is_stopped) = (
-            ProgressReporter::new(on_progress, deadline),
-            Cell::new(false),
-        );
+        let reporter = ProgressReporter::new(on_progress, deadline);
+        let is_stopped = Cell::new(false);
         let violated = OnceCell::new();
         let should_stop = || {
             reporter.tick(|elapsed| Progress {

@@ -27,7 +27,8 @@ pub(super) fn shortest_path(
     sources: impl Iterator<Item = u32>,
     mut role: impl FnMut(Step) -> Result<Role, Halt>,
 ) -> Result<Vec<Step>, Halt> {
-    let (mut queue, mut visited) = (SpillVec::new(graph.scratch()), TruthTable::default());
+    let mut queue = SpillVec::new(graph.scratch());
+    let mut visited = TruthTable::default();
     for state in sources {
         visited.set(state, true);
         queue.push([state, NO_PARENT, 0])?;
@@ -58,10 +59,8 @@ pub(super) fn steps_to<const N: usize>(
     entries: &mut SpillVec<N>,
     last: u32,
 ) -> Result<Vec<Step>, Halt> {
-    let (mut entry, mut steps) = (
-        entries.get(last as usize)?.expect("the entry exists"),
-        Vec::new(),
-    );
+    let mut entry = entries.get(last as usize)?.expect("the entry exists");
+    let mut steps = Vec::new();
     while entry[1] != NO_PARENT {
         let parent = entries
             .get(entry[1] as usize)?
@@ -130,7 +129,8 @@ fn decode(
         let mut row = Vec::new();
         graph.row(state, &mut row).map(|()| row)
     };
-    let (mut decoded, mut successor) = (Vec::new(), Vec::new());
+    let mut decoded = Vec::new();
+    let mut successor = Vec::new();
     for step in steps {
         graph.successor(*step, &mut successor)?;
         let action = find_action(worker, &row(step.from)?, &successor, graph.fair(*step));

@@ -82,12 +82,11 @@ pub(super) fn satisfying<W: Worker>(
     formula: FormulaId,
     on_found: &dyn Fn(),
 ) -> Result<Option<Behaviour>, Halt> {
-    let (graph, max_size) = (cycles.evaluator.graph, cycles.formulas.size() + MAX_GROWTH);
+    let graph = cycles.evaluator.graph;
+    let max_size = cycles.formulas.size() + MAX_GROWTH;
     let (obligations, indices, decisions, passed) = Default::default();
-    let (entries, urgent) = (
-        SpillVec::new(graph.scratch()),
-        SpillVec::new(graph.scratch()),
-    );
+    let entries = SpillVec::new(graph.scratch());
+    let urgent = SpillVec::new(graph.scratch());
     let mut search = ProductSearch {
         cycles,
         obligations,
@@ -162,7 +161,8 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
         if self.indices.len() > MAX_OBLIGATIONS || self.cycles.formulas.size() > self.max_size {
             return Err(Halt::TooComplex);
         }
-        let (mut acceptance, mut is_possible) = (None, true);
+        let mut acceptance = None;
+        let mut is_possible = true;
         if !self.cycles.formulas.is_anchored(formula) {
             let necessary = self.cycles.formulas.necessary(formula)?;
             is_possible = self.cycles.has_cycle(necessary)?;
@@ -242,7 +242,8 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
             evaluator,
             ..
         } = &mut *self.cycles;
-        let (mut at, mut reads_step) = (self.obligations[obligation as usize].decision, false);
+        let mut at = self.obligations[obligation as usize].decision;
+        let mut reads_step = false;
         loop {
             match self.decisions.get(at as usize) {
                 Some(Decision::Leaf(targets)) => return Ok((targets.clone(), reads_step)),
@@ -265,14 +266,12 @@ impl<W: Worker> ProductSearch<'_, '_, W> {
                 .iter_mut()
                 .for_each(|obligation| obligation.decision = NONE);
         }
-        let (
-            CycleFinder {
-                formulas,
-                evaluator,
-                ..
-            },
-            mut tests,
-        ) = (&mut *self.cycles, Vec::new());
+        let CycleFinder {
+            formulas,
+            evaluator,
+            ..
+        } = &mut *self.cycles;
+        let mut tests = Vec::new();
         let rest = formulas.progress(
             self.obligations[obligation as usize].formula,
             &mut |formulas, condition| {

@@ -65,18 +65,14 @@ impl Recorder {
     /// successors.
     #[inline]
     pub(crate) fn push_edge(&mut self, target: Fingerprint, fair: &[u16], changes: &[[u32; 2]]) {
-        let (target, label) = (
-            key_of(target),
-            if fair.is_empty() { 0 } else { self.label(fair) },
-        );
-        let (open, changes) = (
-            &mut self.open,
-            if self.storage.keeps_successors {
-                changes
-            } else {
-                &[]
-            },
-        );
+        let target = key_of(target);
+        let label = if fair.is_empty() { 0 } else { self.label(fair) };
+        let open = &mut self.open;
+        let changes = if self.storage.keeps_successors {
+            changes
+        } else {
+            &[]
+        };
         let is_same = |edge: &OpenEdge| {
             edge.target[2] == target[2]
                 && (edge.target, edge.label) == (target, label)
@@ -126,7 +122,8 @@ impl Recorder {
         row: &StateVector,
         mut flags: u8,
     ) -> io::Result<()> {
-        let (key, open) = (key_of(key), &mut self.open);
+        let key = key_of(key);
+        let open = &mut self.open;
         let start = open.next_edge();
         let mut end = start;
         for at in start..open.edges.len() {
@@ -155,14 +152,12 @@ impl Recorder {
 
     /// Copies the transitions in `view` for [`commit`](Self::commit), which needs the worker that `view` borrows.
     pub(crate) fn stage(&mut self, ExpansionView { expansion, deltas }: ExpansionView<'_>) {
-        let (
-            StagedSteps {
-                targets,
-                changes,
-                ends,
-            },
-            steps,
-        ) = (&mut self.staged, expansion.steps.as_slice());
+        let StagedSteps {
+            targets,
+            changes,
+            ends,
+        } = &mut self.staged;
+        let steps = expansion.steps.as_slice();
         targets.clear();
         targets.extend(steps.iter().map(|step| {
             expansion.keys[step.from as usize].changed(deltas.fingerprint_delta(step.delta))
@@ -190,8 +185,10 @@ impl Recorder {
         expansion: &Expansion,
         worker: &mut impl Worker,
     ) -> io::Result<()> {
-        let (staged, mut fair, mut repeated, mut end) =
-            (std::mem::take(&mut self.staged), Vec::new(), Vec::new(), 0);
+        let staged = std::mem::take(&mut self.staged);
+        let mut fair = Vec::new();
+        let mut repeated = Vec::new();
+        let mut end = 0;
         for ((state, key), (status, count)) in
             states.iter().zip(&expansion.keys).zip(&expansion.statuses)
         {

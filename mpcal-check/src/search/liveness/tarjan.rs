@@ -69,19 +69,16 @@ impl Tarjan {
         states: &StateSet,
         filters: &[FormulaId],
     ) -> Result<Partition, Halt> {
-        let (graph, mut time) = (evaluator.graph, 0);
+        let graph = evaluator.graph;
+        let mut time = 0;
         states
             .iter()
             .for_each(|state| self.times[state as usize] = 0);
-        let (mut acyclic, mut cyclic) = (
-            StateSetBuilder::new(graph.len()),
-            SpillVec::new(graph.scratch()),
-        );
+        let mut acyclic = StateSetBuilder::new(graph.len());
+        let mut cyclic = SpillVec::new(graph.scratch());
         // `open` has the states that the search has left, and whose component is not complete.
-        let (mut open, mut path) = (
-            SpillVec::new(graph.scratch()),
-            SpillVec::new(graph.scratch()),
-        );
+        let mut open = SpillVec::new(graph.scratch());
+        let mut path = SpillVec::new(graph.scratch());
         let mut enter = |times: &mut [u32], state: u32| {
             time += 1;
             times[state as usize] = time;
@@ -169,8 +166,8 @@ impl Tarjan {
     /// Completes the component of `root`. Returns its states, or `None` if it has no cycle.
     #[inline]
     fn close(&mut self, root: &Frame, open: &mut SpillVec<1>) -> io::Result<Option<StateSet>> {
-        let (mut states, mut is_cyclic) =
-            (StateSetBuilder::new(self.times.len() as u32), root.has_loop);
+        let mut states = StateSetBuilder::new(self.times.len() as u32);
+        let mut is_cyclic = root.has_loop;
         while let Some([state]) = open.pop()? {
             if self.times[state as usize] < root.lowlink {
                 open.push([state])?;

@@ -146,7 +146,8 @@ fn verdicts_agree_with_an_enumeration_of_lassos() {
     let mut violations = 0;
     for seed in 0..CASES {
         let rng = &mut Rng::with_seed(seed);
-        let (system, formula) = (random_system(rng), random_formula(rng, 1 + seed as u32 % 4));
+        let system = random_system(rng);
+        let formula = random_formula(rng, 1 + seed as u32 % 4);
         let graph = Graph::of(&system).unwrap();
         let mut checker = LivenessChecker::new(&system, &[property(formula.clone())]).unwrap();
         let behaviours = behaviours_of(&system, &graph).unwrap();
@@ -163,7 +164,8 @@ fn verdicts_agree_with_an_enumeration_of_lassos() {
             );
             continue;
         };
-        let (start, number) = (found.prefix.len(), |state| graph.row(state)[0]);
+        let start = found.prefix.len();
+        let number = |state| graph.row(state)[0];
         let steps = found.prefix.iter().chain(&found.cycle);
         let steps: Vec<_> = steps
             .map(|step| (number(step.from), number(step.to)))
@@ -241,8 +243,11 @@ fn ring(count: u32) -> TestSystem {
 
 #[test]
 fn hundreds_of_conjuncts_evaluate_each_predicate_once() {
-    let (count, calls, mut system) = (200, Arc::new(AtomicUsize::new(0)), ring(200));
-    let (holds, counter) = (system.holds.clone(), calls.clone());
+    let count = 200;
+    let calls = Arc::new(AtomicUsize::new(0));
+    let mut system = ring(200);
+    let holds = system.holds.clone();
+    let counter = calls.clone();
     system.holds = Arc::new(move |p, from, to| {
         counter.fetch_add(1, Ordering::Relaxed);
         holds(p, from, to)

@@ -105,10 +105,10 @@ impl Cut {
 
     /// Returns the cut after the next `count` events of lane `n`. `count` must not be 0.
     pub(super) fn after(&self, logs: &Logs<'_>, ranking: &Ranking, n: usize, count: usize) -> Self {
-        let (mut next, from) = (self.clone(), self[n] as usize);
-        let (to, hash) = (from + count, |taken: usize| {
-            FixedState::default().hash_one((n, taken))
-        });
+        let mut next = self.clone();
+        let from = self[n] as usize;
+        let to = from + count;
+        let hash = |taken: usize| FixedState::default().hash_one((n, taken));
         next.taken.set(n, to as u32);
         next.hash ^= hash(from) ^ hash(to);
         next.active_count -= usize::from(to == ranking.ranks[n].len());

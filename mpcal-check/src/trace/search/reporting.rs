@@ -22,7 +22,8 @@ impl TraceSearch<'_> {
     /// Returns the behaviour from an initial state to the node `at`, and the recorded step that led to each state. Both
     /// are empty unless the search keeps all states.
     pub(super) fn behaviour(&self, at: usize) -> (Vec<report::State>, Vec<Option<StepId>>) {
-        let (mut states, mut next) = (Vec::new(), self.contents(at).filter(|_| self.keeps_all));
+        let mut states = Vec::new();
+        let mut next = self.contents(at).filter(|_| self.keeps_all);
         while let Some(NodeContents { state, parent, .. }) = next {
             next = parent.and_then(|(before, _)| self.contents(before));
             let (process, origin) = match parent {
@@ -50,7 +51,8 @@ impl TraceSearch<'_> {
     /// Builds the report for a search that could not match the whole recording. The report shows the state in which the
     /// most recorded steps had been matched, and explains why each process's next recorded step fails there.
     pub(super) fn divergence(&self) -> (Divergence, Vec<Option<StepId>>) {
-        let (mut next, mut components) = (Vec::<(Event, String)>::new(), Vec::new());
+        let mut next = Vec::<(Event, String)>::new();
+        let mut components = Vec::new();
         if let Some(NodeContents { state, cut, .. }) = self.contents(self.furthest) {
             let stuck = |n| {
                 self.explain(n, state, cut)
@@ -89,10 +91,8 @@ impl TraceSearch<'_> {
             why,
         };
         let (behaviour, origins) = self.behaviour(self.furthest);
-        let (explained, next) = (
-            self.nodes.get(self.furthest).map_or(0, |node| node.taken),
-            next.into_iter().map(unmatched),
-        );
+        let explained = self.nodes.get(self.furthest).map_or(0, |node| node.taken);
+        let next = next.into_iter().map(unmatched);
         (
             Divergence {
                 explained,
@@ -118,7 +118,8 @@ impl TraceSearch<'_> {
                 ),
             ));
         }
-        let (accesses, open) = (step.accesses(), &self.problem.open);
+        let accesses = step.accesses();
+        let open = &self.problem.open;
         let TraceState { globals, processes } = &*self.with_open_reads(n, state, &accesses);
         let why = self.model.program().explain_mismatch(
             self.model.sources(),
@@ -127,10 +128,8 @@ impl TraceSearch<'_> {
             &accesses,
             open,
         );
-        let (messages, event) = (
-            &self.problem.causality.messages,
-            Event::new(n, cut[n] as usize),
-        );
+        let messages = &self.problem.causality.messages;
+        let event = Event::new(n, cut[n] as usize);
         let mut senders = messages.sources(event).map(|(_, step)| step);
         Some(
             match (
@@ -148,7 +147,8 @@ impl TraceSearch<'_> {
                 ),
                 (Some(why), None) => (Role::Mismatched, why),
                 (Some(_), Some(send)) => {
-                    let (number, sender) = (send.index() + 1, self.model.process_name(send.lane()));
+                    let number = send.index() + 1;
+                    let sender = self.model.process_name(send.lane());
                     (
                         Role::Waiting,
                         format!("the step waits for a message from step {number} of {sender}"),

@@ -30,7 +30,8 @@ impl<'m> TraceSearch<'m> {
     ///
     /// Of the processes that may take an unrecorded step, only the first is listed. Trying one adds the next.
     pub(super) fn candidates(&self, state: &TraceState, cut: &Cut) -> Vec<Candidate> {
-        let (process_count, mut crashed) = (self.logs.steps.len(), None);
+        let process_count = self.logs.steps.len();
+        let mut crashed = None;
         // A restarting process was down in the meantime, so it must reach its restart label before any other process
         // continues.
         for n in cut.marked(Mark::Restarting, 0) {
@@ -50,7 +51,8 @@ impl<'m> TraceSearch<'m> {
                 _ => {}
             }
         }
-        let (window, has_calls) = (self.heuristics.window, self.logs.has_calls);
+        let window = self.heuristics.window;
+        let has_calls = self.logs.has_calls;
         let mut recorded =
             cut.lanes_within(&self.ranking, if has_calls { usize::MAX } else { window });
         if self.heuristics.sends_late {
@@ -83,10 +85,8 @@ impl<'m> TraceSearch<'m> {
         let free = self.free_process(cut, 0).map(Candidate::Unrecorded);
         let is_undone = |n: &usize| {
             let at = cut[*n] as usize;
-            let (left, replicas) = (
-                self.logs.in_doubt_count(*n, at),
-                &self.problem.causality.replicas,
-            );
+            let left = self.logs.in_doubt_count(*n, at);
+            let replicas = &self.problem.causality.replicas;
             (self.heuristics.order == Order::Time
                 || !replicas.has_survivor(Event::new(*n, at), left))
                 && self.crashes.can_restart(*n, state, at + left)
@@ -94,10 +94,8 @@ impl<'m> TraceSearch<'m> {
         let undone = cut.marked(Mark::InDoubt, 0).filter(is_undone);
         let (lost, undone): (Vec<_>, Vec<_>) =
             undone.partition(|n| self.is_next_step_undone(*n, cut));
-        let (lost, undone) = (
-            lost.into_iter().map(Candidate::Undone),
-            undone.into_iter().map(Candidate::Undone),
-        );
+        let lost = lost.into_iter().map(Candidate::Undone);
+        let undone = undone.into_iter().map(Candidate::Undone);
         crashed
             .into_iter()
             .chain(lost)
@@ -149,7 +147,8 @@ impl<'m> TraceSearch<'m> {
         candidate: Candidate,
         NodeContents { state, cut, .. }: &NodeContents,
     ) -> Successors {
-        let (replicas, mut has_other_effects) = (&self.problem.causality.replicas, false);
+        let replicas = &self.problem.causality.replicas;
+        let mut has_other_effects = false;
         let after = match candidate {
             Candidate::Unrecorded(_) | Candidate::Restart(_) => cut.clone(),
             Candidate::Undone(n) => cut.after(
@@ -184,10 +183,8 @@ impl<'m> TraceSearch<'m> {
             }
             Candidate::Recorded(n) | Candidate::Alternatives(n) => {
                 let is_greedy = matches!(candidate, Candidate::Recorded(_));
-                let (step, states) = (
-                    Event::new(n, cut[n] as usize),
-                    self.recorded_states(n, state, cut, is_greedy),
-                );
+                let step = Event::new(n, cut[n] as usize);
+                let states = self.recorded_states(n, state, cut, is_greedy);
                 has_other_effects = states.1;
                 if let Some(next) = states.0.last() {
                     self.merges.on_step(replicas, step, [state, next]);
@@ -238,7 +235,8 @@ impl<'m> TraceSearch<'m> {
         else {
             return (Vec::new(), false);
         };
-        let (accesses, event) = (step.accesses(), Event::new(n, cut[n] as usize));
+        let accesses = step.accesses();
+        let event = Event::new(n, cut[n] as usize);
         if self
             .problem
             .repeated_id

@@ -130,7 +130,8 @@ impl ExprPrinter<'_> {
     }
 
     fn junction(&self, symbol: &str, items: &[Expr]) -> ExprText {
-        let (mut operands, mut todo) = (Vec::new(), items.iter().rev().collect::<Vec<_>>());
+        let mut operands = Vec::new();
+        let mut todo = items.iter().rev().collect::<Vec<_>>();
         while let Some(e) = todo.pop() {
             match (&e.kind, symbol) {
                 (ExprKind::And(inner), "/\\") | (ExprKind::Or(inner), "\\/") => {
@@ -289,7 +290,8 @@ impl ExprPrinter<'_> {
                 p,
             ),
             ExprKind::If(..) => {
-                let (mut arms, mut otherwise) = (Vec::new(), e);
+                let mut arms = Vec::new();
+                let mut otherwise = e;
                 while let ExprKind::If(c, a, b) = &otherwise.kind {
                     arms.push((self.print(c), self.print(a)));
                     otherwise = b;

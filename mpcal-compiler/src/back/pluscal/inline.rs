@@ -91,7 +91,8 @@ impl Stager<'_> {
             changed |= changes;
         }
         if let Some(end) = rest.end.filter(|_| total < all_uses) {
-            let (mut own, mut all) = (0, 0);
+            let mut own = 0;
+            let mut all = 0;
             let block = Block {
                 steps: Vec::new(),
                 end: end.clone(),

@@ -209,7 +209,8 @@ impl Instantiation<'_, '_, '_> {
                 span,
                 ..
             } => {
-                let (value, path) = (self.expr(value), self.path_after(Vec::new(), path));
+                let value = self.expr(value);
+                let path = self.path_after(Vec::new(), path);
                 Step::Assign {
                     variable: *variable,
                     path,

@@ -325,7 +325,8 @@ pub(crate) fn write(list: &[PlusCalStatement], depth: usize, out: &mut String) {
             PlusCalStatement::Exit(exit) => line(&exit_text(exit), out),
             PlusCalStatement::With(first, inside) => {
                 // Directly nested `with` statements are printed as one statement with several bindings.
-                let (mut bindings, mut inside) = (vec![first], inside);
+                let mut bindings = vec![first];
+                let mut inside = inside;
                 while let [PlusCalStatement::With(next, deeper)] = &inside[..] {
                     bindings.push(next);
                     inside = deeper;

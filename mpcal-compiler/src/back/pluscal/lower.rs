@@ -328,10 +328,8 @@ impl Lowerer<'_, '_> {
                 self.call(frame, *procedure, arguments, to.as_ref())
             }
             End::If(c, a, b) => {
-                let (mut c, marks) = (
-                    self.expr(frame, c),
-                    self.marks(entered.into_iter().map(|id| (id, 0))),
-                );
+                let mut c = self.expr(frame, c);
+                let marks = self.marks(entered.into_iter().map(|id| (id, 0)));
                 self.lowered
                     .marks
                     .add_to_condition(&mut self.lowered.model, &mut c, marks);
@@ -356,7 +354,9 @@ impl Lowerer<'_, '_> {
         arguments: &[Argument],
         to: Option<&Jump>,
     ) -> End {
-        let (mut refs, mut values, mut is_possible) = (Vec::new(), Vec::new(), true);
+        let mut refs = Vec::new();
+        let mut values = Vec::new();
+        let mut is_possible = true;
         for argument in arguments {
             match argument {
                 Argument::Ref(passed, _, span) => {
@@ -549,11 +549,13 @@ impl Lowerer<'_, '_> {
     }
 
     fn steps(&mut self, frame: &VariableMap, list: &[Step]) -> Vec<Step> {
-        let (mut out, mut started) = (Vec::new(), StartedRegions::default());
+        let mut out = Vec::new();
+        let mut started = StartedRegions::default();
         let mut list = list.iter().peekable();
         while let Some(step) = list.next() {
             let statement = self.lowered.model.regions.of_step(step);
-            let (entered, start) = (self.enter(statement), out.len());
+            let entered = self.enter(statement);
+            let start = out.len();
             match step {
                 Step::Let {
                     bound,

@@ -248,7 +248,8 @@ impl Stager<'_> {
         env: &mut StagingEnv,
         line: &mut Vec<FlatItem>,
     ) {
-        let (mut ends, start) = (Vec::new(), line.len());
+        let mut ends = Vec::new();
+        let start = line.len();
         for (test, steps) in arms {
             let mut inside = env.clone();
             for step in *steps {
@@ -349,7 +350,8 @@ fn split_assignments(step: &Step, is_needed: &dyn Fn(VariableId) -> bool) -> Opt
         let pick = |list: &[Step]| list.iter().filter(own).cloned().collect();
         Step::If(condition.clone(), pick(a), pick(b))
     };
-    let (needed, residual) = (part(true), part(false));
+    let needed = part(true);
+    let residual = part(false);
     (is_plain(a)
         && is_plain(b)
         && !assigned_variables(&[std::slice::from_ref(&residual)]).is_empty())

@@ -205,8 +205,10 @@ fn parse(text: &str) -> Group<'_> {
         nodes: Vec::new(),
         width: 0,
     };
-    let (mut current, mut open) = (empty(GROUP, 0), Vec::new());
-    let (mut start, mut string) = (0, StringScanner::default());
+    let mut current = empty(GROUP, 0);
+    let mut open = Vec::new();
+    let mut start = 0;
+    let mut string = StringScanner::default();
     for (at, c) in text.char_indices() {
         let is_text = if matches!(current.kind, VERBATIM | COMMENT) {
             c != CLOSE
@@ -398,7 +400,8 @@ impl Printer<'_> {
     /// Prints the contents of a group that does not fit on one line. Its lines start at the column `base`.
     fn broken(&mut self, nodes: &[Node<'_>], base: usize, follower: Follower) {
         let limit = WIDTH.max(base + MIN_ROOM);
-        let (mut margin, mut piece_start) = (base, self.line_count);
+        let mut margin = base;
+        let mut piece_start = self.line_count;
         let followers = followers(nodes, follower);
         for (node, follower) in nodes.iter().zip(followers) {
             let fits = self.column + 1 + follower.width <= limit;

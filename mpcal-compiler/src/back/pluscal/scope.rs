@@ -167,7 +167,8 @@ impl FileScope {
     fn read_words(&mut self, source: &Source) {
         let unwrapped = crate::syntax::region::without_wrapper(source.text.clone());
         let ends = markers(&unwrapped, END_TRANSLATION).next().is_some();
-        let (mut in_tla, mut in_pluscal) = (false, false);
+        let mut in_tla = false;
+        let mut in_pluscal = false;
         for line in unwrapped.lines() {
             let text = line.trim_start();
             in_tla |= ends && is_marker(text, BEGIN_TRANSLATION);

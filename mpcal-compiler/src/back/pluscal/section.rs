@@ -126,7 +126,8 @@ fn stager<'l>(
     owner: SectionContext<'l>,
     section: &Section,
 ) -> Stager<'l> {
-    let (position, block) = (lowered.position(&section.label), &section.block);
+    let position = lowered.position(&section.label);
+    let block = &section.block;
     let (own, procedure) = owner
         .procedure
         .map_or((Vec::new(), None), |(n, own)| (own.to_vec(), Some(n)));

@@ -448,8 +448,9 @@ impl Stager<'_> {
                     let value = self.print(&env, set);
                     let name = self.bind(&mut env, *bound);
                     let inside = self.list(&steps[n + 1..], rest, env, after);
-                    let (name, kind, origin) =
-                        (name.text.to_string(), BindingKind::Choice, Some(set.span));
+                    let name = name.text.to_string();
+                    let kind = BindingKind::Choice;
+                    let origin = Some(set.span);
                     out.extend(with(
                         PrintedBinding {
                             name,

@@ -64,7 +64,8 @@ impl Temporaries {
 impl Stager<'_> {
     /// Returns a name based on `stem` that is not in scope, and reserves it until the end of the current scope.
     pub(super) fn fresh(&mut self, stem: &str) -> ExprText {
-        let (names, stem) = (&mut self.temporaries, Symbol::from(stem));
+        let names = &mut self.temporaries;
+        let stem = Symbol::from(stem);
         let count = names.suffix_counts.entry(stem).or_default();
         let before = *count;
         let name = self

@@ -32,8 +32,8 @@ impl Stager<'_> {
                 Some((*variable, YieldExpr::Value(self.print(env, value))))
             }
             Step::If(c, a, b) => {
-                let ((variable, a), (_, b)) =
-                    (self.as_yield_expr(env, a)?, self.as_yield_expr(env, b)?);
+                let (variable, a) = self.as_yield_expr(env, a)?;
+                let (_, b) = self.as_yield_expr(env, b)?;
                 let c = self.print(env, c);
                 Some((
                     variable,

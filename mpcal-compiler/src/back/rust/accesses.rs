@@ -34,10 +34,8 @@ impl Emitter<'_> {
         let target = Self::target(parameter, scope);
         let code = match target {
             RefTarget::Resource(target) => {
-                let (index, resource) = (
-                    self.resource_index(target, indices, scope),
-                    self.resource_name(target),
-                );
+                let index = self.resource_index(target, indices, scope);
+                let resource = self.resource_name(target);
                 let read = rust!(self.#resource.read(section, #index)).tried();
                 Code::owned(read, self.types.refs[&target].read.clone())
             }
@@ -129,10 +127,8 @@ impl Emitter<'_> {
             }
         };
         let value = self.owned(written, &self.types.refs[&parameter].write, scope);
-        let (index, resource) = (
-            self.resource_index(parameter, indices, scope),
-            self.resource_name(parameter),
-        );
+        let index = self.resource_index(parameter, indices, scope);
+        let resource = self.resource_name(parameter);
         // Evaluate a fallible value before the resource is borrowed, and give a long value its own line.
         let is_long = matches!(
             written.kind,
@@ -158,7 +154,8 @@ impl Emitter<'_> {
         let slot = match Self::target(parameter, scope) {
             RefTarget::Resource(target) => {
                 let resource = self.resource_name(target);
-                let (is_same, t) = (self.types.refs[&target].read == t, self.rust_type(&t));
+                let is_same = self.types.refs[&target].read == t;
+                let t = self.rust_type(&t);
                 let slot = rust!(rt::read_slot(|| self.#resource.read(section, &()))).tried();
                 if is_same {
                     slot

@@ -64,7 +64,8 @@ impl<'m> Emitter<'m> {
     /// interface between two models. The trait is implemented for the runtime's sending or receiving end of that seam,
     /// whichever the macro describes.
     fn seam_marker(&self, name: &Ident, m: &MappingMacro, seam: &SeamEnd) -> TokenStream {
-        let (direction, id) = (if seam.speaks { "sending" } else { "receiving" }, seam.id);
+        let direction = if seam.speaks { "sending" } else { "receiving" };
+        let id = seam.id;
         let doc = self.origin(
             &format!(
                 "Marker trait for the {direction} end of the seam `{}`",
@@ -160,7 +161,8 @@ impl<'m> Emitter<'m> {
     pub(super) fn archetype(&self, n: usize) -> TokenStream {
         let archetype = &self.model.archetypes[n];
         let names = &self.names.archetypes[n];
-        let (name, module) = (ident(&names.name), ident(&names.module));
+        let name = ident(&names.name);
+        let module = ident(&names.module);
         let doc = self.documented(
             self.origin(&format!("Archetype `{}`", archetype.name), archetype.span),
             archetype.span,
@@ -172,8 +174,10 @@ impl<'m> Emitter<'m> {
             ..self.scope_of_sections(n, &mut label_names)
         };
         let sections = self.sections(n, &scope, label_names);
-        let (methods, (sets, set_values)) = (members.definitions(), self.set_fields(&members));
-        let (labels, bodies) = (label_enum(&sections), sections.iter().map(|s| &s.body));
+        let methods = members.definitions();
+        let (sets, set_values) = self.set_fields(&members);
+        let labels = label_enum(&sections);
+        let bodies = sections.iter().map(|s| &s.body);
         let macro_call = self.archetype_macro_call(n, &scope, &sections);
         let constants = (bodies
             .clone()
@@ -250,10 +254,8 @@ impl<'m> Emitter<'m> {
             scope.clone(),
         )];
         for instance in scope.instances.iter() {
-            let (id, scope) = (
-                instance.procedure.index(),
-                self.instance_scope(instance, scope),
-            );
+            let id = instance.procedure.index();
+            let scope = self.instance_scope(instance, scope);
             bodies.push((
                 &self.normal.procedures[id],
                 quoted(&self.model.procedures[id].body),
@@ -312,7 +314,8 @@ impl<'m> Emitter<'m> {
             .flatten()
             .map(|line| format!("{QUOTED}{line}").trim_end().to_owned());
         let bindings = self.bind_assigned(section, &mut scope);
-        let (prologue, body) = (&scope.open_frame, self.block(&section.block, &scope));
+        let prologue = &scope.open_frame;
+        let body = self.block(&section.block, &scope);
         EmittedSection {
             doc: origin,
             text: section.label.to_string(),
@@ -375,10 +378,8 @@ impl<'m> Emitter<'m> {
             return quote!();
         }
         let frames = instances.iter().map(|c| self.frame(c));
-        let (names, structs) = (
-            instances.iter().map(|c| &c.name),
-            instances.iter().map(|c| &c.frame),
-        );
+        let names = instances.iter().map(|c| &c.name);
+        let structs = instances.iter().map(|c| &c.frame);
         quote! {
             #(#frames)*
 
@@ -399,10 +400,8 @@ impl<'m> Emitter<'m> {
         scope: &Scope,
         sections: &[EmittedSection],
     ) -> TokenStream {
-        let (name, text) = (
-            ident(&self.names.archetypes[n].name),
-            &self.model.archetypes[n].name,
-        );
+        let name = ident(&self.names.archetypes[n].name);
+        let text = &self.model.archetypes[n].name;
         let spelling = spelling(&name, text);
         let labels = sections.iter().map(
             |EmittedSection {
@@ -425,14 +424,13 @@ impl<'m> Emitter<'m> {
             let word = ident(word);
             (!labels.is_empty()).then(|| quote!(; #word #(#labels),*))
         };
-        let (strong, unfair) = (marked('+', "strong"), marked('-', "unfair"));
+        let strong = marked('+', "strong");
+        let unfair = marked('-', "unfair");
         let variables = self.with_spellings(&self.state_variables(n));
         let variables = (!variables.is_empty()).then(|| quote!((#(#variables),*)));
         let frames = scope.instances.iter().map(|instance| {
-            let (variant, own) = (
-                &instance.name,
-                self.with_spellings(&self.frame_variables(instance)),
-            );
+            let variant = &instance.name;
+            let own = self.with_spellings(&self.frame_variables(instance));
             let spelling = self::spelling(
                 variant,
                 &self.model.procedures[instance.procedure.index()].name,
@@ -474,7 +472,8 @@ impl<'m> Emitter<'m> {
         keeps_constants: bool,
         sets: &[TokenStream],
     ) -> TokenStream {
-        let (id, self_type) = (&self.temporaries.id, &self.types.selves[n]);
+        let id = &self.temporaries.id;
+        let self_type = &self.types.selves[n];
         let self_rust = self.rust_type(self_type);
         let (id_type, into) = self.id_parameter(self_type);
         let take_id = (!into.is_empty()).then(|| quote!(let #id: #self_rust = #id #into;));
@@ -532,7 +531,8 @@ impl<'m> Emitter<'m> {
         locals: &[VariableId],
         self_type: &Type,
     ) -> (TokenStream, Vec<TokenStream>) {
-        let (mut lets, mut fields) = (TokenStream::new(), Vec::new());
+        let mut lets = TokenStream::new();
+        let mut fields = Vec::new();
         let mut scope = Scope {
             self_id: Some((rust!(#id_name), self_type.clone())),
             ..Scope::of_constants(rust!(constants))
@@ -602,10 +602,8 @@ struct EmittedSection {
 
 /// Generates the `Label` enum, with a variant for each critical section and `Done`.
 fn label_enum(sections: &[EmittedSection]) -> TokenStream {
-    let (docs, labels) = (
-        sections.iter().map(|s| &s.doc),
-        sections.iter().map(|s| &s.label),
-    );
+    let docs = sections.iter().map(|s| &s.doc);
+    let labels = sections.iter().map(|s| &s.label);
     quote! {
         /// The program counter: the label of the next critical section to run.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

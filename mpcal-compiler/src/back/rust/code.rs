@@ -231,7 +231,8 @@ impl Code {
     /// Rewrites the generated expression to yield an owned value, cloning if necessary. The result can then outlive any
     /// temporary that the original expression borrowed from.
     pub(super) fn detach(self) -> Self {
-        let (slot, ty) = (self.slot.clone(), self.ty.clone());
+        let slot = self.slot.clone();
+        let ty = self.ty.clone();
         Self {
             slot,
             ..Self::owned(self.into_owned(), ty)

@@ -30,7 +30,8 @@ impl Emitter<'_> {
                 return rust!(#x.is_empty()).negated_if(negated);
             }
         }
-        let (ca, cb) = (self.code(a, None, s), self.code(b, None, s));
+        let ca = self.code(a, None, s);
+        let cb = self.code(b, None, s);
         let (ca, cb) = (self.code(a, Some(&cb.ty), s), self.code(b, Some(&ca.ty), s));
         let operator = if negated { "!=" } else { "==" };
         if ca.slot.is_some() || cb.slot.is_some() {
@@ -54,10 +55,8 @@ impl Emitter<'_> {
                 .into_operand()
                 .compared(operator, self.coerce(cb, &t).into_operand());
         }
-        let (a, b) = (
-            self.coerce(ca, &Type::Value).into_ref(),
-            self.coerce(cb, &Type::Value).into_ref(),
-        );
+        let a = self.coerce(ca, &Type::Value).into_ref();
+        let b = self.coerce(cb, &Type::Value).into_ref();
         rust!(rt::equal(#a, #b)).tried().negated_if(negated)
     }
 
@@ -76,10 +75,8 @@ impl Emitter<'_> {
                 rust!(#y.holds(#a))
             }
             _ => {
-                let (a, b) = (
-                    self.coerce(a, &Type::Value).into_ref(),
-                    self.coerce(b, &Type::Value).into_ref(),
-                );
+                let a = self.coerce(a, &Type::Value).into_ref();
+                let b = self.coerce(b, &Type::Value).into_ref();
                 rust!(rt::equal(#a, #b)).tried()
             }
         };
@@ -92,7 +89,8 @@ impl Emitter<'_> {
         let Some(slot) = code.slot.filter(|_| !self.may_contain_unassigned(set, s)) else {
             return self.value_membership(x, set, s);
         };
-        let (mut inner, tested) = (s.clone(), &self.temporaries.tested);
+        let mut inner = s.clone();
+        let tested = &self.temporaries.tested;
         let present = Code::new(rust!(#tested), ValueCategory::Ref, code.ty);
         // A membership test inside `set` may shadow `tested`, so `x` is read from its slot if `set` mentions it.
         let is_mentioned = set.any(&mut |e| FreeName::of(e) == FreeName::of(x));
@@ -139,10 +137,8 @@ impl Emitter<'_> {
         match &set.kind {
             ExprKind::Builtin(op, args) => match (op.id, &ty) {
                 (Op::Range, Type::Int) => {
-                    let (low, high) = (
-                        self.owned(&args[0], &Type::Int, s),
-                        self.owned(&args[1], &Type::Int, s),
-                    );
+                    let low = self.owned(&args[0], &Type::Int, s);
+                    let high = self.owned(&args[1], &Type::Int, s);
                     let x = self.by_ref(x, &Type::Int, s);
                     return rust!((#low..=#high).contains(#x));
                 }
@@ -157,7 +153,8 @@ impl Emitter<'_> {
                     let f = self.code(&args[0], None, s);
                     if matches!(&f.ty, Type::Function(k, _) if **k == ty && !matches!(ty, Type::Value | Type::Kinds(..)))
                     {
-                        let (f, x) = (f.into_receiver(), self.by_ref(x, &ty, s));
+                        let f = f.into_receiver();
+                        let x = self.by_ref(x, &ty, s);
                         return rust!(#f.get(#x).is_some());
                     }
                 }
@@ -196,7 +193,8 @@ impl Emitter<'_> {
             _ => {}
         }
         if is_lazy(set) {
-            let (x, tested) = (self.by_ref(x, &Type::Value, s), &self.temporaries.tested);
+            let x = self.by_ref(x, &Type::Value, s);
+            let tested = &self.temporaries.tested;
             let test = self.value_in(rust!(#tested), set, s);
             return rust!({ let #tested = #x; #test }).at(Precedence::Block);
         }
@@ -280,7 +278,8 @@ impl Emitter<'_> {
         match &set.kind {
             ExprKind::RecordSet(fields) => {
                 let field = |(name, set): &(Symbol, Expr)| {
-                    let (name, test) = (&**name, test(set));
+                    let name = &**name;
+                    let test = test(set);
                     rust!((#name, #test))
                 };
                 let fields: Vec<_> = fields.iter().map(field).collect();
@@ -328,7 +327,8 @@ impl Emitter<'_> {
 /// fails to evaluate.
 fn membership_in_either(a: Rust, b: Rust) -> Rust {
     if a.fails() || b.fails() {
-        let (a, b) = (a.into_result(), b.into_result());
+        let a = a.into_result();
+        let b = b.into_result();
         rust!(rt::in_either(|| -> rt::Eval<bool> { #a }, || -> rt::Eval<bool> { #b })).tried()
     } else {
         Rust::joined(vec![a, b], Precedence::Or)

@@ -17,7 +17,8 @@ impl Emitter<'_> {
             return quote!();
         }
         let names = &self.names.archetypes[archetype.index()];
-        let (name, parameters) = (ident(&names.name), ident(&names.parameters));
+        let name = ident(&names.name);
+        let parameters = ident(&names.parameters);
         let self_type = &self.types.selves[archetype.index()];
         let (id_type, into) = self.id_parameter(self_type);
         let stored = (!into.is_empty())

@@ -164,7 +164,8 @@ impl<'m> Emitter<'m> {
     /// are operators become arguments of the constructor. Generates nothing if a constant that is not an operator has
     /// no value in the configuration.
     fn checked_constructor(&self, constants: &[ConstantField<'_>]) -> TokenStream {
-        let (mut operators, mut fields) = (Vec::new(), Vec::new());
+        let mut operators = Vec::new();
+        let mut fields = Vec::new();
         for ConstantField {
             id,
             constant,
@@ -204,7 +205,8 @@ impl<'m> Emitter<'m> {
         let (names, types): (Vec<_>, Vec<_>) =
             used_fields.iter().map(|f| (&f.name, &f.rust_type)).unzip();
         let defaults = checker_only.iter().map(|field| {
-            let (name, value) = (&field.name, self.checker_only_value(field));
+            let name = &field.name;
+            let value = self.checker_only_value(field);
             quote!(#name: #value)
         });
         let is_production = |e: &&Expr| {
@@ -297,7 +299,8 @@ impl<'m> Emitter<'m> {
                     && *ty != Type::Atom
                     && self.model.opaque_type_of_sample(*name).is_some() =>
             {
-                let (name, rust) = (&**name, self.rust_type(ty));
+                let name = &**name;
+                let rust = self.rust_type(ty);
                 return match ty {
                     Type::Opaque(_) => quote!(#rust::sample(#name)),
                     _ => quote!(#rust::from(rt::Opaque::sample(#name))),

@@ -111,7 +111,8 @@ impl Defaults {
     /// or `rt::shapes!` call for the record. Generates nothing if no field has a default.
     pub(super) fn clause(&self, record: &Record, types: &Types) -> TokenStream {
         let default = |(field, ty): (&Symbol, &Type)| {
-            let (name, value) = (&**field, self.get(field, ty, types)?.tokens());
+            let name = &**field;
+            let value = self.get(field, ty, types)?.tokens();
             Some(quote!(#name = #value))
         };
         let defaults: Vec<_> = record.fields.iter().filter_map(default).collect();
@@ -273,10 +274,8 @@ impl DefaultLiteral {
                 quote!(rt::Value::Seq(#items))
             }
             Self::Record(fields) => {
-                let (names, values) = (
-                    fields.iter().map(|(name, _)| &**name),
-                    fields.iter().map(|(_, v)| v.tokens()),
-                );
+                let names = fields.iter().map(|(name, _)| &**name);
+                let values = fields.iter().map(|(_, v)| v.tokens());
                 quote!(rt::Value::record([#((#names, #values)),*]))
             }
         }

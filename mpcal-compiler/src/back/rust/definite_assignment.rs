@@ -131,7 +131,8 @@ impl Emitter<'_> {
     /// A variable gets a binding if it is stored in an `rt::Slot`, is definitely assigned on entry to `section`, and is
     /// read but not changed there.
     pub(super) fn bind_assigned(&self, section: &Section, scope: &mut Scope) -> TokenStream {
-        let (block, all) = (&section.block, scope.assigned.clone());
+        let block = &section.block;
+        let all = scope.assigned.clone();
         let Some(assigned) = all.get(&section.label) else {
             return TokenStream::new();
         };

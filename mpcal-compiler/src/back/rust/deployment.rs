@@ -158,7 +158,8 @@ impl Emitter<'_> {
         else {
             return quote!();
         };
-        let (mut types, mut methods) = (last.taken.clone(), NameSet::of(&[&["serve_process"]]));
+        let mut types = last.taken.clone();
+        let mut methods = NameSet::of(&[&["serve_process"]]);
         let name = ident(&types.take("Deployment", "Builder"));
         let processes = self
             .model
@@ -183,7 +184,8 @@ impl Emitter<'_> {
             .map(|instance| self.wire(instance, &instances))
             .collect();
         let (initial, wire) = self.with_initial_values(&mut types, &instances, &wires);
-        let (model, constants) = (&*self.model.name, self.constant_sources());
+        let model = &*self.model.name;
+        let constants = self.constant_sources();
         let ProductionMethods {
             check, identity, ..
         } = self.production_methods();
@@ -220,10 +222,8 @@ impl Emitter<'_> {
         types: &mut NameSet,
         methods: &mut NameSet,
     ) -> Instance<'m> {
-        let (id, id_type) = (
-            &self.temporaries.id,
-            &self.types.selves[process.archetype.index()],
-        );
+        let id = &self.temporaries.id;
+        let id_type = &self.types.selves[process.archetype.index()];
         let mut scope = Scope {
             self_id: Some((rust!(#id), id_type.clone())),
             globals: GlobalAccess::Fields,
@@ -242,10 +242,8 @@ impl Emitter<'_> {
                     snake(&self.model.variable(parameter).name)
                 );
                 let method = methods.take(&format!("set_{name}"), "_argument");
-                let (local, t) = (
-                    ident(&format!("{name}_{}", values.len())),
-                    &self.types.variables[parameter.index()],
-                );
+                let local = ident(&format!("{name}_{}", values.len()));
+                let t = &self.types.variables[parameter.index()];
                 let default = self.owned(e, t, &scope);
                 scope.names.insert(
                     parameter,
@@ -334,7 +332,8 @@ impl Emitter<'_> {
         fixed: &[VariableId],
         scope: &Scope,
     ) -> Option<Vec<TokenStream>> {
-        let (mut keys, mut seen) = (Vec::new(), HashSet::new());
+        let mut keys = Vec::new();
+        let mut seen = HashSet::new();
         for key in stored.keys(fixed)? {
             let indices: Vec<_> = key.iter().zip(&slot.types.indices).collect();
             let parts: Vec<_> = indices
@@ -364,10 +363,8 @@ impl Emitter<'_> {
         let mut signatures: HashMap<String, HashSet<_>> = HashMap::new();
         for instance in instances.iter() {
             for slot in &instance.slots {
-                let (spelling, id) = (
-                    self.model.variable(slot.parameter).name,
-                    self.rust_type(instance.id_type),
-                );
+                let spelling = self.model.variable(slot.parameter).name;
+                let id = self.rust_type(instance.id_type);
                 let signature = (
                     spelling,
                     slot.global,
@@ -397,10 +394,8 @@ impl Emitter<'_> {
 
     /// Generates the methods of `Wiring` that create `Constants` from those that production uses.
     fn constant_sources(&self) -> TokenStream {
-        let (fields, constructor) = (
-            self.production_fields(),
-            self.production_methods().constructor,
-        );
+        let fields = self.production_fields();
+        let constructor = self.production_methods().constructor;
         let given = fields.iter().map(|field| {
             Some(self.literal(
                 field.constant.given.as_ref()?,
@@ -417,14 +412,12 @@ impl Emitter<'_> {
                  name: field,
                  ..
              }| {
-                let (name, read) = (
-                    &*constant.name,
-                    if constant.arity == 0 {
-                        quote!(value)
-                    } else {
-                        quote!(operator)
-                    },
-                );
+                let name = &*constant.name;
+                let read = if constant.arity == 0 {
+                    quote!(value)
+                } else {
+                    quote!(operator)
+                };
                 quote!(source.#read(#name, base.map(|base| &base.#field))?)
             },
         );
@@ -462,7 +455,8 @@ impl Emitter<'_> {
             scope,
             ..
         } = instance;
-        let (id, name) = (&self.temporaries.id, &*process.name);
+        let id = &self.temporaries.id;
+        let name = &*process.name;
         let declared = &self.model.archetypes[process.archetype.index()];
         let values = declared
             .parameters
@@ -507,7 +501,8 @@ impl Emitter<'_> {
             .collect();
 
         let names = &self.names.archetypes[process.archetype.index()];
-        let (archetype, parameters) = (ident(&names.name), ident(&names.parameters));
+        let archetype = ident(&names.name);
+        let parameters = ident(&names.parameters);
         let own_id = if id_type.is_copy() {
             quote!(#id)
         } else {
@@ -546,7 +541,8 @@ impl Emitter<'_> {
                 quote!(for #id in (#set).iter().cloned() { #body })
             }
             Initial::Value(e) => {
-                let (t, value) = (self.rust_type(id_type), self.owned(e, id_type, &constants));
+                let t = self.rust_type(id_type);
+                let value = self.owned(e, id_type, &constants);
                 quote!(let #id: #t = #value; #body)
             }
             Initial::None => quote!(),
@@ -555,7 +551,8 @@ impl Emitter<'_> {
 
     /// Generates the expression that describes a parameter to the runtime, and evaluates to its resource.
     fn resource(&self, instance: &Instance<'_>, slot: &Slot<'_>, all: &[Instance<'_>]) -> Rust {
-        let (name, binding) = (&*self.model.variable(slot.parameter).name, &slot.binding);
+        let name = &*self.model.variable(slot.parameter).name;
+        let binding = &slot.binding;
         let bound_as = (binding != name).then(|| quote!(.bound_as(#binding)));
         let over = slot
             .global
@@ -592,20 +589,16 @@ impl Emitter<'_> {
         let in_memory = || self.in_memory(instance, slot);
         let Some(standard) = slot.standard else {
             if let Some(mapping) = slot.mapping {
-                let (mapping, in_memory) = (
-                    &*self.model.mapping_macros[mapping.index()].name,
-                    in_memory(),
-                );
+                let mapping = &*self.model.mapping_macros[mapping.index()].name;
+                let in_memory = in_memory();
                 return quote!(custom(#mapping, #in_memory));
             }
             let is_durable = instance
                 .storage
                 .parameter(slot.parameter)
                 .is_some_and(|p| p.backing == Backing::Log);
-            let (entry, arity) = (
-                self.rust_type(&slot.usage.stored),
-                Literal::usize_unsuffixed(slot.types.indices.len()),
-            );
+            let entry = self.rust_type(&slot.usage.stored);
+            let arity = Literal::usize_unsuffixed(slot.types.indices.len());
             if let Some(paths) = self.entry_paths(slot) {
                 let method = if is_durable {
                     quote!(durable_nested_entries)
@@ -651,10 +644,8 @@ impl Emitter<'_> {
                     _,
                 )),
             ) => {
-                let (request, name) = (
-                    self.rust_type(&types.read),
-                    &*self.model.variable(*parameter).name,
-                );
+                let request = self.rust_type(&types.read);
+                let name = &*self.model.variable(*parameter).name;
                 quote!(replies_to::<#request>(#name, #binding))
             }
             (Standard::Call, _) => {
@@ -671,8 +662,9 @@ impl Emitter<'_> {
         if slot.types.indices.len() < 2 || self.is_slot(slot.usage.variable) {
             return None;
         }
-        let (mut entry, mut get, mut get_mut) =
-            (self.whole_type(slot.usage), quote!(whole), quote!(whole));
+        let mut entry = self.whole_type(slot.usage);
+        let mut get = quote!(whole);
+        let mut get_mut = quote!(whole);
         for (n, index) in slot.types.indices.iter().enumerate() {
             let at = Literal::usize_unsuffixed(n);
             let key;
@@ -698,10 +690,8 @@ impl Emitter<'_> {
         let slots = all.iter().flat_map(|instance| &instance.slots);
         let mut links = slots.filter(|other| other.usage.variable == slot.usage.variable);
         if let Some((link, delivery)) = links.find_map(|link| Some((link, link.delivery()?))) {
-            let (index, message) = (
-                self.index_type(&link.types.indices),
-                self.rust_type(&link.types.read),
-            );
+            let index = self.index_type(&link.types.indices);
+            let message = self.rust_type(&link.types.read);
             return (quote!(#index, #message), delivery);
         }
         let delivery = if slot.standard == Some(Standard::Broadcast) {
@@ -721,10 +711,8 @@ impl Emitter<'_> {
             let field = self.name(&self.model.variable(global).name);
             return quote!(&self.#field);
         }
-        let (field, id) = (
-            ident(&self.names.own_variables[&(instance.position, slot.parameter)]),
-            &self.temporaries.id,
-        );
+        let field = ident(&self.names.own_variables[&(instance.position, slot.parameter)]);
+        let id = &self.temporaries.id;
         match instance.process.selves {
             Initial::Element(_) => quote!(&self.#field.of(&#id)?),
             Initial::Value(_) | Initial::None => quote!(&self.#field),

@@ -36,10 +36,8 @@ const MAX_COLUMNS: usize = 100;
 pub(super) fn code_span(text: &str) -> String {
     let text = text.replace('\n', "\\n");
     let longest_run = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
-    let (fence, padding) = (
-        "`".repeat(longest_run + 1),
-        if longest_run == 0 { "" } else { " " },
-    );
+    let fence = "`".repeat(longest_run + 1);
+    let padding = if longest_run == 0 { "" } else { " " };
     format!("{fence}{padding}{text}{padding}{fence}")
 }
 
@@ -47,7 +45,8 @@ pub(super) fn code_span(text: &str) -> String {
 fn markdown(line: &str) -> String {
     let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
     let has_spans = line.matches('`').count() % 2 == 0 && !line.contains("``");
-    let (mut out, mut in_span) = (String::new(), false);
+    let mut out = String::new();
+    let mut in_span = false;
     for (at, c) in line.char_indices() {
         let is_markup = match c {
             '`' => !has_spans,
@@ -166,7 +165,8 @@ impl Emitter<'_> {
         let Some(region) = region else {
             return quote!();
         };
-        let (regions, mut lines) = (&self.model.regions, Vec::new());
+        let regions = &self.model.regions;
+        let mut lines = Vec::new();
         let of_branch = |id: RegionId| comments::of_branch(self.source, regions.get(id).span);
         for id in self
             .regions_up_to(region, scope)

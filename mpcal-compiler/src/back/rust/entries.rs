@@ -20,7 +20,8 @@ impl Emitter<'_> {
         if op.id != Op::Single {
             return None;
         }
-        let (key, value) = (self.owned(&entry[0], k, s), self.owned(&entry[1], v, s));
+        let key = self.owned(&entry[0], k, s);
+        let value = self.owned(&entry[1], v, s);
         let f = self.owned(f, ty, s);
         Some(Code::owned(
             rust!(rt::with_entry(#key, #value, #f)),
@@ -88,10 +89,8 @@ impl Emitter<'_> {
         if self.type_of(f) != *ty {
             return None;
         }
-        let (f, keys) = (
-            self.owned(f, ty, s),
-            self.by_ref(keys, &Type::Set(k.clone()), s),
-        );
+        let f = self.owned(f, ty, s);
+        let keys = self.by_ref(keys, &Type::Set(k.clone()), s);
         Some(Code::owned(rust!(rt::without(#f, #keys)), ty.clone()))
     }
 
@@ -129,11 +128,9 @@ impl Emitter<'_> {
         if !has_value || *k != self.type_of(key) || matches!(*k, Type::Value | Type::Kinds(..)) {
             return None;
         }
-        let (function, key, tested) = (
-            function.into_receiver(),
-            self.by_ref(key, &k, s),
-            &self.temporaries.tested,
-        );
+        let function = function.into_receiver();
+        let key = self.by_ref(key, &k, s);
+        let tested = &self.temporaries.tested;
         let found = self
             .coerce(Code::new(rust!(#tested), ValueCategory::Ref, *v), ty)
             .into_owned();

@@ -29,10 +29,8 @@ impl Emitter<'_> {
                 Type::Enum(id) | Type::Optional(id, _) => {
                     let e = &self.types.enums[*id];
                     if let Some(at) = e.tags.iter().position(|(t, _)| t == tag) {
-                        let (name, variant) = (
-                            self.enum_name(*id),
-                            ident(&self.names.enum_variants[*id][at]),
-                        );
+                        let name = self.enum_name(*id);
+                        let variant = ident(&self.names.enum_variants[*id][at]);
                         return Code::owned(rust!(#name::#variant), ty.clone());
                     }
                 }
@@ -133,8 +131,8 @@ impl Emitter<'_> {
                 } else {
                     tags.len()
                 };
-                let ((before, after), position) =
-                    (tags.split_at(at), Literal::usize_unsuffixed(at));
+                let (before, after) = tags.split_at(at);
+                let position = Literal::usize_unsuffixed(at);
                 let attribute = probe_attribute(&name);
                 let some = quote!(
                     /// An ordinary value.

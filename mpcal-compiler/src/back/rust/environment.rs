@@ -73,7 +73,8 @@ impl Emitter<'_> {
         if self.model.processes.is_empty() {
             return quote!();
         }
-        let (globals, own) = (self.globals(), self.own_variables());
+        let globals = self.globals();
+        let own = self.own_variables();
         let (names, types): (Vec<_>, Vec<_>) = globals.iter().map(|v| (&v.name, &v.value)).unzip();
         let (own_names, own_types): (Vec<_>, Vec<_>) =
             own.iter().map(|v| (&v.name, &v.value)).unzip();
@@ -399,10 +400,8 @@ impl Emitter<'_> {
             }
             Argument::Value(_) => {
                 let m = self.find_mapping_use(mapping, parameter, parameter, false)?;
-                let (name, id) = (
-                    ident(self.names.own_variables.get(&(n, parameter))?),
-                    &self.temporaries.id,
-                );
+                let name = ident(self.names.own_variables.get(&(n, parameter))?);
+                let id = &self.temporaries.id;
                 Some(match (&process.selves, self.plain_resource(m)) {
                     (Initial::Element(_), Some(PlainResource::Whole)) => {
                         rust!(self.#name.of(&#id)).tried()
@@ -429,7 +428,8 @@ impl Emitter<'_> {
         match self.plain_resource(m) {
             Some(_) => rust!(rt::Indexed::new(&#variable)),
             None => {
-                let (mapping, globals) = (self.mapping_name(m), self.global_arguments(m));
+                let mapping = self.mapping_name(m);
+                let globals = self.global_arguments(m);
                 rust!(#mapping::new(&#variable, constants #globals))
             }
         }

@@ -55,7 +55,8 @@ impl Emitter<'_> {
         }
         match (&code.ty, want) {
             (from, Type::Optional(id, to)) if *from == **to => {
-                let (name, value) = (self.enum_name(*id), code.into_owned());
+                let name = self.enum_name(*id);
+                let value = code.into_owned();
                 return Code::owned(rust!(#name::Some(#value)), want.clone());
             }
             (Type::Optional(_, from), to) if **from == *to => return self.unwrap_optional(code),
@@ -316,10 +317,8 @@ impl Emitter<'_> {
             ExprKind::RecordSet(fields) => self.record_set(fields, ty, e, s),
             ExprKind::Function(bindings, body) => self.function(bindings, body, ty, s),
             ExprKind::FunctionSet(a, b) => {
-                let (k, v) = (
-                    Box::new(element_of(&self.type_of(a))),
-                    Box::new(element_of(&self.type_of(b))),
-                );
+                let k = Box::new(element_of(&self.type_of(a)));
+                let v = Box::new(element_of(&self.type_of(b)));
                 let a = self.by_ref(a, &Type::Set(k.clone()), s);
                 let b = self.by_ref(b, &Type::Set(v.clone()), s);
                 Code::owned(
@@ -362,7 +361,8 @@ impl Emitter<'_> {
                     return Code::owned(lookup, ty);
                 }
                 let c = self.condition(c, s);
-                let (a, b) = (self.owned(a, &ty, s), self.owned(b, &ty, s));
+                let a = self.owned(a, &ty, s);
+                let b = self.owned(b, &ty, s);
                 Code::owned(Rust::branch(&c, &a, &b), ty)
             }
             ExprKind::Case(arms, other) => {
@@ -421,12 +421,14 @@ impl Emitter<'_> {
     pub(super) fn index_of_code(&self, function: Code, i: &Expr, s: &Scope) -> Code {
         match function.ty.clone() {
             Type::Function(k, v) => {
-                let (temporary, f) = (function.is_temporary(), function.into_receiver());
+                let temporary = function.is_temporary();
+                let f = function.into_receiver();
                 let i = self.by_ref(i, &k, s);
                 Code::new(rust!(#f.at(#i)).tried(), ValueCategory::Ref, *v).detach_if(temporary)
             }
             Type::Seq(v) => {
-                let (temporary, f) = (function.is_temporary(), function.into_receiver());
+                let temporary = function.is_temporary();
+                let f = function.into_receiver();
                 let i = self.owned(i, &Type::Int, s);
                 Code::new(rust!(#f.at(#i)).tried(), ValueCategory::Ref, *v).detach_if(temporary)
             }
@@ -479,7 +481,8 @@ impl Emitter<'_> {
             Type::Record(id) => self.field_of(record, id, field),
             _ => {
                 let r = self.coerce(record, &Type::Value);
-                let (temporary, r) = (r.is_temporary(), r.into_receiver());
+                let temporary = r.is_temporary();
+                let r = r.into_receiver();
                 let name = &**field;
                 Code::new(
                     rust!(#r.field(#name)).tried(),
@@ -496,7 +499,8 @@ impl Emitter<'_> {
         let ty = definition.fields.get(field).cloned().unwrap_or(Type::Value);
         let name = self.field_name(definition, field);
         if !definition.may_have_field(field) {
-            let (t, name) = (self.rust_type(&ty), &**field);
+            let t = self.rust_type(&ty);
+            let name = &**field;
             return Code::owned(rust!(rt::no_field::<#t>(#name)).tried(), ty);
         }
         let owned = record.is_temporary();

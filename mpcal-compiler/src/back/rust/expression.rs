@@ -182,10 +182,8 @@ impl Rust {
     /// `value` is the Rust type of this expression. If the expression is fallible or block-like, the closure declares
     /// the return type `rt::Eval<value>`.
     pub(super) fn closure(self, patterns: &Self, value: &TokenStream) -> Self {
-        let (is_simple, body) = (
-            self.level > Precedence::Block && !self.fails,
-            self.into_result(),
-        );
+        let is_simple = self.level > Precedence::Block && !self.fails;
+        let body = self.into_result();
         if is_simple {
             rust!(|#patterns| #body)
         } else {
@@ -266,7 +264,8 @@ impl Rust {
     /// Returns the comparison of `self` with `other`. `operator` is one of `==`, `!=`, `<`, `<=`, `>` and `>=`.
     pub(super) fn compared(self, operator: &str, other: Self) -> Self {
         let tight = |e: Self| e.within(Precedence::Unary);
-        let (a, b) = (tight(self), tight(other));
+        let a = tight(self);
+        let b = tight(other);
         match operator {
             "==" => rust!(#a == #b),
             "!=" => rust!(#a != #b),
@@ -309,11 +308,9 @@ impl Rust {
     /// Returns `if condition { a } else { b }`. The condition may be a `let` pattern.
     pub(super) fn branch(condition: &Self, a: &Self, b: &Self) -> Self {
         let condition = condition.clone().before_block();
-        let (a, is_branch, b) = (
-            a.in_braces(),
-            matches!(b.shape, ExprShape::Branch),
-            b.in_braces(),
-        );
+        let a = a.in_braces();
+        let is_branch = matches!(b.shape, ExprShape::Branch);
+        let b = b.in_braces();
         let branch = if is_branch {
             rust!(if #condition { #a } else #b)
         } else {

@@ -81,7 +81,8 @@ impl Emitter<'_> {
         if self.unoptimized || s.members.is_none() || binding.tuple || uses_key {
             return None;
         }
-        let (key, value) = (self.by_ref(key, k, s), self.by_ref(value, v, s));
+        let key = self.by_ref(key, k, s);
+        let value = self.by_ref(value, v, s);
         Some(Code::owned(rust!(rt::single(#key, #value)), ty.clone()))
     }
 
@@ -114,7 +115,8 @@ impl Emitter<'_> {
     /// Generates a use of the operator `id` as a read of a field of the archetype, if the operator is a constant set.
     /// The field builds the set on first use.
     pub(super) fn constant_set(&self, id: OperatorId, s: &Scope) -> Option<Code> {
-        let (members, definition) = (s.members.as_ref()?, &self.model.operators[id.index()]);
+        let members = s.members.as_ref()?;
+        let definition = &self.model.operators[id.index()];
         let ty = self.type_of(&definition.body);
         let is_set =
             matches!(ty, Type::Set(_)) && definition.parameters.is_empty() && !definition.recursive;
@@ -145,7 +147,8 @@ impl Emitter<'_> {
     pub(super) fn set_fields(&self, members: &Members) -> (Vec<TokenStream>, Vec<TokenStream>) {
         let field = |id: &OperatorId| {
             let definition = &self.model.operators[id.index()];
-            let (field, method) = (self.set_field(*id), self.operator_name(&definition.name));
+            let field = self.set_field(*id);
+            let method = self.operator_name(&definition.name);
             let set = self.rust_type(&self.type_of(&definition.body));
             let fails = matches!(self.operator(*id), EmittedOperator::Method(_, true));
             let value = if fails { quote!(rt::Eval<#set>) } else { set };

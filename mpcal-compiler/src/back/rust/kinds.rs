@@ -60,7 +60,8 @@ impl Emitter<'_> {
         let Type::Kinds(id, kinds) = code.ty.clone() else {
             return code;
         };
-        let (temporary, base) = (code.is_temporary(), code.into_receiver());
+        let temporary = code.is_temporary();
+        let base = code.into_receiver();
         let read = self.getters(id, at).read;
         Code::new(
             rust!(#base.#read()).tried(),
@@ -76,7 +77,8 @@ impl Emitter<'_> {
         let Some((at, t)) = Type::find_same_kind(kinds, &code.ty) else {
             return code;
         };
-        let (name, variant) = (self.kinds_name(id), self.kind_variant(id, at));
+        let name = self.kinds_name(id);
+        let variant = self.kind_variant(id, at);
         let value = self.coerce(code, t).into_owned();
         Code::owned(
             rust!(#name::#variant(#value)),
@@ -94,10 +96,8 @@ impl Emitter<'_> {
         let types: Vec<_> = e.kinds.iter().map(|(t, _)| self.rust_type(t)).collect();
         let docs = e.kinds.iter().map(|(t, _)| format!(" {}.", description(t)));
         let getters: Vec<_> = (0..e.kinds.len()).map(|at| self.getters(id, at)).collect();
-        let (read, change) = (
-            getters.iter().map(|g| &g.read),
-            getters.iter().map(|g| &g.change),
-        );
+        let read = getters.iter().map(|g| &g.read);
+        let change = getters.iter().map(|g| &g.change);
         let copy = if e.kinds.iter().all(|(t, _)| t.is_copy()) {
             quote!(Copy,)
         } else {

@@ -227,17 +227,16 @@ impl Emitter<'_> {
             .iter()
             .zip(&new)
             .map(|(update, field)| {
-                let (mut inner, field_type) = (s.clone(), &record.fields[*field]);
+                let mut inner = s.clone();
+                let field_type = &record.fields[*field];
                 inner
                     .bounds
                     .insert(update.at, self.field_of(old.clone(), *id, field));
                 if self.movable_type(base, s).is_some() {
                     inner.movable.insert(update.at);
                 }
-                let (name, value) = (
-                    self.field_name(record, field),
-                    self.owned(&update.value, field_type, &inner),
-                );
+                let name = self.field_name(record, field);
+                let value = self.owned(&update.value, field_type, &inner);
                 if value.is_name(&name.to_string()) {
                     value
                 } else {
@@ -245,7 +244,8 @@ impl Emitter<'_> {
                 }
             })
             .collect();
-        let (name, rest) = (self.record_name(*id), old.into_owned());
+        let name = self.record_name(*id);
+        let rest = old.into_owned();
         Some(if is_whole {
             rust!(#name { #(#fields),* })
         } else {
@@ -327,8 +327,8 @@ impl<'a> LastUseFinder<'a, '_> {
             }
             ExprKind::Call(id, arguments) => {
                 let used = self.siblings(&arguments.iter().collect::<Vec<_>>(), live);
-                let (emitter, definition) =
-                    (self.emitter, &self.emitter.model.operators[id.index()]);
+                let emitter = self.emitter;
+                let definition = &self.emitter.model.operators[id.index()];
                 let mut passed = arguments.iter().zip(&definition.parameters);
                 self.is_changed |= passed.any(|(a, p)| {
                     self.found.contains(&a.id) && emitter.takes_by_value(*p, &definition.body)

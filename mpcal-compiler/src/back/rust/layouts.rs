@@ -72,7 +72,9 @@ impl<'m> Layouts<'m> {
                 pending.push(e);
             }
         }
-        let (mut literals, mut mentions, mut seen) = (Vec::new(), HashMap::new(), HashSet::new());
+        let mut literals = Vec::new();
+        let mut mentions = HashMap::new();
+        let mut seen = HashSet::new();
         while let Some(e) = pending.pop() {
             if !seen.insert(std::ptr::from_ref(e)) {
                 continue;

@@ -73,7 +73,8 @@ impl Emitter<'_> {
         passes_expressions: bool,
         scope: &mut Scope,
     ) -> PassedArguments {
-        let (arguments, reads) = (Vec::new(), TokenStream::new());
+        let arguments = Vec::new();
+        let reads = TokenStream::new();
         let mut passed = PassedArguments {
             arguments,
             reads,
@@ -123,7 +124,8 @@ impl Emitter<'_> {
         scope: &mut Scope,
     ) -> Option<(MacroArgument, TokenStream)> {
         let original = body.clone();
-        let (steps, end) = (&original.block.steps, original.end());
+        let steps = &original.block.steps;
+        let end = original.end();
         let occurrences = self.occurrences(&original, span);
         let first = occurrences.first()?.expr;
         let mut prefix = Prefix::default();
@@ -135,7 +137,8 @@ impl Emitter<'_> {
         } else {
             before_last_use(&copies, steps, end)
         };
-        let (mut reads, mut moved) = (TokenStream::new(), Vec::new());
+        let mut reads = TokenStream::new();
+        let mut moved = Vec::new();
         for free in free_names(first, &HashSet::new()) {
             match free {
                 FreeName::Bound(b) if scope.bounds.contains_key(&b) => {}
@@ -151,7 +154,8 @@ impl Emitter<'_> {
                 }
             }
         }
-        let (code, subject) = (self.code(first, None, scope), Scrutinee::of(first));
+        let code = self.code(first, None, scope);
+        let subject = Scrutinee::of(first);
         let is_same = |other: &Occurrence<'_>| {
             let is_closed =
                 free_names(other.expr, &HashSet::new()) == free_names(first, &HashSet::new());
@@ -292,7 +296,8 @@ impl Emitter<'_> {
 
     /// Returns the copies of the argument at `span`.
     fn occurrences<'b>(&self, body: &'b Fragment, span: Span) -> Vec<Occurrence<'b>> {
-        let (mut found, mut temporaries) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut temporaries = Vec::new();
         body.block
             .each_expr(&mut |e| self.find_occurrences(e, span, None, false, &mut found));
         // A simultaneous assignment binds its operands to temporaries, whose uses have the span of the operand.

@@ -111,7 +111,9 @@ impl Emitter<'_> {
         let Some(mapped) = &scope.mapped else {
             return quote!();
         };
-        let (variable, ty, new) = (&mapped.variable, &mapped.stored, &self.temporaries.new);
+        let variable = &mapped.variable;
+        let ty = &mapped.stored;
+        let new = &self.temporaries.new;
         if path.is_empty() {
             return mapped.store(&self.owned(value, ty, scope));
         }
@@ -133,7 +135,8 @@ impl Emitter<'_> {
         e: &Expr,
         scope: &Scope,
     ) -> TokenStream {
-        let (field, new) = (self.global_field(global), &self.temporaries.new);
+        let field = self.global_field(global);
+        let new = &self.temporaries.new;
         let whole = rust!(self.#field.get_mut(section));
         if path.is_empty() {
             let value = self.stored(global, e, scope);
@@ -149,7 +152,8 @@ impl Emitter<'_> {
             path,
             scope,
         );
-        let (value, place) = (self.owned(e, &target.ty, scope), target.write);
+        let value = self.owned(e, &target.ty, scope);
+        let place = target.write;
         quote!(let #new = #value; #place = #new;)
     }
 

@@ -44,10 +44,8 @@ impl Emitter<'_> {
         // With indices, the slot wraps the whole variable, not the entry that `$variable` stands for.
         let is_slot = self.is_slot(m.variable) && m.types.indices.is_empty();
         let index = self.index_type(&m.types.indices);
-        let (read_type, write_type) = (
-            self.rust_type(&m.types.read),
-            self.rust_type(&m.types.write),
-        );
+        let read_type = self.rust_type(&m.types.read);
+        let write_type = self.rust_type(&m.types.write);
         let index_name = if m.types.indices.is_empty() {
             quote!((): )
         } else {
@@ -239,7 +237,8 @@ impl Emitter<'_> {
                     let key = if *k == *index_type {
                         index
                     } else {
-                        let (from, to) = (self.rust_type(index_type), self.rust_type(&k));
+                        let from = self.rust_type(index_type);
+                        let to = self.rust_type(&k);
                         rust!(&rt::convert::<#from, #to>(#index)?)
                     };
                     (

@@ -158,10 +158,8 @@ impl Emitter<'_> {
             }
         };
         parameters.retain(|parameter| mentions_local(&code, &parameter.name));
-        let (names, types) = (
-            parameters.iter().map(|p| &p.name),
-            parameters.iter().map(|p| &p.rust_type),
-        );
+        let names = parameters.iter().map(|p| &p.name);
+        let types = parameters.iter().map(|p| &p.rust_type);
         let frame = mentions(&code, "frame").then_some(&scope.open_frame);
         let rest = quote!((&mut self, section: &mut rt::Section #(, #names: #types)*) -> rt::Step<#result> {
             #frame
@@ -185,7 +183,8 @@ impl Emitter<'_> {
         parameters: Vec<Parameter>,
         scope: &Scope,
     ) -> (TokenStream, Vec<Rust>) {
-        let (mut lets, mut taken) = (TokenStream::new(), scope.clone());
+        let mut lets = TokenStream::new();
+        let mut taken = scope.clone();
         let argument = |Parameter {
                             name,
                             mut value,
@@ -295,7 +294,8 @@ impl Emitter<'_> {
     fn add_parameter(&self, name: &str, code: &Code, is_moved: bool, callee: &mut Callee) -> Code {
         let name = self.fresh_local(&ident(name), &callee.scope);
         callee.scope.locals.push(name.clone());
-        let (ty, t) = (code.ty.clone(), self.rust_type(&code.ty));
+        let ty = code.ty.clone();
+        let t = self.rust_type(&code.ty);
         let local = |form| Code {
             is_computed: code.is_computed,
             ..Code::new(rust!(#name), form, ty.clone())
@@ -365,7 +365,8 @@ impl Emitter<'_> {
 
 /// Returns the bound names and variables that `body` mentions, in order of first occurrence.
 fn subjects_of(body: &Fragment) -> Vec<Scrutinee> {
-    let (mut found, mut seen) = (Vec::new(), HashSet::new());
+    let mut found = Vec::new();
+    let mut seen = HashSet::new();
     body.block.each_expr(&mut |e| {
         e.any(&mut |e| {
             if !matches!(e.kind, ExprKind::CallBound(..)) && seen.insert(FreeName::of(e)) {

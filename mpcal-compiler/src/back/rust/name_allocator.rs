@@ -452,7 +452,8 @@ fn values(model: &Model) -> HashMap<Symbol, String> {
             .or_default()
             .extend(["constants", "frame", "return_to", "section"]);
     }
-    let (mut taken, mut names) = (NameSet::default(), HashMap::new());
+    let mut taken = NameSet::default();
+    let mut names = HashMap::new();
     for (text, reserved) in all {
         let name = fresh_snake_name(&snake(&text), |n| {
             !reserved.contains(n) && !taken.0.contains(n)

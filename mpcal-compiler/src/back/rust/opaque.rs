@@ -51,10 +51,8 @@ impl<'m> Emitter<'m> {
             return quote!();
         };
         let items = self.model.annotations.opaque.iter().map(|opaque| {
-            let (alias, marker) = (
-                self.opaque_name(opaque.name),
-                ident(&self.names.opaque[&opaque.name].marker),
-            );
+            let alias = self.opaque_name(opaque.name);
+            let marker = ident(&self.names.opaque[&opaque.name].marker);
             // Closed code is built without the user's crate, and only handles samples.
             let (rust, codec) = match opaque.rust.filter(|_| !self.model.is_closed) {
                 Some(text) => {
@@ -64,10 +62,8 @@ impl<'m> Emitter<'m> {
                 }
                 None => (quote!(rt::Bytes), quote!(rt::Raw)),
             };
-            let (name, span) = (
-                &*opaque.name,
-                self.model.constants[opaque.constant.index()].span,
-            );
+            let name = &*opaque.name;
+            let span = self.model.constants[opaque.constant.index()].span;
             let doc = self.origin(
                 &format!(
                     "An element of `{name}`, which holds {}",
@@ -189,7 +185,8 @@ impl<'m> Emitter<'m> {
     pub(super) fn opaque_membership(&self, x: &Expr, set: &Expr, s: &Scope) -> Option<Rust> {
         match self.testable(set)? {
             TestableSet::Opaque(opaque) => {
-                let (code, element) = (self.code(x, None, s), Type::Opaque(opaque.name));
+                let code = self.code(x, None, s);
+                let element = Type::Opaque(opaque.name);
                 if code.ty == element {
                     return Some(rust!(true));
                 }
@@ -209,7 +206,8 @@ impl<'m> Emitter<'m> {
             TestableSet::Union(..) => return None,
             TestableSet::Composite { .. } => {}
         }
-        let (x, tested) = (self.by_ref(x, &Type::Value, s), &self.temporaries.tested);
+        let x = self.by_ref(x, &Type::Value, s);
+        let tested = &self.temporaries.tested;
         let test = self.value_in(rust!(#tested), set, s);
         Some(rust!({ let #tested = #x; #test }).at(Precedence::Block))
     }
@@ -219,10 +217,8 @@ impl<'m> Emitter<'m> {
     pub(super) fn opaque_value_in(&self, x: &Rust, set: &Expr, s: &Scope) -> Option<Rust> {
         match self.testable(set)? {
             TestableSet::Opaque(opaque) => {
-                let (name, samples) = (
-                    &*opaque.name,
-                    self.by_ref(set, &Type::Set(Box::new(Type::Value)), s),
-                );
+                let name = &*opaque.name;
+                let samples = self.by_ref(set, &Type::Set(Box::new(Type::Value)), s);
                 Some(rust!(rt::in_opaque_set(#x, #name, #samples)))
             }
             TestableSet::Defined(body) => Some(self.value_in(x.clone(), body, s)),
@@ -249,7 +245,8 @@ impl<'m> Emitter<'m> {
                 rust!(true)
             }
             _ => {
-                let (a, tested) = (self.by_ref(a, &Type::Value, s), &self.temporaries.tested);
+                let a = self.by_ref(a, &Type::Value, s);
+                let tested = &self.temporaries.tested;
                 let test = self.value_in(rust!(#tested), b, s).into_result();
                 rust!(rt::in_power_set(#a, &|#tested: &rt::Value| -> rt::Eval<bool> { #test }))
                     .tried()
@@ -261,7 +258,8 @@ impl<'m> Emitter<'m> {
 
 /// Returns the error for `e`, a use of an opaque set in production that is not a membership test.
 fn enumerated(e: &Expr, opaque: &OpaqueType) -> Diagnostic {
-    let (name, rust) = (opaque.name, opaque.rust_text());
+    let name = opaque.name;
+    let rust = opaque.rust_text();
     Diagnostic::error("opaque-enumerated", e.span, format!("production cannot enumerate `{name}`"))
         .because(format!("this set has every value of the Rust type `{rust}`, so only `\\in {name}` can be evaluated"))
         .help(

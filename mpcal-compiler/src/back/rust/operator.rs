@@ -82,7 +82,8 @@ impl Emitter<'_> {
         mut inner: Scope,
         s: &Scope,
     ) -> Code {
-        let (mut lets, mut taken) = (Vec::new(), s.clone());
+        let mut lets = Vec::new();
+        let mut taken = s.clone();
         for (a, p) in args.iter().zip(parameters) {
             let t = self.types.bounds[p.index()].clone();
             let name = self.fresh_name(&self.name(&self.model.bound(*p).name), &taken);
@@ -379,10 +380,8 @@ impl Emitter<'_> {
         let bool_of = |rust| Code::owned(rust, Type::Bool);
         let test = |n: usize| self.condition(&args[n], s);
         let compared = |operator: &str| {
-            let (a, b) = (
-                self.owned(&args[0], &Type::Int, s),
-                self.owned(&args[1], &Type::Int, s),
-            );
+            let a = self.owned(&args[0], &Type::Int, s);
+            let b = self.owned(&args[1], &Type::Int, s);
             bool_of(a.compared(operator, b))
         };
         match op.id {
@@ -537,7 +536,8 @@ impl Emitter<'_> {
                     return None;
                 }
                 let name = self.operator_name(&definition.name);
-                let (mut patterns, mut args) = (Vec::new(), Vec::new());
+                let mut patterns = Vec::new();
+                let mut args = Vec::new();
                 for (n, (p, t)) in definition.parameters.iter().zip(elements).enumerate() {
                     let pattern = self.temporaries.item(n + 1);
                     let parameter = self.types.bounds[p.index()].clone();

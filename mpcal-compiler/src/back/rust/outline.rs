@@ -99,7 +99,8 @@ impl Emitter<'_> {
     /// Analyzes the function `name`, whose code is `block`.
     pub(super) fn function_facts(&self, name: &str, block: &Block, scope: &Scope) -> Function {
         let line_count = self.line_count(&block.steps, Some(&block.end), scope);
-        let (regions, mut binders) = (&self.model.regions, HashSet::new());
+        let regions = &self.model.regions;
+        let mut binders = HashSet::new();
         let mut may_call = line_count > LONG_FUNCTION;
         block.each_step(&mut |step| {
             may_call |= self.call_around(regions.of_step(step), scope).is_some()
@@ -157,7 +158,8 @@ impl Emitter<'_> {
 
     /// Estimates the number of lines that `steps` and `end` take, if each macro is a method.
     fn line_count(&self, steps: &[Step], end: Option<&End>, scope: &Scope) -> usize {
-        let (regions, mut last_call) = (&self.model.regions, None);
+        let regions = &self.model.regions;
+        let mut last_call = None;
         let mut of_call = |region| {
             let (id, _) = self.call_around(region, scope)?;
             let span = regions.get(id).span;
@@ -262,10 +264,8 @@ impl Emitter<'_> {
         let members = scope.members.clone()?;
         let parameters: Vec<&str> = call.arguments.iter().map(|(name, _)| &**name).collect();
         let signature = format!("Macro `{}({})`", call.name, parameters.join(", "));
-        let (span, doc) = (
-            call.declaration,
-            self.documented(self.origin(&signature, call.declaration), call.declaration),
-        );
+        let span = call.declaration;
+        let doc = self.documented(self.origin(&signature, call.declaration), call.declaration);
         let heading = Heading {
             name: snake(&call.name),
             doc,
@@ -281,7 +281,8 @@ impl Emitter<'_> {
         // A failure is remembered, because each enclosing macro would otherwise double the number of attempts.
         let failed_count = usize::from(members.names_only.borrow().contains(&id));
         for passes_expressions in [true, false].into_iter().skip(failed_count) {
-            let (mut inner, mut body) = (scope.clone(), body.clone());
+            let mut inner = scope.clone();
+            let mut body = body.clone();
             let passed = self.macro_arguments(call, &mut body, passes_expressions, &mut inner);
             if passed.keeps_expression && statement_count <= SHORT_MACRO {
                 return None;
@@ -307,10 +308,8 @@ impl Emitter<'_> {
             }
             self.converts_argument
                 .set(before.2 || self.converts_argument.get());
-            let (comments, reads) = (
-                self.comments_up_to(Some(id), !passed.is_complete, scope),
-                passed.reads,
-            );
+            let comments = self.comments_up_to(Some(id), !passed.is_complete, scope);
+            let reads = passed.reads;
             return Some(quote!(#comments #reads #tokens));
         }
         None
@@ -324,7 +323,8 @@ impl Emitter<'_> {
         variant: Option<String>,
         scope: &Scope,
     ) -> Option<TokenStream> {
-        let (regions, function) = (&self.model.regions, &scope.function);
+        let regions = &self.model.regions;
+        let function = &scope.function;
         if function.line_count <= LONG_FUNCTION || !function.may_call {
             return None;
         }

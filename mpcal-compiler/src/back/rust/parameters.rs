@@ -69,10 +69,8 @@ impl Emitter<'_> {
     }
 
     fn bind_resource(&self, archetype: ArchetypeId, parameter: VariableId) -> TokenStream {
-        let (field, name) = (
-            self.resource_name(parameter),
-            &*self.model.variable(parameter).name,
-        );
+        let field = self.resource_name(parameter);
+        let name = &*self.model.variable(parameter).name;
         let position = self.model.archetypes[archetype.index()]
             .parameters
             .iter()
@@ -84,14 +82,12 @@ impl Emitter<'_> {
             .filter(|instance| instance.archetype == archetype);
         let is_mapped =
             position.is_some_and(|at| instances.any(|instance| instance.mappings[at].is_some()));
-        let (wrap, argument_name) = (
-            if is_mapped {
-                quote!(mapped)
-            } else {
-                quote!(of)
-            },
-            &self.temporaries.parameters,
-        );
+        let wrap = if is_mapped {
+            quote!(mapped)
+        } else {
+            quote!(of)
+        };
+        let argument_name = &self.temporaries.parameters;
         quote!(#field: rt::Resource::#wrap(#name, #argument_name.#field))
     }
 
@@ -123,10 +119,8 @@ impl Emitter<'_> {
         if all.is_empty() {
             return quote!();
         }
-        let (name, argument_name) = (
-            ident(&self.names.archetypes[archetype.index()].parameters),
-            &self.temporaries.parameters,
-        );
+        let name = ident(&self.names.archetypes[archetype.index()].parameters);
+        let argument_name = &self.temporaries.parameters;
         let bounds: Vec<_> = all
             .iter()
             .filter_map(|p| self.bounds_of(archetype, *p))
@@ -172,10 +166,8 @@ impl Emitter<'_> {
     }
 
     fn bind_value_parameter(&self, value: VariableId) -> TokenStream {
-        let (name, field) = (
-            self.name(&self.model.variable(value).name),
-            self.resource_name(value),
-        );
+        let name = self.name(&self.model.variable(value).name);
+        let field = self.resource_name(value);
         let argument_name = &self.temporaries.parameters;
         let into = if self.parameter_accepts_into(value) {
             quote!(.into())
@@ -186,7 +178,8 @@ impl Emitter<'_> {
     }
 
     fn resource_field(&self, parameter: VariableId) -> TokenStream {
-        let (field, types) = (self.resource_name(parameter), &self.types.refs[&parameter]);
+        let field = self.resource_name(parameter);
+        let types = &self.types.refs[&parameter];
         let index = self.index_type(&types.indices);
         let read = self.rust_type(&types.read);
         let write = (types.write != types.read)

@@ -15,7 +15,8 @@ impl Emitter<'_> {
         let mut target = start;
         for step in path {
             if let Type::Optional(_, t) = target.ty.clone() {
-                let (read, mutable) = (&target.read, &target.mutable);
+                let read = &target.read;
+                let mutable = &target.mutable;
                 let (read, mutable) = (
                     rust!(#read.get()).tried(),
                     rust!(#mutable.get_mut()).tried(),
@@ -39,9 +40,11 @@ impl Emitter<'_> {
                         })
                 );
                 if let Some(at) = Self::indexable_kind(&kinds, is_field) {
-                    let (read, mutable, getters) =
-                        (&target.read, &target.mutable, self.getters(id, at));
-                    let (get, get_mut) = (getters.read, getters.change);
+                    let read = &target.read;
+                    let mutable = &target.mutable;
+                    let getters = self.getters(id, at);
+                    let get = getters.read;
+                    let get_mut = getters.change;
                     let (read, mutable) = (
                         rust!(#read.#get()).tried(),
                         rust!(#mutable.#get_mut()).tried(),
@@ -57,7 +60,8 @@ impl Emitter<'_> {
                     };
                 }
             }
-            let (read, mutable) = (target.read.clone(), target.mutable.clone());
+            let read = target.read.clone();
+            let mutable = target.mutable.clone();
             let (read, mutable, ty, mutable_is_ref, read_is_ref) = match (step, target.ty.clone()) {
                 (PathStep::Index(i), Type::Function(k, v)) => {
                     let i = self.by_ref(i, &k, s);
@@ -107,7 +111,8 @@ impl Emitter<'_> {
                     let name = self.field_name(record, f);
                     let ty = record.fields.get(f).cloned().unwrap_or(Type::Value);
                     if !record.may_have_field(f) {
-                        let (t, name) = (self.rust_type(&ty), &**f);
+                        let t = self.rust_type(&ty);
+                        let name = &**f;
                         let read = rust!(rt::no_field::<#t>(#name)).tried();
                         (
                             read,
@@ -188,11 +193,9 @@ impl Emitter<'_> {
                     )
                 }
                 (PathStep::Field(f), _) => {
-                    let (name, read, mutable) = (
-                        &**f,
-                        rust!(rt::no_field::<rt::Value>),
-                        rust!(rt::no_field::<&mut rt::Value>),
-                    );
+                    let name = &**f;
+                    let read = rust!(rt::no_field::<rt::Value>);
+                    let mutable = rust!(rt::no_field::<&mut rt::Value>);
                     (
                         rust!(#read(#name)).tried(),
                         rust!(#mutable(#name)).tried(),
@@ -233,7 +236,8 @@ impl Emitter<'_> {
             PathStep::Index(e)
                 if e.any(&mut |e| matches!(e.kind, ExprKind::Variable(v) if v == variable)) =>
             {
-                let (name, ty) = (self.fresh_name(&ident("at"), s), self.type_of(e));
+                let name = self.fresh_name(&ident("at"), s);
+                let ty = self.type_of(e);
                 let value = self.owned(e, &ty, s);
                 lets = rust!(#lets let #name = #value;);
                 // Synthetic ids count down from `u32::MAX`, so they cannot collide with the model's bound names.
@@ -261,7 +265,8 @@ impl Emitter<'_> {
             read_is_ref,
             ..
         } = place;
-        let (mut uses, mut is_nested) = (0, false);
+        let mut uses = 0;
+        let mut is_nested = false;
         update.value.any(&mut |e| {
             uses += usize::from(matches!(e.kind, ExprKind::Bound(b) if b == update.at));
             is_nested |= matches!(e.kind, ExprKind::Except(..));

@@ -252,7 +252,8 @@ impl Emitter<'_> {
             procedure.span,
         );
         let fields = self.frame_variables(instance).into_iter().map(|v| {
-            let (name, (_, t)) = (self.name(&self.model.variable(v).name), self.frame_type(v));
+            let name = self.name(&self.model.variable(v).name);
+            let (_, t) = self.frame_type(v);
             quote!(pub #name: #t)
         });
         quote! {
@@ -363,7 +364,8 @@ impl Emitter<'_> {
         } else {
             quote!()
         };
-        let (variant, frame) = (&instance.name, &instance.frame);
+        let variant = &instance.name;
+        let frame = &instance.frame;
         let first = self.normal.procedures[procedure.index()]
             .sections
             .first()

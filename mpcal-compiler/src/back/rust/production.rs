@@ -45,7 +45,8 @@ pub(super) fn walk<'m>(
     exprs: Vec<&'m Expr>,
     visit: &mut dyn FnMut(&'m Expr, &mut Vec<&'m Expr>),
 ) {
-    let (mut operators, mut globals) = (HashSet::<OperatorId>::new(), HashSet::<VariableId>::new());
+    let mut operators = HashSet::<OperatorId>::new();
+    let mut globals = HashSet::<VariableId>::new();
     let mut pending = exprs;
     while let Some(e) = pending.pop() {
         match e.kind {
@@ -73,8 +74,9 @@ pub(super) fn roots<'m>(model: &'m Model, normal: &'m Normal) -> Vec<&'m Expr> {
         .collect();
     let is_deployed =
         |id: ArchetypeId| plain.len() == model.archetypes.len() || !plain.contains(&id);
-    let (mut exprs, mut variables, mut bodies) =
-        (Vec::new(), Vec::<VariableId>::new(), Vec::<&Body>::new());
+    let mut exprs = Vec::new();
+    let mut variables = Vec::<VariableId>::new();
+    let mut bodies = Vec::<&Body>::new();
     for (id, (archetype, body)) in (0..)
         .map(ArchetypeId)
         .zip(model.archetypes.iter().zip(&normal.archetypes))

@@ -15,7 +15,8 @@ const MAX_LINES: usize = 60;
 /// Returns the quotation of each section of `body`, keyed by the span of its label. A section has none if it is too
 /// long or its label is implicit.
 pub(super) fn quotations(file: &Source, body: &[Stmt]) -> HashMap<Span, Vec<String>> {
-    let (mut found, mut pending) = (HashMap::new(), vec![(body, file.span(0..file.text.len()))]);
+    let mut found = HashMap::new();
+    let mut pending = vec![(body, file.span(0..file.text.len()))];
     while let Some((list, around)) = pending.pop() {
         let list = written(list, around);
         for section in list.chunk_by(|_, (label, _)| label.is_none()) {
@@ -46,7 +47,8 @@ fn quote(file: &Source, label: Span, statements: &[&Stmt]) -> Option<Vec<String>
         end: statements.last()?.span.end,
     });
     let before = file.text.get(..range.start)?.rsplit('\n').next()?;
-    let (mut text, mut at) = (" ".repeat(before.chars().count()), range.start);
+    let mut text = " ".repeat(before.chars().count());
+    let mut at = range.start;
     for Range { start, end } in gaps.into_iter().map(|gap| file.range(gap)) {
         text.extend([file.text.get(at..start)?, ": …"]);
         at = end;
@@ -95,7 +97,8 @@ fn find_gaps(statement: &Stmt, gaps: &mut Vec<Span>) {
 
 /// Returns the statements of `list` that are written inside `around`, unlike a macro's, each with its label's span.
 fn written(list: &[Stmt], around: Span) -> Vec<(Option<Span>, &Stmt)> {
-    let (mut found, mut after) = (Vec::new(), around.start);
+    let mut found = Vec::new();
+    let mut after = around.start;
     for statement in list {
         if after <= statement.span.start && statement.span.end <= around.end {
             found.push((

@@ -136,7 +136,8 @@ impl Emitter<'_> {
         let all: Vec<&str> = shape.fields.iter().map(|f| &**f).collect();
         let doc = format!(" {}", code_span(&format!("[{}]", all.join(", "))));
         let fields = record.stored_fields(shape).map(|f| {
-            let (name, t) = (self.field_name(record, f), self.field_type(record, f));
+            let name = self.field_name(record, f);
+            let t = self.field_type(record, f);
             quote!(#name: #t)
         });
         let fields: Vec<_> = fields.collect();
@@ -175,10 +176,8 @@ impl Emitter<'_> {
         field: &Symbol,
         t: &Type,
     ) -> TokenStream {
-        let (getter, setter) = (
-            self.field_name(record, field),
-            ident(&format!("{}_mut", self.names.field(record, field))),
-        );
+        let getter = self.field_name(record, field);
+        let setter = ident(&format!("{}_mut", self.names.field(record, field)));
         let t = self.rust_type(t);
         if record.tag.as_ref() == Some(field) {
             let arms = record.shapes.iter().zip(variants).map(|(s, variant)| {
@@ -251,7 +250,8 @@ impl Emitter<'_> {
     ) -> Code {
         let Type::Record(id) = ty else {
             let field = |(n, name): (usize, &Symbol)| {
-                let (name, value) = (&**name, value(n, &Type::Value));
+                let name = &**name;
+                let value = value(n, &Type::Value);
                 rust!((#name, #value))
             };
             let fields: Vec<_> = names.iter().enumerate().map(field).collect();
@@ -281,7 +281,8 @@ impl Emitter<'_> {
             .filter(|(_, name)| stored.contains(name))
             .map(|(n, name)| {
                 let ty = record.fields.get(name).cloned().unwrap_or(Type::Value);
-                let (name, value) = (self.field_name(record, name), value(n, &ty));
+                let name = self.field_name(record, name);
+                let value = value(n, &ty);
                 if value.is_name(&name.to_string()) {
                     value
                 } else {
@@ -337,7 +338,8 @@ impl Emitter<'_> {
             )
             .into_owned()
         });
-        let (record, collected) = (record.into_owned(), &self.temporaries.all);
+        let record = record.into_owned();
+        let collected = &self.temporaries.all;
         let mut body = rust!(#collected.push(#record););
         for (item, set) in items.iter().zip(&sets).rev() {
             body = rust!(for #item in #set.iter() { #body });

@@ -275,7 +275,8 @@ impl Emitter<'_> {
             ExprKind::DefaultInit => return rust!(rt::Slot::Uninit),
             ExprKind::If(c, a, b) if self.slots.may_be_unassigned(e) => {
                 let c = self.condition(c, s);
-                let (a, b) = (self.slot_of(a, want, s), self.slot_of(b, want, s));
+                let a = self.slot_of(a, want, s);
+                let b = self.slot_of(b, want, s);
                 return Rust::branch(&c, &a, &b);
             }
             _ => {}

@@ -236,7 +236,8 @@ impl Emitter<'_> {
                 .as_ref()
                 .map(|members| members.call_count.get())
         };
-        let (regions, mut out) = (&self.model.regions, TokenStream::new());
+        let regions = &self.model.regions;
+        let mut out = TokenStream::new();
         let mut count_at_frame = call_count(scope);
         loop {
             let count = call_count(scope);
@@ -447,7 +448,8 @@ impl Emitter<'_> {
             return branches.into_token_stream();
         }
         let c = self.condition(c, scope);
-        let (then, other) = (emit(a, Branch::Then, scope), emit(b, Branch::Else, scope));
+        let then = emit(a, Branch::Then, scope);
+        let other = emit(b, Branch::Else, scope);
         if b.is_empty() {
             let c = c.before_block();
             quote!(if #c { #then })

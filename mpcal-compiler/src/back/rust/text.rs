@@ -110,7 +110,8 @@ fn print_group(group: &Group, indent: usize, out: &mut String) {
     if column(out) + line.len() < WIDTH || tokens.is_empty() {
         return out.push_str(&line);
     }
-    let ((open, close), items) = (delimiters(group), items(&tokens));
+    let (open, close) = delimiters(group);
+    let items = items(&tokens);
     let is_words = items.iter().all(|item| item.len() <= 2);
     out.push_str(open);
     // In `name!(Type { … })`, only the braces are broken.
@@ -169,10 +170,8 @@ fn items(tokens: &[TokenTree]) -> Vec<&[TokenTree]> {
 }
 
 fn one_line(group: &Group) -> String {
-    let ((open, close), inner) = (
-        delimiters(group),
-        join(&group.stream().into_iter().collect::<Vec<_>>()),
-    );
+    let (open, close) = delimiters(group);
+    let inner = join(&group.stream().into_iter().collect::<Vec<_>>());
     let pad = if group.delimiter() == Delimiter::Brace && !inner.is_empty() {
         " "
     } else {

@@ -293,7 +293,8 @@ impl Emitter<'_> {
         let Type::Record(id) = self.type_of(record) else {
             return None;
         };
-        let (scrutinee, subject) = (self.scrutinee(record, id, s)?, Scrutinee::of(record)?);
+        let scrutinee = self.scrutinee(record, id, s)?;
+        let subject = Scrutinee::of(record)?;
         let selected: Vec<_> = arms
             .iter()
             .map(|arm| self.variants_with(&arm.test.tags, id))
@@ -397,7 +398,8 @@ impl Emitter<'_> {
         emit: &dyn Fn(&Scope) -> Rust,
         s: &Scope,
     ) -> EmittedArm {
-        let (record, variant_names) = (&self.types.records[id], &self.names.record_variants[id]);
+        let record = &self.types.records[id];
+        let variant_names = &self.names.record_variants[id];
         let mut inner = Scope {
             arm: variants.first().map(|(at, _)| variant_names[*at].clone()),
             ..s.clone()
@@ -455,10 +457,8 @@ impl Emitter<'_> {
         let patterns = variants.iter().map(|(at, tag)| {
             let variant = ident(&variant_names[*at]);
             let tag = tag.zip(record.tag).map(|(tag, field)| {
-                let (name, tag) = (
-                    self.field_name(record, &field),
-                    self.tag(tag, &record.fields[&field], None).rust,
-                );
+                let name = self.field_name(record, &field);
+                let tag = self.tag(tag, &record.fields[&field], None).rust;
                 quote!(#name: #tag,)
             });
             match record.stored_fields(&record.shapes[*at]).next() {

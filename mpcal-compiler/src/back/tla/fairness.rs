@@ -122,7 +122,8 @@ impl Translator<'_> {
 
 /// Returns the indices of the procedures that `sections` call, directly or transitively.
 fn reachable_procedures(lowered: &LoweredAlgorithm, sections: &[Section]) -> BTreeSet<usize> {
-    let (mut found, mut todo) = (BTreeSet::new(), vec![sections]);
+    let mut found = BTreeSet::new();
+    let mut todo = vec![sections];
     while let Some(sections) = todo.pop() {
         for section in sections {
             section.block.each(&mut |b| {

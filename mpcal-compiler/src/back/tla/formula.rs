@@ -196,7 +196,8 @@ impl TlaFormula {
 
 /// Appends `text` to `out` like [`pretty::write`], and keeps its source map.
 fn wrap(text: &MappedText, out: &mut MappedText) {
-    let (offsets, end) = (pretty::write(&text.text, &mut out.text), out.text.len());
+    let offsets = pretty::write(&text.text, &mut out.text);
+    let end = out.text.len();
     let moved = |at: usize| {
         offsets
             .get(offsets.partition_point(|(old, _)| *old < at))

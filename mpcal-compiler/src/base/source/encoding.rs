@@ -74,7 +74,8 @@ pub(super) fn decode(bytes: &[u8]) -> Result<(String, Vec<usize>), DecodeError> 
         return Err(DecodeError::WideEncoding);
     }
     let bytes = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes);
-    let (mut text, mut legacy) = (String::with_capacity(bytes.len()), Vec::new());
+    let mut text = String::with_capacity(bytes.len());
+    let mut legacy = Vec::new();
     match std::str::from_utf8(bytes) {
         Ok(valid) => text.push_str(valid),
         Err(_) => characters(bytes).for_each(|(c, byte)| {

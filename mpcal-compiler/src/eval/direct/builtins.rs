@@ -14,7 +14,8 @@ impl<'e> Direct<'e> {
             (Op::EmptyBag, []) => Value::Seq(Seq::new()),
             (Op::Union, [a, b]) => Value::Set(sets::union(self.set(a)?, self.set(b)?)),
             (Op::Intersection, [a, b]) => {
-                let (a, b) = (self.set(a)?, self.set(b)?);
+                let a = self.set(a)?;
+                let b = self.set(b)?;
                 Value::Set(if a.len() <= b.len() {
                     a.intersection(&b)
                 } else {

@@ -92,7 +92,8 @@ pub(super) fn union(a: Set<Value>, b: Set<Value>) -> Set<Value> {
             a.cmp(b)
         }
     };
-    let (mut both, mut others) = (large.clone(), large.iter().peekable());
+    let mut both = large.clone();
+    let mut others = large.iter().peekable();
     for element in small.iter() {
         loop {
             let found = others
@@ -133,7 +134,8 @@ impl<'e> Direct<'e> {
     pub(in crate::eval) fn elements(&mut self, set: &'e Expr) -> Outcome<Elements> {
         match &set.kind {
             ExprKind::Builtin(op, bounds) if op.id == Op::Range => {
-                let (first, last) = (self.integer(&bounds[0])?, self.integer(&bounds[1])?);
+                let first = self.integer(&bounds[0])?;
+                let last = self.integer(&bounds[1])?;
                 Ok(Elements::Range(first, range_len(first, last)?))
             }
             _ => self.set(set).map(Elements::Set),
@@ -230,7 +232,8 @@ impl<'e> Direct<'e> {
     }
 
     pub(super) fn function_set(&mut self, from: &'e Expr, to: &'e Expr) -> Outcome<Value> {
-        let (keys, values) = (self.set(from)?, self.set(to)?);
+        let keys = self.set(from)?;
+        let values = self.set(to)?;
         combinations(&vec![values; keys.len()], &|items| {
             Value::function(keys.iter().cloned().zip(items).collect())
         })

@@ -37,7 +37,8 @@ pub(in crate::eval) fn witnesses(
     guard: &Expr,
     names: &[(BoundId, Value)],
 ) -> Vec<Value> {
-    let (scope, mut found) = (GuardScope { context, names }, Vec::new());
+    let scope = GuardScope { context, names };
+    let mut found = Vec::new();
     let _ = Direct {
         scope: &scope,
         ..Direct::new(context)

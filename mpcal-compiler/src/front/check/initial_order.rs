@@ -22,7 +22,8 @@ pub(super) fn check(model: &Model, out: &mut Diagnostics) {
                     return false;
                 };
                 if locals[at..].contains(&used) {
-                    let (name, used) = (&variable.name, model.variable(used));
+                    let name = &variable.name;
+                    let used = model.variable(used);
                     out.push(
                         Diagnostic::error(
                             "unknown-name",

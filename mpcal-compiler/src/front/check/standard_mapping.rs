@@ -49,10 +49,8 @@ fn check_links(model: &Model, out: &mut Diagnostics) {
         let (Argument::Ref(global, ..), Some(mapping)) = (argument, mapping) else {
             continue;
         };
-        let (m, variable) = (
-            &model.mapping_macros[mapping.index()],
-            model.variable(*global),
-        );
+        let m = &model.mapping_macros[mapping.index()];
+        let variable = model.variable(*global);
         let Some(is_lossy) = m.standard.and_then(loses_messages) else {
             continue;
         };

@@ -132,7 +132,8 @@ pub(crate) fn parse(source: &Source, out: &mut Diagnostics) -> Configuration {
 /// Returns `None` if there is no such setting, or if the configuration has a syntax error.
 #[must_use]
 pub fn without_deadlock(text: &str) -> Option<(String, bool)> {
-    let (source, mut problems) = (Source::new("", text), Diagnostics::default());
+    let source = Source::new("", text);
+    let mut problems = Diagnostics::default();
     let (configuration, span) = read(&source, &mut problems);
     let range = source.range(span.filter(|_| !problems.has_errors())?);
     let text = &source.text;
@@ -322,7 +323,8 @@ impl<'s> ConfigurationParser<'s> {
                 ),
             });
         }
-        let (module, value) = (self.module()?, self.value(0)?);
+        let module = self.module()?;
+        let value = self.value(0)?;
         let by = match arguments {
             Some(arguments) => ConfiguredValue::Table(vec![(arguments, value)]),
             None => ConfiguredValue::Value(value),

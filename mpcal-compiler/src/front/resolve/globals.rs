@@ -208,7 +208,8 @@ impl Resolver<'_, '_> {
     }
 
     fn report_missing_variable(&mut self, variable: &Name, callee: usize, at: Span) {
-        let (procedure, name) = (&self.model.procedures[callee], &variable.text);
+        let procedure = &self.model.procedures[callee];
+        let name = &variable.text;
         let message = format!(
             "procedure `{}` uses `{name}`, which this process lacks",
             procedure.name
@@ -252,7 +253,8 @@ impl Resolver<'_, '_> {
         each_call(body, &mut |callee, _| {
             if let Some(n) = self.captures[callee].first() {
                 let CapturedVariable { name, global } = &self.capturable[*n];
-                let (name, procedure) = (&name.text, &self.model.procedures[callee]);
+                let name = &name.text;
+                let procedure = &self.model.procedures[callee];
                 let what = if global.is_some() {
                     "the global variable"
                 } else {

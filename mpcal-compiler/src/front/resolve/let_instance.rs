@@ -50,7 +50,9 @@ impl<'a> Resolver<'a, '_> {
     ) {
         let Some(name) = &instance.name else { return };
         let text = self.unused_instance(&name.text);
-        let (mut values, mut header, mut constants) = (Vec::new(), Vec::new(), Vec::new());
+        let mut values = Vec::new();
+        let mut header = Vec::new();
+        let mut constants = Vec::new();
         let module = match self.module(self.env, &instance.module.text) {
             None => ModuleItem::Standard(instance.module.text),
             // The error has been reported, so the instance stays opaque.

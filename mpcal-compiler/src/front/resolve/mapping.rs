@@ -236,7 +236,8 @@ impl Resolver<'_, '_> {
         else {
             return;
         };
-        let (usage, mut asserts) = (Usage::of(&self.model, &archetype.body, parameter), false);
+        let usage = Usage::of(&self.model, &archetype.body, parameter);
+        let mut asserts = false;
         for (is_used, body) in [(usage.is_read, &m.read), (usage.is_assigned, &m.write)] {
             stmt::each_inside(body, &mut |s| {
                 asserts |= is_used && matches!(s.kind, StmtKind::Assert(_))
@@ -263,10 +264,8 @@ impl Resolver<'_, '_> {
             self.out.push(self.unknown_mapping_macro(via));
             return None;
         };
-        let (m, template) = (
-            self.macros.declarations[found].clone(),
-            self.model.mapping_macros[found].clone(),
-        );
+        let m = self.macros.declarations[found].clone();
+        let template = self.model.mapping_macros[found].clone();
         let actuals = self.actuals(&m, template.standard, mapping, mapped)?;
         if !template.is_template {
             return Some(template.declaration);
@@ -365,7 +364,8 @@ impl Resolver<'_, '_> {
             Some(item) => error.because(format!("it is declared as `{}`", item.header())),
             None => error.and(m.name.span, "defined here"),
         };
-        let (takes, gets) = (m.parameters.len(), mapping.arguments.len());
+        let takes = m.parameters.len();
+        let gets = mapping.arguments.len();
         if takes != gets && accepted::argument(standard, mapping).is_none() {
             let message = format!(
                 "mapping macro `{}` expects {}, found {gets}",
@@ -536,7 +536,8 @@ impl Resolver<'_, '_> {
             let Some(other) = positions.find(is_unmapped) else {
                 continue;
             };
-            let (mapped, unmapped) = (parameter(last), parameter(other));
+            let mapped = parameter(last);
+            let unmapped = parameter(other);
             let message = format!(
                 "`{}` is passed more than once, and only `{}` is mapped",
                 name.text, mapped.name

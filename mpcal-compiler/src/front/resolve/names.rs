@@ -154,7 +154,8 @@ impl Resolver<'_, '_> {
         let Some(((last, args_of_last), path)) = parts.split_last() else {
             return ExprKind::DefaultInit;
         };
-        let (mut env, mut instance_args) = (self.env, Vec::new());
+        let mut env = self.env;
+        let mut instance_args = Vec::new();
         for (n, (name, args)) in path.iter().enumerate() {
             let args = self.exprs(args);
             let item = match self.lookup(&name.text) {

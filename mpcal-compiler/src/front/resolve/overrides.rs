@@ -263,7 +263,8 @@ impl<'a> Resolver<'a, '_> {
             let Definition {
                 parameters, span, ..
             } = &self.model.operators[id.index()];
-            let (own, span) = (parameters[parameters.len() - arity..].to_vec(), *span);
+            let own = parameters[parameters.len() - arity..].to_vec();
+            let span = *span;
             let arguments = self.operands(own, span);
             self.model.operators[id.index()].body = self.node(ExprKind::Call(new, arguments), span);
         }
@@ -323,7 +324,8 @@ impl<'a> Resolver<'a, '_> {
         arity: usize,
         body: impl FnOnce(&mut Self, &[BoundId]) -> Expr,
     ) -> OperatorId {
-        let (name, span) = (Symbol::from(format!("{}_configured", one.name)), one.span);
+        let name = Symbol::from(format!("{}_configured", one.name));
+        let span = one.span;
         let parameters: Vec<_> = (1..=arity)
             .map(|n| self.model.new_bound(format!("a{n}"), span, 0))
             .collect();

@@ -46,7 +46,9 @@ impl<'a> Resolver<'a, '_> {
     /// Resolves the operators that the configuration checks, and stores them in the model.
     pub(super) fn resolve_properties(&mut self, properties: &PropertyScope<'_>) {
         let own = OperatorId(self.model.operators.len() as u32);
-        let (mut observed, mut all, mut specification) = (Vec::new(), Vec::new(), None);
+        let mut observed = Vec::new();
+        let mut all = Vec::new();
+        let mut specification = None;
         for ObservedName { name, what } in properties.observed {
             let id = self.new_variable(
                 &Name {
@@ -340,7 +342,8 @@ impl<'a> Resolver<'a, '_> {
             _ => return self.whole(e, parts),
         };
         let arguments = self.exprs(arguments);
-        let (count, saved) = (parts.given.len(), self.enter_module(env));
+        let count = parts.given.len();
+        let saved = self.enter_module(env);
         for ((parameter, _), argument) in d.parameters.iter().zip(arguments) {
             parts
                 .given

@@ -28,7 +28,8 @@ impl Resolver<'_, '_> {
         }
         for n in 0..declared_count {
             let archetype = self.model.archetypes[n].clone();
-            let (mut body, first) = (archetype.body.clone(), first_label(&archetype.body));
+            let mut body = archetype.body.clone();
+            let first = first_label(&archetype.body);
             let mut cx = Restarter {
                 model: &mut self.model,
                 source: self.source,
@@ -289,10 +290,8 @@ impl Restarter<'_> {
             Initial::None => (self.model.expr(ExprKind::DefaultInit, span), None),
             Initial::Value(e) => (AlphaRenamer::new(self.model).copy(e), None),
             Initial::Element(set) => {
-                let (set, bound) = (
-                    AlphaRenamer::new(self.model).copy(set),
-                    self.model.new_bound("initial", span, 0),
-                );
+                let set = AlphaRenamer::new(self.model).copy(set);
+                let bound = self.model.new_bound("initial", span, 0);
                 (
                     self.model.expr(ExprKind::Bound(bound), span),
                     Some((bound, set)),

@@ -57,12 +57,10 @@ pub(super) fn units(
         &mut sources.clone(),
         &mut Diagnostics::default(),
     );
-    let (mut open, mut found) = (
-        vec![own.clone()],
-        block
-            .map(|block| block.definitions.clone())
-            .unwrap_or_default(),
-    );
+    let mut open = vec![own.clone()];
+    let mut found = block
+        .map(|block| block.definitions.clone())
+        .unwrap_or_default();
     while let Some(Module { extends, units, .. }) = open.pop() {
         let is_extended = |name: &Name| extends.iter().any(|extended| extended.text == name.text);
         open.extend(others.extract_if(.., |other| other.name.as_ref().is_some_and(is_extended)));
@@ -152,10 +150,8 @@ pub(super) fn substitute(
 fn rename(name: &mut Name, model: Symbol, configuration: &mut Configuration) {
     let by = format!("{}_of_{model}", name.text).into();
     if !is_configured(configuration, name.text) {
-        let (old, by) = (
-            ConfiguredValue::Operator(name.text),
-            ConfiguredValue::Operator(by),
-        );
+        let old = ConfiguredValue::Operator(name.text);
+        let by = ConfiguredValue::Operator(by);
         configuration
             .overrides
             .iter_mut()

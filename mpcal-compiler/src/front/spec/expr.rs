@@ -318,7 +318,8 @@ impl Resolver<'_> {
 
     /// Resolves the parameters and the body of a definition, in a module or in a `LET`.
     pub(super) fn definition(&mut self, name: Symbol, text: &ast::Definition) -> Definition {
-        let (outer, labels) = (self.scope.len(), std::mem::take(&mut self.labels));
+        let outer = self.scope.len();
+        let labels = std::mem::take(&mut self.labels);
         let parameters = self.parameters(&text.parameters);
         let body = match &text.domain {
             Some(domain) => term(
@@ -378,7 +379,8 @@ impl Resolver<'_> {
 
     /// Resolves a definition in a `LET`. `pending` has the `RECURSIVE` declarations that still lack a definition.
     fn define_local(&mut self, text: &ast::Definition, pending: &mut Vec<(Symbol, Span, LocalId)>) {
-        let (name, span) = (declared(&text.name, text.parameters.len()), text.name.span);
+        let name = declared(&text.name, text.parameters.len());
+        let span = text.name.span;
         let arities: Vec<_> = text.parameters.iter().map(|(_, arity)| *arity).collect();
         let mut id = None;
         if let Some(at) = pending.iter().position(|(declared, ..)| *declared == name) {

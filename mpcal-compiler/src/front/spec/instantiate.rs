@@ -179,7 +179,8 @@ impl<'p> Instantiator<'p> {
 
     /// Returns a call without arguments of each definition that stands for a variable in `context`.
     fn substituted_variables(&mut self, mut context: ContextId) -> Vec<TermKind> {
-        let (program, mut calls) = (self.program, Vec::new());
+        let program = self.program;
+        let mut calls = Vec::new();
         while let Some((parent, instance)) = self.contexts[context].last {
             let all = program.instances[instance]
                 .substitutions
@@ -466,7 +467,8 @@ impl<'p> Instantiator<'p> {
         if call.context == ROOT {
             return;
         }
-        let (program, contexts) = (self.program, &self.contexts);
+        let program = self.program;
+        let contexts = &self.contexts;
         let trimmed = *self
             .trimmed
             .entry((call.context, module))
@@ -503,7 +505,8 @@ impl<'p> Instantiator<'p> {
         if let Some(child) = self.children.get(&(parent, instance, operator)) {
             return Some(*child);
         }
-        let (outer, added) = (&self.contexts[parent], &self.program.instances[instance]);
+        let outer = &self.contexts[parent];
+        let added = &self.program.instances[instance];
         if self.contexts.len() > MAX_CONTEXTS || outer.depth >= MAX_DEPTH {
             self.overflow.get_or_insert(instance);
             return None;

@@ -319,7 +319,8 @@ impl Checker<'_> {
             builtin,
             Builtin::And | Builtin::Or | Builtin::Implies | Builtin::Equivalent
         );
-        let (mut bound, mut action) = (Bound::default(), None);
+        let mut bound = Bound::default();
+        let mut action = None;
         for operand in operands {
             let level = self.term(operand);
             let is_allowed = matches!(

@@ -46,7 +46,8 @@ pub(crate) struct Files {
 impl Files {
     /// Returns `true` if the root module or a module that it extends has a PlusCal algorithm or an MPCal block.
     pub(super) fn extends_algorithm(&self) -> bool {
-        let (mut pending, mut seen) = (vec![0], HashSet::new());
+        let mut pending = vec![0];
+        let mut seen = HashSet::new();
         while let Some(at) = pending.pop() {
             let extended = self.list[at]
                 .module
@@ -201,7 +202,8 @@ fn parse(source: &Source, has_algorithm: bool, needs_tlc: bool, out: &mut Diagno
             span: name.span,
         });
     }
-    let (mut nested, mut extends) = (Vec::new(), Vec::new());
+    let mut nested = Vec::new();
+    let mut extends = Vec::new();
     collect(&module, &mut nested, &mut extends);
     let mut instantiates = module.instantiates.clone();
     extends.retain(|name| !nested.contains(&name.text));

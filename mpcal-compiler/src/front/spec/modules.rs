@@ -127,7 +127,8 @@ impl Resolver<'_> {
         }
         self.states[at] = FileState::Open;
         self.depth += 1;
-        let (files, file) = (self.files, &self.files.list[at]);
+        let files = self.files;
+        let file = &self.files.list[at];
         // Dependencies come first, so that no file is resolved in the middle of an expression.
         let mut is_complete = true;
         for needed in file.extends.iter().chain(&file.instantiates) {
@@ -172,7 +173,8 @@ impl Resolver<'_> {
             .as_ref()
             .map(|name| (name.text, name.span))
             .unwrap_or_default();
-        let (id, first_entity) = (self.program.modules.len(), self.program.entities.len());
+        let id = self.program.modules.len();
+        let first_entity = self.program.entities.len();
         let is_replaceable = is_built_in && is_replaceable(&name);
         self.program.modules.push(Module {
             name,
@@ -190,10 +192,8 @@ impl Resolver<'_> {
         for native in natives.iter().filter(|_| is_built_in) {
             let defines = |unit: &Unit| matches!(unit, Unit::Definition(d) if declared(&d.name, d.parameters.len()) == native.name);
             if !text.units.iter().any(defines) {
-                let (name, kind) = (
-                    Symbol::from(native.name),
-                    EntityKind::Native(native.builtin),
-                );
+                let name = Symbol::from(native.name);
+                let kind = EntityKind::Native(native.builtin);
                 let entity = self
                     .program
                     .add(name, span, id, native.parameters.to_vec(), kind);
@@ -262,7 +262,8 @@ impl Resolver<'_> {
             }
         }
         let from = &self.program.modules[extended];
-        let (declarations, assumptions) = (from.declarations.clone(), from.assumptions.clone());
+        let declarations = from.declarations.clone();
+        let assumptions = from.assumptions.clone();
         let submodules = from.submodules.clone();
         let own = &mut self.program.modules[self.module];
         let known: HashSet<_> = own.declarations.iter().copied().collect();
@@ -286,14 +287,16 @@ impl Resolver<'_> {
 
     /// Reports that the module named at `span` gives a second meaning, `new`, to the name of `known`.
     fn ambiguous(&mut self, known: EntityId, new: EntityId, span: Span, is_error: bool) {
-        let (first, second) = (self.program.path(known).1, self.program.path(new).1);
+        let first = self.program.path(known).1;
+        let second = self.program.path(new).1;
         let has_parameters = !self.program.modules[self.program.entity(first).module]
             .declarations
             .is_empty();
         if known == new || (first == second && !has_parameters) {
             return;
         }
-        let (known, new) = (self.program.entity(known), self.program.entity(new));
+        let known = self.program.entity(known);
+        let new = self.program.entity(new);
         let message = format!("`{}` is defined twice", known.name);
         let diagnostic = match is_error {
             true => Diagnostic::error("duplicate-name", span, message)
@@ -456,7 +459,8 @@ impl Resolver<'_> {
     }
 
     fn define(&mut self, text: &ast::Definition) {
-        let (name, span) = (declared(&text.name, text.parameters.len()), text.name.span);
+        let name = declared(&text.name, text.parameters.len());
+        let span = text.name.span;
         self.defining = name;
         let arities: Vec<_> = text.parameters.iter().map(|(_, arity)| *arity).collect();
         let own = self.program.modules[self.module]
@@ -551,7 +555,8 @@ impl Resolver<'_> {
     /// Resolves the substitutions of an `INSTANCE` statement, in a module or in a `LET`.
     pub(super) fn instance(&mut self, text: &ast::ModuleInstance) -> Option<InstanceId> {
         let module = self.find_module(&text.module)?;
-        let (outer, first_own) = (self.scope.len(), self.program.locals.len());
+        let outer = self.scope.len();
+        let first_own = self.program.locals.len();
         let parameters = self.parameters(&text.parameters);
         let declarations = self.program.modules[module].declarations.clone();
         let explicit = self.explicit_substitutions(text, &declarations);
@@ -561,7 +566,9 @@ impl Resolver<'_> {
         let mut substitutions = Vec::new();
         for declaration in declarations {
             let entity = self.program.entity(declaration);
-            let (name, arity, declared_at) = (entity.name, entity.parameters.len(), entity.span);
+            let name = entity.name;
+            let arity = entity.parameters.len();
+            let declared_at = entity.span;
             let replacement = match explicit.iter().find(|(target, _)| *target == name) {
                 Some((_, value)) => self.argument(value, arity),
                 None => match self.lookup(name) {
@@ -580,10 +587,8 @@ impl Resolver<'_> {
                     ),
                 },
             };
-            let (level, is_variable) = (
-                self.level(&replacement),
-                self.program.is_variable(declaration),
-            );
+            let level = self.level(&replacement);
+            let is_variable = self.program.is_variable(declaration);
             if has_variables
                 && level
                     > if is_variable {
@@ -611,11 +616,9 @@ impl Resolver<'_> {
         substitutions
             .iter()
             .for_each(|(_, replacement)| self.capture(replacement, first_own, &mut captured));
-        let (name, span, owner) = (
-            text.name.as_ref().map(|name| name.text),
-            text.module.span,
-            self.module,
-        );
+        let name = text.name.as_ref().map(|name| name.text);
+        let span = text.module.span;
+        let owner = self.module;
         self.program.instances.push(Instance {
             name,
             span,

@@ -225,7 +225,8 @@ impl Matcher<'_> {
 
     /// Returns the root module's operator `name`, if it can replace the entity `replaced`.
     fn operator(&mut self, entry: &Override, replaced: EntityId, name: Symbol) -> Option<EntityId> {
-        let (program, names) = (&*self.program, &self.program.modules[self.root].names);
+        let program = &*self.program;
+        let names = &self.program.modules[self.root].names;
         let is_operator = |entity: &EntityId| {
             !program.is_variable(*entity) && program.instantiated(*entity).is_none()
         };
@@ -251,7 +252,8 @@ impl Matcher<'_> {
             });
             return None;
         };
-        let (old, new) = (program.entity(replaced), program.entity(found));
+        let old = program.entity(replaced);
+        let new = program.entity(found);
         let reason = if old.parameters.len() != new.parameters.len() {
             format!(
                 "it takes {}, not {}",
@@ -288,10 +290,8 @@ impl Matcher<'_> {
             ConfiguredValue::Table(rows) => rows,
             ConfiguredValue::Operator(_) => return None,
         };
-        let (expected, given) = (
-            &self.program.entity(replaced).parameters,
-            rows.first()?.0.len(),
-        );
+        let expected = &self.program.entity(replaced).parameters;
+        let given = rows.first()?.0.len();
         if *expected != vec![0; given] {
             let message = format!(
                 "`{}` takes {}, but is given {given}",
@@ -341,10 +341,8 @@ impl Matcher<'_> {
         span: Span,
         body: impl FnOnce(&[Parameter]) -> TermKind,
     ) -> EntityId {
-        let (name, arities) = (
-            self.program.entity(replaced).name,
-            self.program.entity(replaced).parameters.clone(),
-        );
+        let name = self.program.entity(replaced).name;
+        let arities = self.program.entity(replaced).parameters.clone();
         let parameters: Vec<_> = arities
             .iter()
             .map(|arity| self.program.parameter(*arity))

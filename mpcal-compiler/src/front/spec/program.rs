@@ -167,7 +167,8 @@ impl Program {
         if let Some(known) = self.imports.get(&(instance, inner)) {
             return *known;
         }
-        let (through, entity) = (&self.instances[instance], self.entity(inner));
+        let through = &self.instances[instance];
+        let entity = self.entity(inner);
         let own = through.parameters.iter().map(|parameter| parameter.arity);
         let parameters = own.chain(entity.parameters.iter().copied()).collect();
         let signature = entity

@@ -230,7 +230,8 @@ impl Resolver<'_> {
     /// Resolves a name that may be qualified by instances and followed by subexpression selectors.
     fn reference(&mut self, parts: &[(Name, Vec<Expr>)], arity: usize, span: Span) -> Option<Term> {
         let mut target = self.target(&parts.first()?.0)?;
-        let (mut terms, mut seen) = (Vec::new(), 0);
+        let mut terms = Vec::new();
+        let mut seen = 0;
         for (at, (name, arguments)) in parts.iter().enumerate() {
             let arities = self.parameters_of(target);
             // An operator that is passed as an argument has no arguments of its own.

@@ -45,7 +45,8 @@ pub(super) fn build(
             term: instantiator.root_term(term),
         });
     }
-    let (mut init, mut next) = (None, None);
+    let mut init = None;
+    let mut next = None;
     for entry in &configuration.named {
         let Some(formula) = formula(program, root, overrides, entry, out) else {
             continue;

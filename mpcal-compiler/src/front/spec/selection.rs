@@ -42,13 +42,11 @@ impl Resolver<'_> {
             );
             return Some(self.invalid(error));
         };
-        let (mut cursor, mut parameters) = (
-            Cursor {
-                term: &whole.body,
-                lets: Vec::new(),
-            },
-            whole.parameters.clone(),
-        );
+        let mut cursor = Cursor {
+            term: &whole.body,
+            lets: Vec::new(),
+        };
+        let mut parameters = whole.parameters.clone();
         let of_instances = self.parameters_of(target).len() - parameters.len();
         let mut rest = selectors.iter();
         while let Some((selector, given)) = rest.next() {
@@ -222,7 +220,8 @@ impl<'t> Cursor<'t> {
 
     /// Moves to the expression with the label `name`, which must not be inside another label or a `LET` definition.
     fn enter_label(&mut self, program: &Program, name: Symbol) -> Option<Vec<Parameter>> {
-        let (start, depth) = (self.term, self.lets.len());
+        let start = self.term;
+        let depth = self.lets.len();
         let mut children = Vec::new();
         if let TermKind::Let(definitions, body) = &start.kind {
             match program.labels.get(&start.location) {

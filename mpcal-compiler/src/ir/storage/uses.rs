@@ -25,7 +25,8 @@ pub(crate) fn accesses<'m>(
     archetype: ArchetypeId,
     parameter: VariableId,
 ) -> Vec<Access<'m>> {
-    let (mut found, mut seen) = (Vec::new(), HashSet::new());
+    let mut found = Vec::new();
+    let mut seen = HashSet::new();
     let mut pending = vec![(&normal.archetypes[archetype.index()], parameter)];
     while let Some((body, tracked)) = pending.pop() {
         let mut aliases: HashMap<BoundId, &Expr> = HashMap::new();

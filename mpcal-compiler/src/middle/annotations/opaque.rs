@@ -28,7 +28,8 @@ const PRELUDE: &[&str] = &[
 
 /// Returns the opaque types that the annotations in `sources` declare.
 pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> Vec<OpaqueType> {
-    let (mut found, mut attached) = (Vec::<OpaqueType>::new(), HashSet::new());
+    let mut found = Vec::<OpaqueType>::new();
+    let mut attached = HashSet::new();
     for (id, constant) in (0..).map(ConstantId).zip(&model.constants) {
         let file = sources.file(constant.span);
         let before = &file.text[..file.range(constant.span).start];
@@ -45,7 +46,8 @@ pub(crate) fn find(sources: &Sources, model: &Model, out: &mut Diagnostics) -> V
         });
         let declared = annotation_above(before, super::WORD).map(|(text, _)| text);
         let opaque = rust.and_then(|rust| {
-            let (notation, samples) = (notation(constant, declared)?, samples(constant, &found)?);
+            let notation = notation(constant, declared)?;
+            let samples = samples(constant, &found)?;
             Ok(OpaqueType {
                 constant: id,
                 name: constant.name,

@@ -120,7 +120,8 @@ impl<'m> FailureChecker<'m> {
     /// Walks all code of the model that can run, and calls `f` on each expression. The walk also checks that the
     /// operands of each statement have a suitable type.
     fn visit_all(&mut self, normal: &'m Normal, f: &mut Visitor<'_, 'm>) {
-        let (model, types) = (self.model, self.types);
+        let model = self.model;
+        let types = self.types;
         let instantiated = |n: usize| {
             model.processes.is_empty() || model.processes.iter().any(|p| p.archetype.index() == n)
         };
@@ -438,7 +439,8 @@ impl<'m> FailureChecker<'m> {
     /// Checks the comparison `e` of `a` and `b`. Values of different kinds are comparable only if one is a model value.
     fn check_comparison(&mut self, a: &'m Expr, b: &'m Expr, e: &'m Expr) {
         let types = self.types;
-        let (t, u) = (types.of(a.id), types.of(b.id));
+        let t = types.of(a.id);
+        let u = types.of(b.id);
         let optional = |t: &Type| matches!(t, Type::Optional(..));
         let failure =
             match (self.kind(t), self.kind(u)) {

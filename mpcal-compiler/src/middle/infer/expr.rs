@@ -122,7 +122,8 @@ impl Generator<'_> {
                 self.solver.term(Term::Bool)
             }
             ExprKind::Index(f, i) => {
-                let (f, it) = (self.expr(f), self.expr(i));
+                let f = self.expr(f);
+                let it = self.expr(i);
                 self.indexed(f, i, it, false)
             }
             ExprKind::Field(r, field) => {
@@ -170,12 +171,12 @@ impl Generator<'_> {
             }
             ExprKind::Function(bindings, body) => self.function(bindings, body),
             ExprKind::FunctionSet(domain, range) => {
-                let (a, b) = (self.expr(domain), self.expr(range));
-                let (k, v) = (self.solver.fresh(), self.solver.fresh());
-                let (ks, vs) = (
-                    self.solver.term(Term::Set(k)),
-                    self.solver.term(Term::Set(v)),
-                );
+                let a = self.expr(domain);
+                let b = self.expr(range);
+                let k = self.solver.fresh();
+                let v = self.solver.fresh();
+                let ks = self.solver.term(Term::Set(k));
+                let vs = self.solver.term(Term::Set(v));
                 self.solver.operand(ks, a);
                 self.solver.operand(vs, b);
                 let function = self.function_over(domain, k, v);
@@ -411,7 +412,8 @@ impl Generator<'_> {
     fn builtin(&mut self, op: &'static Operator, args: &[Expr]) -> TypeId {
         match op.id {
             Op::Equal | Op::NotEqual => {
-                let (a, b) = (self.expr(&args[0]), self.expr(&args[1]));
+                let a = self.expr(&args[0]);
+                let b = self.expr(&args[1]);
                 self.solver.require(Constraint::Compared(a, b));
                 self.note_comparison(&args[0], a);
                 self.note_comparison(&args[1], b);
@@ -422,7 +424,8 @@ impl Generator<'_> {
                 self.solver.term(Term::Bool)
             }
             Op::In | Op::NotIn => {
-                let (a, b) = (self.expr(&args[0]), self.expr(&args[1]));
+                let a = self.expr(&args[0]);
+                let b = self.expr(&args[1]);
                 let set = self.solver.term(Term::Set(a));
                 self.solver.require(Constraint::Compared(set, b));
                 if let ExprKind::Set(items) = &args[1].kind {

@@ -35,8 +35,8 @@ impl Generator<'_> {
             .zip(&self.constants)
             .filter_map(|(n, t)| match self.solver.get(*t) {
                 Term::Operator(parameters, result) => {
-                    let (parameters, result) =
-                        (all(parameters, &mut finalizer), finalizer.of(*result, 0));
+                    let parameters = all(parameters, &mut finalizer);
+                    let result = finalizer.of(*result, 0);
                     Some((ConstantId(n), OperatorType { parameters, result }))
                 }
                 _ => None,
@@ -504,7 +504,8 @@ fn tagged_shapes(
             .map(|(_, possible)| possible.clone())
     };
     let mut names: BTreeMap<Tag, Symbol> = BTreeMap::new();
-    let (mut fixed, mut all_known) = (true, true);
+    let mut fixed = true;
+    let mut all_known = true;
     if !fields.contains(&field) {
         return None;
     }

@@ -13,7 +13,8 @@ const MAX_TERMS: usize = 100_000;
 impl Solver {
     /// Returns `true` if `a` and `b` could be unified. It changes no type.
     pub(super) fn unifiable(&self, a: TypeId, b: TypeId, depth: usize) -> bool {
-        let (a, b) = (self.find(a), self.find(b));
+        let a = self.find(a);
+        let b = self.find(b);
         if a == b || depth > MAX_DEPTH {
             return a == b;
         }
@@ -36,10 +37,8 @@ impl Solver {
             },
             (_, Term::Kinds(_)) => sub(b, a),
             (Term::Tags(r), Term::Tags(s)) => {
-                let (r, s) = (
-                    &self.tags[self.find_tag_row(*r)],
-                    &self.tags[self.find_tag_row(*s)],
-                );
+                let r = &self.tags[self.find_tag_row(*r)];
+                let s = &self.tags[self.find_tag_row(*s)];
                 r.can_merge(s)
                     && r.payload
                         .is_none_or(|p| s.payload.is_none_or(|q| sub(p, q)))
@@ -67,7 +66,8 @@ impl Solver {
                 xs.iter().all(|x| sub(*x, *v)) && integer(*k)
             }
             (Term::Record(r), Term::Record(s)) => {
-                let (r, s) = (&self.rows[self.find_row(*r)], &self.rows[self.find_row(*s)]);
+                let r = &self.rows[self.find_row(*r)];
+                let s = &self.rows[self.find_row(*s)];
                 r.fields
                     .iter()
                     .all(|(name, t)| s.fields.get(name).is_none_or(|u| sub(*t, *u)))
@@ -111,7 +111,8 @@ impl Solver {
     /// record types may merge. And if `from` is still unknown in the solver's backward pass, it takes its type from
     /// `place`.
     pub(super) fn flow_into(&mut self, place: TypeId, from: TypeId) {
-        let (a, b) = (self.find(place), self.find(from));
+        let a = self.find(place);
+        let b = self.find(from);
         if a == b {
             return;
         }
@@ -327,7 +328,8 @@ impl Solver {
     /// values of `s` are added to those of `r`. The strings and the payload type of `s` flow into the payload type of
     /// `r`.
     fn flow_into_optional(&mut self, r: usize, s: usize) {
-        let (r, s) = (self.find_tag_row(r), self.find_tag_row(s));
+        let r = self.find_tag_row(r);
+        let s = self.find_tag_row(s);
         let (models, strings) = self.tags[s].split();
         let before = self.tags[r].clone();
         let payload = self.tags[s].payload;
@@ -370,7 +372,8 @@ impl Solver {
     /// Merges two types of strings and model values. `r` and `s` are their indices in `tags`, and `s` is merged into
     /// `r`. If both are optional types, the types of their other values (their payloads) are unified.
     fn merge_tags(&mut self, r: usize, s: usize) {
-        let (r, s) = (self.find_tag_row(r), self.find_tag_row(s));
+        let r = self.find_tag_row(r);
+        let s = self.find_tag_row(s);
         if r == s {
             return;
         }
@@ -398,7 +401,8 @@ impl Solver {
     /// Merges two record types into one, and unifies the types of the fields that both have. `r` and `s` are indices
     /// into `rows`, the solver's table of record types. Afterwards both indices refer to the merged type.
     fn merge_rows(&mut self, r: usize, s: usize) {
-        let (r, s) = (self.find_row(r), self.find_row(s));
+        let r = self.find_row(r);
+        let s = self.find_row(s);
         if r == s {
             return;
         }
@@ -444,7 +448,8 @@ impl Solver {
     /// Unifies the types `a` and `b`. If one is the dynamic type, the other becomes dynamic too, unless an annotation
     /// fixes it.
     pub(super) fn unify(&mut self, a: TypeId, b: TypeId) {
-        let (a, b) = (self.find(a), self.find(b));
+        let a = self.find(a);
+        let b = self.find(b);
         if a == b {
             return;
         }
@@ -465,8 +470,10 @@ impl Solver {
         // Flow in both directions, so that both have the same structure before they are linked.
         self.flow_into(a, b);
         self.flow_into(b, a);
-        let (x, y) = (self.get(a).clone(), self.get(b).clone());
-        let (inner, outer) = (self.children(&x), self.children(&y));
+        let x = self.get(a).clone();
+        let y = self.get(b).clone();
+        let inner = self.children(&x);
+        let outer = self.children(&y);
         let same =
             std::mem::discriminant(&x) == std::mem::discriminant(&y) && inner.len() == outer.len();
         self.link(b, a);
@@ -481,7 +488,8 @@ impl Solver {
     /// Handles a comparison such as `x = y` between values of the types `a` and `b`. The types are made to agree where
     /// possible, but neither is widened. For example, if both are sets of possible strings, those sets are merged.
     pub(super) fn compare(&mut self, a: TypeId, b: TypeId) {
-        let (a, b) = (self.find(a), self.find(b));
+        let a = self.find(a);
+        let b = self.find(b);
         if a == b || !self.unifiable(a, b, 0) {
             return;
         }

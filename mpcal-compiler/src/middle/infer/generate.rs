@@ -306,7 +306,8 @@ impl Generator<'_> {
         let Some(annotation) = self.annotation(span) else {
             return;
         };
-        let (mut value, mut keys) = (annotation, Vec::new());
+        let mut value = annotation;
+        let mut keys = Vec::new();
         for _ in &r.indices {
             if let Term::Function(k, v) = *self.solver.get(value) {
                 keys.push(k);
@@ -424,7 +425,8 @@ impl Generator<'_> {
             (None, false) => {}
         }
         let stored = self.stored(of, &r);
-        let (mut read, mut write) = (Vec::new(), Vec::new());
+        let mut read = Vec::new();
+        let mut write = Vec::new();
         match mapping {
             None => {
                 // Without a macro, the stored, read and written values are one location, and so have one type.

@@ -302,7 +302,8 @@ impl Solver {
                 self.flow_into(*r, record);
             }
             Constraint::Domain { f, out, .. } => {
-                let (k, v) = (self.fresh(), self.fresh());
+                let k = self.fresh();
+                let v = self.fresh();
                 let function = self.term(Term::Function(k, v));
                 self.flow_into(*f, function);
                 let set = self.term(Term::Set(k));

@@ -81,7 +81,8 @@ fn declarations(
                     .iter()
                     .map(|t| format!("[{}]", print(t)))
                     .collect();
-                let (read, write) = (print(&r.read), print(&r.write));
+                let read = print(&r.read);
+                let write = print(&r.write);
                 let both = if read == write {
                     read
                 } else {
@@ -172,10 +173,8 @@ pub(crate) fn show(sources: &Sources, model: &Model, normal: &Normal, types: &Ty
         .collect();
     let width =
         |f: &dyn Fn(&(String, String, String)) -> usize| rows.iter().map(f).max().unwrap_or(0);
-    let (locations, names) = (
-        width(&|r| r.0.chars().count()),
-        width(&|r| r.1.chars().count()),
-    );
+    let locations = width(&|r| r.0.chars().count());
+    let names = width(&|r| r.1.chars().count());
     let mut out: String = rows
         .iter()
         .map(|(location, name, text)| format!("{location:locations$}  {name:names$}  {text}\n"))

@@ -313,7 +313,8 @@ impl Solver {
 
     /// Makes `from` an alias of `to`: the union operation of the union-find structure.
     pub(super) fn link(&mut self, from: TypeId, to: TypeId) {
-        let (from, to) = (self.find(from), self.find(to));
+        let from = self.find(from);
+        let to = self.find(to);
         if from != to {
             self.terms[from.0] = Term::Link(to);
             self.changed = true;

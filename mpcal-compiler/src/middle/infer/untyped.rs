@@ -389,10 +389,8 @@ impl<'m> ConflictCollector<'m> {
 
     fn conflict_warning(&self, target: &FlowTarget, first: &Expr, second: &Expr) -> Diagnostic {
         let types = self.types;
-        let (one, other) = (
-            types.text(types.of(first.id)),
-            types.text(types.of(second.id)),
-        );
+        let one = types.text(types.of(first.id));
+        let other = types.text(types.of(second.id));
         if let FlowTarget::Variable(id, parts) = target {
             let variable = self.model.variable(*id);
             let (what, because) = match parts[..] {

@@ -180,7 +180,8 @@ fn combiner(
             inner(body)
         }
         ExprKind::Call(id, arguments) => {
-            let (callee, at) = (&model.operators[id.index()], position(arguments)?);
+            let callee = &model.operators[id.index()];
+            let at = position(arguments)?;
             let parameter = *callee.parameters.get(at)?;
             combiner(
                 model,

@@ -326,7 +326,8 @@ impl GlobalPasser<'_> {
         };
         let mut old: Vec<_> = mentioned.into_iter().filter(is_old).collect();
         old.sort_unstable();
-        let (mut bindings, mut first) = (GlobalBindings::new(), Vec::new());
+        let mut bindings = GlobalBindings::new();
+        let mut first = Vec::new();
         for global in old {
             self.ensure_read(global, Span::default(), &mut bindings, &mut first);
         }

@@ -157,10 +157,8 @@ impl RandomHoister<'_> {
             });
         }
         conditions.push(self.is_nonempty(&set, span));
-        let (item, bound) = (
-            self.model.new_bound("item", span, 0),
-            self.model.new_bound("element", span, 0),
-        );
+        let item = self.model.new_bound("item", span, 0);
+        let bound = self.model.new_bound("element", span, 0);
         let mut node = |kind| self.model.expr(kind, span);
 
         let present = ExprKind::Tuple(vec![node(ExprKind::Bound(item))]);

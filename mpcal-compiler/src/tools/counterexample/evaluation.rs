@@ -118,8 +118,10 @@ fn parse_location(line: &str) -> Option<TlcLocation> {
             .parse()
             .ok()
     };
-    let (line, column) = (number(&["line"])?, number(&["column", "col"])?);
-    let (end_line, end_column) = (number(&["line"])?, number(&["column", "col"])?);
+    let line = number(&["line"])?;
+    let column = number(&["column", "col"])?;
+    let end_line = number(&["line"])?;
+    let end_column = number(&["column", "col"])?;
     Some(TlcLocation {
         line,
         column,

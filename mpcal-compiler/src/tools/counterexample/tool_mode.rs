@@ -14,7 +14,8 @@ pub(super) fn plain(output: &str) -> Cow<'_, str> {
     if !output.contains(START) {
         return Cow::Borrowed(output);
     }
-    let (mut text, mut prefix) = (String::new(), "");
+    let mut text = String::new();
+    let mut prefix = "";
     for line in output.lines() {
         if let Some((_, header)) = line.split_once(START) {
             // An error message may start with a nested message, which must not replace the `Error: ` prefix.

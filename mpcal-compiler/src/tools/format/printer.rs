@@ -376,7 +376,8 @@ impl<'s> Printer<'s> {
     /// Runs `print` and returns `true` if it added no line break and the line has at most `width` characters. Otherwise
     /// undoes the output and returns `false`.
     pub(super) fn try_within(&mut self, width: usize, print: impl FnOnce(&mut Self)) -> bool {
-        let (at, length) = (self.position, self.out.len());
+        let at = self.position;
+        let length = self.out.len();
         print(self);
         let line = self.out[..length].rfind('\n').map_or(0, |n| n + 1);
         let fits = !self.out[length..].contains('\n') && self.out[line..].chars().count() <= width;

@@ -135,7 +135,8 @@ fn lines(source: &Source, span: Span, strings: &[Span]) -> Vec<TrimmedLine> {
     let range = source.range(span);
     let start = source.text[..range.start].rfind('\n').map_or(0, |n| n + 1);
     let mut column = width(&source.text[start..range.start]);
-    let (mut lines, mut at) = (Vec::new(), range.start);
+    let mut lines = Vec::new();
+    let mut at = range.start;
     for piece in source.text[range].split('\n') {
         let before = column;
         let mut text = String::new();

@@ -50,7 +50,8 @@ mod tests {
 
     #[test]
     fn spans_are_ignored_outside_strings() {
-        let (here, there) = (Span { start: 1, end: 2 }, Span { start: 3, end: 4 });
+        let here = Span { start: 1, end: 2 };
+        let there = Span { start: 3, end: 4 };
         let text = "a \\\" Span { start: 1 } ExprId(7) \\";
         assert_eq!(without_spans(&(here, text)), without_spans(&(there, text)));
         assert!(without_spans(&(here, text)).contains("Span { start: 1 } ExprId(7)"));

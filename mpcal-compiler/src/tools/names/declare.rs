@@ -52,7 +52,8 @@ struct DeclarationCollector<'n> {
 
 impl DeclarationCollector<'_> {
     fn add(&mut self, name: &Name, kind: Kind, whole: Span) -> DeclarationId {
-        let (scope, within) = (self.scope, self.within);
+        let scope = self.scope;
+        let within = self.within;
         self.names.add(Declaration {
             name: name.text,
             kind,

@@ -26,7 +26,8 @@ pub(super) fn collect_mentions(names: &mut Names, sources: &Sources) {
         .map(|(id, d)| (d.span, id))
         .collect();
     let bodies = Bodies::of(names);
-    let (mut found, mut deferred) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut deferred = Vec::new();
     for file in sources.files() {
         let tokens = tokens_of(file);
         let mut brackets: Vec<&str> = Vec::new();
@@ -152,7 +153,8 @@ fn transitive_callers(
         }
     }
     let all = |start: &DeclarationId| {
-        let (mut found, mut todo) = (HashSet::new(), vec![*start]);
+        let mut found = HashSet::new();
+        let mut todo = vec![*start];
         while let Some(id) = todo.pop() {
             todo.extend(
                 direct
@@ -202,7 +204,8 @@ impl<'a> TokenContext<'a> {
         ) {
             return None;
         }
-        let (before, after) = (self.before(1), self.text(self.at + 1));
+        let before = self.before(1);
+        let after = self.text(self.at + 1);
         let in_record_set = bracket == Some("[") && after == ":" && matches!(before, "[" | ",");
         match before {
             "." => None,

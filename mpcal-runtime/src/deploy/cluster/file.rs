@@ -268,8 +268,8 @@ impl Document {
         }
         settings.log.compact_at = self.log.compact_at.unwrap_or(settings.log.compact_at);
         settings.log.max_waiting = self.log.max_waiting.unwrap_or(settings.log.max_waiting);
-        let (DetectorTable { interval, timeout }, detector) =
-            (&self.failure_detector, &mut settings.failure_detector);
+        let DetectorTable { interval, timeout } = &self.failure_detector;
+        let detector = &mut settings.failure_detector;
         detector.interval = interval
             .as_ref()
             .map_or(detector.interval, |given| **given.get_ref());
@@ -277,11 +277,9 @@ impl Document {
             .as_ref()
             .map_or(detector.timeout, |given| **given.get_ref());
         if detector.interval.is_zero() || detector.timeout <= detector.interval {
-            let (span, interval, timeout) = (
-                interval.as_ref().or(timeout.as_ref()).map(Spanned::span),
-                detector.interval,
-                detector.timeout,
-            );
+            let span = interval.as_ref().or(timeout.as_ref()).map(Spanned::span);
+            let interval = detector.interval;
+            let timeout = detector.timeout;
             let message = format!(
                 "the `interval` ({interval:?}) must lie between 0 and the `timeout` ({timeout:?})"
             );

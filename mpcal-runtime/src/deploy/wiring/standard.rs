@@ -170,7 +170,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                 .downcast_ref::<ServiceFactory<W>>()
                 .expect("a `call_` method has its parameter's type");
             let service = core.shared(&format!("the service {}", usage.target.binding), || {
-                let (settings, default) = (usage.target.settings(core), CallConfig::default());
+                let settings = usage.target.settings(core);
+                let default = CallConfig::default();
                 let service = factory(&CallConfig {
                     timeout: settings.timeout.unwrap_or(default.timeout),
                     concurrency: settings.concurrency.unwrap_or(default.concurrency),

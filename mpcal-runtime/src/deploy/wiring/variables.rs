@@ -33,7 +33,8 @@ pub struct Variable<T> {
 
 impl<T: Data> Variable<T> {
     fn new<C: Store>(cell: &C, load: impl Fn(C::Stored) -> T + Send + Sync + 'static) -> Self {
-        let (loaded, watched) = (cell.clone(), cell.clone());
+        let loaded = cell.clone();
+        let watched = cell.clone();
         Self {
             load: Arc::new(move || load(loaded.committed())),
             changed: Arc::new(move |seen| watched.clone().next_version(seen)),
@@ -134,10 +135,8 @@ impl<T: Data> Store for Durable<T> {
         index: Option<&Value>,
         initial: &Shared<T>,
     ) -> Result<Self> {
-        let (wal, name) = (
-            core.wal()?,
-            &core.stored_name(&pattern(name, index), index)?,
-        );
+        let wal = core.wal()?;
+        let name = &core.stored_name(&pattern(name, index), index)?;
         // Starting from the initial value would silently drop the stored one.
         let is_other_layout =
             |stored: &String| is_entry_of(stored, name) || is_entry_of(name, stored);
@@ -284,8 +283,10 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
             usage.claim_plain(plan, arity > 1 || usage.keys.is_none(), C::IS_DURABLE);
         };
         self.bind(survey, |usage, Start { core, .. }| {
-            let (name, whole) = (usage.storage_name(), initial.load());
-            let (process, parameter) = (usage.target.process, usage.target.parameter);
+            let name = usage.storage_name();
+            let whole = initial.load();
+            let process = usage.target.process;
+            let parameter = usage.target.parameter;
             // An index outside the domain gets no cell, so that using it fails as in the model.
             let entry_at = |key: &Value| {
                 let index = I::from_value(key).ok()?;
@@ -317,7 +318,8 @@ impl<I: Data, R: Data, W: Data> Parameter<'_, '_, I, R, W> {
                     let cell = C::open(core, &name, None, initial)?;
                     match entries.as_deref() {
                         Some([(index, first)]) => {
-                            let (index, first) = (index.clone(), first.clone());
+                            let index = index.clone();
+                            let first = first.clone();
                             let load = move |whole| {
                                 entry(&whole, &index, 1).unwrap_or_else(|_| first.clone())
                             };
@@ -411,7 +413,8 @@ fn path(index: &impl Data, arity: usize) -> Vec<Value> {
 
 /// Returns the entry of `whole` at `index`. Types other than a function or sequence of `E` take the dynamic route.
 fn entry<T: Data, I: Data, E: Data>(whole: &T, index: &I, arity: usize) -> Eval<E> {
-    let (any, position) = (whole as &dyn Any, (index as &dyn Any).downcast_ref::<i64>());
+    let any = whole as &dyn Any;
+    let position = (index as &dyn Any).downcast_ref::<i64>();
     if let (Some(function), 1) = (any.downcast_ref::<Function<I, E>>(), arity) {
         return function.at(index).cloned();
     }
@@ -433,10 +436,8 @@ fn set_entry<T: Data, I: Data, E: Data>(
     arity: usize,
     value: E,
 ) -> Eval<()> {
-    let (any, position) = (
-        &mut *whole as &mut dyn Any,
-        (index as &dyn Any).downcast_ref::<i64>(),
-    );
+    let any = &mut *whole as &mut dyn Any;
+    let position = (index as &dyn Any).downcast_ref::<i64>();
     if let (Some(function), 1) = (any.downcast_mut::<Function<I, E>>(), arity) {
         *function.at_mut(index)? = value;
     } else if let (Some(sequence), Some(position)) = (any.downcast_mut::<Seq<E>>(), position) {

@@ -231,7 +231,8 @@ impl<K: Data> NodeConfig<K> {
         let sockets = names::resolve_now(written.collect());
         let mut addresses = BTreeMap::new();
         for Mailbox { index, address } in &document.mailbox {
-            let (span, id) = (index.span(), index.get_ref().to_value());
+            let span = index.span();
+            let id = index.get_ref().to_value();
             if addresses
                 .insert(index.get_ref().clone(), sockets[address])
                 .is_some()
@@ -242,7 +243,8 @@ impl<K: Data> NodeConfig<K> {
         let mut local = BTreeSet::new();
         let mut here = None;
         for index in document.local {
-            let (span, id) = (index.span(), index.get_ref().to_value());
+            let span = index.span();
+            let id = index.get_ref().to_value();
             let Some(address) = addresses.get(index.get_ref()) else {
                 return Err(source.error(
                     Some(span),

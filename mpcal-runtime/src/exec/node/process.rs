@@ -6,7 +6,8 @@ use std::future::{pending, Future};
 ///
 /// On Unix the handlers are installed by this call, so from then on neither signal kills the process.
 pub(crate) fn shutdown_signal() -> impl Future<Output = ()> {
-    let (interrupted, terminated) = (interrupted(), terminated());
+    let interrupted = interrupted();
+    let terminated = terminated();
     async {
         tokio::select! {
             () = interrupted => {}

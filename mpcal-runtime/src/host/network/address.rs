@@ -200,7 +200,8 @@ impl Address {
                 self.resolve().await
             })
         };
-        let (mut attempts, mut resolved) = (FuturesUnordered::new(), resolve_later());
+        let mut attempts = FuturesUnordered::new();
+        let mut resolved = resolve_later();
         loop {
             if let Some(socket) = untried.pop_front() {
                 attempts.push(async move {

@@ -89,7 +89,8 @@ impl Channels {
     /// Panics if called outside a tokio runtime.
     #[must_use]
     pub fn new(listener: impl Into<Listener>) -> Self {
-        let (listener, table) = (listener.into(), Arc::<ChannelTable>::default());
+        let listener = listener.into();
+        let table = Arc::<ChannelTable>::default();
         let address = listener.local_addr().ok();
         let task = host::spawn(table.clone().serve(listener));
         Self(Arc::new(Port {
@@ -144,7 +145,8 @@ impl std::fmt::Debug for Channels {
 
 impl ChannelTable {
     async fn serve(self: Arc<Self>, listener: Listener) {
-        let (mut pending, mut tasks) = (PendingHandshakes::default(), JoinSet::new());
+        let mut pending = PendingHandshakes::default();
+        let mut tasks = JoinSet::new();
         loop {
             let (stream, from) = match listener.accept().await {
                 Ok(accepted) => accepted,
@@ -161,7 +163,8 @@ impl ChannelTable {
                 .iter()
                 .filter_map(Weak::upgrade)
                 .any(|m| m.recognizes(from.ip()));
-            let (this, stage) = (self.clone(), HandshakeStage::default());
+            let this = self.clone();
+            let stage = HandshakeStage::default();
             let reached = stage.clone();
             let task = tasks.spawn(host::task(async move {
                 let routed = timeout(HEADER_TIMEOUT, this.route(stream, from, &reached)).await;

@@ -161,10 +161,8 @@ mod tests {
         }
 
         fn connect(&mut self, from: [u8; 4]) -> (HandshakeStage, AbortHandle) {
-            let (stage, task) = (
-                HandshakeStage::default(),
-                self.tasks.spawn(std::future::pending()),
-            );
+            let stage = HandshakeStage::default();
+            let task = self.tasks.spawn(std::future::pending());
             self.pending.add(
                 from.into(),
                 matches!(from, [10, 0, 0, 1 | 2]),

@@ -117,7 +117,8 @@ mod tests {
 
     #[test]
     fn a_repeated_warning_silences_no_other_and_returns_after_a_period() {
-        let (warnings, start) = (Warnings::default(), now());
+        let warnings = Warnings::default();
+        let start = now();
         assert_eq!(
             (0..1000)
                 .filter(|_| warnings.admit(warning("a", true, "expired", start)))
@@ -131,7 +132,8 @@ mod tests {
 
     #[test]
     fn unknown_peers_are_bounded_and_silence_no_member() {
-        let (warnings, start) = (Warnings::default(), now());
+        let warnings = Warnings::default();
+        let start = now();
         assert_eq!(
             (0..1000)
                 .filter(|n| warnings.admit(warning(n, false, "garbage", start)))

@@ -13,7 +13,8 @@ use crate::host::Boxed;
 /// `getaddrinfo` blocks and cannot be cancelled. It runs on a thread of its own, because tokio waits for its blocking
 /// pool at shutdown, and a name server that does not answer would then keep the process from exiting.
 pub(in crate::host) fn resolve(name: &str, port: u16) -> Boxed<io::Result<Vec<SocketAddr>>> {
-    let (name, (sender, receiver)) = (name.to_owned(), oneshot::channel());
+    let name = name.to_owned();
+    let (sender, receiver) = oneshot::channel();
     let look_up = move || {
         _ = sender.send(
             (name.as_str(), port)

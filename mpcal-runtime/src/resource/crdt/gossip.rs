@@ -96,7 +96,8 @@ pub(super) async fn run<K: Data, C: Crdt>(
         retry,
         barrier,
     };
-    let (mut book, mut book_version) = (peers.to_map(), 0);
+    let mut book = peers.to_map();
+    let mut book_version = 0;
     gossip.follow(&BTreeMap::new(), &book);
     loop {
         if !gossip.send_updates() {
@@ -177,7 +178,9 @@ impl<K: Data, C: Crdt> Gossip<K, C> {
             } else {
                 whole.get_or_insert_with(|| state.whole.clone()).clone()
             };
-            let (from, incarnation, version) = (self.me.clone(), self.incarnation, state.version);
+            let from = self.me.clone();
+            let incarnation = self.incarnation;
+            let version = state.version;
             let message = Message::Update {
                 from,
                 incarnation,
@@ -223,7 +226,8 @@ impl<K: Data, C: Crdt> Gossip<K, C> {
                     },
                 );
                 self.observe_incarnation(&from, incarnation);
-                let (me, mine) = (self.me.clone(), self.incarnation);
+                let me = self.me.clone();
+                let mine = self.incarnation;
                 let ack = Message::Ack {
                     from: me,
                     incarnation: mine,

@@ -145,10 +145,8 @@ impl Crdt for PnCounter {
     type Content = i64;
 
     fn content(&self) -> Eval<i64> {
-        let (up, down) = (
-            i128::try_from(self.up.sum()),
-            i128::try_from(self.down.sum()),
-        );
+        let up = i128::try_from(self.up.sum());
+        let down = i128::try_from(self.down.sum());
         let sum = up
             .ok()
             .zip(down.ok())

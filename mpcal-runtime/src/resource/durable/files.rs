@@ -96,7 +96,8 @@ impl Files {
         disk.sync_ancestors(&directory)?;
         disk.sync_directory(&directory)?;
         let (writes, receiver) = unbounded_channel();
-        let (core, progress) = (CellHeader::new(), Arc::new(WriteProgress::default()));
+        let core = CellHeader::new();
+        let progress = Arc::new(WriteProgress::default());
         host::run_apart(
             "files",
             write(

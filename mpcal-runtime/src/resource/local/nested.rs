@@ -314,7 +314,8 @@ impl<P: Protocol> MappingMacro for Nested<P> {
         }
         // The request reveals the section's reads to the inner system, so those reads must be consistent and durable.
         section.check_consistent()?;
-        let (marks, number) = (section.read_barrier(), self.0.number());
+        let marks = section.read_barrier();
+        let number = self.0.number();
         let request = self.0.protocol.read(number, index);
         let mut state = self.0.state.lock();
         if !state.pending_reads.contains_key(index) {

@@ -285,7 +285,8 @@ mod tests {
     #[test]
     fn outside_changes_are_replayed_after_a_reserved_section_commits() {
         let variable = Shared::new(1);
-        let (cell, core) = (&variable.0, &variable.0.core);
+        let cell = &variable.0;
+        let core = &variable.0.core;
         let commit = |value| {
             cell.commit(&mut VariableStaging {
                 value: Some(value),

@@ -45,7 +45,8 @@ impl Ticker {
     #[must_use]
     pub fn every(period: Duration, burst: u32) -> Self {
         let ticks = Shared::new(0);
-        let (gathered, most) = (ticks.clone(), i64::from(burst.max(1)));
+        let gathered = ticks.clone();
+        let most = i64::from(burst.max(1));
         assert!(
             !period.is_zero(),
             "the period of a ticker must be greater than zero"

@@ -83,7 +83,8 @@ impl Timer {
     /// fires.
     #[must_use]
     pub fn random(after: Range<Duration>) -> Self {
-        let (fired, running) = (Shared::new(false), Arc::default());
+        let fired = Shared::new(false);
+        let running = Arc::default();
         Self {
             cell: Arc::new(TimerCell {
                 core: CellHeader::new(),
@@ -132,7 +133,8 @@ impl TimerCell {
             }
             task.abort();
         }
-        let (fired, shared) = (self.fired.clone(), self.running.clone());
+        let fired = self.fired.clone();
+        let shared = self.running.clone();
         running.task = Some((due, host::spawn(fire_when_due(fired, shared, due))));
     }
 }
@@ -148,7 +150,8 @@ async fn fire_when_due(
 ) {
     loop {
         host::sleep_until(until).await;
-        let (shared, mut is_first) = (running.clone(), true);
+        let shared = running.clone();
+        let mut is_first = true;
         // A section that restarts the timer holds the lock that `update` takes, so the deadline is checked either
         // before or after the restart.
         fired.update(move |_| {

@@ -134,7 +134,8 @@ impl Drop for Monitor {
 
 async fn serve(listener: Listener, config: FailureDetectorConfig, state: Arc<MonitorState>) {
     let slots = Arc::new(Semaphore::new(config.max_connections));
-    let (mut connections, warnings) = (JoinSet::new(), Warnings::default());
+    let mut connections = JoinSet::new();
+    let warnings = Warnings::default();
     loop {
         let Ok(slot) = slots.clone().acquire_owned().await else {
             return;
@@ -334,7 +335,8 @@ impl<K: Data> FailureDetector<K> {
 /// Runs one task for each monitor in the address book, and replaces the task when the monitor's address changes.
 async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetectorConfig) {
     let mut watchers: BTreeMap<K, (Address, JoinSet<()>)> = BTreeMap::new();
-    let (mut book, mut version) = (suspected.peers.to_map(), 0);
+    let mut book = suspected.peers.to_map();
+    let mut version = 0;
     loop {
         for (index, (address, mut task)) in std::mem::take(&mut watchers) {
             if book.get(&index) == Some(&address) {

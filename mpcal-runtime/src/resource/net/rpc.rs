@@ -125,10 +125,8 @@ impl<K: Data, Q: Message, R: Message> Rpc<K, Q, R> {
     /// # Cancel safety
     /// The request may be handled even if the future is dropped.
     pub async fn call(&self, to: &K, request: Q, limit: Duration) -> io::Result<R> {
-        let (call, (respond, response)) = (
-            self.next_call.fetch_add(1, Ordering::Relaxed),
-            oneshot::channel(),
-        );
+        let call = self.next_call.fetch_add(1, Ordering::Relaxed);
+        let (respond, response) = oneshot::channel();
         self.router.calls.lock().insert(call, respond);
         let _pending = PendingCall {
             calls: &self.router.calls,

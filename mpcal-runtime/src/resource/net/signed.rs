@@ -270,7 +270,8 @@ impl<K: Data, T: Data, V: Data> Signed<K, T, V> {
         receiver: &StatementReceiver<K, T, V>,
         listen: impl Future<Output = ()> + Send + 'static,
     ) -> Self {
-        let (table, network) = (receiver.table.clone(), receiver.network.clone());
+        let table = receiver.table.clone();
+        let network = receiver.network.clone();
         Self {
             own,
             key,
@@ -383,7 +384,8 @@ impl<K: Data, T: Data, V: Data> StatementReceiver<K, T, V> {
     /// Only a signer's first value on each topic is kept, so later statements on that topic are ignored.
     fn record(&self, statement: &Statement<K, T, V>) {
         if let Some(table) = self.table.get(&statement.topic) {
-            let (from, value) = (statement.from.clone(), statement.value.clone());
+            let from = statement.from.clone();
+            let value = statement.value.clone();
             table.update(move |table| with_first_value(table, &from, &value));
         }
     }
@@ -413,7 +415,8 @@ impl<K: Data, T: Data, V: Data> MappingMacro for Signed<K, T, V> {
     fn write(&mut self, section: &mut Section, topic: &T, value: V) -> StepResult<()> {
         let table = self.table_for(topic)?.get_mut(section);
         let Some(changed) = with_first_value(table, &self.own, &value) else {
-            let (own, topic) = (self.own.to_value(), topic.to_value());
+            let own = self.own.to_value();
+            let topic = topic.to_value();
             let message =
                 format!("process {own} has already signed a statement on topic {topic}: write each topic once");
             return Err(Error::Resource(message).into());

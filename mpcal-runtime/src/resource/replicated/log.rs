@@ -68,7 +68,8 @@ pub(super) fn intent_name(name: &str) -> String {
 impl ReplicatedLog {
     /// Creates the handle through which the `ReplicatedSet` called `name` stores its state in `wal`.
     pub(super) fn new(wal: &Wal, name: &str, core: &Arc<CellHeader>) -> Self {
-        let (wal, core) = (wal.clone(), core.clone());
+        let wal = wal.clone();
+        let core = core.clone();
         let intent = IntentRecord {
             core,
             wal: wal.clone(),

@@ -529,12 +529,10 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
 
     fn send_confirm(&mut self) {
         self.confirm_version = self.acceptor.number();
-        let (from, boot_id, round, number) = (
-            self.me.clone(),
-            self.boot_id,
-            self.sent_round,
-            self.confirm_version,
-        );
+        let from = self.me.clone();
+        let boot_id = self.boot_id;
+        let round = self.sent_round;
+        let number = self.confirm_version;
         self.broadcast(&Message::Confirm {
             from,
             boot_id,
@@ -580,7 +578,8 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     /// Sends this member's version number to its peers, so that members that missed a version catch up.
     pub(super) fn heartbeat(&mut self) {
         if self.acceptor.version.is_some() {
-            let (from, number) = (self.me.clone(), self.acceptor.number());
+            let from = self.me.clone();
+            let number = self.acceptor.number();
             self.broadcast_to_peers(&Message::Status { from, number });
         }
     }
@@ -705,7 +704,8 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     /// version. If the peer is ahead, requests its version. If the peer is behind, sends it the local version.
     fn reconcile(&mut self, from: K, number: u64) {
         if number > self.acceptor.number() {
-            let (me, number) = (self.me.clone(), self.acceptor.number());
+            let me = self.me.clone();
+            let number = self.acceptor.number();
             self.send(&from, Message::Status { from: me, number });
         } else if let Some(version) = self
             .version()
@@ -728,7 +728,8 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         if self.acceptor.number() > number {
             self.reconcile(from.clone(), number);
         } else if !later && self.acceptor.is_voter(&self.me) {
-            let (me, incarnation) = (self.me.clone(), self.acceptor.incarnation);
+            let me = self.me.clone();
+            let incarnation = self.acceptor.incarnation;
             self.send(
                 from,
                 Message::Confirmed {

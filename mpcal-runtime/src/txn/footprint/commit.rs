@@ -86,7 +86,8 @@ pub(super) fn for_each_catching(
     touched: &[usize],
     mut act: impl FnMut(usize),
 ) -> Result<(), Box<Error>> {
-    let (mut done, mut left) = (Ok(()), touched.iter());
+    let mut done = Ok(());
+    let mut left = touched.iter();
     while !left.as_slice().is_empty() {
         let these = catch_panic(|| {
             for at in left.by_ref() {

@@ -58,7 +58,8 @@ impl ReplayState {
             }
             (Self::Items(items), Schema::Seq(item), ITEMS) => {
                 let (dropped, kept, mut added) = items_of(rest)?;
-                let (dropped, kept) = (usize::try_from(dropped).ok()?, usize::try_from(kept).ok()?);
+                let dropped = usize::try_from(dropped).ok()?;
+                let kept = usize::try_from(kept).ok()?;
                 if kept > 0 {
                     (dropped.checked_add(kept)? <= items.len()).then_some(())?;
                     items.drain(..dropped);

@@ -255,7 +255,8 @@ fn write_variant(
         );
         return Err(Mismatch::new(problem));
     }
-    let (start, mut first_mismatch) = (out.bytes.len(), None);
+    let start = out.bytes.len();
+    let mut first_mismatch = None;
     for (_, index, variant) in candidates {
         out.bytes.truncate(start);
         encode_into(&mut out.bytes, &index);

@@ -72,8 +72,9 @@ impl EchoServer {
     fn start(disk: &LatencyDisk) -> Self {
         let wal = Wal::on(disk.clone());
         let mut log = DurableLog::<i64>::new(&wal, "log").expect("the name is unused");
-        let ((requests, mut received), (mut answer, answers), mut node) =
-            (input(64), output(64), Node::new());
+        let (requests, mut received) = input(64);
+        let (mut answer, answers) = output(64);
+        let mut node = Node::new();
         node.stop_with(&wal);
         node.spawn(archetype(move |section| {
             let request = received.read(section, &())?;
@@ -140,7 +141,8 @@ async fn other_tasks_run_while_the_disk_stalls() {
         answers,
     } = EchoServer::start(&disk);
     let client = async move {
-        let (mut inline, mut longest) = (0, Duration::ZERO);
+        let mut inline = 0;
+        let mut longest = Duration::ZERO;
         for request in 0..45 {
             let other = tokio::spawn(async {
                 let start = Instant::now();
@@ -203,10 +205,8 @@ async fn a_failed_inline_flush_stops_the_node() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 8)]
 async fn a_log_that_has_failed_or_is_closed_is_not_flushed_inline() {
     let inline_flushes = |change: fn(&WalInner)| {
-        let (disk, inner) = (
-            LatencyDisk::default(),
-            WalInner::new(LogContents::default(), 0, usize::MAX),
-        );
+        let disk = LatencyDisk::default();
+        let inner = WalInner::new(LogContents::default(), 0, usize::MAX);
         *inner.writer.lock() = Some(WalWriter {
             is_quick: true,
             ..WalWriter::new(AppendOnly(disk.clone()))

@@ -89,7 +89,8 @@ impl Namespace {
     /// can be lost in a power loss until it is synced.
     pub(super) fn create_file(&mut self, path: &Path) -> Arc<Mutex<FileContent>> {
         self.file(path).unwrap_or_else(|_| {
-            let (path, content) = (normalize(path), Arc::<Mutex<FileContent>>::default());
+            let path = normalize(path);
+            let content = Arc::<Mutex<FileContent>>::default();
             self.create_directory(&parent(&path));
             self.link(None, path, Inode::File(content.clone()));
             content

@@ -145,7 +145,9 @@ impl Scenario {
         after: [u64; 2],
         seed: u64,
     ) -> Result<([bool; 2], Arc<SimulatedDisk>), String> {
-        let (disk, mut promised, mut crashed) = (Arc::<SimulatedDisk>::default(), 0, [false; 2]);
+        let disk = Arc::<SimulatedDisk>::default();
+        let mut promised = 0;
+        let mut crashed = [false; 2];
         let mut rng = Rng::with_seed(seed << 32 | after[0] << 16 | after[1]);
         disk.counts.write_hash.store(seed, Ordering::Relaxed);
         for (n, increments) in [4, 0].into_iter().enumerate() {
@@ -262,7 +264,8 @@ async fn recovery_from_an_interrupted_compaction_survives() {
 /// Writes `text`, if given, to a file through the `Files` resource. Returns the file's contents, or `None` if an
 /// operation failed.
 async fn access_file(text: Option<&str>) -> Option<Str> {
-    let (mut files, name) = (resource::Files::open("data/node").ok()?, Str::from("file"));
+    let mut files = resource::Files::open("data/node").ok()?;
+    let name = Str::from("file");
     if let Some(text) = text {
         commit(|section| files.write(section, &name, text.into()))
             .await

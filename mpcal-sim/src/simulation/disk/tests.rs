@@ -9,7 +9,8 @@ use super::*;
 fn a_loss_of_power_preserves_only_synced_data() {
     let mut losses = 0;
     for seed in 0..20 {
-        let (files, path) = (SimulatedDisk::default(), Path::new("log"));
+        let files = SimulatedDisk::default();
+        let path = Path::new("log");
         let mut file = files.open(path, Access::Create).unwrap();
         file.write_all(b"flushed").unwrap();
         file.sync().unwrap();
@@ -31,7 +32,9 @@ fn a_loss_of_power_preserves_only_synced_data() {
 #[test]
 fn a_loss_of_power_tears_a_write_between_its_sectors() {
     let left = |seed| {
-        let (files, path, mut left) = (SimulatedDisk::default(), Path::new("log"), Vec::new());
+        let files = SimulatedDisk::default();
+        let path = Path::new("log");
+        let mut left = Vec::new();
         files
             .open(path, Access::Create)
             .unwrap()

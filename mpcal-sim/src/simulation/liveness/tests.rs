@@ -66,7 +66,8 @@ async fn working_links(world: &World, deliveries: &Deliveries) -> BTreeSet<Strin
 
 #[test]
 fn each_permanent_fault_breaks_exactly_its_links() {
-    let (a, b) = (|| "a".to_owned(), || "b".to_owned());
+    let a = || "a".to_owned();
+    let b = || "b".to_owned();
     for (fault, expected) in [
         (PermanentFault::Kill(a()), "bc cb"),
         (PermanentFault::PowerLoss(a()), "bc cb"),
@@ -80,7 +81,8 @@ fn each_permanent_fault_breaks_exactly_its_links() {
         ),
     ] {
         let mut simulation = Simulation::new(1);
-        let (deliveries, injected) = (add_nodes(&mut simulation, 3), fault.clone());
+        let deliveries = add_nodes(&mut simulation, 3);
+        let injected = fault.clone();
         let run = simulation.run(|world| async move {
             world.inject(injected);
             io::Result::Ok(Vec::from_iter(working_links(&world, &deliveries).await).join(" "))
@@ -222,10 +224,8 @@ fn a_disk_loss_removes_even_synced_files() {
     let mut simulation = Simulation::new(1);
     add_nodes(&mut simulation, 2);
     let run = simulation.run(|world| async move {
-        let (disks, file) = (
-            [0, 1].map(|node| world.disk(NodeId(node))),
-            Path::new("file"),
-        );
+        let disks = [0, 1].map(|node| world.disk(NodeId(node)));
+        let file = Path::new("file");
         for disk in disks {
             disk.open(file, Access::Create)?.sync()?;
             disk.sync_directory(Path::new("."))?;

@@ -59,7 +59,8 @@ pub(super) fn schema() -> Schema {
 pub(super) fn encode<'v, T: 'v, C: Codec<T>>(
     contents: impl FnOnce() -> Option<&'v T>,
 ) -> Option<Value> {
-    let (contents, mut payload) = (IS_ENABLED.get().then(contents)??, Vec::new());
+    let contents = IS_ENABLED.get().then(contents)??;
+    let mut payload = Vec::new();
     C::serialize(contents, &mut codec::readable_serializer(&mut payload)).ok()?;
     Some(carrying(&payload))
 }

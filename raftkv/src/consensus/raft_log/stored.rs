@@ -40,7 +40,8 @@ impl Contents {
     /// The leader's snapshot has `from == index`, which a server's own has only if it retains no entries. In that case,
     /// it follows from the log if their terms agree at its index, by Raft's log matching property.
     fn edit_to(&self, later: &Self, constants: &Constants) -> Option<Edit> {
-        let (old, new) = (&self.snapshot, &later.snapshot);
+        let old = &self.snapshot;
+        let new = &later.snapshot;
         if !(old.index..=self.last()).contains(&new.index)
             || !(old.from..=new.index).contains(&new.from)
         {
@@ -144,7 +145,8 @@ impl StoredLog {
     fn replay(&mut self, constants: &Constants) -> Eval<()> {
         for (key, ((index, from, sessions), kept, added)) in std::mem::take(&mut self.edits).iter()
         {
-            let (snapshot, log) = (&mut self.snapshot, &mut self.log);
+            let snapshot = &mut self.snapshot;
+            let log = &mut self.log;
             if *index > snapshot.index {
                 let constants = Constants {
                     sessions: *sessions,

@@ -88,7 +88,8 @@ impl Server {
 
     /// Returns `contents` with a snapshot at `index` and the log after `from`, as the model computes them.
     fn compacted(&self, contents: &Contents, index: i64, from: i64) -> Contents {
-        let (Contents { snapshot, log }, model) = (contents, &self.constants);
+        let Contents { snapshot, log } = contents;
+        let model = &self.constants;
         let applied = model
             .entries(snapshot, log, snapshot.index + 1, index)
             .unwrap();
@@ -125,12 +126,13 @@ async fn random_edits_survive_restarts_compactions_and_conversion() {
         (3, 1 << 30, 5),
         (4, 16_384, 5),
     ] {
-        let (directory, mut random) =
-            (tempfile::tempdir().unwrap(), fastrand::Rng::with_seed(seed));
+        let directory = tempfile::tempdir().unwrap();
+        let mut random = fastrand::Rng::with_seed(seed);
         let mut server = Server::open(directory.path(), compact_at, false, constants(keep, 10));
         for term in 1..=120 {
             let now = server.raft_log.load();
-            let (Snapshot { index, from, .. }, last) = (&now.snapshot, now.last());
+            let Snapshot { index, from, .. } = &now.snapshot;
+            let last = now.last();
             let later = match random.u8(..10) {
                 0..=4 => server.appended(last, term, random.i64(1..5), 10),
                 5 => server.appended(random.i64(*index..=last), term, 2, 10),

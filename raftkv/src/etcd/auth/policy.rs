@@ -155,7 +155,8 @@ impl IntervalSet {
 
     /// Returns the ranges of the keys that the set lacks.
     pub(super) fn gaps(&self) -> Vec<KeyRange> {
-        let (mut gaps, mut from) = (Vec::new(), blob(&[]));
+        let mut gaps = Vec::new();
+        let mut from = blob(&[]);
         for Interval { start, end } in &self.0 {
             gaps.push(KeyRange::new(from, Some(blob(start))));
             let End::Before(end) = end else { return gaps };

@@ -118,10 +118,8 @@ impl auth_server::Auth for EtcdService {
     ) -> Answer<api::AuthenticateResponse> {
         let request = request.into_inner();
         let store = self.freshest_store().await?;
-        let (header, (_, policy)) = (
-            Some(self.header(state::revision(&store))),
-            self.auth.policy(&store),
-        );
+        let header = Some(self.header(state::revision(&store)));
+        let (_, policy) = self.auth.policy(&store);
         let refuse = |reason| {
             self.log_failed_login(&request.name, reason);
             LOGIN_FAILED
@@ -433,7 +431,8 @@ impl EtcdService {
                 ..Policy::clone(&before)
             };
             change(&mut policy)?;
-            let (encoded, limit) = (policy.encode(), self.settings.api.max_request_bytes);
+            let encoded = policy.encode();
+            let limit = self.settings.api.max_request_bytes;
             // A policy that exceeds a lowered limit can still shrink. The revision may take one more byte.
             if encoded.len() > limit && encoded.len() > before.encode().len() + 1 {
                 let why = format!("the users and roles would take more than {limit} bytes, see --max-request-bytes");
@@ -495,7 +494,8 @@ impl EtcdService {
 }
 
 fn grant(permission: &Permission) -> Result<Grant, EtcdError> {
-    let (key, range_end) = (permission.key.to_vec(), permission.range_end.to_vec());
+    let key = permission.key.to_vec();
+    let range_end = permission.range_end.to_vec();
     let kind = Type::try_from(permission.perm_type).map_err(|_| INVALID_MANAGEMENT)?;
     if key.is_empty() || !(range_end.is_empty() || range_end == [0] || key < range_end) {
         return Err(INVALID_MANAGEMENT);

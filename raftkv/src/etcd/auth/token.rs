@@ -104,14 +104,12 @@ mod tests {
 
     #[test]
     fn a_token_expires_when_it_is_not_used() {
-        let (uses, claims) = (
-            TokenUses::default(),
-            Claims {
-                user: "app".into(),
-                stamp: 1,
-                issued_at: Duration::ZERO,
-            },
-        );
+        let uses = TokenUses::default();
+        let claims = Claims {
+            user: "app".into(),
+            stamp: 1,
+            issued_at: Duration::ZERO,
+        };
         let accepts = |second, token| {
             uses.renew_at(
                 Duration::from_secs(second),

@@ -156,11 +156,9 @@ mod tests {
 
     #[test]
     fn a_lease_is_renewable_until_the_decision_to_expire_it() {
-        let (mut clocks, start, leases) = (
-            Clocks::default(),
-            Instant::now(),
-            leases(&[(1, 5, 1), (2, 3, 2), (3, 4, 3)]),
-        );
+        let mut clocks = Clocks::default();
+        let start = Instant::now();
+        let leases = leases(&[(1, 5, 1), (2, 3, 2), (3, 4, 3)]);
         let at = |seconds| start + Duration::from_secs(seconds);
         clocks.synchronize(&leases, start);
         assert!(clocks.renew(3, leases.get(&3).unwrap(), at(2)));
@@ -176,7 +174,8 @@ mod tests {
 
     #[test]
     fn a_lease_that_is_granted_again_gets_a_new_clock() {
-        let (mut clocks, start) = (Clocks::default(), Instant::now());
+        let mut clocks = Clocks::default();
+        let start = Instant::now();
         let at = |seconds| start + Duration::from_secs(seconds);
         clocks.synchronize(&leases(&[(1, 6, 1), (2, 6, 2)]), start);
         let again = leases(&[(1, 6, 3)]);

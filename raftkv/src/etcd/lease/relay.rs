@@ -87,7 +87,8 @@ impl Relay {
 }
 
 async fn run(handle: Handle, state: LocalStore, queue: mpsc::Receiver<PendingQueries>) {
-    let (port, keeper) = (&handle.port, Timekeeper::new(handle.clone(), state));
+    let port = &handle.port;
+    let keeper = Timekeeper::new(handle.clone(), state);
     match port.channels().and_then(|channels| {
         LeaseRpc::open(&channels, "leases", handle.id, &port.peers, &port.config)
     }) {
@@ -107,7 +108,8 @@ async fn run(handle: Handle, state: LocalStore, queue: mpsc::Receiver<PendingQue
 
 /// Sends the queued queries to the leader in batches. If a batch fails, its callers get no answers and ask again.
 async fn forward(rpc: &LeaseRpc, handle: &Handle, mut queue: mpsc::Receiver<PendingQueries>) {
-    let (mut leadership, mut limit) = (handle.leadership(), CALL_TIMEOUT);
+    let mut leadership = handle.leadership();
+    let mut limit = CALL_TIMEOUT;
     while let Some(first) = queue.recv().await {
         let Ok(Some(leader)) = leadership
             .wait_for(|now| now.leader.is_some())
@@ -116,7 +118,9 @@ async fn forward(rpc: &LeaseRpc, handle: &Handle, mut queue: mpsc::Receiver<Pend
         else {
             return;
         };
-        let (mut batch, mut callers, mut next) = (Vec::new(), Vec::new(), Some(first));
+        let mut batch = Vec::new();
+        let mut callers = Vec::new();
+        let mut next = Some(first);
         while let Some((queries, caller)) = next {
             if !caller.is_closed() {
                 callers.push((queries.len(), caller));

@@ -225,7 +225,9 @@ fn overwrite_huffman(value: &mut [u8]) -> Option<()> {
 /// Returns the decoded length of a Huffman-coded string.
 fn symbol_count(value: &[u8]) -> Option<usize> {
     // `offset` is the distance of the bits read so far from the first code of their length.
-    let (mut count, mut length, mut offset) = (0, 0, 0);
+    let mut count = 0;
+    let mut length = 0;
+    let mut offset = 0;
     for bit in value
         .iter()
         .flat_map(|byte| (0..8).rev().map(move |bit| u32::from(byte >> bit & 1)))

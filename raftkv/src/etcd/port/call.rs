@@ -97,8 +97,9 @@ impl<'c> Call<'c> {
 
     /// Runs the method's handler if the rules allow the call.
     pub(super) async fn run(self, input: Input) -> Result<Output, Status> {
-        let (port, method, requires_leader) =
-            (&self.connection.port, self.method, self.requires_leader);
+        let port = &self.connection.port;
+        let method = self.method;
+        let requires_leader = self.requires_leader;
         let mut record = port.calls.start(method);
         let output = self.start(input).await;
         record.set_code(output.as_ref().err().map_or(Code::Ok, Status::code));

@@ -133,7 +133,8 @@ impl Messages {
         let mut prefix = [0; PREFIX_LENGTH];
         self.read(PREFIX_LENGTH, &mut &mut prefix[..]).await?;
         let [is_compressed, length @ ..] = prefix;
-        let (length, limit) = (u32::from_be_bytes(length) as usize, self.limit);
+        let length = u32::from_be_bytes(length) as usize;
+        let limit = self.limit;
         if is_compressed != 0 {
             return Err(unsupported("compressed messages"));
         }

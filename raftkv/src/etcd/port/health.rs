@@ -140,7 +140,8 @@ pub(super) async fn probe(
                 .find(|check| rest.strip_prefix('/') == Some(check.name()))?,
         ),
     };
-    let (mut report, mut has_failed) = (String::new(), false);
+    let mut report = String::new();
+    let mut has_failed = false;
     let checks = checks
         .iter()
         .filter(|check| !has_parameter(query, "exclude", check.name()));

@@ -41,7 +41,8 @@ pub(super) async fn respond(
     request: Request<Incoming>,
     permit: OwnedSemaphorePermit,
 ) -> Response<Body> {
-    let (descriptor, (head, body)) = (descriptor(method), request.into_parts());
+    let descriptor = descriptor(method);
+    let (head, body) = request.into_parts();
     let limit = connection
         .port
         .service
@@ -119,7 +120,8 @@ pub(super) fn error(status: &Status) -> Response<Body> {
 
 /// Returns the line that ends a failed stream. It has the fields of both etcd 3.5 and 3.6.
 fn stream_error(status: &Status) -> String {
-    let (code, http) = (status.code() as i32, http_status(status.code()));
+    let code = status.code() as i32;
+    let http = http_status(status.code());
     let error = json!({
         "code": code,
         "grpc_code": code,
@@ -174,10 +176,8 @@ fn to_json(descriptor: MessageDescriptor, mut message: Bytes) -> Result<Vec<u8>,
     message.advance(grpc::PREFIX_LENGTH);
     let message = DynamicMessage::decode(descriptor, message)
         .map_err(|error| Status::internal(error.to_string()))?;
-    let (mut writer, options) = (
-        serde_json::Serializer::new(Vec::new()),
-        SerializeOptions::new(),
-    );
+    let mut writer = serde_json::Serializer::new(Vec::new());
+    let options = SerializeOptions::new();
     let written = message.serialize_with_options(&mut writer, &options.use_proto_field_name(true));
     written.map_err(|error| Status::internal(error.to_string()))?;
     Ok(writer.into_inner())
@@ -216,7 +216,8 @@ impl Messages {
 
     /// Returns the text up to the brace that closes the next object, or up to the end of the body.
     async fn next_text(&mut self) -> Result<Vec<u8>, Status> {
-        let (mut text, mut scanner) = (Vec::new(), Scanner::default());
+        let mut text = Vec::new();
+        let mut scanner = Scanner::default();
         loop {
             let end = self
                 .chunk

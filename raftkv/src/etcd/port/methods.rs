@@ -68,7 +68,8 @@ fn prepare<'s, T: Message + Default, U: 's>(
     suits_learner: fn(&T) -> bool,
 ) -> Result<PreparedCall<'s>, Status> {
     let request = grpc::decode(request)?;
-    let (needs, suits_learner) = (needs(&request), suits_learner(&request));
+    let needs = needs(&request);
+    let suits_learner = suits_learner(&request);
     let output = handler(Request::new(request))
         .map(move |response| encode(response?.into_inner()))
         .boxed();

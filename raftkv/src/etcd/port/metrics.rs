@@ -110,8 +110,11 @@ impl CallCounts {
 /// Returns the page.
 pub(super) fn render(port: &Port) -> String {
     let service = &port.service;
-    let (handle, store, settings) = (&service.handle, service.state.now(), &service.settings);
-    let (leader, size) = (handle.leader(), i128::from(service.store_size()));
+    let handle = &service.handle;
+    let store = service.state.now();
+    let settings = &service.settings;
+    let leader = handle.leader();
+    let size = i128::from(service.store_size());
     let version = format!(r#"etcd_server_version{{server_version="{VERSION}"}}"#);
     let id = format!(
         r#"etcd_server_id{{server_id="{:x}"}}"#,

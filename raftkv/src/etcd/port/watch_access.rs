@@ -148,7 +148,8 @@ impl WatchAccess {
                 self.watches.insert(id, Access::Revoked);
                 // The service has no receiver only if the stream is ending.
                 let _ = self.revoked.send(id);
-                let (header, cancel_reason) = (response.header, reason(error));
+                let header = response.header;
+                let cancel_reason = reason(error);
                 Some(WatchResponse {
                     header,
                     watch_id: id,

@@ -67,7 +67,8 @@ impl Watch {
         store: &Store,
         revisions: &mut RangeInclusive<i64>,
     ) -> Option<Vec<Event>> {
-        let (mut events, mut length) = (Vec::new(), 0);
+        let mut events = Vec::new();
+        let mut length = 0;
         for revision in
             (self.start.max(*revisions.start())..=*revisions.end()).take(BATCH_REVISIONS)
         {

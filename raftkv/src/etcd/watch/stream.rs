@@ -183,8 +183,8 @@ impl WatchStream {
     ///
     /// A watch that starts later than the next revision gets no announcement, because its client would resume too early.
     fn announce(&mut self) {
-        let (Progress { requests, is_time }, revision) =
-            (std::mem::take(&mut self.announcing), self.revision);
+        let Progress { requests, is_time } = std::mem::take(&mut self.announcing);
+        let revision = self.revision;
         if is_time {
             let mut idle = Vec::new();
             for (id, watch) in self.watches.iter_mut().filter(|(_, watch)| watch.progress) {
@@ -278,7 +278,8 @@ impl WatchStream {
             id => id,
         };
         let store = self.service.watches.subscribe(&self.inbox, id, &range);
-        let (watch, now) = (Watch::new(request, range, &store), state::revision(&store));
+        let watch = Watch::new(request, range, &store);
+        let now = state::revision(&store);
         let start = watch.start;
         self.watches.insert(id, watch);
         self.ready.push_back(WatchResponse {

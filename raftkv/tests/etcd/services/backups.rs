@@ -34,7 +34,8 @@ impl Drop for Single {
 
 impl Single {
     async fn start(program: PathBuf, directory: &Path, data: &str, peers: &str) -> Result<Self> {
-        let (port, mut command) = (free_port(), Command::new(&program));
+        let port = free_port();
+        let mut command = Command::new(&program);
         let url = format!("http://127.0.0.1:{port}");
         command
             .args((program == raftkv()).then_some("server"))
@@ -154,7 +155,8 @@ fn snapshot(directory: &Path, arguments: &str) -> Result<String> {
 #[tokio::test]
 async fn a_backup_restores_keys_revisions_and_leases_into_a_new_cluster() -> Result<()> {
     let directory = TempDir::new()?;
-    let (directory, mut file) = (directory.path(), Vec::new());
+    let directory = directory.path();
+    let mut file = Vec::new();
     let old = Single::start(raftkv(), directory, "old", &peer_url()).await?;
     old.fill(0).await?;
     let responses = MaintenanceClient::new(old.client.0.clone())
@@ -238,13 +240,11 @@ fn bad_files_and_options_are_refused_and_leave_nothing_behind() -> Result<()> {
     let directory = TempDir::new()?;
     let directory = directory.path();
     let edited = |from: &[u8], to: &[u8]| {
-        let (mut file, at) = (
-            FORMAT_1.to_vec(),
-            FORMAT_1
-                .windows(from.len())
-                .position(|bytes| bytes == from)
-                .unwrap(),
-        );
+        let mut file = FORMAT_1.to_vec();
+        let at = FORMAT_1
+            .windows(from.len())
+            .position(|bytes| bytes == from)
+            .unwrap();
         file[at..at + to.len()].copy_from_slice(to);
         file
     };

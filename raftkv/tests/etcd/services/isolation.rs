@@ -58,12 +58,11 @@ fn an_isolated_server_answers_serializable_reads() {
 #[test]
 fn a_server_that_has_yet_to_join_relays_no_anonymous_renewal() {
     simulate(3, &split(0, 3, 4), |servers| async move {
-        let (leader, root) = (Client::to(1), || "root".to_owned());
+        let leader = Client::to(1);
+        let root = || "root".to_owned();
         leader.grant(7, 60).await?;
-        let (mut auth, options) = (
-            AuthClient::new(leader.0),
-            Some(UserAddOptions { no_password: true }),
-        );
+        let mut auth = AuthClient::new(leader.0);
+        let options = Some(UserAddOptions { no_password: true });
         auth.user_add(AuthUserAddRequest {
             name: root(),
             options,

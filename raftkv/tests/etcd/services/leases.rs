@@ -107,7 +107,8 @@ fn an_isolated_leader_renews_nothing_and_its_successor_starts_over() {
         3,
         &[(4, Fault::Split(vec!["1".into()], 2 * SECOND))],
         |servers| async move {
-            let (isolated, other) = (Client::to(1), Client::to(2));
+            let isolated = Client::to(1);
+            let other = Client::to(2);
             servers.until(2.0).await;
             isolated.grant(7, 3).await?;
             isolated.put(b"key", b"", 7).await?;
@@ -131,10 +132,8 @@ fn a_deposed_leaders_decision_cannot_end_a_renewed_lease() {
         let client = Client::to(3);
         client.grant(7, 60).await?;
         client.renew(&[7]).await?;
-        let (store, name) = (
-            servers.handle(1).state_machine().load().store,
-            Str::literal("leases/epoch"),
-        );
+        let store = servers.handle(1).state_machine().load().store;
+        let name = Str::literal("leases/epoch");
         let guards = Seq::from([Guard {
             version: store.meta.at(&name)?.version,
             name,
@@ -167,7 +166,8 @@ fn a_lagging_follower_does_not_report_a_revoked_lease() {
         3,
         &[(3, Fault::Split(vec!["3".into()], SECOND))],
         |servers| async move {
-            let (leader, lagging) = (Client::to(1), Client::to(3));
+            let leader = Client::to(1);
+            let lagging = Client::to(3);
             leader.grant(7, 60).await?;
             assert_eq!(lagging.ttl(7).await?, 59);
             servers.until(3.1).await;

@@ -53,11 +53,9 @@ fn a_lock_passes_in_the_order_of_the_requests() {
             ["door/c"; 2],
             "the holder may lock again"
         );
-        let (mut second, mut expiring, mut third) = (
-            pin!(two.lock(0xb)),
-            pin!(one.lock(-1)),
-            pin!(three.lock(0xa)),
-        );
+        let mut second = pin!(two.lock(0xb));
+        let mut expiring = pin!(one.lock(-1));
+        let mut third = pin!(three.lock(0xa));
         assert!(waits(&mut second).await && waits(&mut expiring).await && waits(&mut third).await);
         assert!(waits(two.lock(5)).await);
         host::sleep(TICK).await;
@@ -120,12 +118,10 @@ fn a_cancelled_call_does_not_release_the_lock_of_its_retry() {
 #[test]
 fn an_observer_sees_each_leader_and_proclamation() {
     simulate(1, &[], |_| async move {
-        let (client, name) = (
-            Client::to(1),
-            LeaderRequest {
-                name: "chair".into(),
-            },
-        );
+        let client = Client::to(1);
+        let name = LeaderRequest {
+            name: "chair".into(),
+        };
         let mut election = ElectionClient::new(client.0.clone());
         assert_eq!(
             election.leader(name.clone()).await.unwrap_err().message(),

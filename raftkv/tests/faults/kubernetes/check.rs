@@ -163,7 +163,8 @@ impl History {
             }
         }
         for name in informer.objects.keys().chain(self.last.objects.keys()) {
-            let (watched, listed) = (informer.objects.get(name), self.last.objects.get(name));
+            let watched = informer.objects.get(name);
+            let listed = self.last.objects.get(name);
             ensure!(
                 watched == listed,
                 "an event is lost: {name} has version {listed:?}, but the watcher has {watched:?}"
@@ -185,11 +186,9 @@ impl fmt::Display for History {
             .iter()
             .flat_map(|watch| &watch.events)
             .filter(|event| event.change != Change::Bookmark);
-        let (writes, events, lists) = (
-            self.writes.len() + deletions,
-            events.count(),
-            self.watches.len(),
-        );
+        let writes = self.writes.len() + deletions;
+        let events = events.count();
+        let lists = self.watches.len();
         write!(
             f,
             "{writes} acknowledged writes, {events} watch events, {} further lists",
@@ -239,7 +238,8 @@ mod tests {
 
     #[test]
     fn lost_and_repeated_writes_and_events_are_found() {
-        let (complete, current) = ("+a2 ~a3 +b4 -b5 @_5", &[("a", 3)][..]);
+        let complete = "+a2 ~a3 +b4 -b5 @_5";
+        let current = &[("a", 3)][..];
         for (events, last, expected) in [
             (complete, current, "passed"),
             (complete, &[], "version 2 of a is lost"),

@@ -75,7 +75,8 @@ impl Workload {
     /// Waits until another write has been acknowledged.
     pub async fn wait_for_progress(&self, servers: &mut Servers) -> Result<()> {
         let count = || self.client.history.lock().writes.len();
-        let (before, goal) = (count(), format!("a write of {} succeeds", self.resource));
+        let before = count();
+        let goal = format!("a write of {} succeeds", self.resource);
         servers
             .until(&goal, async || {
                 (count() > before).then_some(()).context("none has")
@@ -159,7 +160,8 @@ impl Client {
 
     /// Creates an object, updates it, and possibly deletes it. After each write, the object must be in a consistent list.
     async fn write_object(&self, name: String, rng: &mut Rng) -> Result<()> {
-        let (mut object, path) = (json!({"metadata": {"name": name}}), format!("/{name}"));
+        let mut object = json!({"metadata": {"name": name}});
+        let path = format!("/{name}");
         for step in 0..rng.u32(1..4) {
             sleep(THINK_TIME).await;
             object["metadata"]["labels"] = json!({"step": step.to_string()});
@@ -220,7 +222,8 @@ impl Client {
         let mut lines = response.body.lines();
         while let Some(line) = lines.next_line().await?.filter(|_| response.status == 200) {
             let event: Value = serde_json::from_str(&line)?;
-            let (kind, object) = (event["type"].as_str().unwrap_or_default(), &event["object"]);
+            let kind = event["type"].as_str().unwrap_or_default();
+            let object = &event["object"];
             let change = match kind {
                 "ADDED" => Change::Added,
                 "MODIFIED" => Change::Modified,

@@ -44,7 +44,8 @@ impl fmt::Display for Observation {
 /// Checks the observations of a client that sends one request at a time, and is the only user of its leases.
 pub fn check(history: &[Observation]) -> Vec<Violation> {
     // For each lease: its last grant or renewal, or else the first news of its end.
-    let (mut decisive, mut violations) = (BTreeMap::<i64, &Observation>::new(), Vec::new());
+    let mut decisive = BTreeMap::<i64, &Observation>::new();
+    let mut violations = Vec::new();
     for now in history {
         let before = *decisive.entry(now.lease).or_insert(now);
         let mut violate = |broken| {

@@ -55,7 +55,8 @@ impl Session {
 
     /// Checks the guarantees that need no timeline.
     fn check_order(&self) -> Result<(), Violation> {
-        let (mut seen, mut last) = (BTreeSet::new(), self.start - 1);
+        let mut seen = BTreeSet::new();
+        let mut last = self.start - 1;
         for group in self.groups() {
             let revision = group[0].revision;
             let broken = if revision < self.start {
@@ -195,7 +196,8 @@ impl<'h> Timeline<'h> {
 
     /// Checks that the events lead from the state `first` to the state `last`.
     fn check_replay(&self, first: &Snapshot, last: &Snapshot) -> Result<(), Violation> {
-        let (revisions, mut keys) = (first.revision + 1..=last.revision, first.keys.clone());
+        let revisions = first.revision + 1..=last.revision;
+        let mut keys = first.keys.clone();
         if let Some(gap) = revisions
             .clone()
             .find(|revision| !self.0.contains_key(revision))
@@ -218,7 +220,8 @@ impl<'h> Timeline<'h> {
         else {
             return Ok(());
         };
-        let (stored, watched) = (last.keys.get(key), keys.get(key));
+        let stored = last.keys.get(key);
+        let watched = keys.get(key);
         let detail = format!(
             "{key} is {stored:?} at revision {}, but the events lead to {watched:?}",
             last.revision
@@ -235,7 +238,8 @@ pub fn check(
     first: &Snapshot,
     last: &[Snapshot],
 ) -> Vec<Violation> {
-    let (timeline, mut violations) = (Timeline::of(sessions), Vec::new());
+    let timeline = Timeline::of(sessions);
+    let mut violations = Vec::new();
     for session in sessions {
         let Session {
             server,

@@ -254,7 +254,8 @@ mod program {
                 directory,
             ))
         };
-        let (ours, theirs) = (Authority::new(), Authority::new());
+        let ours = Authority::new();
+        let theirs = Authority::new();
         let _server = start("server", "a", &ours).await?;
         for (name, secret, authority, reason) in [
             ("second", "b", &ours, "secret"),
@@ -336,11 +337,9 @@ mod program {
     #[tokio::test]
     async fn a_node_survives_a_kill_follows_its_peer_and_serves_metrics() -> Result<()> {
         let directory = tempfile::tempdir()?;
-        let (file, own, metrics) = (
-            directory.path().join("cluster.toml"),
-            free_address()?,
-            free_address()?,
-        );
+        let file = directory.path().join("cluster.toml");
+        let own = free_address()?;
+        let metrics = free_address()?;
         let write = |server: SocketAddr| {
             let server = format!(
                 "[[node]]\nname = 'server'\naddress = '{server}'\nprocesses = ['server']\n"
@@ -352,10 +351,8 @@ mod program {
             )
         };
         write(free_address()?)?;
-        let (mut server, mut client) = (
-            Program::node(&file, "server").await?,
-            Program::node(&file, "client").await?,
-        );
+        let mut server = Program::node(&file, "server").await?;
+        let mut client = Program::node(&file, "client").await?;
         assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
 
         server.signal("-USR1").await?;
@@ -369,10 +366,8 @@ mod program {
         assert_eq!(client.ask("\"release\"").await?, "\"released\"");
         assert_eq!(client.ask("\"acquire\"").await?, "\"granted\"");
 
-        let (mut stream, mut response) = (
-            tokio::net::TcpStream::connect(metrics).await?,
-            String::new(),
-        );
+        let mut stream = tokio::net::TcpStream::connect(metrics).await?;
+        let mut response = String::new();
         stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").await?;
         stream.read_to_string(&mut response).await?;
         assert!(

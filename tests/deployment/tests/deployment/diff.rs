@@ -125,11 +125,9 @@ fn observed<Old: Data, New: Data>(before: Old, after: New) -> Effect {
 
 #[test]
 fn the_comparison_agrees_with_the_log_and_the_mailboxes() {
-    let (comparison, before, after) = (
-        edits(),
-        old::Constants {}.table().unwrap(),
-        new::Constants {}.table().unwrap(),
-    );
+    let comparison = edits();
+    let before = old::Constants {}.table().unwrap();
+    let after = new::Constants {}.table().unwrap();
     let at_once =
         "old nodes never write \"get\" here, but their type holds it, so they receive it at once";
     assert!(comparison
@@ -186,7 +184,8 @@ fn resumes(before: impl Archetype, after: impl Archetype) -> bool {
 
 #[test]
 fn the_comparison_agrees_with_durable_archetypes() {
-    let (before, after) = (Arc::new(old::Constants {}), Arc::new(new::Constants {}));
+    let before = Arc::new(old::Constants {});
+    let after = Arc::new(new::Constants {});
     assert!(resumes(
         old::Grows::new(2, &before).unwrap(),
         new::Grows::new(2, &after).unwrap()

@@ -20,7 +20,8 @@ fn secret() -> Secret {
 }
 
 fn config() -> MailboxConfig {
-    let (heartbeat, reconnect_after) = (Duration::from_millis(50), Duration::from_millis(2));
+    let heartbeat = Duration::from_millis(50);
+    let reconnect_after = Duration::from_millis(2);
     MailboxConfig {
         secret: Some(secret()),
         heartbeat,
@@ -80,8 +81,8 @@ async fn assert_detected(tamper: impl FnOnce(Vec<u8>, Vec<u8>) -> [Vec<u8>; 2]) 
         heartbeat: LIMIT,
         ..config()
     };
-    let ((receiver, address), (sender, proxy)) =
-        (receiver(&patient).await, sender(&config()).await);
+    let (receiver, address) = receiver(&patient).await;
+    let (sender, proxy) = sender(&config()).await;
     let (mut from_sender, mut to_sender) = proxy.accept().await.unwrap().0.into_split();
     let (mut from_receiver, mut to_receiver) =
         TcpStream::connect(address).await.unwrap().into_split();
@@ -95,10 +96,8 @@ async fn assert_detected(tamper: impl FnOnce(Vec<u8>, Vec<u8>) -> [Vec<u8>; 2]) 
     }
     let resume = read_record(&mut from_sender).await;
     to_receiver.write_all(&resume).await.unwrap();
-    let (messages, heartbeat) = (
-        read_record(&mut from_sender).await,
-        read_record(&mut from_sender).await,
-    );
+    let messages = read_record(&mut from_sender).await;
+    let heartbeat = read_record(&mut from_sender).await;
     assert_eq!(
         messages.len(),
         2 + 3 * 10 + 32,
@@ -114,10 +113,8 @@ async fn assert_detected(tamper: impl FnOnce(Vec<u8>, Vec<u8>) -> [Vec<u8>; 2]) 
         .unwrap();
     warnings.expect(1, "a frame failed authentication").await;
 
-    let (mut near, mut far) = (
-        proxy.accept().await.unwrap().0,
-        TcpStream::connect(address).await.unwrap(),
-    );
+    let mut near = proxy.accept().await.unwrap().0;
+    let mut far = TcpStream::connect(address).await.unwrap();
     tokio::spawn(async move { tokio::io::copy_bidirectional(&mut near, &mut far).await });
     send(&sender, 1, 4).await;
     for number in 1..=4 {
@@ -148,12 +145,12 @@ async fn reordered_frames_close_the_connection() {
 /// Both nodes allow version 5, and the network makes each look like a node of that version to the other.
 #[tokio::test]
 async fn two_current_nodes_cannot_be_downgraded() {
-    let (warnings, config) = (Warnings::capture(), config().allow_wire_5());
-    let ((_receiver, address), (_sender, proxy)) = (receiver(&config).await, sender(&config).await);
-    let (mut near, mut far) = (
-        proxy.accept().await.unwrap().0,
-        TcpStream::connect(address).await.unwrap(),
-    );
+    let warnings = Warnings::capture();
+    let config = config().allow_wire_5();
+    let (_receiver, address) = receiver(&config).await;
+    let (_sender, proxy) = sender(&config).await;
+    let mut near = proxy.accept().await.unwrap().0;
+    let mut far = TcpStream::connect(address).await.unwrap();
     let without_marker = |mut frame: Vec<u8>| {
         let marker = frame
             .windows(4)
@@ -231,8 +228,8 @@ async fn accept_5(socket: &TcpListener) -> (TcpStream, Vec<u8>, Vec<u8>) {
 #[tokio::test]
 async fn version_5_is_refused_with_the_name_of_the_option() {
     let warnings = Warnings::capture();
-    let ((_receiver, address), (_sender, socket)) =
-        (receiver(&config()).await, sender(&config()).await);
+    let (_receiver, address) = receiver(&config()).await;
+    let (_sender, socket) = sender(&config()).await;
     for reply in [connect_5(address).await.1, accept_5(&socket).await.2] {
         let is_shown_in_full = reply.len() <= 200;
         assert!(

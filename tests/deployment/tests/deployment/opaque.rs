@@ -68,10 +68,8 @@ fn get(key: u128) -> Request {
 
 fn spawn_store(node: &mut Node, net: Mailboxes<i64, Request>, answers: Output<ValuesOrNoValue>) {
     let constants = Arc::new(Constants::checked());
-    let (kv, orders) = (
-        Shared::new(Function::new()),
-        Shared::new(Set::from([constants.first_order.clone()])),
-    );
+    let kv = Shared::new(Function::new());
+    let orders = Shared::new(Set::from([constants.first_order.clone()]));
     node.spawn(
         model::Store::new(
             0,
@@ -95,7 +93,8 @@ fn spawn_gateway(node: &mut Node, net: Mailboxes<i64, Request>, wishes: Input<Re
 /// Runs both processes on one node, and returns the answer to each request.
 async fn run_locally(mut node: Node, requests: Vec<Request>) -> Vec<ValuesOrNoValue> {
     let net = Mailboxes::local([0], &MailboxConfig::default());
-    let ((sender, wishes), (answers, receiver)) = (input(1), output(1));
+    let (sender, wishes) = input(1);
+    let (answers, receiver) = output(1);
     spawn_store(&mut node, net.clone(), answers);
     spawn_gateway(&mut node, net, wishes);
     let mut received = Vec::new();
@@ -123,7 +122,8 @@ async fn open_mailboxes(id: i64) -> io::Result<Mailboxes<i64, Request>> {
 
 /// Runs the processes on two simulated nodes, and returns the answer to each request.
 fn simulate(model: &Interpreted, requests: Vec<Request>) -> Result<Vec<ValuesOrNoValue>, Failure> {
-    let ((sender, wishes), (answers, receiver)) = (input(1), output(1));
+    let (sender, wishes) = input(1);
+    let (answers, receiver) = output(1);
     let mut simulation = Simulation::new(1);
     simulation.node("store", move || {
         let answers = answers.clone();
@@ -275,14 +275,12 @@ async fn a_step_log_with_many_large_values_is_small_and_valid() {
 
     let mut recording = Recording::read(&[("node.steps".to_owned(), bytes)]).unwrap();
     assert_eq!(recording.opaque_values().len(), 20 + 20 + 3);
-    let (model, options) = (
-        interpreted(""),
-        ValidationOptions {
-            open: &[],
-            most: 200,
-            behaviour: false,
-        },
-    );
+    let model = interpreted("");
+    let options = ValidationOptions {
+        open: &[],
+        most: 200,
+        behaviour: false,
+    };
     let verdict = validate(&model, &recording, &options, &mut |_| {}).unwrap();
     assert!(
         matches!(verdict, Verdict::Explained { steps: 80, .. }),

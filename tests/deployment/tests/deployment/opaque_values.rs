@@ -73,7 +73,8 @@ async fn survives_the_log<
 >(
     contents: T,
 ) {
-    let (directory, thing) = (tempfile::tempdir().unwrap(), Thing::new(contents.clone()));
+    let directory = tempfile::tempdir().unwrap();
+    let thing = Thing::new(contents.clone());
     store(directory.path(), Seq::new(), Seq::from([thing.clone()])).await;
     let same = reopen(directory.path(), Seq::<Thing<T>>::new(), |_| {})
         .await
@@ -102,10 +103,8 @@ async fn every_serde_form_survives_the_log_and_a_change_of_schema() {
 
 #[tokio::test]
 async fn stored_bytes_stay_compact_and_can_gain_a_placeholder() {
-    let (directory, value) = (
-        tempfile::tempdir().unwrap(),
-        Values::new((0..=255).cycle().take(1000).collect()),
-    );
+    let directory = tempfile::tempdir().unwrap();
+    let value = Values::new((0..=255).cycle().take(1000).collect());
     store(directory.path(), Values::new(Bytes::new()), value.clone()).await;
     let log = std::fs::read(directory.path().join("node.wal")).unwrap();
     assert!(log.windows(1000).any(|window| *window == **value));
@@ -127,11 +126,12 @@ async fn a_stored_struct_can_gain_a_field_with_a_default_but_not_become_another_
         count: u32,
         item: String,
     }
-    let (directory, old) = (tempfile::tempdir().unwrap(), |item: &str| {
+    let directory = tempfile::tempdir().unwrap();
+    let old = |item: &str| {
         Thing::new(Old {
             item: item.to_owned(),
         })
-    });
+    };
     store(directory.path(), old(""), old("tea")).await;
     let new = reopen(directory.path(), Thing::new(New::default()), |_| {})
         .await
@@ -219,10 +219,8 @@ fn invalid_values_are_errors() {
 #[test]
 fn json_has_the_rust_values() {
     let request = put(1, "hello");
-    let (key, order) = (
-        json!(Uuid::from_u128(1).to_string()),
-        json!({ "item": "item 1", "price": 1.5 }),
-    );
+    let key = json!(Uuid::from_u128(1).to_string());
+    let order = json!({ "item": "item 1", "price": 1.5 });
     let json = json!({ "key": key, "order": order, "value": { "Some": "hello" } });
     assert_eq!(serde_json::to_value(&request).unwrap(), json);
     assert_eq!(serde_json::from_value::<Request>(json).unwrap(), request);

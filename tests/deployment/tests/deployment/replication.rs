@@ -158,7 +158,8 @@ async fn a_signed_statement_reaches_the_other_node() -> Result<()> {
 
 #[tokio::test]
 async fn keys_that_do_not_fit_the_cluster_are_reported() -> Result<()> {
-    let (both, [north, south]) = (|| ids().into_iter().zip([key(1), key(2)]), ids());
+    let both = || ids().into_iter().zip([key(1), key(2)]);
+    let [north, south] = ids();
     let public = |id: &Atom, seed| [(id.clone(), key(seed).verifying_key())];
     let keys = Keyring::new(both(), []);
     let cluster = sensors(&signing(keys.clone()))?;

@@ -145,14 +145,10 @@ async fn run_node(id: i64, finished: Arc<Notify>) -> anyhow::Result<()> {
         .map(|n| (n, SocketAddr::from(([10, 0, 1, n as u8], 7000))))
         .collect();
     let wal = Wal::open("node.wal", &WalConfig::default())?;
-    let (mut sent, mut received) = (
-        Durable::new(&wal, "sent", id)?,
-        Durable::new(&wal, "received", 0_i64)?,
-    );
-    let (listener, config) = (
-        Listener::bind(addresses[&id]).await?,
-        MailboxConfig::default(),
-    );
+    let mut sent = Durable::new(&wal, "sent", id)?;
+    let mut received = Durable::new(&wal, "received", 0_i64)?;
+    let listener = Listener::bind(addresses[&id]).await?;
+    let config = MailboxConfig::default();
     let mut link = DurableMailboxes::new(Mailboxes::durable(
         Some(listener),
         [id],
@@ -161,7 +157,8 @@ async fn run_node(id: i64, finished: Arc<Notify>) -> anyhow::Result<()> {
         &wal,
         "net",
     )?)?;
-    let (mut inbox, (mut done, report)) = (link.clone(), output(1));
+    let mut inbox = link.clone();
+    let (mut done, report) = output(1);
     let mut node = Node::new();
     node.spawn(repeat(id, move |section| {
         let next = sent.read(section, &())?;
@@ -193,7 +190,8 @@ async fn run_node(id: i64, finished: Arc<Notify>) -> anyhow::Result<()> {
 #[test]
 fn durable_messages_are_consumed_once_in_the_order_that_the_receiver_asks_for() {
     for seed in 0..20 {
-        let (mut simulation, finished) = (Simulation::new(seed), Arc::new(Notify::new()));
+        let mut simulation = Simulation::new(seed);
+        let finished = Arc::new(Notify::new());
         let during = std::time::Duration::from_millis(300);
         simulation.faults(Faults {
             during,

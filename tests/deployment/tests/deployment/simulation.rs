@@ -167,7 +167,8 @@ fn requests_are_counted_and_replies_are_collected() {
 
 #[test]
 fn a_message_leaves_the_link_when_a_crash_undoes_its_step() {
-    let (model, mut simulation) = (bank_model(1000, "Conserved"), Simulation::new(1));
+    let model = bank_model(1000, "Conserved");
+    let mut simulation = Simulation::new(1);
     let cluster = simulation.deploy(&branches::deployment());
     simulation.faults(Faults::none()).invariants_of(&model);
     simulation.fault(
@@ -264,7 +265,8 @@ fn an_upgrade_keeps_the_clusters_data_and_must_take_place() {
 
 #[test]
 fn an_upgrade_to_other_archetypes_cannot_be_checked() {
-    let (model, mut simulation) = (bank_model(1000, "Conserved"), Simulation::new(1));
+    let model = bank_model(1000, "Conserved");
+    let mut simulation = Simulation::new(1);
     let cluster = simulation.deploy(&branches::deployment());
     let other = patrol::deployment().call_archive(|_| async { Ok(true) });
     let layout = other.loopback(7100).unwrap();
@@ -287,10 +289,8 @@ fn patrol(invariants: &str, seed: u64) -> Run<()> {
         include_str!("../../models/patrol.tla"),
         &format!("INVARIANTS {invariants}"),
     );
-    let (deployment, mut simulation) = (
-        patrol::deployment().call_archive(|_| async { Ok(true) }),
-        Simulation::new(seed),
-    );
+    let deployment = patrol::deployment().call_archive(|_| async { Ok(true) });
+    let mut simulation = Simulation::new(seed);
     simulation.deploy_cluster(
         &deployment,
         &deployment

@@ -102,10 +102,8 @@ async fn lossy(id: i64) -> io::Result<LossyMailboxes<i64, i64>> {
 }
 
 async fn durable(id: i64) -> io::Result<DurableMailboxes<i64, i64>> {
-    let (listener, wal) = (
-        Listener::bind(addresses()[&id]).await?,
-        Wal::open("node.wal", &WalConfig::default())?,
-    );
+    let listener = Listener::bind(addresses()[&id]).await?;
+    let wal = Wal::open("node.wal", &WalConfig::default())?;
     let config = MailboxConfig::default();
     DurableMailboxes::new(Mailboxes::durable(
         Some(listener),

@@ -189,7 +189,8 @@ async fn a_countdown_restarts_when_a_step_commits_that_saw_it_fire() {
 #[tokio::test(start_paused = true)]
 async fn the_holder_stops_relying_on_a_lease_before_the_grantor_is_free() {
     let config = LeaseConfig::default();
-    let (mut holder, mut grantor) = (HolderTimer::new(&config), GrantorTimer::new(&config));
+    let mut holder = HolderTimer::new(&config);
+    let mut grantor = GrantorTimer::new(&config);
     assert!(!read(&mut holder).await.unwrap() && !read(&mut grantor).await.unwrap());
     sleep(SECOND).await;
     write(&mut holder, true).await.unwrap();
@@ -215,13 +216,12 @@ async fn the_holder_stops_relying_on_a_lease_before_the_grantor_is_free() {
 #[tokio::test(start_paused = true)]
 async fn a_reply_answers_the_request_that_was_read_last() {
     let client = ClientHandle::<i64, i64>::new(4);
-    let (mut requests, mut replies) = (client.requests(), client.replies());
+    let mut requests = client.requests();
+    let mut replies = client.replies();
     let server = async {
         sleep(SECOND).await;
-        let (_ignored, number) = (
-            read(&mut requests).await.unwrap(),
-            read(&mut requests).await.unwrap(),
-        );
+        let _ignored = read(&mut requests).await.unwrap();
+        let number = read(&mut requests).await.unwrap();
         write(&mut replies, 2 * number).await.unwrap();
     };
     let (first, second, ()) =
@@ -232,7 +232,8 @@ async fn a_reply_answers_the_request_that_was_read_last() {
 #[tokio::test(start_paused = true)]
 async fn replies_with_a_request_id_may_come_in_any_order() {
     let client = ClientHandle::<Value, Value>::new(4);
-    let (mut requests, mut replies) = (client.requests(), client.replies());
+    let mut requests = client.requests();
+    let mut replies = client.replies();
     let server = async {
         sleep(SECOND).await;
         let mut all = Vec::new();
@@ -305,10 +306,8 @@ async fn a_new_call_discards_the_result_of_the_previous_one() {
 #[tokio::test(start_paused = true)]
 async fn calls_obey_the_concurrency_limit() {
     let (service, started) = sleeper(2);
-    let (mut many, mut other) = (
-        service.caller::<i64, Value>(),
-        service.caller::<(), Value>(),
-    );
+    let mut many = service.caller::<i64, Value>();
+    let mut other = service.caller::<(), Value>();
     commit(|section| (1..=3).try_for_each(|index| many.write(section, &index, 2)))
         .await
         .unwrap();
@@ -341,10 +340,12 @@ async fn a_step_that_fails_starts_no_call() {
 fn a_call_starts_only_after_its_step_is_durable() {
     simulation::check(3, |mut simulation| {
         let highest = Arc::new(AtomicI64::new(0));
-        let (seen, repeats) = (highest.clone(), Arc::new(AtomicI64::new(0)));
+        let seen = highest.clone();
+        let repeats = Arc::new(AtomicI64::new(0));
         let counted = repeats.clone();
         let service = move || {
-            let (seen, counted) = (seen.clone(), counted.clone());
+            let seen = seen.clone();
+            let counted = counted.clone();
             Service::new(&CallConfig::default(), move |number: i64| {
                 counted.fetch_add(
                     i64::from(seen.fetch_max(number, Ordering::Relaxed) >= number),

@@ -31,7 +31,8 @@ mod new {
 }
 
 fn config(model: Identity) -> MailboxConfig {
-    let (secret, reconnect_after) = (Some(Secret::new("sesame")), Duration::from_millis(2));
+    let secret = Some(Secret::new("sesame"));
+    let reconnect_after = Duration::from_millis(2);
     MailboxConfig {
         model,
         secret,
@@ -116,10 +117,8 @@ async fn open<M: Data>(
 ) -> io::Result<(Wal, Mailboxes<i64, M>)> {
     let address = |id: i64| SocketAddr::from(([10, 0, 0, 1 + id as u8], 7000));
     let peers = (0..4).map(|id| (id, address(id).into())).collect();
-    let (wal, listener) = (
-        Wal::open("log", &WalConfig::default())?,
-        Listener::bind(address(id)).await?,
-    );
+    let wal = Wal::open("log", &WalConfig::default())?;
+    let listener = Listener::bind(address(id)).await?;
     let mailboxes = builder
         .listener(listener)
         .local([id])
@@ -178,9 +177,11 @@ async fn client(done: Arc<Notify>) -> io::Result<()> {
 #[test]
 fn a_field_is_added_to_a_message_and_a_durable_record_under_load() {
     simulation::check(2, |mut simulation| {
-        let (logs, done) = (Logs::default(), Arc::new(Notify::new()));
+        let logs = Logs::default();
+        let done = Arc::new(Notify::new());
         for id in 1..=3 {
-            let (logs, mut starts) = (logs.clone(), 0..);
+            let logs = logs.clone();
+            let mut starts = 0..;
             simulation.node(id.to_string(), move || {
                 keeper(id, starts.next() > Some(0), logs.clone())
             });
@@ -218,7 +219,8 @@ fn a_field_is_added_to_a_message_and_a_durable_record_under_load() {
 
 #[tokio::test]
 async fn a_new_variant_waits_for_the_upgrade_and_blocks_no_other_mailbox() {
-    let (warnings, (socket, address)) = (Warnings::capture(), listener().await);
+    let warnings = Warnings::capture();
+    let (socket, address) = listener().await;
     let receiver = old_mailboxes(Delivery::Reliable)
         .listener(socket)
         .local([1, 2])
@@ -262,7 +264,8 @@ async fn a_new_variant_waits_for_the_upgrade_and_blocks_no_other_mailbox() {
 
 #[tokio::test]
 async fn a_new_variant_is_dropped_by_a_lossy_link() {
-    let (warnings, (socket, address)) = (Warnings::capture(), listener().await);
+    let warnings = Warnings::capture();
+    let (socket, address) = listener().await;
     let receiver = old_mailboxes(Delivery::Relaxed)
         .listener(socket)
         .local([1])
@@ -324,7 +327,8 @@ async fn a_retransmission_is_translated_for_a_receiver_that_was_rolled_back() {
 /// The old type of the indices is a string and the new one an enum, so their encodings have nothing in common.
 #[tokio::test]
 async fn mailboxes_are_found_after_the_type_of_their_indices_has_changed() {
-    let ((socket, address), config) = (listener().await, MailboxConfig::default());
+    let (socket, address) = listener().await;
+    let config = MailboxConfig::default();
     let indices = [new::MType::Audit, new::MType::Put];
     let receiver = Mailboxes::<_, i64>::builder(&config)
         .listener(socket)
@@ -342,7 +346,8 @@ async fn mailboxes_are_found_after_the_type_of_their_indices_has_changed() {
 
 /// Asserts that a node of the old version and `sender` refuse each other, and that both log `reason`.
 async fn assert_refused<M: Data>(sender: MailboxesBuilder<i64, M>, message: M, reason: &str) {
-    let (warnings, (socket, address)) = (Warnings::capture(), listener().await);
+    let warnings = Warnings::capture();
+    let (socket, address) = listener().await;
     let receiver = old_mailboxes(Delivery::Reliable)
         .listener(socket)
         .local([1])
@@ -399,7 +404,8 @@ async fn other_models_constants_and_conflicting_types_are_refused() {
 
 #[tokio::test]
 async fn it_suffices_that_the_new_version_lists_the_old_hash() {
-    let (old, new) = (old::Constants {}.identity(), new::Constants {}.identity());
+    let old = old::Constants {}.identity();
+    let new = new::Constants {}.identity();
     let (socket, address) = listener().await;
     let receiver = Mailboxes::<i64, old::M>::builder(&config(old))
         .listener(socket)

@@ -51,7 +51,8 @@ async fn wait_for<T: mpcal_runtime::value::Data>(variable: Variable<T>, expected
 
 #[tokio::test]
 async fn a_lock_survives_the_restart_of_every_node() -> Result<()> {
-    let (deployment, data) = (locks::deployment(), tempfile::tempdir()?);
+    let deployment = locks::deployment();
+    let data = tempfile::tempdir()?;
     let running = deployment
         .start_all(&deployment.loopback(0)?.data(data.path()))
         .await?;
@@ -84,7 +85,8 @@ async fn a_lock_survives_the_restart_of_every_node() -> Result<()> {
 
 #[tokio::test]
 async fn a_peer_can_join_while_the_others_run() -> Result<()> {
-    let (deployment, data) = (locks::deployment(), tempfile::tempdir()?);
+    let deployment = locks::deployment();
+    let data = tempfile::tempdir()?;
     let mut cluster = deployment.loopback(0)?.data(data.path());
     let mut late = cluster.nodes.pop().expect("there are three nodes");
     let running = deployment.start_all(&cluster).await?;
@@ -119,7 +121,8 @@ fn the_same_definition_runs_in_the_simulator() {
         let deployment = locks::deployment().serve_client(move |client| {
             let done = done.clone();
             async move {
-                let (requests, phase) = (client.requests()?, client.phase()?);
+                let requests = client.requests()?;
+                let phase = client.phase()?;
                 if client.id() == 1 {
                     requests.send(Acquire).await;
                     phase.wait_for(|phase| *phase == Phase::Holding).await;
@@ -130,7 +133,8 @@ fn the_same_definition_runs_in_the_simulator() {
         });
         let cluster = deployment.loopback(7000).expect("the constants are valid");
         for name in cluster.names().map(str::to_owned) {
-            let (deployment, cluster) = (deployment.clone(), cluster.clone());
+            let deployment = deployment.clone();
+            let cluster = cluster.clone();
             simulation.node(name.clone(), move || deployment.run_node(&cluster, &name));
         }
         simulation.faults(Faults {
@@ -194,7 +198,8 @@ async fn each_kind_of_binding_works_over_tcp() -> Result<()> {
 
 #[tokio::test]
 async fn a_missing_binding_names_its_method_unless_the_macro_runs_in_memory() -> Result<()> {
-    let (deployment, data) = (survey::deployment(), tempfile::tempdir()?);
+    let deployment = survey::deployment();
+    let data = tempfile::tempdir()?;
     let cluster = deployment
         .loopback(0)?
         .data(data.path().join("logs"))
@@ -335,7 +340,8 @@ async fn durable_state_keeps_its_stored_name() -> Result<()> {
 
 #[tokio::test]
 async fn unpaired_requests_and_replies_are_separate_queues() -> Result<()> {
-    let (deployment, data) = (locks::deployment().unpair_requests(), tempfile::tempdir()?);
+    let deployment = locks::deployment().unpair_requests();
+    let data = tempfile::tempdir()?;
     let running = deployment
         .start_all(&deployment.loopback(0)?.data(data.path()))
         .await?;
@@ -353,7 +359,8 @@ async fn unpaired_requests_and_replies_are_separate_queues() -> Result<()> {
 
 #[tokio::test]
 async fn the_program_replaces_an_argument_and_learns_why_a_run_ended() -> Result<()> {
-    let (deployment, data) = (survey().set_collector_rounds(|_| 0), tempfile::tempdir()?);
+    let deployment = survey().set_collector_rounds(|_| 0);
+    let data = tempfile::tempdir()?;
     let cluster = deployment.loopback(0)?.data(data.path());
     let mut running = deployment.start_all(&cluster).await?;
     let collector: CollectorHandle = running.process(Atom::new("hub"))?;
@@ -385,10 +392,8 @@ async fn an_embedded_model_shares_the_nodes_but_not_the_state() -> Result<()> {
         .stored_as("net", "inner net")
         .stored_as("phase[_]", "inner phase[_]");
     let inner = inner.stored_as("Server(_).queue", "inner queue");
-    let (deployment, data) = (
-        locks::deployment().embed(move |_| inner.clone()),
-        tempfile::tempdir()?,
-    );
+    let deployment = locks::deployment().embed(move |_| inner.clone());
+    let data = tempfile::tempdir()?;
     let mut running = deployment
         .start_all(&deployment.loopback(0)?.data(data.path()))
         .await?;

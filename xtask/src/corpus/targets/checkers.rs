@@ -133,7 +133,8 @@ impl Checkers {
             "{} runs commands, so it must not be given to TLC",
             model.name
         );
-        let (entry, seconds) = (self.cache_entry(model, jvm)?, limit.as_secs_f64());
+        let entry = self.cache_entry(model, jvm)?;
+        let seconds = limit.as_secs_f64();
         let cached = fs::read(&entry)
             .ok()
             .and_then(|bytes| serde_json::from_slice::<Outcome>(&bytes).ok());
@@ -269,7 +270,8 @@ impl Checkers {
             .runs
             .join(self.run_count.fetch_add(1, Ordering::Relaxed).to_string());
         fs::create_dir_all(&temporary)?;
-        let (mut command, log) = (command(&temporary), temporary.join("output"));
+        let mut command = command(&temporary);
+        let log = temporary.join("output");
         let file = File::create(&log)?;
         command
             .env("TMPDIR", &temporary)

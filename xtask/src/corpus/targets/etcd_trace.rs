@@ -14,15 +14,18 @@ use super::speed::{provenance, ratio};
 use crate::corpus::inputs::RAFT;
 
 pub(super) fn run(session: &Session<'_>) -> Result<Row> {
-    let (directory, limit) = (session.copy(RAFT, "tla")?, session.limit(7200));
+    let directory = session.copy(RAFT, "tla")?;
+    let limit = session.limit(7200);
     let example = events(&read_lossy(&directory.join("example.ndjson"))?);
     let mut traces = vec![
         ("damaged", damage(&example)?, false),
         ("example", example, true),
     ];
     session.select(&mut traces, |(name, ..)| name)?;
-    let (mut figures, mut wrong, mut judges, mut is_fast) =
-        (Vec::new(), Vec::new(), Vec::new(), true);
+    let mut figures = Vec::new();
+    let mut wrong = Vec::new();
+    let mut judges = Vec::new();
+    let mut is_fast = true;
     for (name, lines, is_valid) in traces {
         let file = format!("{name}.ndjson");
         fs::write(directory.join(&file), lines.join("\n") + "\n")?;

@@ -100,7 +100,8 @@ pub(super) fn models(session: &Session<'_>) -> Result<Vec<(Model, Entry)>> {
 }
 
 pub(super) fn run(session: &Session<'_>) -> Result<Row> {
-    let (models, limit) = (models(session)?, session.limit(600));
+    let models = models(session)?;
+    let limit = session.limit(600);
     let outcomes = session.map(&models, |index, (model, entry)| {
         let ours = session.checkers.ours(model, limit)?;
         let result = if entry.is_met_by(&ours) {

@@ -39,7 +39,8 @@ pub(super) fn parse(class: &str, source: &str) -> Option<JunitTest> {
         let value = tokens[index + 3..].split(|token| *token == ";").next()?;
         constants.extend(string(value, &constants).map(|value| (tokens[index + 1], value)));
     }
-    let (mut names, mut flags) = (Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut flags = Vec::new();
     for argument in after(&["super", "("]).map(list).unwrap_or_default() {
         match argument {
             ["new", "String", "[", "]", "{", items @ ..] => {
@@ -70,7 +71,9 @@ pub(super) fn parse(class: &str, source: &str) -> Option<JunitTest> {
 
 /// Splits the tokens after an opening bracket at the commas, up to the matching closing bracket.
 fn list<'a, 'b>(tokens: &'a [&'b str]) -> Vec<&'a [&'b str]> {
-    let (mut items, mut start, mut depth) = (Vec::new(), 0, 0);
+    let mut items = Vec::new();
+    let mut start = 0;
+    let mut depth = 0;
     for (index, token) in tokens.iter().enumerate() {
         match *token {
             "(" | "{" => depth += 1,
@@ -100,7 +103,8 @@ fn string(tokens: &[&str], constants: &BTreeMap<&str, String>) -> Option<String>
 
 /// Splits Java source into words, string literals and single characters, without comments.
 fn java_tokens(source: &str) -> Vec<&str> {
-    let (mut tokens, mut rest) = (Vec::new(), source.trim_start());
+    let mut tokens = Vec::new();
+    let mut rest = source.trim_start();
     while let Some(first) = rest.chars().next() {
         let through = |end: &str| {
             rest.find(end)

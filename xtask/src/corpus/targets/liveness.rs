@@ -42,18 +42,18 @@ Arrives == a = 0 ~> a = K - 1
 
 /// Times the models of tlaplus/Examples for which TLC checks liveness, with one worker each.
 pub(super) fn run(session: &Session<'_>) -> Result<Row> {
-    let (mut models, limit) = (examples::models(session)?, session.limit(600));
+    let mut models = examples::models(session)?;
+    let limit = session.limit(600);
     models.retain(|(model, _)| {
         read_lossy(&model.directory.join(&model.configuration))
             .is_ok_and(|text| text.contains("PROPERT"))
     });
     let [mut table, mut wrong, mut slow, mut left_out] = [const { Vec::new() }; 4];
-    let (mut ratios, mut judges) = (Vec::new(), Vec::new());
+    let mut ratios = Vec::new();
+    let mut judges = Vec::new();
     for (index, (model, entry)) in models.iter().enumerate() {
-        let (name, progress) = (
-            &model.name,
-            format!("[{}/{}] {}", index + 1, models.len(), model.name),
-        );
+        let name = &model.name;
+        let progress = format!("[{}/{}] {}", index + 1, models.len(), model.name);
         if entry
             .seconds()
             .is_some_and(|seconds| seconds > 2 * limit.as_secs())
@@ -128,7 +128,8 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
 
 /// Checks a graph without cycles and one that is a single strongly connected component, and measures the peak memory.
 pub(super) fn run_memory(session: &Session<'_>) -> Result<Row> {
-    let (options, directory) = (session.options, session.scratch.join("dials"));
+    let options = session.options;
+    let directory = session.scratch.join("dials");
     let size = (2_u64..)
         .find(|size| size.pow(5) >= options.states)
         .expect("the number of states is bounded");
@@ -137,8 +138,9 @@ pub(super) fn run_memory(session: &Session<'_>) -> Result<Row> {
     fs::write(directory.join("Dials.tla"), MODULE)?;
     let mut shapes = vec![("acyclic", "FALSE"), ("connected", "TRUE")];
     session.select(&mut shapes, |(name, _)| *name)?;
-    let (mut results, mut is_correct, mut is_small) =
-        (Vec::new(), true, state_count >= TARGET_STATES);
+    let mut results = Vec::new();
+    let mut is_correct = true;
+    let mut is_small = state_count >= TARGET_STATES;
     for (name, wraps) in shapes {
         let configuration =
             format!("SPECIFICATION Spec\nCONSTANTS K = {size} Wraps = {wraps}\nPROPERTY Arrives\n");
@@ -212,7 +214,9 @@ fn watch(
     let mut child = command
         .spawn()
         .with_context(|| format!("cannot run {command:?}"))?;
-    let (start, mut next_report, mut peak) = (Instant::now(), REPORT_INTERVAL, 0);
+    let start = Instant::now();
+    let mut next_report = REPORT_INTERVAL;
+    let mut peak = 0;
     while child.try_wait()?.is_none() {
         peak = peak_bytes(child.id()).unwrap_or(peak);
         if start.elapsed() >= limit {

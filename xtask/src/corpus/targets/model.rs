@@ -26,7 +26,8 @@ impl Model {
     /// Returns the text of the root module and of the modules next to it that it imports, directly or not. The keys
     /// are relative to the working directory.
     pub(super) fn modules(&self) -> Result<BTreeMap<PathBuf, String>> {
-        let (mut modules, mut pending) = (BTreeMap::new(), vec![self.module.clone()]);
+        let mut modules = BTreeMap::new();
+        let mut pending = vec![self.module.clone()];
         while let Some(path) = pending.pop() {
             if !modules.contains_key(&path) && self.directory.join(&path).is_file() {
                 let text = read_lossy(&self.directory.join(&path))?;

@@ -95,10 +95,8 @@ impl Mutation {
     /// Describes the mutation, given the original text of the module.
     pub(super) fn describe(&self, text: &str) -> String {
         let line = text[..self.range.start].matches('\n').count() + 1;
-        let (module, old) = (
-            self.module.file_name().unwrap_or_default().display(),
-            &text[self.range.clone()],
-        );
+        let module = self.module.file_name().unwrap_or_default().display();
+        let old = &text[self.range.clone()];
         format!("{module}:{line}: `{old}` -> `{}`", self.replacement)
     }
 }
@@ -115,7 +113,8 @@ pub(super) fn mutations(
     modules: &BTreeMap<PathBuf, String>,
     configuration: &str,
 ) -> BTreeMap<Kind, Vec<Mutation>> {
-    let (mut definitions, mut variables) = (Vec::new(), BTreeMap::<&Path, Vec<&str>>::new());
+    let mut definitions = Vec::new();
+    let mut variables = BTreeMap::<&Path, Vec<&str>>::new();
     for (module, text) in modules {
         let tokens = tokens(text);
         for unit in units(&tokens) {
@@ -178,7 +177,8 @@ fn units<'a, 'b>(tokens: &'a [Token<'b>]) -> Vec<&'a [Token<'b>]> {
         .next()
         .unwrap_or_default();
     let line = |token: &Token<'_>| token.start - token.column;
-    let (mut starts, mut margin) = (Vec::new(), usize::MAX);
+    let mut starts = Vec::new();
+    let mut margin = usize::MAX;
     for (index, token) in tokens.iter().enumerate().skip(1) {
         let mut rest_of_line = tokens[index..]
             .iter()
@@ -211,11 +211,10 @@ fn edits(
     index: usize,
     variables: &[&str],
 ) -> Vec<(Kind, Range<usize>, String)> {
-    let (token, mut edits) = (body[index], Vec::new());
-    let (before, after) = (
-        index.checked_sub(1).map_or("", |index| body[index].text),
-        body.get(index + 1),
-    );
+    let token = body[index];
+    let mut edits = Vec::new();
+    let before = index.checked_sub(1).map_or("", |index| body[index].text);
+    let after = body.get(index + 1);
     let mut replace =
         |kind, new: &str| edits.push((kind, token.start..token.end(), new.to_owned()));
     // A changed assignment only leaves a variable unspecified.
@@ -288,10 +287,8 @@ fn edits(
         }
     }
     if let Some(range) = junct(text, body, index) {
-        let (old, neutral) = (
-            &text[range.clone()],
-            if token.text == "/\\" { "TRUE" } else { "FALSE" },
-        );
+        let old = &text[range.clone()];
+        let neutral = if token.text == "/\\" { "TRUE" } else { "FALSE" };
         if token.text == "\\/" || !(old.contains('\'') || old.contains("UNCHANGED")) {
             edits
                 .extend((old != neutral).then(|| (Kind::Junct, range.clone(), neutral.to_owned())));
@@ -308,10 +305,8 @@ fn junct(text: &str, body: &[Token<'_>], index: usize) -> Option<Range<usize>> {
         .iter()
         .take_while(|token| !text[bullet.start..token.start].contains('\n'))
         .count();
-    let (item, next) = (
-        &body[index + 1..=index + length],
-        body.get(index + length + 1),
-    );
+    let item = &body[index + 1..=index + length];
+    let next = body.get(index + length + 1);
     let is_whole = is_balanced(item)
         && next.is_none_or(|next| next.column <= bullet.column)
         && item

@@ -26,7 +26,8 @@ const MUTANT_LIMIT: Duration = Duration::from_secs(10);
 const BATCH_SIZE: usize = 8;
 
 pub(super) fn run(session: &Session<'_>) -> Result<Row> {
-    let (wanted, seed) = (usize::from(session.options.mutants), session.options.seed);
+    let wanted = usize::from(session.options.mutants);
+    let seed = session.options.seed;
     let originals = originals(session)?;
     let mut candidates = Vec::new();
     for model in &originals {
@@ -39,7 +40,10 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     }
     candidates.sort_by_key(|(round, model, _)| (*round, hash((seed, round, &model.name))));
     let kept = root().join("target/corpus-mutants");
-    let (mut count, mut refuted_count, mut error_count, mut discarded_count) = (0, 0, 0, 0);
+    let mut count = 0;
+    let mut refuted_count = 0;
+    let mut error_count = 0;
+    let mut discarded_count = 0;
     let mut misses = Vec::new();
     for batch in candidates.chunks(BATCH_SIZE.min(wanted)) {
         let judged = session.map(batch, |_, (round, model, mutation)| {

@@ -41,11 +41,14 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
         .with_context(|| format!("cannot find {}", baseline.display()))?;
     let mut benchmarks = benchmarks(session)?;
     session.select(&mut benchmarks, |benchmark| &benchmark.name)?;
-    let (mut ratios, mut slower, mut wrong, mut untimed) =
-        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut ratios = Vec::new();
+    let mut slower = Vec::new();
+    let mut wrong = Vec::new();
+    let mut untimed = Vec::new();
     for (index, benchmark) in benchmarks.iter().enumerate() {
         let measure = |program| benchmark.measure(session, program);
-        let (mut ours, mut old) = (measure(&session.checkers.ours)?, measure(&baseline)?);
+        let mut ours = measure(&session.checkers.ours)?;
+        let mut old = measure(&baseline)?;
         let is_slower =
             |ours: &Outcome, old: &Outcome| ours.seconds > old.seconds * TOLERANCE.0 + TOLERANCE.1;
         for _ in 1..ROUNDS {
@@ -74,7 +77,8 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
     print_list("The baseline has no result", &untimed);
     print_list("Slower than the baseline", &slower);
     print_list("Results that differ from the baseline's", &wrong);
-    let (count, worst) = (ratios.len(), ratios.iter().copied().reduce(f64::min));
+    let count = ratios.len();
+    let worst = ratios.iter().copied().reduce(f64::min);
     let figures = worst.map(|worst| {
         format!(
             ", median {:.2} × the baseline's speed, worst {worst:.2} ×",
@@ -103,10 +107,8 @@ fn benchmarks(session: &Session<'_>) -> Result<Vec<Benchmark>> {
         else {
             continue;
         };
-        let (configuration, flags) = (
-            module.with_extension("cfg"),
-            format!("--allow-deadlock --max-states {}", case.max_states),
-        );
+        let configuration = module.with_extension("cfg");
+        let flags = format!("--allow-deadlock --max-states {}", case.max_states);
         benchmarks.push(Benchmark {
             name: case.name.to_owned(),
             module,

@@ -30,14 +30,15 @@ pub(super) fn provenance<'a>(tlc: impl Iterator<Item = &'a Outcome>) -> String {
 }
 
 pub(super) fn run(session: &Session<'_>) -> Result<Row> {
-    let (models, limit) = (examples::models(session)?, session.limit(600));
+    let models = examples::models(session)?;
+    let limit = session.limit(600);
     let [mut table, mut wrong, mut slow, mut beaten, mut left_out] = [const { Vec::new() }; 5];
-    let (mut ratios, mut judges, mut rival_count) = (Vec::new(), Vec::new(), 0);
+    let mut ratios = Vec::new();
+    let mut judges = Vec::new();
+    let mut rival_count = 0;
     for (index, (model, entry)) in models.iter().enumerate() {
-        let (name, progress) = (
-            &model.name,
-            format!("[{}/{}] {}", index + 1, models.len(), model.name),
-        );
+        let name = &model.name;
+        let progress = format!("[{}/{}] {}", index + 1, models.len(), model.name);
         // The manifests' times were measured with several workers, so such a model cannot finish with one.
         if entry
             .seconds()
@@ -56,10 +57,8 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
                 .extend((!tlc.verdict().is_conclusive()).then(|| format!("{name}: TLC: {tlc:#}")));
             continue;
         }
-        let (ours, rival) = (
-            session.checkers.ours(model, limit)?,
-            session.checkers.tla_mc(model, limit)?,
-        );
+        let ours = session.checkers.ours(model, limit)?;
+        let rival = session.checkers.tla_mc(model, limit)?;
         // The states of a random model differ between checkers, and between runs.
         let is_comparable = ours.verdict() == tlc.verdict() && model.is_random()?;
         let ratio = if is_comparable {
@@ -123,7 +122,8 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
 }
 
 pub(super) fn run_large(session: &Session<'_>) -> Result<Row> {
-    let (models, limit) = (examples::models(session)?, session.limit(7200));
+    let models = examples::models(session)?;
+    let limit = session.limit(7200);
     let found = models.iter().find(|(model, _)| model.name == LARGE_MODEL);
     let (model, entry) =
         found.with_context(|| format!("{LARGE_MODEL} is not among the selected models"))?;

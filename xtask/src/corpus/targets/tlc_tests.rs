@@ -139,8 +139,10 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
         print_list(class.name(), lines);
     }
     let count = |class| classes.get(&class).map_or(0, Vec::len);
-    let (wrong, unfinished) = (count(Class::Wrong), count(Class::Unfinished));
-    let (argued, random) = (count(Class::Argued), count(Class::Random));
+    let wrong = count(Class::Wrong);
+    let unfinished = count(Class::Unfinished);
+    let argued = count(Class::Argued);
+    let random = count(Class::Random);
     let accepted = count(Class::Agrees) + argued + random + wrong + unfinished;
     let judged = accepted + count(Class::NotAccepted);
     Ok(Row {
@@ -162,7 +164,8 @@ pub(super) fn run(session: &Session<'_>) -> Result<Row> {
 
 /// Runs both checkers on a case, and returns its class and a description of the results.
 fn compare(session: &Session<'_>, case: &Case, index: usize) -> Result<(Class, String)> {
-    let (mut model, limit) = (case.model.clone(), session.limit(30));
+    let mut model = case.model.clone();
+    let limit = session.limit(30);
     let modules = model.modules()?;
     let has_override = |path: &PathBuf| {
         ["class", "java", "jar"].iter().any(|extension| {
@@ -276,11 +279,9 @@ impl Case {
             .join(format!("{}.tla", test.module.trim_end_matches(".tla")));
         let path = Some(models.join(&relative)).filter(|path| path.is_file())?;
         let module = PathBuf::from(path.file_name()?);
-        let (mut configuration, mut flags, mut name) = (
-            module.with_extension("cfg"),
-            Vec::new(),
-            relative.display().to_string(),
-        );
+        let mut configuration = module.with_extension("cfg");
+        let mut flags = Vec::new();
+        let mut name = relative.display().to_string();
         for (index, flag) in test.flags.iter().enumerate() {
             if flag == "-config" {
                 configuration = Path::new(test.flags.get(index + 1)?).file_name()?.into();

@@ -32,7 +32,9 @@ impl Token<'_> {
 
 /// Returns the tokens of `text` that are outside comments.
 pub(super) fn tokens(text: &str) -> Vec<Token<'_>> {
-    let (mut tokens, mut start, mut depth) = (Vec::new(), 0, 0_usize);
+    let mut tokens = Vec::new();
+    let mut start = 0;
+    let mut depth = 0_usize;
     while let Some(first) = text[start..].chars().next() {
         let rest = &text[start..];
         let span = |from: usize, accepts: fn(char) -> bool| {
@@ -92,7 +94,8 @@ pub(super) fn string_length(text: &str) -> usize {
 
 /// Returns the names of the modules that `text` extends or instantiates.
 pub(super) fn imports(text: &str) -> Vec<&str> {
-    let (tokens, mut names) = (tokens(text), Vec::new());
+    let tokens = tokens(text);
+    let mut names = Vec::new();
     for (index, token) in tokens
         .iter()
         .enumerate()

@@ -292,7 +292,9 @@ fn unexplained(link: Standard, process: &Value, message: &Value, inbox: &Value) 
         }
         _ => "bind it to the standard resource, and run every sender as a process of the model",
     };
-    let (message, inbox, name) = (shortened(message), shortened(inbox), link.name());
+    let message = shortened(message);
+    let inbox = shortened(inbox);
+    let name = link.name();
     format!("is unknown since {process} received {message}, which `{name}` cannot deliver from {inbox}: {help}")
 }
 

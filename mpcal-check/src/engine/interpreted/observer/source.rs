@@ -55,7 +55,8 @@ pub(super) fn branches(model: &ModelContext, steps: &[RecordedStep]) -> Vec<Vec<
     let Some(initial) = model.program.initial().into_iter().flatten().next() else {
         return Vec::new();
     };
-    let (finder, sources) = (PathFinder::new(&model.program), &model.sources);
+    let finder = PathFinder::new(&model.program);
+    let sources = &model.sources;
     let branches = |step| {
         let decisions = path(model, &finder, initial.clone(), step)
             .map(|path| path.decisions)
@@ -76,15 +77,13 @@ fn path(
     mut state: State,
     step: &RecordedStep,
 ) -> Option<Path> {
-    let (
-        program,
-        RecordedStep {
-            before,
-            after,
-            accesses,
-            ..
-        },
-    ) = (&model.program, step);
+    let program = &model.program;
+    let RecordedStep {
+        before,
+        after,
+        accesses,
+        ..
+    } = step;
     let n = state.processes.iter().position(|process| {
         program.archetype(process) == before.name
             && process.id().is_none_or(|id| *id == before.process)

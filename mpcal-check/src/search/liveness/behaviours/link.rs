@@ -191,7 +191,8 @@ impl BehaviourGraph {
             if should_stop() {
                 return Ok(false);
             }
-            let (index, start) = (&self.index, self.index.page_count);
+            let index = &self.index;
+            let start = self.index.page_count;
             let end = self
                 .pages
                 .len()
@@ -220,7 +221,8 @@ impl BehaviourGraph {
         pool: &WorkerPool,
         should_stop: &dyn Fn() -> bool,
     ) -> io::Result<bool> {
-        let (index, storage) = (&self.index, &*self.storage);
+        let index = &self.index;
+        let storage = &*self.storage;
         for round in
             self.pages[self.first_pending..].chunks_mut(PAGES_PER_TASK * pool.thread_count())
         {

@@ -181,8 +181,10 @@ impl OpenPage {
     }
 
     fn packed_rows(&self, width: usize) -> Vec<u8> {
-        let (mut padded, mut groups, mut ends, mut out) =
-            (vec![0; width], Vec::new(), Vec::new(), Vec::new());
+        let mut padded = vec![0; width];
+        let mut groups = Vec::new();
+        let mut ends = Vec::new();
+        let mut out = Vec::new();
         for group in self.rows.chunks(GROUP * width) {
             padded.truncate(width);
             padded.extend_from_slice(group);
@@ -195,7 +197,9 @@ impl OpenPage {
     }
 
     fn successors(&self) -> Vec<u8> {
-        let (mut changes, mut ends, mut out) = (Vec::new(), Vec::new(), Vec::new());
+        let mut changes = Vec::new();
+        let mut ends = Vec::new();
+        let mut out = Vec::new();
         for edge in &self.edges {
             changes.extend_from_slice(&self.changes[edge.changes.clone()]);
             ends.push(changes.len() as u32);

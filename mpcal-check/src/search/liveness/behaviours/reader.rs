@@ -73,7 +73,8 @@ impl Iterator for Steps<'_> {
 
     #[inline(always)]
     fn next(&mut self) -> Option<Step> {
-        let (edge, bytes) = (self.edges.next()?, &*self.bytes);
+        let edge = self.edges.next()?;
+        let bytes = &*self.bytes;
         Some(Step {
             from: self.from,
             to: self.targets.get(bytes, edge),
@@ -108,10 +109,8 @@ pub(crate) struct GraphReader<'g> {
 impl<'g> GraphReader<'g> {
     /// Creates a reader. Its caches are larger if `is_final` is `true`, because the search has then freed its memory.
     pub(crate) fn new(graph: &'g BehaviourGraph, is_final: bool) -> Self {
-        let (pages, bytes) = (
-            &graph.pages,
-            MIN_CACHE_BYTES.max(graph.storage.budget / if is_final { 3 } else { 16 }),
-        );
+        let pages = &graph.pages;
+        let bytes = MIN_CACHE_BYTES.max(graph.storage.budget / if is_final { 3 } else { 16 });
         let fitting = MAX_DECODED_BYTES.min(bytes / 8) as usize
             / (GROUP * graph.storage.width * size_of::<u32>() + 32);
         Self {

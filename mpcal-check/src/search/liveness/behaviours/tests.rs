@@ -70,11 +70,13 @@ fn returns_to_zero() -> Formula {
 #[test]
 fn random_graphs_have_one_verdict_however_they_are_stored() {
     const CASES: u64 = 24;
-    let (directory, mut violations) = (tempfile::tempdir().unwrap(), 0);
+    let directory = tempfile::tempdir().unwrap();
+    let mut violations = 0;
     for seed in 0..CASES {
         let mut rng = Rng::with_seed(seed);
         // Every state leads to the last one, and every cycle stays within a block of 64 states.
-        let (count, back) = (rng.u32(1000..2000), rng.u32(2..600));
+        let count = rng.u32(1000..2000);
+        let back = rng.u32(2..600);
         let mut targets = |from: u32| {
             let other = if rng.u32(..back) < 2 {
                 from - rng.u32(..=from % 64)
@@ -138,7 +140,8 @@ fn a_large_graph_is_recorded_without_expanding_a_state_twice() {
     const SIZE: u32 = 340;
     let directory = tempfile::tempdir().unwrap();
     for (threads, memory) in [(1, None), (2, Some(0))] {
-        let ((system, count), options) = (dials(SIZE), options(threads, memory, directory.path()));
+        let (system, count) = dials(SIZE);
+        let options = options(threads, memory, directory.path());
         run(&system, &returns_to_zero(), &options).expect_no_violation();
         assert_eq!(count.load(Ordering::Relaxed), u64::from(SIZE * SIZE));
         // Each fair cycle turns both dials all the way round.
@@ -156,7 +159,8 @@ fn a_large_graph_is_recorded_without_expanding_a_state_twice() {
 
 #[test]
 fn a_checkpoint_keeps_the_graph_or_the_graph_is_rebuilt() {
-    let (directory, (system, count)) = (tempfile::tempdir().unwrap(), dials(50));
+    let directory = tempfile::tempdir().unwrap();
+    let (system, count) = dials(50);
     let options = |states, resume| SearchOptions {
         limits: Limits {
             states,
@@ -169,10 +173,8 @@ fn a_checkpoint_keeps_the_graph_or_the_graph_is_rebuilt() {
         ..options(1, Some(1 << 16), directory.path())
     };
     // The step predicate makes the graph keep exact successors.
-    let (holding, failing) = (
-        Formula::Holds(STEP).eventually().always(),
-        Formula::Holds(STEP).always().eventually(),
-    );
+    let holding = Formula::Holds(STEP).eventually().always();
+    let failing = Formula::Holds(STEP).always().eventually();
     assert!(run(&system, &holding, &options(500, false)).incomplete);
     assert!(run(&system, &holding, &options(1500, true)).incomplete);
     let report = run(&system, &holding, &options(u64::MAX, true));
@@ -203,12 +205,11 @@ fn a_checkpoint_keeps_the_graph_or_the_graph_is_rebuilt() {
 
 #[test]
 fn a_resumed_search_does_not_repeat_a_periodic_check() {
-    let (directory, mut system, calls) = (
-        tempfile::tempdir().unwrap(),
-        dials(340).0,
-        Arc::new(AtomicU64::new(0)),
-    );
-    let (holds, counter) = (system.holds.clone(), calls.clone());
+    let directory = tempfile::tempdir().unwrap();
+    let mut system = dials(340).0;
+    let calls = Arc::new(AtomicU64::new(0));
+    let holds = system.holds.clone();
+    let counter = calls.clone();
     // Only a check evaluates state predicates.
     system.holds = Arc::new(move |p, from, to| {
         counter.fetch_add(u64::from(p < STEP), Ordering::Relaxed);
@@ -233,7 +234,8 @@ fn a_resumed_search_does_not_repeat_a_periodic_check() {
 
 #[test]
 fn a_graph_that_cannot_spill_is_an_error() {
-    let (directory, system) = (tempfile::tempdir().unwrap(), dials(50).0);
+    let directory = tempfile::tempdir().unwrap();
+    let system = dials(50).0;
     // The budget suffices for the frontier and the visited set.
     let options = options(1, Some(1 << 16), &directory.path().join("missing"));
     check(&system, &[], &options, &|_| {})

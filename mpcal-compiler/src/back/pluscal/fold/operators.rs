@@ -72,7 +72,8 @@ impl Folder<'_, '_> {
     ) -> Term {
         let mut steps = steps.to_vec();
         let parameters = self.parameters(expansion, &mut steps, env);
-        let (own_state, mut inside) = (self.names.add_state(), env.clone());
+        let own_state = self.names.add_state();
+        let mut inside = env.clone();
         for field in self
             .fields
             .iter()

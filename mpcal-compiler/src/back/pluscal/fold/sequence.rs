@@ -40,11 +40,13 @@ pub(super) type Stage = (Name, Term);
 /// Composes `items`, after which the state is `last`. Returns the first term, and the stages that follow it.
 pub(super) fn compose(items: Vec<Item>, last: Name, names: &mut Names) -> (Term, Vec<Stage>) {
     // The list is composed from its end, so `stages` is in reverse order.
-    let (mut term, mut stages) = (Term::text(last.to_string(), false), Vec::<Stage>::new());
+    let mut term = Term::text(last.to_string(), false);
+    let mut stages = Vec::<Stage>::new();
     // For each name, the position in `stages` of the last stage that uses it.
     let mut last_uses: HashMap<Name, usize> = HashMap::new();
     // The lengths of `term` and of each stage.
-    let (mut length, mut lengths) = (0, Vec::new());
+    let mut length = 0;
+    let mut lengths = Vec::new();
     for item in items.into_iter().rev() {
         if let Item::Let(name, _) | Item::Pick(name, _) | Item::State(name, _) = &item {
             if let Some(at) = last_uses.remove(name).filter(|at| *at < stages.len()) {
@@ -100,7 +102,8 @@ fn may_be_lazy(name: Name, state: &Term, rest: &Term) -> bool {
 
 /// Returns the states that result from passing those of `first` through `stages`.
 pub(super) fn chain(first: Term, stages: impl Iterator<Item = Stage>, names: &mut Names) -> Term {
-    let (mut term, mut definitions) = (first, Vec::new());
+    let mut term = first;
+    let mut definitions = Vec::new();
     for (name, stage) in stages {
         let mut set = term.into_set();
         if !(set.is_short(SHORT_WIDTH) && stage.is_short(SHORT_WIDTH)) {

@@ -98,7 +98,8 @@ impl Folder<'_, '_> {
             comments,
             nesting: 0,
         };
-        let (marks, mut rest) = (&self.stager.lowered.marks, steps);
+        let marks = &self.stager.lowered.marks;
+        let mut rest = steps;
         'steps: while let Some(step) = rest.first() {
             for (n, mark) in marks
                 .of_step(step)
@@ -268,8 +269,10 @@ impl Folder<'_, '_> {
         if self.fields[at].encoding == Encoding::Tagged && !path.is_empty() && list.is_pending(of) {
             self.flush(list);
         }
-        let (field, printer) = (&self.fields[at], self.stager.printer(&list.env));
-        let (path, value) = (printer.path(path), printer.print(value));
+        let field = &self.fields[at];
+        let printer = self.stager.printer(&list.env);
+        let path = printer.path(path);
+        let value = printer.print(value);
         let whole = format!(".{}", field.name);
         match field.encoding {
             Encoding::Plain | Encoding::Flag => list.update(of, &(whole + &path), &value),

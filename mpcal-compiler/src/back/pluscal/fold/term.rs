@@ -269,7 +269,9 @@ impl Term {
     pub(super) fn for_each(mut self, name: Name, set: Term) -> Self {
         self.uses.remove(&name);
         self.include(&set, 1);
-        let (cost, is_union, set) = (self.cost.max(set.cost), self.is_set, Box::new(set.shape));
+        let cost = self.cost.max(set.cost);
+        let is_union = self.is_set;
+        let set = Box::new(set.shape);
         let shape = self.shape.under_comments(|body| Shape::Each {
             name,
             set,
@@ -397,7 +399,8 @@ impl Names {
                 ))
             }),
             Shape::If(..) => {
-                let (mut text, mut otherwise) = (String::new(), shape);
+                let mut text = String::new();
+                let mut otherwise = shape;
                 while let Shape::If(condition, yes, no) = otherwise {
                     let keyword = if text.is_empty() { "IF" } else { "ELSE IF" };
                     let head = group(format!("{keyword} {}{LINE}THEN", self.spell(condition)));

@@ -72,10 +72,8 @@ impl Lowerer<'_, '_> {
             Some(Purpose::Hold) => "Hold",
             Some(Purpose::Discard) => "Discard",
         };
-        let (start, mut expansion) = (
-            out.len(),
-            self.expansion(mapping, verb, parameter, &indices),
-        );
+        let start = out.len();
+        let mut expansion = self.expansion(mapping, verb, parameter, &indices);
         let indices = self.bind_unstable(indices, "index", &body, target.variable, out);
         let mut renamed = HashMap::new();
         let is_read = |e: &Expr| matches!(e.kind, ExprKind::Bound(b) if b == bound);
@@ -111,7 +109,8 @@ impl Lowerer<'_, '_> {
             renamed,
             yields,
         };
-        let (steps, yields) = (copy.steps(&body), copy.yields);
+        let steps = copy.steps(&body);
+        let yields = copy.yields;
         if awaited.is_some() {
             out.extend(without_blocked_branches(steps));
             if out.len() == start {
@@ -143,7 +142,8 @@ impl Lowerer<'_, '_> {
 
     /// Creates the variable that each `yield` assigns in the read that binds `bound`.
     fn read_temporary(&mut self, bound: BoundId, span: Span) -> VariableId {
-        let (model, kind) = (&mut self.lowered.model, VariableKind::Local);
+        let model = &mut self.lowered.model;
+        let kind = VariableKind::Local;
         let name = model.bound(bound).name;
         model.variables.push(Variable {
             name,
@@ -166,11 +166,10 @@ impl Lowerer<'_, '_> {
         indices: &[Expr],
     ) -> Expansion {
         let model = &self.lowered.model;
-        let (mapping, parameter) = (
-            &model.mapping_macros[mapping.index()],
-            model.variable(parameter).name,
-        );
-        let (name, block) = (mapping.name, verb.to_lowercase());
+        let mapping = &model.mapping_macros[mapping.index()];
+        let parameter = model.variable(parameter).name;
+        let name = mapping.name;
+        let block = verb.to_lowercase();
         let path: String = indices
             .iter()
             .map(|e| format!("[{}]", quote(self.sources, e.span)))
@@ -224,10 +223,8 @@ impl Lowerer<'_, '_> {
             return;
         };
         let body = self.normal.mapping_macros[mapping.index()].write.clone();
-        let (start, mut expansion) = (
-            out.len(),
-            self.expansion(mapping, "Write", parameter, &indices),
-        );
+        let start = out.len();
+        let mut expansion = self.expansion(mapping, "Write", parameter, &indices);
         expansion
             .arguments
             .push((Symbol::from("value"), value.span));

@@ -69,10 +69,8 @@ impl Emitter<'_> {
 
     /// Generates the trait bounds on the resource that the program may supply for `slot`.
     pub(super) fn resource_bounds(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> TokenStream {
-        let (index, read) = (
-            self.index_type(&slot.types.indices),
-            self.rust_type(&slot.types.read),
-        );
+        let index = self.index_type(&slot.types.indices);
+        let read = self.rust_type(&slot.types.read);
         let write = self.rust_type(&slot.types.write);
         let marker = slot.mapping.map_or(quote!(rt::PlainVariable), |id| {
             let name = self.marker_name(id);
@@ -87,11 +85,10 @@ impl Emitter<'_> {
     }
 
     fn bind_method(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> TokenStream {
-        let (method, binding) = (format_ident!("bind_{}", slot.binding), &slot.binding);
-        let (id, bounds) = (
-            self.rust_type(instance.id_type),
-            self.resource_bounds(instance, slot),
-        );
+        let method = format_ident!("bind_{}", slot.binding);
+        let binding = &slot.binding;
+        let id = self.rust_type(instance.id_type);
+        let bounds = self.resource_bounds(instance, slot);
         let parameter = self.model.variable(slot.parameter).name;
         let mut doc = match (
             slot.mapping
@@ -125,7 +122,8 @@ impl Emitter<'_> {
     }
 
     fn call_method(&self, slot: &Slot<'_>) -> TokenStream {
-        let (method, binding) = (format_ident!("call_{}", slot.binding), &slot.binding);
+        let method = format_ident!("call_{}", slot.binding);
+        let binding = &slot.binding;
         let result = match &slot.types.read {
             Type::Record(id) => self.types.records[*id]
                 .fields
@@ -152,10 +150,8 @@ impl Emitter<'_> {
     }
 
     fn unpair_method(&self, requests: &Slot<'_>, replies: &Slot<'_>) -> TokenStream {
-        let (method, binding) = (
-            format_ident!("unpair_{}", requests.binding),
-            &requests.binding,
-        );
+        let method = format_ident!("unpair_{}", requests.binding);
+        let binding = &requests.binding;
         let [requests, replies] =
             [requests, replies].map(|slot| self.model.variable(slot.parameter).name);
         let doc =
@@ -170,15 +166,12 @@ impl Emitter<'_> {
     }
 
     fn set_method(&self, instance: &Instance<'_>, value: &ValueParameter) -> TokenStream {
-        let (name, method) = (&value.method, ident(&value.method));
-        let (id, t) = (
-            self.rust_type(instance.id_type),
-            self.stored_type(value.parameter),
-        );
-        let (parameter, process) = (
-            self.model.variable(value.parameter).name,
-            instance.process.name,
-        );
+        let name = &value.method;
+        let method = ident(&value.method);
+        let id = self.rust_type(instance.id_type);
+        let t = self.stored_type(value.parameter);
+        let parameter = self.model.variable(value.parameter).name;
+        let process = instance.process.name;
         let doc = format!(" Replaces the argument `{parameter}` of each process `{process}`, given the process's id.");
         quote! {
             #[doc = #doc]
@@ -191,7 +184,8 @@ impl Emitter<'_> {
 
     /// Generates the handle type of a process declaration.
     pub(super) fn handle_type(&self, instance: &Instance<'_>) -> TokenStream {
-        let (name, process) = (&instance.handle, &*instance.process.name);
+        let name = &instance.handle;
+        let process = &*instance.process.name;
         let id = self.rust_type(instance.id_type);
         let doc = self.origin(
             &format!("A handle to a running process `{process}`"),
@@ -228,7 +222,8 @@ impl Emitter<'_> {
             .iter()
             .filter(|id| self.model.variable(**id).is_durable && !archetype.is_durable)
         {
-            let (name, t) = (&*self.model.variable(*local).name, self.stored_type(*local));
+            let name = &*self.model.variable(*local).name;
+            let t = self.stored_type(*local);
             let method = ident(&names.take(&snake(name), "_local"));
             let doc = format!(" Returns the durable local variable `{name}`.");
             methods.push(accessor_method(
@@ -239,10 +234,8 @@ impl Emitter<'_> {
             ));
         }
         if let Some((requests, _)) = instance.client() {
-            let (name, t) = (
-                &*self.model.variable(requests.parameter).name,
-                self.rust_type(&requests.types.read),
-            );
+            let name = &*self.model.variable(requests.parameter).name;
+            let t = self.rust_type(&requests.types.read);
             let method = ident(&names.take(&format!("{}_sender", snake(name)), ""));
             let doc = format!(
                 " Returns the sender of `{name}`. Fails unless `unpair_{}` was called.",
@@ -257,10 +250,8 @@ impl Emitter<'_> {
     /// Generates the method that returns the handle of a parameter's default resource, if that has one.
     fn accessor(&self, instance: &Instance<'_>, slot: &Slot<'_>) -> Option<TokenStream> {
         let name = &*self.model.variable(slot.parameter).name;
-        let (read, write) = (
-            self.rust_type(&slot.types.read),
-            self.rust_type(&slot.types.write),
-        );
+        let read = self.rust_type(&slot.types.read);
+        let write = self.rust_type(&slot.types.write);
         let (client, sender) = slot.request_handles();
         let (doc, handle) = match (slot.mapping, slot.standard, instance.client()) {
             (None, ..) => {
@@ -286,10 +277,8 @@ impl Emitter<'_> {
                 )
             }
             (_, Some(Standard::Requests), Some((_, replies))) => {
-                let (reply, partner) = (
-                    self.rust_type(&replies.types.write),
-                    self.model.variable(replies.parameter).name,
-                );
+                let reply = self.rust_type(&replies.types.write);
+                let partner = self.model.variable(replies.parameter).name;
                 let doc =
                     format!(" Returns the client that sends `{name}` and waits for `{partner}`.");
                 (doc, quote!(#client<#read, #reply>))
@@ -331,7 +320,8 @@ fn accessor_method(doc: &str, method: &Ident, handle: &TokenStream, name: &str) 
 }
 
 fn serve_method(instance: &Instance<'_>) -> TokenStream {
-    let (method, handle) = (ident(&instance.serve), &instance.handle);
+    let method = ident(&instance.serve);
+    let handle = &instance.handle;
     let doc = format!(
         " Runs `service` as a task beside each process `{}`. An error stops the node.",
         instance.process.name

@@ -216,7 +216,9 @@ impl Emitter<'_> {
         is_in_memory: bool,
     ) -> Vec<(VariableId, VariableField)> {
         let runs_macro = |slot: &Slot<'_>| is_in_memory && slot.may_run_in_memory();
-        let (mut globals, mut exprs, mut own) = (HashSet::new(), Vec::new(), Vec::new());
+        let mut globals = HashSet::new();
+        let mut exprs = Vec::new();
+        let mut own = Vec::new();
         for Instance {
             position,
             process,

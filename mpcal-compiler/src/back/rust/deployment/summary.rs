@@ -20,10 +20,8 @@ impl ParameterUse {
         archetype: ArchetypeId,
         parameter: VariableId,
     ) -> Self {
-        let (all, fixed) = (
-            accesses(model, normal, archetype, parameter),
-            fixed_variables(model, normal, archetype),
-        );
+        let all = accesses(model, normal, archetype, parameter);
+        let fixed = fixed_variables(model, normal, archetype);
         Self {
             is_read: all.iter().any(|access| !access.is_write),
             is_written: all.iter().any(|access| access.is_write),

@@ -48,7 +48,8 @@ pub(super) fn resolve_now(addresses: BTreeSet<&Address>) -> BTreeMap<Address, So
         .into_iter()
         .map(|address| (address, unconstrained(address.resolve())))
         .collect();
-    let (start, mut sockets) = (Instant::now(), BTreeMap::new());
+    let start = Instant::now();
+    let mut sockets = BTreeMap::new();
     for (address, mut query) in queries {
         // The caller is synchronous, and may or may not be inside a tokio runtime.
         let found = loop {

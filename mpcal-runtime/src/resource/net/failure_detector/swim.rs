@@ -117,7 +117,9 @@ impl<K: Data> FailureDetector<K> {
         peers: &Peers<K>,
         config: &SwimConfig,
     ) -> Self {
-        let (socket, me, config) = (socket.into(), me.clone(), config.clone());
+        let socket = socket.into();
+        let me = me.clone();
+        let config = config.clone();
         Self::start(peers, |suspected| async move {
             let view = View {
                 me,
@@ -157,10 +159,8 @@ impl<K: Data> View<K> {
         let (book, mut processes) = (self.suspected.peers.to_map(), self.processes.lock());
         processes.retain(|index, peer| book.get(index) == Some(&peer.address));
         for (index, address) in book {
-            let (sockets, grace) = (
-                Vec::from_iter(address.socket_addr()),
-                host::after(config.period + config.suspicion),
-            );
+            let sockets = Vec::from_iter(address.socket_addr());
+            let grace = host::after(config.period + config.suspicion);
             processes.entry(index).or_insert(SwimPeer {
                 address,
                 sockets,

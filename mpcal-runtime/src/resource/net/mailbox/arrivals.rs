@@ -138,10 +138,8 @@ impl<'n> Arrivals<'n> {
         }
         let is_bulk = sequence.is_none() && !self.backlogs.contains_key(&(to, false));
         let config = &self.destination.endpoint.config;
-        let (backlog, window) = (
-            self.backlogs.entry((to, is_bulk)).or_default(),
-            config.inbox_capacity.max(1),
-        );
+        let backlog = self.backlogs.entry((to, is_bulk)).or_default();
+        let window = config.inbox_capacity.max(1);
         if backlog.len() < window {
             backlog.push_back((sequence, charge, Stage::Encoded(bytes)));
         } else if config.delivery.is_reliable() {
@@ -161,8 +159,8 @@ impl<'n> Arrivals<'n> {
             while let Some((sequence, charge, stage)) = backlog.front_mut() {
                 match stage {
                     Stage::Encoded(bytes) if bytes.len() > MAX_INLINE_DECODE => {
-                        let (inbox, bytes) =
-                            (self.destination.inbox(to)?.clone(), std::mem::take(bytes));
+                        let inbox = self.destination.inbox(to)?.clone();
+                        let bytes = std::mem::take(bytes);
                         let (done, decoding) = oneshot::channel();
                         run_apart("mpcal-message", async move {
                             drop(done.send(inbox.decode(&bytes)))
@@ -243,7 +241,8 @@ impl Destination<'_> {
         charge: &Charge,
         content: Content<'_>,
     ) -> io::Result<()> {
-        let (inbox, config) = (self.inbox(to)?, &self.endpoint.config);
+        let inbox = self.inbox(to)?;
+        let config = &self.endpoint.config;
         if config.delivery.is_reliable()
             && self.endpoint.message_count.load(Ordering::Relaxed) >= config.max_messages
         {
@@ -252,7 +251,9 @@ impl Destination<'_> {
                 config.max_messages
             )));
         }
-        let (session, connection, sender) = (&*self.session, self.connection, self.sender);
+        let session = &*self.session;
+        let connection = self.connection;
+        let sender = self.sender;
         inbox.accept(
             content,
             &Envelope {

@@ -49,7 +49,8 @@ pub struct MailboxesBuilder<K, M> {
 
 impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     pub(super) fn new(config: &MailboxConfig) -> Self {
-        let (local, peers) = (BTreeSet::new(), Peers::new());
+        let local = BTreeSet::new();
+        let peers = Peers::new();
         Self {
             config: config.clone(),
             listener: None,
@@ -419,7 +420,8 @@ fn open_inbox<K: Data, M: Message>(
     log: Option<&MailboxWal>,
 ) -> io::Result<Arc<Queue<M>>> {
     let name = index.to_value().to_string();
-    let (capacity, length) = (config.inbox_capacity, measure::inbox(name.clone()));
+    let capacity = config.inbox_capacity;
+    let length = measure::inbox(name.clone());
     match log {
         None => Ok(Arc::new(Queue::measured(capacity, length))),
         Some(log) => log.claim::<M, _>(&format!("at {name}"), |store, recovered| {

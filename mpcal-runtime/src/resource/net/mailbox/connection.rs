@@ -459,7 +459,8 @@ impl ReceiveHalf {
         } else {
             PIGGYBACK_THRESHOLD
         });
-        let (mut is_delayed, mut blocked) = (false, None);
+        let mut is_delayed = false;
+        let mut blocked = None;
         let Self { session, acked, .. } = self;
         self.positions.retain(|position| {
             let acked = &mut acked[*position as usize];
@@ -557,7 +558,9 @@ impl SendHalf {
     /// Appends frames for queued messages to `out`. Returns `true` if more messages are ready than fit in one batch.
     fn write_frames(&mut self, out: &mut BytesMut, cx: &mut Context<'_>) -> bool {
         self.peer.notify.take_ready(&mut self.positions);
-        let (mut more, mut blocked, had_room) = (false, None, out.len() < WRITE_BATCH);
+        let mut more = false;
+        let mut blocked = None;
+        let had_room = out.len() < WRITE_BATCH;
         let Self {
             peer,
             remote_positions,

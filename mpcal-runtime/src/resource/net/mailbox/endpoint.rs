@@ -81,7 +81,8 @@ impl Endpoint {
     async fn keep_connecting(&self, link: &Link) {
         self.wait_until_durable().await;
         let peer = &link.peer;
-        let (mut failures, mut first_address) = (0u32, 0usize);
+        let mut failures = 0u32;
+        let mut first_address = 0usize;
         loop {
             peer.notify.wait_until(|| peer.has_messages()).await;
             let send_guard = peer.send_lock.clone().lock_owned().await;
@@ -119,7 +120,9 @@ impl Endpoint {
         first_address: usize,
         send_guard: SendGuard,
     ) -> io::Result<()> {
-        let (peer, limit, start) = (&link.peer, self.config.handshake_timeout, host::now());
+        let peer = &link.peer;
+        let limit = self.config.handshake_timeout;
+        let start = host::now();
         let too_slow = |_| {
             io::Error::new(
                 io::ErrorKind::NotFound,
@@ -136,7 +139,8 @@ impl Endpoint {
             let connection = timeout(limit.saturating_sub(host::now() - start), async {
                 let halves = transport::connect(stream, &peer.address, &self.config).await?;
                 let (reader, writer) = traffic.observe(halves);
-                let (role, channel) = (ConnectionRole::Connects, peer.address.channel_name());
+                let role = ConnectionRole::Connects;
+                let channel = peer.address.channel_name();
                 let mut handshake =
                     Handshake::begin(reader, writer, role, channel, &self.config, &self.versions)
                         .await?;
@@ -218,7 +222,8 @@ impl Endpoint {
             + wire::OVERHEAD;
         let resume_size = self.inboxes.len() * wire::RESUME_POINT_SIZE;
         if info_size.max(resume_size) > self.config.max_frame.min(wire::MAX_HANDSHAKE_FRAME) {
-            let (count, size) = (self.inboxes.len(), info_size.max(resume_size));
+            let count = self.inboxes.len();
+            let size = info_size.max(resume_size);
             let message = format!(
                 "{count} mailboxes are too many for one node: the handshake needs {size} bytes, which exceeds \
                  `max_frame` ({}) or the protocol's limit ({}); spread the mailboxes over more nodes",
@@ -270,12 +275,11 @@ impl Endpoint {
                 }
             };
             while connections.try_join_next().is_some() {}
-            let (this, stage, channel) = (
-                self.clone(),
-                HandshakeStage::default(),
-                listener.channel_name(),
-            );
-            let (reached, is_member) = (stage.clone(), self.members.recognizes(from.ip()));
+            let this = self.clone();
+            let stage = HandshakeStage::default();
+            let channel = listener.channel_name();
+            let reached = stage.clone();
+            let is_member = self.members.recognizes(from.ip());
             let task = connections.spawn(host::task(async move {
                 if let Err(error) = this
                     .serve_accepted(stream, from, channel.as_deref(), &reached)
@@ -297,11 +301,9 @@ impl Endpoint {
         channel: Option<&str>,
         stage: &HandshakeStage,
     ) -> io::Result<()> {
-        let (limit, start, traffic) = (
-            self.config.handshake_timeout,
-            host::now(),
-            Arc::new(Traffic::default()),
-        );
+        let limit = self.config.handshake_timeout;
+        let start = host::now();
+        let traffic = Arc::new(Traffic::default());
         let authenticated = timeout(limit, async {
             let halves = transport::accept(stream, from.ip(), &self.members, &self.config).await?;
             let (reader, writer) = traffic.observe(halves);

@@ -73,7 +73,8 @@ impl<'c> Handshake<'c> {
         );
         let mut nonce: Nonce = crate::host::random_bytes()?;
         nonce[..wire::NONCE_MARKER.len()].copy_from_slice(&wire::NONCE_MARKER);
-        let (version, nonces) = (wire::VERSION, [nonce; 2]);
+        let version = wire::VERSION;
+        let nonces = [nonce; 2];
         let channel = channel.map(encode_channel).unwrap_or_default();
         let mut this = Self {
             reader,
@@ -191,7 +192,8 @@ impl<'c> Handshake<'c> {
         ) {
             return Some(reason);
         }
-        let (ours, theirs) = (self.config.delivery, remote.delivery);
+        let ours = self.config.delivery;
+        let theirs = remote.delivery;
         (ours != theirs)
             .then(|| format!("one node uses {ours} delivery, the other {theirs}: set the same `delivery` on both"))
     }
@@ -406,10 +408,8 @@ mod tests {
                 .await
                 .map(|_| ())
         };
-        let (near, far) = (
-            side(near, ConnectionRole::Connects, connects),
-            side(far, ConnectionRole::Accepts, accepts),
-        );
+        let near = side(near, ConnectionRole::Connects, connects);
+        let far = side(far, ConnectionRole::Accepts, accepts);
         let (near, far) = tokio::join!(near, far);
         [near, far]
     }

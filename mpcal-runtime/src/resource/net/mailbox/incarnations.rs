@@ -92,7 +92,9 @@ impl Incarnations {
                 }
             };
             table.own.epoch += 1;
-            let (core, wal, name) = (CellHeader::new(), log.wal.clone(), log.prefix().into());
+            let core = CellHeader::new();
+            let wal = log.wal.clone();
+            let name = log.prefix().into();
             Ok(Arc::new(Self {
                 core,
                 wal,

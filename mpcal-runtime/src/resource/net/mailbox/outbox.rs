@@ -214,7 +214,8 @@ impl Outbox {
     }
 
     fn too_large(&self, size: usize) -> Abort {
-        let (name, most) = (&self.name, self.max_message.load(Ordering::Relaxed));
+        let name = &self.name;
+        let most = self.max_message.load(Ordering::Relaxed);
         let message = format!(
             "a message of {size} bytes to mailbox {name} is too large, at most {most} bytes are allowed: raise \
              `max_frame` on both nodes, or `max_message`"

@@ -84,7 +84,8 @@ impl Transfer {
         most: usize,
         out: &mut BytesMut,
     ) -> bool {
-        let (offset, total) = (self.sent, self.bytes.len());
+        let offset = self.sent;
+        let total = self.bytes.len();
         self.sent = total.min(offset + most.clamp(1, CHUNK));
         let bytes = &self.bytes[offset..self.sent];
         wire::put(

@@ -242,10 +242,8 @@ mod tests {
 
     #[test]
     fn a_new_variant_is_not_mistaken_for_an_old_one_with_more_fields() {
-        let (old, new) = (
-            ints(&["x"]),
-            Schema::OneOf(vec![ints(&["hops", "x"]), ints(&["x"])]),
-        );
+        let old = ints(&["x"]);
+        let new = Schema::OneOf(vec![ints(&["hops", "x"]), ints(&["x"])]);
         assert_eq!(send(&new, &old, &value("", &["x"])).unwrap(), "[x |-> 1]");
         assert_eq!(send(&new, &old, &value("", &["hops", "x"])), None);
     }

@@ -161,7 +161,9 @@ impl Versions {
         info: &PeerInfo,
         peer: &VersionInfo,
     ) -> Result<(), String> {
-        let (ours, theirs, own) = (config.model, info.model, &self.own);
+        let ours = config.model;
+        let theirs = info.model;
+        let own = &self.own;
         if theirs.model != ours.model {
             if own.compatible.contains(&theirs.model) || peer.compatible.contains(&ours.model) {
                 return Ok(());

@@ -112,7 +112,8 @@ impl DatagramGuard {
         let Some(secret) = &self.secret else {
             return Some(datagram);
         };
-        let ((body, mac), now) = (datagram.split_last_chunk()?, now());
+        let (body, mac) = datagram.split_last_chunk()?;
+        let now = now();
         if secret.verify(&[PURPOSE, body], mac) {
             let (rest, sequence) = body.split_last_chunk()?;
             let (data, sender) = rest.split_last_chunk()?;
@@ -178,7 +179,8 @@ mod tests {
 
     #[test]
     fn a_datagram_is_accepted_once_in_any_order() {
-        let (mut sender, mut receiver) = (guard(1, false), guard(2, false));
+        let mut sender = guard(1, false);
+        let mut receiver = guard(2, false);
         let sent: Vec<_> = (0..200).flat_map(|n| sender.seal(vec![n])).collect();
         let accepted =
             [1, 0, 1, 0, 199, 100, 100, 2].map(|n| receiver.open(&sent[n], address(1)).is_some());

@@ -237,7 +237,8 @@ mod tests {
             writer.write_all(&data).await.unwrap();
             writer.shutdown().await.unwrap();
         };
-        let (mut reader, mut received) = (FrameKey::new(&[1; 32]).reader(far, &[]), Vec::new());
+        let mut reader = FrameKey::new(&[1; 32]).reader(far, &[]);
+        let mut received = Vec::new();
         tokio::join!(send, reader.read_to_end(&mut received))
             .1
             .unwrap();
@@ -252,7 +253,8 @@ mod tests {
         writer.flush().await.unwrap();
         drop(writer);
         for bit in 0..record.len() * 8 {
-            let (mut modified, mut received) = (record.clone(), Vec::new());
+            let mut modified = record.clone();
+            let mut received = Vec::new();
             modified[bit / 8] ^= 1 << (bit % 8);
             let result = FrameKey::new(&[1; 32])
                 .reader(&modified[..], &[])

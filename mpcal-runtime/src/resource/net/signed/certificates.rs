@@ -179,7 +179,8 @@ impl<K: Data, G: Data, T: Data, V: Data> CertificateCollector<K, G, T, V> {
             }
             return None;
         }
-        let (subject, certified) = (topic.1.clone(), value.clone());
+        let subject = topic.1.clone();
+        let certified = value.clone();
         certificates.update(move |certificates| {
             let mut certificates = certificates.clone();
             certificates.insert(subject.clone(), certified.clone());

@@ -134,11 +134,10 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
     }
 
     fn send_join_reply(&mut self, to: &K, reply_to: (u64, u64), token: JoinToken) {
-        let (from, incarnation) = (self.me.clone(), self.acceptor.incarnation);
-        let (version, accepted) = (
-            self.acceptor.version.clone(),
-            self.acceptor.accepted.clone(),
-        );
+        let from = self.me.clone();
+        let incarnation = self.acceptor.incarnation;
+        let version = self.acceptor.version.clone();
+        let accepted = self.acceptor.accepted.clone();
         self.send(
             to,
             Message::JoinReply {

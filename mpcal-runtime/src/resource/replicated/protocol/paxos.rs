@@ -84,12 +84,10 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         let Some(proposal) = &self.proposal else {
             return;
         };
-        let (from, base, attempt, state) = (
-            self.me.clone(),
-            proposal.base,
-            proposal.attempt,
-            proposal.state.clone(),
-        );
+        let from = self.me.clone();
+        let base = proposal.base;
+        let attempt = proposal.attempt;
+        let state = proposal.state.clone();
         self.send(
             leader,
             Message::Propose {
@@ -177,11 +175,9 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         }
         let current = self.acceptor.number();
         let newer = self.version().filter(|_| current > number).cloned();
-        let (from, incarnation, accepted) = (
-            self.me.clone(),
-            self.acceptor.incarnation,
-            self.acceptor.accepted.clone(),
-        );
+        let from = self.me.clone();
+        let incarnation = self.acceptor.incarnation;
+        let accepted = self.acceptor.accepted.clone();
         let owner = ballot.owner.clone();
         self.send(
             &owner,
@@ -233,10 +229,8 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
             .take_if(|(_, recovered)| recovered.number <= version.number);
         lead.forwarded
             .retain(|_, (base, ..)| *base >= version.number);
-        let (admits, wants) = (
-            &self.joining.admitted,
-            version.number < self.required_version,
-        );
+        let admits = &self.joining.admitted;
+        let wants = version.number < self.required_version;
         let proposal = self
             .proposal
             .as_ref()
@@ -322,8 +316,9 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         if !same || !self.acceptor.is_voter(&self.me) || !self.try_promise(&ballot) {
             return;
         }
-        let (from, incarnation, number) =
-            (self.me.clone(), self.acceptor.incarnation, version.number);
+        let from = self.me.clone();
+        let incarnation = self.acceptor.incarnation;
+        let number = version.number;
         self.acceptor.accepted = Some((ballot.clone(), version));
         let owner = ballot.owner.clone();
         self.send(
@@ -358,7 +353,8 @@ impl<K: Data, S: ReplicableState> Member<K, S> {
         if !version.is_majority(votes) {
             return;
         }
-        let (next, from) = (next.clone(), self.me.clone());
+        let next = next.clone();
+        let from = self.me.clone();
         self.broadcast_to_peers(&Message::Chosen {
             from,
             number,

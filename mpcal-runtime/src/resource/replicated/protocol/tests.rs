@@ -98,7 +98,8 @@ impl PaxosCluster {
         if let Some(intent) = &disk.intent {
             member.require_successor(intent.base);
         }
-        let (durable, intent) = (disk.durable, disk.intent);
+        let durable = disk.durable;
+        let intent = disk.intent;
         self.processes[k] = Some(MemberProcess {
             member,
             durable,
@@ -205,7 +206,8 @@ impl PaxosCluster {
         let Some(version) = process.member.read().filter(|_| process.intent.is_none()) else {
             return;
         };
-        let (base, mut state) = (version.number, version.state.clone());
+        let base = version.number;
+        let mut state = version.state.clone();
         let count = state.entry(k as i64).or_default();
         *count += 1;
         let durable = *count;
@@ -485,8 +487,10 @@ fn votes_in_two_ballots_do_not_form_a_majority() {
 /// The environment variable `SEEDS` sets the number of runs, and `SEED` sets the first seed.
 fn run_seeds(has_disk: bool) {
     let number = |name| std::env::var(name).ok().and_then(|n| n.parse().ok());
-    let (seeds, first) = (number("SEEDS").unwrap_or(150), number("SEED").unwrap_or(0));
-    let (mut sections, mut reads) = (0, 0);
+    let seeds = number("SEEDS").unwrap_or(150);
+    let first = number("SEED").unwrap_or(0);
+    let mut sections = 0;
+    let mut reads = 0;
     for seed in first..first + seeds {
         let count = 3 + seed as usize % 3;
         let outcome = std::panic::catch_unwind(|| run(count, has_disk, seed));

@@ -31,8 +31,8 @@ fn calls_share_a_port_and_an_address_book_with_mailboxes() {
                 Doubling::open(&port, "doubling", id, &peers, config).unwrap(),
             )
         };
-        let ((mut one, caller), (mut two, callee)) =
-            (open(1, &config).await, open(2, &config).await);
+        let (mut one, caller) = open(1, &config).await;
+        let (mut two, callee) = open(2, &config).await;
         let (_, stranger) = open(3, &MailboxConfig::default()).await;
         peers.insert(2, address("10.0.0.1:7002"));
         peers.insert(3, address("10.0.0.1:7003"));

@@ -19,10 +19,8 @@ async fn is_closed_within(stream: &mut Stream, limit: Duration) -> bool {
 #[tokio::test]
 async fn mailboxes_share_a_tcp_port() {
     let port = listen("127.0.0.1:0").await;
-    let (at, channels) = (
-        Address::from(port.local_addr().unwrap()),
-        Channels::new(port),
-    );
+    let at = Address::from(port.local_addr().unwrap());
+    let channels = Channels::new(port);
     let config = config(Delivery::Reliable);
     let open = |name| {
         let to = Network::builder(&config)
@@ -46,7 +44,8 @@ async fn mailboxes_share_a_tcp_port() {
 #[test]
 fn a_connection_that_names_no_open_channel_is_closed() {
     run(&mut calm(1), |_| async move {
-        let (at, channels) = (address(PORT), Channels::new(listen(PORT).await));
+        let at = address(PORT);
+        let channels = Channels::new(listen(PORT).await);
         let open = channels.listener("open");
         drop(channels.listener("closed"));
         for name in ["closed", "unknown", &"x".repeat(255)] {

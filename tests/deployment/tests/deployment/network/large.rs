@@ -16,13 +16,11 @@ async fn pair(
     delivery: Delivery,
     [from, to]: [fn(Builder) -> Builder; 2],
 ) -> (Texts, Texts) {
-    let (config, listener) = (
-        MailboxConfig {
-            max_frame: 1 << 14,
-            ..config(delivery)
-        },
-        listen(at).await,
-    );
+    let config = MailboxConfig {
+        max_frame: 1 << 14,
+        ..config(delivery)
+    };
+    let listener = listen(at).await;
     let at = Address::from(listener.local_addr().unwrap());
     let to = to(Texts::builder(&config))
         .listener(listener)

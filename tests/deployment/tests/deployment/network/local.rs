@@ -69,7 +69,8 @@ async fn data_is_private_to_its_owner() {
     mpcal_runtime::StepLog::create(data.join("node.steps")).unwrap();
     fill(&data.join("node.wal"), 10).await;
 
-    let (mut paths, mut count) = (vec![data], 0);
+    let mut paths = vec![data];
+    let mut count = 0;
     while let Some(path) = paths.pop() {
         // A compaction may still be deleting old segments.
         let Ok(metadata) = path.metadata() else {

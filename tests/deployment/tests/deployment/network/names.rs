@@ -53,10 +53,8 @@ fn a_missing_name_delays_only_its_own_messages() {
     run(&mut calm(1), |world| async move {
         let config = config(Delivery::Reliable);
         let mut from = sender(&book(&[(1, "10.0.0.1:7000"), (2, "two:7000")]), &config);
-        let (mut one, mut two) = (
-            receiver(1, "10.0.0.1:7000", &config).await,
-            receiver(2, "10.0.0.2:7000", &config).await,
-        );
+        let mut one = receiver(1, "10.0.0.1:7000", &config).await;
+        let mut two = receiver(2, "10.0.0.2:7000", &config).await;
         send(&mut from, 2, 20).await?;
         send(&mut from, 1, 10).await?;
         assert_eq!(receive(&mut one, 1, SECOND / 2).await, Some(10));
@@ -226,10 +224,8 @@ fn swim_follows_names_and_the_address_book() {
         calm(1).bind_name("one", [[10, 0, 0, 1]]),
         |world| async move {
             let peers = book(&[(1, "one:7000"), (2, "two:7000")]);
-            let (one, old) = (
-                member(1, "10.0.0.1:7000", &peers).await,
-                member(2, "10.0.0.2:7000", &peers).await,
-            );
+            let one = member(1, "10.0.0.1:7000", &peers).await;
+            let old = member(2, "10.0.0.2:7000", &peers).await;
             until(6 * SECOND, || one.is_suspected(&2)).await?;
             world.bind_name("two", [OLD]);
             until(3 * SECOND, || !one.is_suspected(&2)).await?;
@@ -288,10 +284,8 @@ fn a_replicated_variable_follows_a_member_that_moves() {
         .unwrap()
     }
     run(calm(1).bind_name("two", [OLD]), |world| async move {
-        let (mut one, old) = (
-            member(1, "10.0.0.1:7000").await,
-            member(2, "10.0.0.2:7000").await,
-        );
+        let mut one = member(1, "10.0.0.1:7000").await;
+        let old = member(2, "10.0.0.2:7000").await;
         let _three = member(3, "10.0.0.9:7000").await;
         step(|section| one.write(section, &(), 5)).await?;
         drop(old);

@@ -9,8 +9,10 @@ const TWO: &str = "10.0.0.2:7000";
 #[test]
 fn reliable_messages_wait_for_a_removed_peer() {
     run(&mut calm(1), |_| async move {
-        let (peers, config) = (Peers::new(), config(Delivery::Reliable));
-        let (mut from, mut two) = (sender(&peers, &config), receiver(2, TWO, &config).await);
+        let peers = Peers::new();
+        let config = config(Delivery::Reliable);
+        let mut from = sender(&peers, &config);
+        let mut two = receiver(2, TWO, &config).await;
         let error = send(&mut from, 2, 0).await.unwrap_err().to_string();
         assert!(error.contains("mailbox 2 has no address"), "{error}");
         peers.insert(2, address(TWO));
@@ -30,8 +32,10 @@ fn reliable_messages_wait_for_a_removed_peer() {
 #[test]
 fn relaxed_messages_to_a_removed_peer_are_dropped() {
     run(&mut calm(1), |_| async move {
-        let (peers, config) = (book(&[(2, TWO)]), config(Delivery::Relaxed));
-        let (mut from, mut two) = (sender(&peers, &config), receiver(2, TWO, &config).await);
+        let peers = book(&[(2, TWO)]);
+        let config = config(Delivery::Relaxed);
+        let mut from = sender(&peers, &config);
+        let mut two = receiver(2, TWO, &config).await;
         send(&mut from, 2, 1).await?;
         assert_eq!(receive(&mut two, 2, SECOND).await, Some(1));
         peers.remove(&2);
@@ -51,7 +55,8 @@ fn no_message_is_lost_or_repeated_while_the_address_book_keeps_changing() {
         run(
             calm(seed).bind_name("alias", [[10, 0, 0, 2]]),
             |world| async move {
-                let (peers, config) = (book(&[(2, TWO), (3, TWO)]), config(Delivery::Reliable));
+                let peers = book(&[(2, TWO), (3, TWO)]);
+                let config = config(Delivery::Reliable);
                 let mut to = Network::builder(&config)
                     .listener(listen(TWO).await)
                     .local([2, 3])
@@ -98,7 +103,8 @@ fn durable_messages_survive_a_restart_without_their_peer() {
             host::sleep(SECOND).await;
         }
         host::sleep(SECOND).await;
-        let (wal, peers) = (Wal::open("from.wal", &WalConfig::default())?, Peers::new());
+        let wal = Wal::open("from.wal", &WalConfig::default())?;
+        let peers = Peers::new();
         let mut from = open(&wal, &peers)?;
         let other = Wal::open("to.wal", &WalConfig::default())?;
         let builder = Network::builder(&MailboxConfig::default()).listener(listen(TWO).await);

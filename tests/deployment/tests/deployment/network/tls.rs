@@ -18,7 +18,8 @@ pub(crate) struct Authority(String, Issuer<'static, KeyPair>);
 
 impl Authority {
     pub(crate) fn new() -> Self {
-        let (mut parameters, key) = (CertificateParams::default(), KeyPair::generate().unwrap());
+        let mut parameters = CertificateParams::default();
+        let key = KeyPair::generate().unwrap();
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         Self(
             parameters.self_signed(&key).unwrap().pem(),
@@ -28,10 +29,8 @@ impl Authority {
 
     /// Writes this authority's certificate to `directory`, and a new certificate and key for the name `cluster`.
     pub(crate) fn issue(&self, directory: &TempDir, edit: impl FnOnce(&mut CertificateParams)) {
-        let (mut parameters, key) = (
-            CertificateParams::new(["cluster".to_owned()]).unwrap(),
-            KeyPair::generate().unwrap(),
-        );
+        let mut parameters = CertificateParams::new(["cluster".to_owned()]).unwrap();
+        let key = KeyPair::generate().unwrap();
         edit(&mut parameters);
         write(directory, "ca.pem", &self.0);
         write(
@@ -72,12 +71,11 @@ fn expire(parameters: &mut CertificateParams) {
 
 #[test]
 fn a_bad_certificate_is_refused_at_start_with_its_file() {
-    let (authority, directory) = (Authority::new(), TempDir::new().unwrap());
+    let authority = Authority::new();
+    let directory = TempDir::new().unwrap();
     let refused = |name: &str, file: &str, reason: &str| {
-        let (error, path) = (
-            load(&directory, name).unwrap_err().to_string(),
-            directory.path().join(file),
-        );
+        let error = load(&directory, name).unwrap_err().to_string();
+        let path = directory.path().join(file);
         assert!(
             error.contains(&format!("{}: {reason}", path.display())),
             "{error}"
@@ -133,8 +131,10 @@ fn a_bad_certificate_is_refused_at_start_with_its_file() {
 fn certificates_are_reloaded_and_bad_ones_ignored() {
     let log = log_of("", || {
         run(&mut calm(1), |_| async move {
-            let (old, new) = (Authority::new(), Authority::new());
-            let ((directory, config), (_other, renewed)) = (old.node(), new.node());
+            let old = Authority::new();
+            let new = Authority::new();
+            let (directory, config) = old.node();
+            let (_other, renewed) = new.node();
             let mut two = receiver(2, TWO, &config).await;
             let mut from = sender(&book(&[(2, TWO)]), &renewed);
             send(&mut from, 2, 1).await?;
@@ -201,8 +201,8 @@ fn each_peer_is_verified_against_its_own_host() {
         ("127.0.0.2", "127.0.0.1", "127.0.0.1", true, true),
         ("127.0.0.1", "127.0.0.2", "127.0.0.1", true, false),
     ] {
-        let ((_first, from), (_second, to)) =
-            (node(connects, any_address), node(accepts, any_address));
+        let (_first, from) = node(connects, any_address);
+        let (_second, to) = node(accepts, any_address);
         let exchange = async {
             let mut two = receiver(2, "127.0.0.1:0", &to).await;
             let mut from = sender(

@@ -66,7 +66,8 @@ impl Outbox {
     ) -> SendStatus {
         let Target { to, window, .. } = *target;
         loop {
-            let (at, sequence) = ((queue.next - queue.first) as usize, queue.next);
+            let at = (queue.next - queue.first) as usize;
+            let sequence = queue.next;
             let full =
                 self.delivery.is_reliable() && (at as u64 >= window || queue.has_untranslatable);
             let Some((payload, marks)) = queue.messages.get_mut(at).filter(|_| !full) else {
@@ -171,7 +172,8 @@ impl Outbox {
                 return None;
             }
             bytes => {
-                let (mailbox, size) = (&self.name, bytes.map(|bytes| bytes.len()));
+                let mailbox = &self.name;
+                let size = bytes.map(|bytes| bytes.len());
                 tracing::error!(
                     mailbox,
                     size,
@@ -205,14 +207,12 @@ impl Outbox {
     }
 
     fn warn_untranslatable(&self, reason: &str) {
-        let (name, fate) = (
-            &self.name,
-            if self.delivery.is_reliable() {
-                "wait"
-            } else {
-                "of a new kind are dropped"
-            },
-        );
+        let name = &self.name;
+        let fate = if self.delivery.is_reliable() {
+            "wait"
+        } else {
+            "of a new kind are dropped"
+        };
         log_warning(&format!(
             "messages to mailbox {name} {fate} until its node runs this version of the model: {reason}"
         ));

@@ -41,7 +41,8 @@ impl fmt::Display for Conflict {
 
 /// Checks that two versions of a type do not conflict. The verdict does not depend on their order.
 pub(super) fn compare(ours: &Schema, theirs: &Schema) -> Result<(), Conflict> {
-    let (left, right) = (alternatives(ours), alternatives(theirs));
+    let left = alternatives(ours);
+    let right = alternatives(theirs);
     if ours == theirs || left.is_empty() || right.is_empty() {
         return Ok(());
     }
@@ -142,7 +143,8 @@ pub(super) fn project(writer: &Schema, reader: &Schema, value: &Value) -> Option
             .collect::<Option<_>>()
             .map(Value::Set);
     }
-    let (mut function, mut count) = (Function::new(), 0);
+    let mut function = Function::new();
+    let mut count = 0;
     for (key, entry) in entries(value) {
         let entry = match (entry_type(from, &key), entry_type(to, &key)) {
             (Some(from), Some(to)) => project(from, to, entry)?,
@@ -168,7 +170,8 @@ fn counterparts<'s>(
     reader: &'s Schema,
     value: &Value,
 ) -> Option<(&'s Schema, &'s Schema)> {
-    let (writers, readers) = (alternatives(writer), alternatives(reader));
+    let writers = alternatives(writer);
+    let readers = alternatives(reader);
     let is_structured = |schema: &Schema| !matches!(schema, Schema::Value | Schema::Constant(_));
     let from = *writers
         .iter()
