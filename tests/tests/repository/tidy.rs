@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use mpcal_tests::document::Document;
 use mpcal_tests::{files, root};
 
 /// Recursively lists the Rust files in `directory`.
@@ -387,14 +388,67 @@ fn every_mutant_matches_its_file_once() {
     }
 }
 
+/// Returns the directories of the crates that are published.
+fn published_crates() -> Vec<PathBuf> {
+    let entries = fs::read_dir(root()).unwrap().flatten();
+    let crates: Vec<_> = entries
+        .filter(|entry| entry.file_name().to_string_lossy().starts_with("mpcal-"))
+        .map(|entry| entry.path())
+        .collect();
+    assert!(!crates.is_empty(), "the scan found no crate");
+    crates
+}
+
+/// A package's archive holds only the files in its own directory.
+#[test]
+fn each_published_crate_has_the_licence() {
+    let licence = fs::read_to_string(root().join("LICENSE")).unwrap();
+    for path in published_crates() {
+        let copy = fs::read_to_string(path.join("LICENSE")).unwrap_or_default();
+        assert!(copy == licence, "copy LICENSE to {}", name(&path));
+    }
+}
+
+/// By default, docs.rs leaves out the items behind optional features.
+#[test]
+fn docs_rs_documents_every_feature() {
+    for path in published_crates() {
+        let manifest = fs::read_to_string(path.join("Cargo.toml")).unwrap();
+        let setting = "[package.metadata.docs.rs]\nall-features = true";
+        assert!(
+            manifest.contains(setting),
+            "the manifest of {} lacks:\n{setting}",
+            name(&path)
+        );
+    }
+}
+
+/// A registry resolves relative links against the manifest's `repository`, which is not set. A
+/// README therefore names other pages by their path from the repository's root.
+#[test]
+fn published_readmes_work_on_a_registry() {
+    for path in published_crates() {
+        let readme = Document::read(path.join("README.md"));
+        let name = name(&readme.path);
+
+        for link in readme.links() {
+            let is_portable = link.starts_with('#') || link.starts_with("https://");
+            assert!(is_portable, "{name} has the relative link {link}");
+        }
+
+        for page in readme.text.split('`').filter(|span| span.ends_with(".md")) {
+            assert!(
+                root().join(page).is_file(),
+                "{name} names {page}, which does not exist"
+            );
+        }
+    }
+}
+
 /// A crate's registry page must explain its purpose and each of its features.
 #[test]
 fn each_crate_can_be_published() {
-    let crates = fs::read_dir(root())
-        .unwrap()
-        .flatten()
-        .map(|entry| entry.path());
-    for path in crates.filter(|path| name(path).contains("mpcal-")) {
+    for path in published_crates() {
         let name = name(&path).replace("../", "");
         let manifest: toml::Table = fs::read_to_string(path.join("Cargo.toml"))
             .unwrap()
