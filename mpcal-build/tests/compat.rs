@@ -105,8 +105,8 @@ fn a_step_log_has_the_same_steps_and_is_validated() {
     }
 }
 
-/// The model folds a sequence, which b166118 did in the opposite order. The checkpoint's states are therefore wrong,
-/// and the search must restart. The checkpoints of 13e1d832 lack the environment's state, and restart too.
+/// The model folds a sequence, which 0.1.1 did in the opposite order. The checkpoint's states are therefore wrong,
+/// and the search must restart. The checkpoints of 0.1.2 lack the environment's state, and restart too.
 #[test]
 fn a_checkpoint_is_rebuilt_with_a_notice() {
     for release in frozen::RELEASES {

@@ -1,8 +1,8 @@
 //! Backward compatibility with programs and clusters of earlier releases. The upgrade guide has the details.
 //!
-//! * [`IdentityAs`] and [`allow_wire_5`] let a node join a cluster that was built with commit b166118.
+//! * [`IdentityAs`] and [`allow_wire_5`] let a node join a cluster that was built with release 0.1.1.
 //! * The feature `runtime`, `Driver::durable` and the `builder` of generated archetypes serve programs that were
-//!   written against commit 8b4ce3d.
+//!   written against release 0.1.0.
 
 use std::io;
 
@@ -13,12 +13,12 @@ use crate::{AccessRecorder, Archetype, Driver, Identity, MappingMacro, Stepper};
 /// Computation of a cluster identity with a model hash from another release. Generated `Constants` implement this
 /// trait.
 ///
-/// Commit b166118 computes a different `MODEL_HASH` for the same model. Unmodified nodes of that release accept a node
+/// Release 0.1.1 computes a different `MODEL_HASH` for the same model. Unmodified nodes of that release accept a node
 /// that announces their hash, and the constants are still compared.
 ///
 /// ```
 /// # use mpcal_runtime::{compat::IdentityAs, resource::MailboxConfig};
-/// /// `MODEL_HASH` in the module that b166118 generated from the same model.
+/// /// `MODEL_HASH` in the module that 0.1.1 generated from the same model.
 /// const DEPLOYED: u64 = 0xdcd7_5755_e539_5105;
 ///
 /// fn config(constants: &impl IdentityAs) -> MailboxConfig {

@@ -6,7 +6,7 @@
 //!
 //! If the server has a secret, its nonce starts with a marker. The client then adds a nonce of its own, and everything
 //! from the `Welcome` on travels in records that are authenticated with keys derived from the secret and both nonces.
-//! Clients and servers of commit b166118 have no records, and are refused unless the operator allows them.
+//! Clients and servers of release 0.1.1 have no records, and are refused unless the operator allows them.
 //!
 //! After the handshake, the client sends [`ClientRequest`]s and the server sends [`ServerResponse`]s.
 
@@ -55,7 +55,7 @@ const PURPOSE: &[u8] = b"raftkv client";
 /// The replacement for `PURPOSE` on a connection with authenticated frames.
 const PURPOSE_WITH_MACS: &str = "raftkv client 2";
 
-/// The bit that is set in every session id of a client of commit b166118.
+/// The bit that is set in every session id of a client of release 0.1.1.
 const RELEASED_SESSION_BIT: i64 = 1 << 40;
 
 type Nonce = [u8; 16];
@@ -166,7 +166,7 @@ pub(crate) fn session_id(random: u64) -> i64 {
     (random >> 2 | 1 << 41) as i64 & !RELEASED_SESSION_BIT
 }
 
-/// Returns `false` if `session` belongs to a client of commit b166118, which takes a refused put for a successful one.
+/// Returns `false` if `session` belongs to a client of release 0.1.1, which takes a refused put for a successful one.
 pub(crate) fn checks_every_outcome(session: i64) -> bool {
     session & RELEASED_SESSION_BIT == 0
 }

@@ -38,7 +38,7 @@ pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-/// Returns the directory of an example as release b166118 had it. Its model defines its own mapping macros.
+/// Returns the directory of an example as release 0.1.1 had it. Its model defines its own mapping macros.
 #[must_use]
 pub fn released_example(name: &str) -> PathBuf {
     root().join("tests/compat/b166118/examples").join(name)

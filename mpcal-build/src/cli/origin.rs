@@ -78,7 +78,7 @@ impl Origin {
             .find(|name| !root.join(name).join("Cargo.toml").is_file())
         {
             return Err(path_error(root, format!("there is no crate `{missing}` in this directory")).with_help(
-                "pass the root of an mpcal checkout, a git revision as `URL#REV`, or a version such as `0.1.0`",
+                "pass the root of an mpcal checkout, a git revision as `URL#REV`, or a version such as `0.1.3`",
             ));
         }
         let root = root

@@ -1,4 +1,4 @@
-//! The conversion of a log and a snapshot that were written with the model of commit b166118, as two resources.
+//! The conversion of a log and a snapshot that were written with the model of release 0.1.1, as two resources.
 //!
 //! Each server converts its own directory, and equal entries must convert alike. So a converted entry has no size and
 //! no origin, each member's disk has the member's id as its identity, and the cluster has no identity until its next

@@ -39,7 +39,7 @@ pub(crate) struct Published {
     pub machine: Shared<Machine>,
     pub configuration: signal::Sender<Configuration>,
     pub progress: signal::Sender<Progress>,
-    /// A copy of `machine` with the types of commit b166118, once a caller has asked for it.
+    /// A copy of `machine` with the types of release 0.1.1, once a caller has asked for it.
     pub released: Arc<OnceLock<Shared<model::Machine>>>,
 }
 

@@ -97,7 +97,7 @@ async fn failed_logins_and_changes_of_users_are_logged() {
 }
 
 #[tokio::test]
-async fn the_options_that_13e1d832_ignored_leave_the_log_plain() {
+async fn the_options_that_0_1_2_ignored_leave_the_log_plain() {
     let mut cluster = Cluster::stopped();
     for options in [
         "logger = 'zap'\nlog-outputs = 'stderr'",

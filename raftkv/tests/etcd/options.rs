@@ -284,7 +284,7 @@ fn the_log_explains_a_peer_of_the_previous_release_and_the_lack_of_a_leader() {
     peer.write_all(b"\0\0\0\x16\0MPCL").unwrap();
     let start = Instant::now();
     for explanation in [
-        "b166118, stop all servers and upgrade",
+        "0.1.1, stop all servers and upgrade",
         "check that a majority of the voters runs",
     ] {
         while !fs::read_to_string(cluster.path("server-0.log"))

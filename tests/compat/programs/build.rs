@@ -1,4 +1,4 @@
-//! Compiles the models of the examples of b166118, except raftkv.
+//! Compiles the models of the examples of 0.1.1, except raftkv.
 
 use std::fs;
 use std::path::{Path, PathBuf};

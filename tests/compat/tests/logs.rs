@@ -14,10 +14,10 @@ mod programs;
 #[rustfmt::skip]
 #[path = "../b166118/writer/src/store.rs"]
 mod store;
-#[allow(deprecated, reason = "it was written against 8b4ce3d")]
+#[allow(deprecated, reason = "it was written against 0.1.0")]
 #[rustfmt::skip]
 #[path = "../8b4ce3d/writer/src/store.rs"]
-mod store_8b4ce3d;
+mod store_0_1_0;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -36,7 +36,7 @@ use crate::network::{letter, receive, send, Post};
 #[allow(clippy::reversed_empty_ranges)]
 const OPENINGS: [RangeInclusive<i64>; 3] = [8..=7, 8..=10, 11..=10];
 
-/// The logs that the writer of b166118 wrote when it was built against each release.
+/// The logs that the writer of 0.1.1 wrote when it was built against each release.
 const LOGS: [(&str, &str); 4] = [
     ("b166118", "log"),
     ("b166118", "compacted"),
@@ -99,8 +99,8 @@ async fn variables_archetypes_and_crdts_of_format_2_are_migrated() {
         for rounds in OPENINGS {
             let wal = open(&directory, "node.wal");
             let last = *rounds.end();
-            let mut values = store_8b4ce3d::replicate(&wal, rounds).await.unwrap();
-            values += &store_8b4ce3d::edit(&wal, last).await.unwrap();
+            let mut values = store_0_1_0::replicate(&wal, rounds).await.unwrap();
+            values += &store_0_1_0::edit(&wal, last).await.unwrap();
             assert_values(&values, "8b4ce3d", last);
             wal.close().await.unwrap();
         }
@@ -135,7 +135,7 @@ async fn a_recursive_value_of_format_2_gets_its_type() {
     assert!(backup == fs::read(files("8b4ce3d").join("log/node.wal")).unwrap());
 }
 
-/// Returns the variable `finished` and the replicated variable `sum` of a log of b166118, which are integers.
+/// Returns the variable `finished` and the replicated variable `sum` of a log of 0.1.1, which are integers.
 async fn integers<T: Data>(directory: &TempDir, initial: T) -> [Value; 2] {
     let wal = open(directory, "node.wal");
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -1,4 +1,4 @@
-//! The restored API of commit 8b4ce3d, as far as its examples do not use it.
+//! The restored API of release 0.1.0, as far as its examples do not use it.
 #![allow(deprecated)]
 
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Generated code for programs written against commit 8b4ce3d: the deprecated `builder` of an archetype.
+//! Generated code for programs written against release 0.1.0: the deprecated `builder` of an archetype.
 
 use proc_macro2::TokenStream;
 use quote::quote;

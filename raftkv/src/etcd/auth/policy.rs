@@ -88,7 +88,7 @@ impl Policy {
 impl User {
     /// Returns the policy's revision when the user was added, which distinguishes it from deleted users of its name.
     ///
-    /// A member of commit 13e1d832 also starts a new incarnation when it changes the password.
+    /// A member of release 0.1.2 also starts a new incarnation when it changes the password.
     pub(super) fn incarnation(&self) -> u64 {
         self.stamp % STAMP_STEP
     }

@@ -171,7 +171,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         self
     }
 
-    /// Calls [`MailboxConfig::allow_wire_5`] if `allows` is `true`, to talk to nodes of commit b166118.
+    /// Calls [`MailboxConfig::allow_wire_5`] if `allows` is `true`, to talk to nodes of release 0.1.1.
     pub fn allow_wire_5(mut self, allows: bool) -> Self {
         if allows {
             self.config = self.config.allow_wire_5();

@@ -23,7 +23,7 @@ pub(super) const WIRE_5_REFUSED: &str =
     it, or during a rolling upgrade set `allow_wire_5` (or MPCAL_ALLOW_WIRE_5=1) on the newer node";
 
 impl MailboxConfig {
-    /// Lets these mailboxes talk to nodes of wire version 5, such as those of commit b166118, so that a cluster can be
+    /// Lets these mailboxes talk to nodes of wire version 5, such as those of release 0.1.1, so that a cluster can be
     /// upgraded one node at a time.
     ///
     /// Such a connection has no frame authentication and no schema resolution, and logs a warning. Connections between
