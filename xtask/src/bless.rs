@@ -4,7 +4,7 @@ use std::fs;
 
 use anyhow::Result;
 
-use crate::repository::{cargo, command, entries, examples, models, run};
+use crate::repository::{cargo, command, entries, examples, models, run, suite_cargo};
 
 /// Source fragments that identify a test file as containing snapshot tests.
 const SNAPSHOT_MARKERS: [&str; 2] = ["check_blessed(", "trybuild::"];
@@ -12,10 +12,11 @@ const SNAPSHOT_MARKERS: [&str; 2] = ["check_blessed(", "trybuild::"];
 /// Regenerates all expected outputs and prints `git status`. The translations come first, because the tests read them.
 pub(crate) fn regenerate() -> Result<()> {
     translate_examples()?;
-    let mut test = cargo("test --workspace --test checker --test compiler --test repository --");
+    let mut test =
+        suite_cargo("test --workspace --test checker --test compiler --test repository --");
     run(test.args(snapshot_tests()?).env("BLESS", "1"))?;
     // The compile errors quote the snapshots of generated Rust, so they come last.
-    run(cargo("test --workspace --test ui").env("TRYBUILD", "overwrite"))?;
+    run(suite_cargo("test --workspace --test ui").env("TRYBUILD", "overwrite"))?;
     run(&mut command("git", "status --short"))
 }
 

@@ -6,7 +6,7 @@ use std::time::Instant;
 use anyhow::{Context, Result};
 use clap::ValueEnum;
 
-use crate::repository::{self, cargo, command, root, run};
+use crate::repository::{self, cargo, command, root, run, suite_cargo};
 use crate::tools;
 
 /// A step of the CI pipeline.
@@ -60,7 +60,7 @@ impl Step {
         match self {
             Self::Format => run(&mut cargo("fmt --all --check")),
             Self::Lints => lints(),
-            Self::Docs => crate::compat::rustdoc::current(cargo("")).map(drop),
+            Self::Docs => crate::compat::rustdoc::current(suite_cargo("")).map(drop),
             Self::Book => run(command(tools::mdbook()?, "build docs").env("RUST_LOG", "warn")),
             Self::Tests => crate::test::Suite {
                 require_tlc: true,
@@ -69,7 +69,7 @@ impl Step {
             .run(),
             Self::Page => crate::page::Page::default().run(),
             Self::Light => light(),
-            Self::Compat => crate::compat::check_api(cargo("")),
+            Self::Compat => crate::compat::check_api(suite_cargo("")),
         }
     }
 }

@@ -12,7 +12,7 @@ use std::process::{Command, Stdio};
 use anyhow::{ensure, Context, Result};
 use serde_json::Value;
 
-use crate::repository::{self, cargo, command, root, run, target_directory};
+use crate::repository::{self, cargo, command, root, run, suite_cargo, target_directory};
 
 /// The releases whose public API is frozen.
 const RELEASES: [&str; 2] = ["b166118", "13e1d832"];
@@ -87,7 +87,7 @@ pub(crate) fn print_api(commit: Option<&str>) -> Result<()> {
     let files = if commit.is_some() {
         rustdoc::exported(&sources)
     } else {
-        rustdoc::current(cargo(""))
+        rustdoc::current(suite_cargo(""))
     }?;
     Libraries::read(&sources, files)?
         .list(&BTreeSet::new())
@@ -115,7 +115,7 @@ fn semver_against(release: &str) -> Result<()> {
         fs::copy(file, copies.join(name).with_extension("json"))?;
     }
     let mut failed = Vec::new();
-    for (name, file) in rustdoc::current(cargo(""))? {
+    for (name, file) in rustdoc::current(suite_cargo(""))? {
         let baseline = copies.join(&name).with_extension("json");
         if !baseline.exists() {
             continue;

@@ -20,7 +20,7 @@ use serde_json::Value;
 
 use self::inputs::Inputs;
 use self::targets::Step;
-use crate::repository::{cargo, entries, root};
+use crate::repository::{entries, root, suite_cargo};
 
 /// The interval between progress reports on the running tests.
 const REPORT_INTERVAL: Duration = Duration::from_secs(30);
@@ -140,10 +140,10 @@ fn marked_in(source: &str) -> CorpusTests {
     marked
 }
 
-/// Builds the tests as `cargo test --workspace` does, and returns those that are listed in `marked`.
+/// Builds the tests as `cargo xtask test` does, and returns those that are listed in `marked`.
 fn build(marked: &CorpusTests, inputs: &Inputs) -> Result<Vec<Test>> {
     let mut build =
-        cargo("test --workspace --locked --no-run --message-format=json-render-diagnostics");
+        suite_cargo("test --workspace --locked --no-run --message-format=json-render-diagnostics");
     let output = build
         .env("TLA2TOOLS_JAR", inputs.jar())
         .stderr(Stdio::inherit())

@@ -69,7 +69,7 @@ enum Task {
     /// Run the tests that need external checkouts or programs, which `cargo test` ignores
     ///
     /// First checks that every checkout, jar and program is available, and otherwise fails with a list of the missing
-    /// inputs and where to get them. No checkout is downloaded. The tests are built as `cargo test --workspace` builds
+    /// inputs and where to get them. No checkout is downloaded. The tests are built as `cargo xtask test` builds
     /// them.
     ///
     /// Named steps, such as `cargo xtask corpus examples`, compare the model checker with TLC on public models instead.

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{bail, ensure, Context, Result};
 
 use crate::fuzz::Deployments;
-use crate::repository::{cargo, root};
+use crate::repository::{copy_environment, root, suite_cargo};
 use crate::{ci, compat, install, test};
 
 /// The variable that selects the full size of the tests. Changing it rebuilds `mpcal-tests`, so every run sets it.
@@ -40,9 +40,10 @@ const WORKLOADS: [(&str, &str); 11] = [
 ];
 
 /// The cargo arguments that select the randomized tests.
-const RANDOMIZED: [&str; 3] = [
+const RANDOMIZED: [&str; 4] = [
     "--lib --bins",
-    "--test accounts --test schema_edits --test serializability --test wakeups --test simulated --test etcd",
+    "--test library -- accounts:: schema_edits:: serializability:: wakeups::",
+    "--test simulated --test etcd",
     "--test runtime --test checker -- crashes:: members:: outbox:: durable:: reduced:: simulated::",
 ];
 
@@ -87,7 +88,7 @@ impl Nightly {
         });
         let jar = test::jar()?;
         let tests = |selection: &str| {
-            let mut tests = cargo(&format!("{} {selection}", test::ARGUMENTS));
+            let mut tests = suite_cargo(&format!("{} {selection}", test::ARGUMENTS));
             tests.env("TLA2TOOLS_JAR", &jar).env(NIGHTLY, "1");
             tests
         };
@@ -165,12 +166,8 @@ fn run_until(deadline: Instant, command: &Command) -> Result<bool> {
         .arg(command.get_program())
         .args(command.get_args())
         .current_dir(root());
-    for (name, value) in command.get_envs() {
-        match value {
-            Some(value) => limited.env(name, value),
-            None => limited.env_remove(name),
-        };
-    }
+    copy_environment(command, &mut limited);
+
     match limited.status().context("cannot run `sh`")?.code() {
         Some(NOT_FOUND) => bail!("cannot run `timeout`, which is part of GNU coreutils"),
         Some(0) => Ok(true),

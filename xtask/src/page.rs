@@ -9,7 +9,7 @@ use std::process::Command;
 use anyhow::{ensure, Context, Result};
 use clap::{Args, Subcommand};
 
-use crate::repository::{built, cargo, command, root, run, target_directory};
+use crate::repository::{built, cargo, command, root, run, suite_cargo, target_directory};
 
 /// The test that leaves the page of a failed simulation in cargo's temporary directory.
 const SIMULATION_TEST: &str = "--test checker a_failed_simulation_writes_a_page";
@@ -50,7 +50,7 @@ impl Page {
             }) => test(&command, simulation),
             None => {
                 prepare(false)?;
-                run(&mut cargo(&format!(
+                run(&mut suite_cargo(&format!(
                     "test --quiet --workspace {SIMULATION_TEST}"
                 )))?;
                 test(&build_command()?, None)

@@ -92,6 +92,31 @@ pub(crate) fn cargo(arguments: &str) -> Command {
     cargo
 }
 
+/// Returns a cargo command that shares the build of the test suite.
+///
+/// The suite is built without incremental compilation and with one codegen unit per crate, which takes the least CPU
+/// time and disk space. A plain `cargo test -p CRATE` keeps cargo's defaults, which suit small edits.
+pub(crate) fn suite_cargo(arguments: &str) -> Command {
+    let mut cargo = cargo(arguments);
+    for (name, default) in [
+        ("CARGO_INCREMENTAL", "0"),
+        ("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1"),
+    ] {
+        cargo.env(name, env::var_os(name).unwrap_or(default.into()));
+    }
+    cargo
+}
+
+/// Sets and removes the same environment variables for `to` as for `from`.
+pub(crate) fn copy_environment(from: &Command, to: &mut Command) {
+    for (name, value) in from.get_envs() {
+        match value {
+            Some(value) => to.env(name, value),
+            None => to.env_remove(name),
+        };
+    }
+}
+
 /// Prints a command and runs it to completion. Returns `Err` unless it exits successfully.
 pub(crate) fn run(command: &mut Command) -> Result<()> {
     let line = command_line(command);

@@ -1,0 +1,126 @@
+//! The build of the test suite, as cargo's JSON messages describe it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{ensure, Context, Result};
+use serde_json::Value;
+
+use crate::repository::{copy_environment, root};
+
+/// The large libraries that build scripts and tests share because of `tests/features`.
+const SHARED_LIBRARIES: [&str; 2] = ["mpcal_compiler", "mpcal_runtime"];
+
+/// A successful build.
+pub(super) struct Build {
+    artifacts: Vec<Value>,
+    /// The number of distinct warnings.
+    pub(super) warning_count: usize,
+}
+
+impl Build {
+    /// Runs a cargo command that builds the tests, and prints each warning and error once.
+    pub(super) fn run(mut cargo: Command) -> Result<Self> {
+        cargo.arg("--message-format=json").stderr(Stdio::inherit());
+        let output = cargo.output().context("cannot run cargo")?;
+        let mut messages: Vec<Value> = serde_json::Deserializer::from_slice(&output.stdout)
+            .into_iter()
+            .collect::<Result<_, _>>()?;
+
+        // A library and its unit tests have the same warnings.
+        let diagnostics: BTreeSet<&str> = messages
+            .iter()
+            .filter_map(|message| message["message"]["rendered"].as_str())
+            .collect();
+        for diagnostic in &diagnostics {
+            println!("{diagnostic}");
+        }
+        ensure!(output.status.success(), "the tests do not compile");
+
+        let warning_count = diagnostics.len();
+        messages.retain(|message| message["reason"] == "compiler-artifact");
+        Ok(Self {
+            artifacts: messages,
+            warning_count,
+        })
+    }
+
+    /// Returns the executables that `cargo test` would run.
+    pub(super) fn executables(&self) -> Vec<TestExecutable> {
+        self.artifacts
+            .iter()
+            .filter_map(TestExecutable::of)
+            .collect()
+    }
+
+    /// Warns if the compiler or the runtime was compiled twice, and lists the features that may be the cause.
+    pub(super) fn warn_of_duplicates(&self) {
+        let mut builds: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
+        for artifact in &self.artifacts {
+            let is_library =
+                artifact["target"]["kind"][0] == "lib" && artifact["profile"]["test"] == false;
+            if let Some(package) = artifact["package_id"].as_str().filter(|_| is_library) {
+                builds.entry(package).or_default().push(artifact);
+            }
+        }
+        builds.retain(|_, artifacts| artifacts.len() > 1);
+
+        let is_duplicated = |name: &str| {
+            let mut artifacts = builds.values().flatten();
+            artifacts.any(|artifact| artifact["target"]["name"] == name)
+        };
+        let Some(library) = SHARED_LIBRARIES
+            .into_iter()
+            .find(|name| is_duplicated(name))
+        else {
+            return;
+        };
+
+        println!("warning: {library} was compiled twice; unify its dependencies in tests/features/Cargo.toml:");
+        for artifacts in builds.values() {
+            let first = &artifacts[0]["features"];
+            let second = &artifacts[1]["features"];
+            if first != second {
+                println!("  {}: {first} and {second}", artifacts[0]["target"]["name"]);
+            }
+        }
+    }
+}
+
+/// The compiled tests of one cargo target.
+pub(super) struct TestExecutable {
+    /// The target's root source file, relative to the repository.
+    pub(super) source: String,
+    program: PathBuf,
+    package: PathBuf,
+}
+
+impl TestExecutable {
+    fn of(artifact: &Value) -> Option<Self> {
+        // A benchmark has the profile of a test, and a program has the same target as its unit tests.
+        if artifact["profile"]["test"] != true || artifact["target"]["test"] != true {
+            return None;
+        }
+
+        let source = Path::new(artifact["target"]["src_path"].as_str()?);
+        let source = source.strip_prefix(root()).unwrap_or(source);
+        let manifest = Path::new(artifact["manifest_path"].as_str()?);
+        Some(Self {
+            source: source.to_string_lossy().replace('\\', "/"),
+            program: artifact["executable"].as_str()?.into(),
+            package: manifest.parent()?.to_owned(),
+        })
+    }
+
+    /// Returns a command that runs the tests as `cargo` would. Some tests call cargo, and must inherit its settings to
+    /// reuse the build.
+    pub(super) fn command(&self, cargo: &Command) -> Command {
+        let mut command = Command::new(&self.program);
+        copy_environment(cargo, &mut command);
+        command
+            .current_dir(&self.package)
+            .env("CARGO_MANIFEST_DIR", &self.package);
+        command
+    }
+}
