@@ -1,6 +1,4 @@
-//! Tests of `mpcal!` with a built-in module, with files that are not plain UTF-8, and with warnings.
-
-mod warnings;
+//! Tests of `mpcal!` with a built-in module, and with files that are not plain UTF-8.
 
 mod inline {
     mpcal_macros::mpcal! { r#"

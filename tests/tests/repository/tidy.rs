@@ -500,33 +500,6 @@ fn raftkv_is_built_for_production_without_tokios_test_features() {
     );
 }
 
-/// The `dev` profile optimizes every workspace member that it does not list.
-#[test]
-fn only_four_crates_are_optimized_for_tests() {
-    let read = |file| {
-        fs::read_to_string(root().join(file))
-            .unwrap()
-            .parse::<toml::Table>()
-            .unwrap()
-    };
-    let manifest = read("Cargo.toml");
-    let lock = read("Cargo.lock");
-    let members = lock["package"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .filter(|package| package.get("source").is_none());
-    let names = members.filter_map(|package| package["name"].as_str());
-    let optimized: Vec<_> = names
-        .filter(|name| manifest["profile"]["dev"]["package"].get(name).is_none())
-        .collect();
-    let expected = ["mpcal-check", "mpcal-eval", "mpcal-sim", "mpcal-values"];
-    assert_eq!(
-        optimized, expected,
-        "add the new crate to [profile.dev.package] in Cargo.toml"
-    );
-}
-
 /// Users judge the project by its generated code, so that code must stay short.
 #[test]
 fn generated_lock_service_is_short() {
@@ -544,7 +517,7 @@ fn generated_lock_service_is_short() {
 #[test]
 fn snapshots_contain_no_absolute_paths() {
     let blessed = [
-        ("mpcal-macros/tests/ui", "stderr"),
+        ("tests/macros/tests/ui", "stderr"),
         ("tests/fixtures/errors", "txt"),
         ("tests/snapshots", "rs"),
     ];

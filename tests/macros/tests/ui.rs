@@ -1,9 +1,17 @@
 //! Compile-fail tests for the errors that a user sees when a model or a resource binding is wrong.
 
+mod libraries;
+
 #[test]
 fn compile_errors_match_the_snapshots() {
     // CI compiles the workspace with Clippy, which prints longer paths in errors than rustc does.
     std::env::remove_var("RUSTC_WORKSPACE_WRAPPER");
+
+    // These flags replace those of trybuild, so they repeat the two that affect the errors.
+    let mut flags = Vec::from(libraries::flags());
+    flags.extend(["--verbose", "-Adead_code"].map(str::to_owned));
+    std::env::set_var("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
+
     trybuild::TestCases::new().compile_fail("tests/ui/*.rs");
 }
 

@@ -1,34 +1,16 @@
 //! Warnings and options. trybuild does not see the compiler's standard error, so these tests run rustc themselves.
 
-use std::env::consts::{DLL_PREFIX, DLL_SUFFIX};
+mod libraries;
+
 use std::io::Write;
-use std::path::Path;
 use std::process::{Command, Stdio};
-use std::{env, fs};
 
 const MISSPELT_FIELD: &str =
     "--mpcal M { process (p = 1) variables r = [count |-> 0]; { a: r.count := r.cuont; } }";
 
-/// Returns the flag that links the most recent build of the crate `name` in `directory`.
-fn extern_flag(directory: &Path, name: &str, prefix: &str, suffix: &str) -> String {
-    let builds = fs::read_dir(directory)
-        .unwrap()
-        .map(Result::unwrap)
-        .filter(|entry| {
-            let file = entry.file_name().to_string_lossy().into_owned();
-            file.starts_with(&format!("{prefix}{name}-")) && file.ends_with(suffix)
-        });
-    let newest = builds
-        .max_by_key(|entry| entry.metadata().unwrap().modified().unwrap())
-        .unwrap();
-    format!("--extern={name}={}", newest.path().display())
-}
-
 /// Checks a crate that denies Rust's warnings and passes `options` to the macro.
 #[track_caller]
 fn check(options: &str, builds: bool, expected: &str) {
-    let executable = env::current_exe().unwrap();
-    let libraries = executable.parent().unwrap();
     let mut rustc = Command::new("rustc")
         .args([
             "-",
@@ -38,14 +20,7 @@ fn check(options: &str, builds: bool, expected: &str) {
             "-Dwarnings",
         ])
         .args(["--out-dir", env!("CARGO_TARGET_TMPDIR")])
-        .arg(format!("-Ldependency={}", libraries.display()))
-        .arg(extern_flag(
-            libraries,
-            "mpcal_macros",
-            DLL_PREFIX,
-            DLL_SUFFIX,
-        ))
-        .arg(extern_flag(libraries, "mpcal_runtime", "lib", ".rlib"))
+        .args(libraries::flags())
         .stdin(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()

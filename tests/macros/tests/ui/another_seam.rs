@@ -6,7 +6,7 @@ use mpcal_runtime::resource::{seam, Input, Output, Says};
 use mpcal_runtime::standard::NoCrash;
 
 mod store {
-    include!("../../../tests/snapshots/store.rs");
+    include!("../../../snapshots/store.rs");
 }
 
 impl store::Wish for Input<store::Command> {}

@@ -1,0 +1,3 @@
+//! An empty build script, without which cargo would ignore the build dependencies.
+
+fn main() {}

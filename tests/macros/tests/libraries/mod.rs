@@ -1,0 +1,32 @@
+//! The macro and the runtime as cargo built them for this test, for tests that run rustc.
+
+use std::env::consts::{DLL_PREFIX, DLL_SUFFIX};
+use std::path::Path;
+use std::{env, fs};
+
+/// Returns the flags with which rustc finds `mpcal_macros` and `mpcal_runtime`.
+pub(crate) fn flags() -> [String; 3] {
+    let executable = env::current_exe().unwrap();
+    let directory = executable.parent().unwrap();
+
+    [
+        format!("-Ldependency={}", directory.display()),
+        extern_flag(directory, "mpcal_macros", DLL_PREFIX, DLL_SUFFIX),
+        extern_flag(directory, "mpcal_runtime", "lib", ".rlib"),
+    ]
+}
+
+/// Returns the flag that links the most recent build of the crate `name` in `directory`.
+fn extern_flag(directory: &Path, name: &str, prefix: &str, suffix: &str) -> String {
+    let builds = fs::read_dir(directory)
+        .unwrap()
+        .map(Result::unwrap)
+        .filter(|entry| {
+            let file = entry.file_name().to_string_lossy().into_owned();
+            file.starts_with(&format!("{prefix}{name}-")) && file.ends_with(suffix)
+        });
+    let newest = builds
+        .max_by_key(|entry| entry.metadata().unwrap().modified().unwrap())
+        .unwrap();
+    format!("--extern={name}={}", newest.path().display())
+}
