@@ -53,7 +53,7 @@ fn assert_test_exists(name: &str) {
         "tests/tests/repository",
         "tests/tests/runtime",
         "mpcal-compiler/tests",
-        "mpcal-runtime/tests",
+        "mpcal-runtime/tests/library",
         "mpcal-runtime/src",
         "mpcal-runtime/src/resource",
         "mpcal-runtime/src/resource/net/mailbox",

@@ -22,9 +22,7 @@ use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::time::{timeout, Instant};
 
-mod by_hand;
-
-use by_hand::archetype;
+use crate::by_hand::archetype;
 
 const LIMIT: Duration = Duration::from_secs(10);
 

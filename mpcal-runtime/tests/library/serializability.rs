@@ -14,10 +14,7 @@ use std::collections::HashMap;
 use mpcal_runtime::resource::Shared;
 use mpcal_runtime::{conformance, MappingMacro, Section};
 
-#[path = "by_hand/random.rs"]
-mod random;
-
-use random::{setting, stream_rng};
+use crate::random::{setting, stream_rng};
 
 /// The number of variables. It is large enough that a read-only section over all of them takes no commit locks.
 const VARIABLES: usize = 24;

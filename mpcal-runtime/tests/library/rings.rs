@@ -21,12 +21,8 @@ use mpcal_runtime::{conformance, Archetype, Node, Resource, Section, StepResult}
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 
-mod by_hand;
-#[path = "by_hand/random.rs"]
-mod random;
-
-use by_hand::archetype;
-use random::setting;
+use crate::by_hand::archetype;
+use crate::random::setting;
 
 /// The time without a token move after which a ring counts as stalled.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);

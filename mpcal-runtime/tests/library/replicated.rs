@@ -18,9 +18,7 @@ use mpcal_runtime::{conformance, Abort, MappingMacro, Node};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
-mod by_hand;
-
-use by_hand::archetype;
+use crate::by_hand::archetype;
 
 const LIMIT: Duration = Duration::from_secs(30);
 

@@ -8,14 +8,12 @@
     reason = "tests run on the operating system"
 )]
 
-mod by_hand;
-
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use by_hand::archetype;
+use crate::by_hand::archetype;
 use mpcal_runtime::resource::{input, output, Input, InputSender, Output, OutputReceiver, Shared};
 use mpcal_runtime::{Cell, CellHeader, Driver, MappingMacro, StepResult};
 use tokio::runtime::Builder;

@@ -24,12 +24,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-mod by_hand;
-#[path = "by_hand/random.rs"]
-mod random;
-
-use by_hand::archetype;
-use random::{setting, stream_rng};
+use crate::by_hand::archetype;
+use crate::random::{setting, stream_rng};
 
 const ACCOUNTS: usize = 8;
 const INITIAL: i64 = 100;

@@ -14,9 +14,7 @@ use mpcal_runtime::{
 };
 use tokio::runtime::Handle;
 
-mod by_hand;
-
-use by_hand::archetype;
+use crate::by_hand::archetype;
 
 /// Repeated reads of one cell are consistent with each other and with the section's other reads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

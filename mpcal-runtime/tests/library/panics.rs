@@ -20,9 +20,7 @@ use mpcal_runtime::wal::{Storage, Wal};
 use mpcal_runtime::{conformance, Cell, CellHeader, MappingMacro, Node, Section, StepResult};
 use tokio::time::timeout;
 
-mod by_hand;
-
-use by_hand::archetype;
+use crate::by_hand::archetype;
 
 const LIMIT: Duration = Duration::from_secs(10);
 

@@ -24,11 +24,7 @@ use mpcal_runtime::wal::{Wal, WalConfig};
 use mpcal_runtime::{Abort, Cell, CellHeader, Driver, MappingMacro, Section, StepResult};
 use tokio::net::TcpListener;
 
-mod by_hand;
-#[cfg(feature = "signatures")]
-mod signed;
-
-use by_hand::archetype;
+use crate::by_hand::archetype;
 
 #[test]
 fn shared_variable() {

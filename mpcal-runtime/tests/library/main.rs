@@ -1,0 +1,22 @@
+//! The integration tests of the runtime. They share one executable, so that its generic code is compiled once.
+
+#[path = "../by_hand/mod.rs"]
+mod by_hand;
+#[path = "../by_hand/random.rs"]
+mod random;
+
+mod accounts;
+mod conformance;
+mod crdts;
+mod durable_cell;
+mod log_format;
+mod opacity;
+mod panics;
+mod replicated;
+mod resources;
+mod rings;
+mod schema_edits;
+mod serializability;
+#[cfg(feature = "signatures")]
+mod signed;
+mod wakeups;
