@@ -7,7 +7,7 @@
 //!
 //! Compile the model in `build.rs`:
 //!
-//! ```no_run
+//! ```no_run,edition2024
 //! mpcal_build::build("lock.tla");
 //! ```
 //!
