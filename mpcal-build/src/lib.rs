@@ -8,10 +8,10 @@
 //! Compile the model in `build.rs`:
 //!
 //! ```no_run,edition2024
-//! mpcal_build::build("lock.tla");
+//! mpcal_build::build("counter.tla");
 //! ```
 //!
-//! Then include the generated module in the crate with `mpcal_runtime::include_model!("lock")`. Use [`Config`] to
+//! Then include the generated module in the crate with `mpcal_runtime::include_model!("counter")`. Use [`Config`] to
 //! change the options, or to compile a model that is held in a string.
 //!
 //! The `mpcal-build` command runs the same compiler from a shell. It also has a model checker, trace validation, a
