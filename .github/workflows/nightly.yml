@@ -1,0 +1,41 @@
+# The checks that are too slow for every change.
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+env:
+  # Incremental state and debug information would fill the runner's disk.
+  CARGO_INCREMENTAL: "0"
+  CARGO_PROFILE_DEV_DEBUG: "0"
+
+jobs:
+  nightly:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/rust
+      - uses: ./.github/actions/test-tools
+      - run: cargo xtask nightly --minutes 240
+
+  semver:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          # The task exports the commits of earlier releases.
+          fetch-depth: 0
+      # The tool may need a newer compiler than the project's minimum, so the runner's own builds it.
+      - run: cargo install --locked cargo-semver-checks
+      - uses: ./.github/actions/rust
+      - run: cargo xtask semver
