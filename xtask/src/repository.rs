@@ -101,6 +101,7 @@ pub(crate) fn suite_cargo(arguments: &str) -> Command {
     for (name, default) in [
         ("CARGO_INCREMENTAL", "0"),
         ("CARGO_PROFILE_DEV_CODEGEN_UNITS", "1"),
+        ("CARGO_PROFILE_DEV_BUILD_OVERRIDE_CODEGEN_UNITS", "1"),
     ] {
         cargo.env(name, env::var_os(name).unwrap_or(default.into()));
     }

@@ -5,11 +5,6 @@
 //!
 //! `AUDITS` sets the number of audits, and `SEED` the random seed.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests run on the operating system"
-)]
-
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicI64, Ordering};

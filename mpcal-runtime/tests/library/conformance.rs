@@ -1,10 +1,5 @@
 //! Tests that every built-in resource passes the conformance suite, and that the suite catches faulty resources.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests run on the operating system"
-)]
-
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::net::SocketAddr;

@@ -1,10 +1,5 @@
 //! Tests of CRDTs: the algebraic laws of merging, and convergence despite lost messages and restarts.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests run on the operating system"
-)]
-
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::io;

@@ -1,10 +1,5 @@
 //! Tests that a cell written outside the runtime joins durable commits through the public API alone.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests run on the operating system"
-)]
-
 use std::path::Path;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{mpsc, Arc};

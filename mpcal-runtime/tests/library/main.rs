@@ -1,5 +1,10 @@
 //! The integration tests of the runtime. They share one executable, so that its generic code is compiled once.
 
+#![allow(
+    clippy::disallowed_methods,
+    reason = "tests run on the operating system"
+)]
+
 #[path = "../by_hand/mod.rs"]
 mod by_hand;
 #[path = "../by_hand/random.rs"]

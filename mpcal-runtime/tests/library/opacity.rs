@@ -1,10 +1,5 @@
 //! Tests of opacity: a section always reads a consistent snapshot, even in an attempt that never commits.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests run on the operating system"
-)]
-
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Barrier};
 

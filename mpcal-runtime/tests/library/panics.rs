@@ -1,10 +1,5 @@
 //! Tests that a panic in user code, at any point, stops the node with its message and never leaves a partial commit.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests run on the operating system"
-)]
-
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;

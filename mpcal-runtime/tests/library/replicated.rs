@@ -1,10 +1,5 @@
 //! Tests of Paxos-replicated variables on three nodes: serializability, and nodes that crash and restart.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests run on the operating system"
-)]
-
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

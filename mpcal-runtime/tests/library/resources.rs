@@ -1,10 +1,5 @@
 //! Tests of the guarantees of individual resources that the conformance suite does not cover.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests run on the operating system"
-)]
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;

@@ -6,11 +6,6 @@
 //!
 //! `HOPS` sets the total number of token moves. If a ring stalls, the test reports the state of each archetype.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests run on the operating system"
-)]
-
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::Arc;

@@ -4,11 +4,6 @@
 //! variable is known. The test builds the serialization graph, with an edge from each section to those that must follow
 //! it, and checks that it has no cycle. `SECTIONS` sets the number of sections, and `SEED` the random seed.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests run on the operating system"
-)]
-
 use std::collections::HashMap;
 
 use mpcal_runtime::resource::Shared;

@@ -3,11 +3,6 @@
 //! Each message wakes exactly one waiter, so there is no thundering herd. If that waiter does not take the message,
 //! another one is woken, so no wake-up is lost.
 
-#![allow(
-    clippy::disallowed_methods,
-    reason = "tests run on the operating system"
-)]
-
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::Arc;
 use std::task::{Context, Poll};
