@@ -1,4 +1,4 @@
-//! The code samples of the book's chapters on bindings, resources and deployment, as runnable tests.
+//! The code samples of the book's chapters on bindings, resources and stepping, as runnable tests.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -15,7 +15,7 @@ use mpcal_runtime::resource::{
 };
 use mpcal_runtime::value::{Atom, Set};
 use mpcal_runtime::wal::WalConfig;
-use mpcal_runtime::{Node, NodeConfig};
+use mpcal_runtime::{Archetype, Node, NodeConfig, Outcome, Stepper};
 
 use model::{
     sleeper, Answer, Asked, Constants, Doubler, DoublerParameters, Giver, GiverParameters, Keeper,
@@ -159,4 +159,66 @@ fn mailboxes_refine_the_link_macro() {
         }
     };
     RefinementTest::<Variables, LinkOverNetwork>::new(Constants::checked()).check_nodes(open);
+}
+
+// A test decides when this timeout fires.
+impl Timeout for Family<Atom, Shared<bool>> {}
+
+#[test]
+fn sleeper_wakes_only_after_its_timeout() -> Result<(), Box<dyn Error>> {
+    let constants = Arc::new(Constants::checked());
+    let id = Atom::new("n1");
+
+    let fired = Shared::new(false);
+    let awake = Shared::new(Set::new());
+    let parameters = SleeperParameters {
+        timeout: Family::from_iter([(id.clone(), fired.clone())]),
+        awake: awake.clone(),
+    };
+    let mut stepper = Stepper::new(Sleeper::new(id.clone(), &constants, parameters)?);
+    stepper.restore(sleeper::State {
+        label: sleeper::Label::Wake,
+    });
+    assert_eq!(stepper.attempt(&[]), Outcome::Blocked);
+
+    fired.store(true);
+    assert_eq!(stepper.attempt(&[]), Outcome::Taken);
+    assert_eq!(awake.load(), Set::from([id]));
+    Ok(())
+}
+
+/// Takes one step. Returns `false` if the archetype is blocked or has terminated.
+fn step(stepper: &mut Stepper<impl Archetype>) -> Result<bool, Box<dyn Error>> {
+    if stepper.archetype().is_done() {
+        return Ok(false);
+    }
+
+    let mut path = Vec::new();
+    loop {
+        match stepper.attempt(&path) {
+            Outcome::Taken => return Ok(true),
+            Outcome::Failed(error) => return Err(error),
+            // The state has changed, so earlier paths may be enabled now.
+            Outcome::Conflict => path.clear(),
+            Outcome::Blocked => {
+                if !stepper.next_path(&mut path) {
+                    return Ok(false);
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn own_loop_drives_an_archetype() -> Result<(), Box<dyn Error>> {
+    let constants = Arc::new(Constants::checked());
+    let (sender, questions) = input(16);
+    let (answers, receiver) = output(16);
+    let parameters = DoublerParameters { questions, answers };
+    let mut stepper = Stepper::new(Doubler::new(0, &constants, parameters)?);
+
+    assert!(sender.try_send(Question { key: 7, number: 21 }).is_ok());
+    while step(&mut stepper)? {}
+    assert_eq!(receiver.try_receive(), Some(Answer { key: 7, double: 42 }));
+    Ok(())
 }
