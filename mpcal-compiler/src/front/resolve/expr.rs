@@ -190,13 +190,8 @@ impl Resolver<'_, '_> {
     fn name_in_definition(&mut self, name: &Name) -> Symbol {
         let found = self.lookup(&name.text).filter(|_| &*name.text != "@");
         let Some(ScopeEntry::Bound(first)) = found else {
-            return name.text;
+            return self.distinct_from_instance_parameters(name.text);
         };
-        // In TLA+, the parameters of an enclosing instance are not in scope in the instantiated module, so this is not
-        // shadowing. In the generated Rust they are in scope, so the binder is renamed.
-        if self.instance_parameters.contains(&first) {
-            return Symbol::from(format!("{}Inside", name.text));
-        }
         let first = self.model.bound(first).span;
         self.out.push(
             Diagnostic::error(
@@ -209,6 +204,19 @@ impl Resolver<'_, '_> {
             .help("give one of them another name"),
         );
         name.text
+    }
+
+    /// Returns `name`, with a suffix if a parameter of an enclosing instance has that name. Such a parameter is in
+    /// scope in the generated Rust, although it is not in TLA+.
+    pub(super) fn distinct_from_instance_parameters(&self, mut name: Symbol) -> Symbol {
+        let parameters = &self.instance_parameters;
+        while parameters
+            .iter()
+            .any(|id| self.model.bound(*id).name == name)
+        {
+            name = Symbol::from(format!("{name}Inside"));
+        }
+        name
     }
 
     fn binding(&mut self, b: &ast::Binding) -> Option<Binding> {

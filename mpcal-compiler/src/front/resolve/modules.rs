@@ -45,6 +45,8 @@ pub(super) enum ModuleItem<'a> {
     /// A constant or variable of an instantiated module that the `INSTANCE` statement does not list under `WITH`. Such
     /// a name `x` is treated as if the statement said `WITH x <- x`.
     Implicit,
+    /// A constant or variable that a parameter of the instance replaces, as an index into [`Env::parameters`].
+    Parameter(usize),
 }
 
 /// The symbol table of one module, as reached through one chain of `EXTENDS` and `INSTANCE`.
@@ -318,17 +320,17 @@ impl<'a> Resolver<'a, '_> {
         let item = match given {
             Some((_, e)) => ModuleItem::Substituted(e),
             None if with.is_none() => own(self),
-            // An instance parameter with this name is in scope wherever a definition of the module is resolved.
-            None if self.envs[id.0]
-                .parameters
-                .iter()
-                .any(|(n, _)| n.text == name.text) =>
-            {
-                return
-            }
-            None => ModuleItem::Implicit,
+            None => self
+                .own_parameters(id)
+                .find(|at| self.envs[id.0].parameters[*at].0.text == name.text)
+                .map_or(ModuleItem::Implicit, ModuleItem::Parameter),
         };
         self.envs[id.0].items.insert(name.text, item);
+    }
+
+    /// Returns the indices of the parameters that the `INSTANCE` statement of `env` itself declares.
+    pub(super) fn own_parameters(&self, env: EnvId) -> std::ops::Range<usize> {
+        self.envs[self.outer(env).0].parameters.len()..self.envs[env.0].parameters.len()
     }
 
     fn new_constant(&mut self, name: &Name, arity: usize) -> ConstantId {

@@ -294,6 +294,14 @@ impl Resolver<'_, '_> {
                 ExprKind::Call(id, all)
             }
             ModuleItem::Substituted(e) => self.substituted(env, e, args, span),
+            ModuleItem::Parameter(at) => match self.instance_parameters.get(*at).copied() {
+                Some(id) if self.model.bound(id).arity == 0 => {
+                    self.check_arity(key, 0, args.len(), span);
+                    ExprKind::Bound(id)
+                }
+                Some(id) => ExprKind::CallBound(id, args),
+                None => self.unknown(key, span),
+            },
             ModuleItem::Foreign => {
                 self.opaque(span, "it is a variable of the module, not of the block")
             }
@@ -353,15 +361,20 @@ impl Resolver<'_, '_> {
     /// `WITH c <- e`. The names in `e` are looked up in the module that contains the statement.
     fn substituted(&mut self, env: EnvId, e: &ast::Expr, args: Vec<Expr>, span: Span) -> ExprKind {
         let saved = self.enter_module(self.outer(env));
-        let count = self.envs[env.0].parameters.len();
-        for id in self.instance_parameters.clone().into_iter().take(count) {
-            let name = self.model.bound(id).name;
-            self.scope.push((name, ScopeEntry::Bound(id)));
+        for at in self.own_parameters(env) {
+            let (name, arity) = self.envs[env.0].parameters[at];
+            let key = definition_key(&name.text, arity);
+            let bound = self.instance_parameters.get(at);
+            self.scope
+                .extend(bound.map(|id| (key, ScopeEntry::Bound(*id))));
         }
         let kind = match &e.kind {
             A::Name(name) if !args.is_empty() => {
                 let key = definition_key(name, args.len());
                 match self.find(self.env, &key) {
+                    _ if let Some(ScopeEntry::Bound(id)) = self.lookup(&key) => {
+                        ExprKind::CallBound(id, args)
+                    }
                     Some((env, item)) => self.apply_item(env, &item, &key, None, args, span),
                     None => match operators::infix(name).or_else(|| operators::call(name)) {
                         Some(op) => ExprKind::Builtin(op, args),
@@ -496,11 +509,16 @@ impl Resolver<'_, '_> {
         self.record_copy(d, id);
         let saved = self.enter_module(env);
         let inherited: Vec<_> = self.envs[env.0].parameters.clone();
-        let mut parameters: Vec<_> = inherited
-            .iter()
-            .map(|(n, arity)| self.bind(n, *arity))
-            .collect();
-        let outside = std::mem::replace(&mut self.instance_parameters, parameters.clone());
+
+        // The module's text cannot name the parameters of its instances, so they do not enter the scope.
+        let outside = std::mem::take(&mut self.instance_parameters);
+        for (name, arity) in &inherited {
+            let text = self.distinct_from_instance_parameters(name.text);
+            let bound = self.model.new_bound(text, name.span, *arity);
+            self.instance_parameters.push(bound);
+        }
+
+        let mut parameters = self.instance_parameters.clone();
         parameters.extend(
             d.parameters
                 .iter()
