@@ -4,6 +4,8 @@
 //! them, so that they can be reported together in source order. Every diagnostic code has an entry in
 //! [`explain`](mod@crate::explain).
 
+use strsim::osa_distance;
+
 use crate::base::source::Span;
 
 /// The severity of a diagnostic.
@@ -226,13 +228,13 @@ impl Diagnostics {
 pub fn nearest<'n>(name: &str, known: impl IntoIterator<Item = &'n str>) -> Option<&'n str> {
     let limit = (name.chars().count() / 3).max(1);
     let near = |k: &&'n str| {
-        let edits = distance(&name.to_lowercase(), &k.to_lowercase());
+        let edits = osa_distance(&name.to_lowercase(), &k.to_lowercase());
         edits <= limit && edits < name.chars().count().max(k.chars().count())
     };
     let order = |k: &&'n str| {
         (
-            distance(&name.to_lowercase(), &k.to_lowercase()),
-            distance(name, k),
+            osa_distance(&name.to_lowercase(), &k.to_lowercase()),
+            osa_distance(name, k),
         )
     };
     known
@@ -240,32 +242,6 @@ pub fn nearest<'n>(name: &str, known: impl IntoIterator<Item = &'n str>) -> Opti
         .filter(|k| *k != name)
         .filter(near)
         .min_by_key(order)
-}
-
-/// Returns the optimal string alignment distance: the number of insertions, deletions, substitutions and transpositions
-/// of adjacent characters that turn `a` into `b`.
-fn distance(a: &str, b: &str) -> usize {
-    let (a, b): (Vec<char>, Vec<char>) = (a.chars().collect(), b.chars().collect());
-    let mut rows = vec![vec![0; b.len() + 1]; a.len() + 1];
-    for (i, row) in rows.iter_mut().enumerate() {
-        row[0] = i;
-    }
-    for (j, cell) in rows[0].iter_mut().enumerate() {
-        *cell = j;
-    }
-    for i in 1..=a.len() {
-        for j in 1..=b.len() {
-            let cost = usize::from(a[i - 1] != b[j - 1]);
-            let mut best = (rows[i - 1][j] + 1)
-                .min(rows[i][j - 1] + 1)
-                .min(rows[i - 1][j - 1] + cost);
-            if i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1] {
-                best = best.min(rows[i - 2][j - 2] + 1);
-            }
-            rows[i][j] = best;
-        }
-    }
-    rows[a.len()][b.len()]
 }
 
 /// Formats a count with a noun in the singular or plural, such as "1 index" or "2 arguments".

@@ -12,27 +12,34 @@
 //! Peers with different hashes reject each other, so running clusters depend on this encoding. Changing it requires a
 //! new [`VERSION`] and an entry in the upgrade guide. `tests/fingerprint.rs` pins the values.
 
+use std::hash::Hasher as _;
+
+use fnv::FnvHasher;
+
 /// The version of the byte encoding that model fingerprints are computed from. It is hashed first, so a new version
 /// changes every fingerprint.
 const VERSION: u64 = 1;
 
 /// The state of a 64-bit FNV-1a hash.
-pub(crate) struct Hasher(pub(crate) u64);
+pub(crate) struct Hasher(FnvHasher);
 
 impl Hasher {
     /// Starts a hash. `subject` names the kind of thing that is hashed, so that different kinds with the same encoding
     /// get different hashes (domain separation).
     pub(crate) fn new(subject: &str) -> Self {
-        let mut hasher = Self(0xcbf2_9ce4_8422_2325);
+        let mut hasher = Self(FnvHasher::default());
         hasher.number(VERSION);
         hasher.word(subject);
         hasher
     }
 
+    /// Returns the hash of everything that has been written so far.
+    pub(crate) fn finish(&self) -> u64 {
+        self.0.finish()
+    }
+
     fn bytes(&mut self, bytes: &[u8]) {
-        self.0 = bytes.iter().fold(self.0, |hash, byte| {
-            (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3)
-        });
+        self.0.write(bytes);
     }
 }
 

@@ -145,7 +145,7 @@ fn checksum(source: &Source, block: &Block) -> String {
             .word(&step.label.text)
             .word(&Effect::text(&step.effects));
     }
-    format!("{:016x}", hasher.0)
+    format!("{:016x}", hasher.finish())
 }
 
 /// Returns the variables and procedure parameters of `block`, each with the `self` of the process that declares it.

@@ -34,7 +34,7 @@ pub(crate) fn seam_id<'m>(
         }
         next += 1;
     }
-    hasher.0
+    hasher.finish()
 }
 
 impl Hasher {

@@ -86,7 +86,7 @@ pub(crate) fn model_hash(
         };
         next += 1;
     }
-    code.hasher.0
+    code.hasher.finish()
 }
 
 /// An operator or procedure that the hashed code uses. Each use is hashed as a sequence number. The definition itself

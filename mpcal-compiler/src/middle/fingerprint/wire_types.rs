@@ -44,7 +44,7 @@ impl<'t> WireTypes<'t> {
         let parts: Vec<u64> = parts.into_iter().map(|part| self.of(part)).collect();
         Hasher::new(kind)
             .list(&parts, |hasher, part| hasher.number(*part))
-            .0
+            .finish()
     }
 
     /// Returns the hash of a type.
@@ -57,8 +57,8 @@ impl<'t> WireTypes<'t> {
             // The contents are self-describing, so nodes may bind the set to different versions of a Rust type.
             Type::Opaque(_) => self.node("opaque value", []),
             Type::Value => self.node("dynamic", []),
-            Type::Enum(id) => self.tags(*id).0,
-            Type::Optional(id, payload) => self.tags(*id).number(self.of(payload)).0,
+            Type::Enum(id) => self.tags(*id).finish(),
+            Type::Optional(id, payload) => self.tags(*id).number(self.of(payload)).finish(),
             Type::Kinds(_, kinds) => self.node("union", kinds),
             Type::Set(element) => self.node("set", [&**element]),
             Type::Seq(item) => self.node("sequence", [&**item]),
@@ -87,7 +87,7 @@ impl<'t> WireTypes<'t> {
                 .list(&shape.fields, |hasher, name| hasher.word(name))
                 .list(shape.tag.as_slice(), tag)
         });
-        self.records.insert(id, hasher.0);
+        self.records.insert(id, hasher.finish());
         for field in record
             .shapes
             .iter()
@@ -97,8 +97,8 @@ impl<'t> WireTypes<'t> {
                 .word(field)
                 .number(self.of(record.fields.get(field).unwrap_or(&Type::Value)));
         }
-        self.records.insert(id, hasher.0);
-        hasher.0
+        self.records.insert(id, hasher.finish());
+        hasher.finish()
     }
 }
 
