@@ -74,20 +74,33 @@ pub fn placeholder<T: Data>() -> T {
         .0
 }
 
-/// Fails at compile time unless `generator`, the version of mpcal-build, equals the runtime's version.
+/// Fails at compile time unless this runtime supports the code of `generator`, which is a version of mpcal-build.
+///
+/// Users may commit generated code, so the runtime also supports the earlier patch versions of its own series.
 pub const fn assert_version(generator: &str) {
-    let ours = crate::VERSION.as_bytes();
-    let theirs = generator.as_bytes();
-    let mut same = ours.len() == theirs.len();
-    let mut i = 0;
-    while same && i < ours.len() {
-        same = ours[i] == theirs[i];
-        i += 1;
-    }
+    let [major, minor, patch] = version_numbers(generator);
+    let [our_major, our_minor, our_patch] = version_numbers(crate::VERSION);
     assert!(
-        same,
-        "mpcal-build and mpcal-runtime must have the same version: update both"
+        major == our_major && minor == our_minor && patch <= our_patch,
+        "this mpcal-runtime does not support the code that mpcal-build generated: update both to the same version"
     );
+}
+
+/// Returns the major, minor and patch numbers of a version, and ignores any suffix.
+const fn version_numbers(version: &str) -> [u32; 3] {
+    let mut numbers = [0; 3];
+    let mut index = 0;
+    let mut bytes = version.as_bytes();
+
+    while let [byte, rest @ ..] = bytes {
+        match *byte {
+            b'0'..=b'9' => numbers[index] = numbers[index] * 10 + (*byte - b'0') as u32,
+            b'.' if index < 2 => index += 1,
+            _ => break,
+        }
+        bytes = rest;
+    }
+    numbers
 }
 
 /// Reads a resource now, but defers an evaluation error, such as an index outside the domain, until the value is used.

@@ -67,7 +67,8 @@ pub use crate::txn::{cell::Decision, wait_list::Awaits};
 #[cfg(feature = "config")]
 pub use crate::exec::node::{ConfigError, NodeConfig};
 
-/// The version of this crate. Generated code compiles only if it was generated for the same version.
+/// The version of this crate. Generated code compiles only if it was generated for this version or an earlier
+/// patch version.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Includes the Rust code that `mpcal_build::build` generated for the model with the given name.

@@ -24,4 +24,5 @@ mod schema_edits;
 mod serializability;
 #[cfg(feature = "signatures")]
 mod signed;
+mod versions;
 mod wakeups;
