@@ -87,6 +87,8 @@ pub struct Stepper<A: Archetype> {
     /// The step is then waiting for its resources. A step that succeeded waits until it can commit. A step that failed
     /// waits for a check that the failure was not caused by stale reads.
     has_run: bool,
+    /// Whether the last call of `explore` ignored its path, so that the section still has older choices.
+    has_ignored_path: bool,
     /// The fatal error of the current attempt. Stale reads could have caused the error, so it is reported only after
     /// the attempt's reads have been validated.
     failure: Option<Box<Error>>,
@@ -106,6 +108,7 @@ impl<A: Archetype> Stepper<A> {
             label,
             before: None,
             has_run: false,
+            has_ignored_path: false,
             failure: None,
             store: None,
         }
@@ -165,6 +168,7 @@ impl<A: Archetype> Stepper<A> {
     /// The caller can inspect the uncommitted step until the next attempt. [`archetype`](Self::archetype) has the local
     /// state after the step, and [`section`](Self::section) holds the changes that a commit would apply.
     pub fn explore(&mut self, path: &[usize]) -> Outcome {
+        self.has_ignored_path = true;
         if !self.undo() {
             if self.archetype.is_done() {
                 return Outcome::Blocked;
@@ -172,7 +176,9 @@ impl<A: Archetype> Stepper<A> {
             self.label = self.archetype.label();
             self.before = Some(self.archetype.state().clone());
             self.section.begin_at(path);
+            self.has_ignored_path = false;
         }
+
         match self.poll_ready(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(Ok(())) => Outcome::Taken,
             Poll::Ready(Err(abort)) => self.roll_back(abort),
@@ -196,9 +202,9 @@ impl<A: Archetype> Stepper<A> {
     /// ways to take a step.
     ///
     /// The combination is the one that follows the last attempt's choices in depth-first order. Returns `false` if
-    /// there is none.
+    /// there is none, if the archetype had terminated, or if the attempt only resumed an undecided write.
     pub fn next_path(&self, path: &mut Vec<usize>) -> bool {
-        self.section.successor_path(path)
+        !self.has_ignored_path && self.section.successor_path(path)
     }
 
     /// Starts recording committed steps in `log`.

@@ -24,5 +24,6 @@ mod schema_edits;
 mod serializability;
 #[cfg(feature = "signatures")]
 mod signed;
+mod stepper;
 mod versions;
 mod wakeups;

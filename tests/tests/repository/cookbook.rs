@@ -189,10 +189,6 @@ fn sleeper_wakes_only_after_its_timeout() -> Result<(), Box<dyn Error>> {
 
 /// Takes one step. Returns `false` if the archetype is blocked or has terminated.
 fn step(stepper: &mut Stepper<impl Archetype>) -> Result<bool, Box<dyn Error>> {
-    if stepper.archetype().is_done() {
-        return Ok(false);
-    }
-
     let mut path = Vec::new();
     loop {
         match stepper.attempt(&path) {
