@@ -1,5 +1,4 @@
-//! `cargo xtask examples`: regenerates the tables in `docs/examples.md`, which give each example's size in lines and
-//! the time to model check it.
+//! `cargo xtask examples`: prints each example's size in lines and the time to model check it.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,11 +11,6 @@ use serde::Deserialize;
 use crate::repository::{cargo, entries, examples, models, root, run};
 use crate::tools;
 
-const PAGE: &str = "docs/examples.md";
-
-/// The start of the first generated table. The text above that table is preserved.
-const TABLES: &str = "| example |";
-
 /// The time limit for one model-checking run.
 const LIMIT: Duration = Duration::from_secs(20);
 
@@ -28,22 +22,13 @@ struct VerifySummary {
     seconds: f64,
 }
 
-/// Measures the examples named in `only`, or all examples if it is empty, and updates their rows in the tables.
+/// Measures the examples named in `only`, or all examples if it is empty, and prints the tables.
 pub(crate) fn measure(only: &[String]) -> Result<()> {
-    let path = root().join(PAGE);
-    let text = fs::read_to_string(&path)?;
-    let (above, tables) = text.split_at(text.find(TABLES).unwrap_or(text.len()));
-    let existing_rows = |start: &str| -> String {
-        tables
-            .lines()
-            .filter(|line| line.starts_with(start))
-            .flat_map(|line| [line, "\n"])
-            .collect()
-    };
     run(&mut cargo("build --release --locked --package mpcal-build"))?;
     let jar = tools::jar()?;
-    let mut lines =
-        format!("{TABLES} model | generated | written by hand |\n| --- | --- | --- | --- |\n");
+    let mut lines = String::from(
+        "| example | model | generated | written by hand |\n| --- | --- | --- | --- |\n",
+    );
     let mut checks =
         "| configuration | states | `mpcal-build verify` | TLC |\n| --- | --- | --- | --- |\n"
             .to_owned();
@@ -51,8 +36,6 @@ pub(crate) fn measure(only: &[String]) -> Result<()> {
         let models = models(&example)?;
         let name = file_name(&example);
         if !only.is_empty() && !only.contains(&name) {
-            lines += &existing_rows(&format!("| `{name}` |"));
-            checks += &existing_rows(&format!("| {name}/"));
             continue;
         }
         let [mut own, mut generated] = [0; 2];
@@ -67,7 +50,9 @@ pub(crate) fn measure(only: &[String]) -> Result<()> {
         let written = code_lines(&example.join("src"))?;
         lines += &format!("| `{name}` | {own} | {generated} | {written} |\n");
     }
-    fs::write(&path, format!("{above}{lines}\n{checks}")).context("cannot write the tables")
+
+    println!("\n{lines}\n{checks}");
+    Ok(())
 }
 
 fn file_name(path: &Path) -> String {

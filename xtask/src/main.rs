@@ -74,11 +74,11 @@ enum Task {
     ///
     /// Named steps, such as `cargo xtask corpus examples`, compare the model checker with TLC on public models instead.
     Corpus(corpus::Corpus),
-    /// Measure the size and model-checking time of the examples, and write the results into docs/examples.md
+    /// Measure the size and model-checking time of the examples
     ///
     /// Each check is stopped after 20 seconds. Measuring all examples takes ten minutes.
     Examples {
-        /// Measure only these examples; the rows of the other examples are preserved
+        /// Measure only these examples
         #[arg(value_name = "NAME")]
         only: Vec<String>,
     },
