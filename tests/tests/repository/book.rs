@@ -199,7 +199,7 @@ fn documented_cargo_targets_exist() {
                     "-p" | "--package" | "--path" => {
                         &[pair[1].to_owned(), format!("examples/{}", pair[1])]
                     }
-                    "--test" => &[format!("mpcal-runtime/tests/{}.rs", pair[1])],
+                    "--test" => &[format!("mpcal-runtime/tests/{}", pair[1])],
                     "--bench" => &[format!("tests/benches/{}.rs", pair[1])],
                     _ => continue,
                 };
