@@ -1,8 +1,8 @@
 //! The comparison of two versions of a model: whether nodes of both can talk to each other, and whether the new version
 //! can read the data that the old one has stored.
 //!
-//! `interface` lists the values that each version sends and stores, `resolution` compares their layouts by the runtime's
-//! rules, and `findings` explains each difference. Only types are compared, never behaviour.
+//! `interface` lists the values that each version sends and stores, `resolution` compares their layouts by the rules of
+//! `mpcal-schema`, and `findings` explains each difference. Only types are compared, never behaviour.
 //!
 //! # Examples
 //!
@@ -25,8 +25,8 @@
 
 mod findings;
 mod interface;
+mod matching;
 mod opaque_sets;
-mod pairing;
 mod processes;
 mod resolution;
 
@@ -261,4 +261,64 @@ fn pairs<'i>(before: &'i [Item], after: &'i [Item]) -> Vec<(Option<&'i Item>, Op
         }
     }
     pairs
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Options, Source};
+
+    /// Compares two models that send the given sets of messages, and returns the findings as text.
+    fn wire_findings(old: &str, new: &str) -> String {
+        let [old, new] = [old, new].map(|messages| {
+            let annotation = if messages.contains("kind") {
+                r#"\* @default: kind = "a";"#
+            } else {
+                ""
+            };
+            let text = format!(
+                "--mpcal M {{
+                    {annotation}
+                    archetype A(ref net) {{ send: with (m \\in {{{messages}}}) {{ net := m; }}; }}
+                }}"
+            );
+            Compilation::new(Source::new("m.tla", text), &|_| None, Options::default())
+        });
+
+        let comparison = compare(&old, &new, &Scope::default())
+            .unwrap_or_else(|| panic!("{}", new.report(false)));
+        let findings = comparison
+            .findings
+            .iter()
+            .filter(|finding| finding.area == Area::Wire);
+        findings
+            .map(|finding| format!("{:?}: {}\n", finding.impact, finding.message))
+            .collect()
+    }
+
+    #[test]
+    fn the_default_of_a_new_tag_belongs_to_one_variant() {
+        let found = wire_findings(
+            "[x |-> 1, y |-> 1]",
+            r#"[kind |-> "a", x |-> 1, y |-> 1], [kind |-> "b", x |-> 1, y |-> 1], [kind |-> "c"]"#,
+        );
+        assert!(
+            found.contains(r#"the new variant [kind |-> "b", x, y] waits"#),
+            "{found}"
+        );
+        assert!(!found.contains("Breaking"), "{found}");
+    }
+
+    #[test]
+    fn a_union_that_is_too_large_for_the_handshake_is_breaking() {
+        let variants = |count| {
+            let records = (0..count).map(|n| format!(r#"[type |-> "t{n}", f{n} |-> 1]"#));
+            records.collect::<Vec<_>>().join(", ")
+        };
+        let found = wire_findings(&variants(2), &variants(257));
+        assert!(
+            found.contains("Breaking: old and new nodes refuse each other"),
+            "{found}"
+        );
+    }
 }

@@ -87,7 +87,7 @@ fn crate_name(directory: &Path) -> Result<&str, PathError> {
     const RESERVED_BY_CARGO: [&str; 4] = ["build", "deps", "examples", "incremental"];
     /// The names of mpcal's own crates, which the new crate must not use: `Cargo.lock` cannot distinguish two local
     /// packages with the same name and version.
-    const OWN_CRATES: [&str; 10] = [
+    const OWN_CRATES: [&str; 11] = [
         "mpcal-build",
         "mpcal-check",
         "mpcal-compiler",
@@ -95,6 +95,7 @@ fn crate_name(directory: &Path) -> Result<&str, PathError> {
         "mpcal-lsp",
         "mpcal-macros",
         "mpcal-runtime",
+        "mpcal-schema",
         "mpcal-sim",
         "mpcal-values",
         "mpcal-view",

@@ -1,5 +1,7 @@
 //! The explanation of each difference between two versions: its impact, its source location and its remedy.
 
+use mpcal_schema::check_compatible;
+
 use super::interface::{Item, Role};
 use super::resolution::{differences, Difference, DifferenceKind, Filler, Rules};
 use super::{Area, Finding, Impact, Version};
@@ -341,8 +343,27 @@ pub(super) fn of_pair(old: &Item, new: &Item) -> Vec<Finding> {
                     .for_each(|finding| add(finding, &path));
             }
         }
+
+        // The handshake can refuse types whose values all convert, such as a very large union.
+        // It compares only the types of messages, not those of their indices.
+        let is_explained = found
+            .iter()
+            .any(|finding| finding.impact == Impact::Breaking);
+        if root == entry && !is_explained {
+            found.extend(refused(new, &root, before, after));
+        }
     }
     found
+}
+
+/// Explains why the handshake refuses two versions of the type at `root`, if it does.
+fn refused(item: &Item, root: &str, before: &Layout, after: &Layout) -> Option<Finding> {
+    let conflict = check_compatible(before, after).err()?;
+
+    let message = format!("old and new nodes refuse each other: {}", conflict.problem);
+    let mut finding = Finding::new(item, Version::New, Impact::Breaking, message);
+    finding.path = format!("{root}{}", conflict.path);
+    Some(finding.help(format!("undo this edit, or {STOP_ALL}")))
 }
 
 /// Returns the standard link that has the same delivery at run time as `link`.
@@ -456,7 +477,7 @@ fn sent(item: &Item, kind: DifferenceKind, sender: Version) -> Option<Finding> {
     let to = age(receiver);
     let one_sided = |field: Field, owner| {
         let name = field.name;
-        let finding = match (owner, field.default.is_some()) {
+        let finding = match (owner, field.has_default()) {
             (Version::New, true) => finding(
                 Impact::Safe,
                 format!(

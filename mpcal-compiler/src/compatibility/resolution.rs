@@ -1,11 +1,14 @@
 //! Static schema resolution: finds the values of one layout that do not convert to another.
 //!
-//! The runtime converts one value at a time, in `wal/schema/resolve.rs`. This module applies the same rules to all values
-//! of the writer's layout at once. `tests/deployment/tests/deployment/diff.rs` checks that the two agree.
+//! The runtime converts one value at a time, and stops at its first mismatch. This module visits
+//! all values of the writer's layout at once, and lists every difference. `mpcal-schema` decides
+//! for both which variants correspond.
 
 use std::collections::HashSet;
 
-use super::pairing::{are_paired, have_disjoint_tags};
+use mpcal_schema::{are_paired, choose, have_disjoint_tags, Fit, Type};
+
+use super::matching::LayoutInput;
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
 use crate::ir::layout::{Field, Layout, LayoutKind};
@@ -130,16 +133,6 @@ impl Place {
     }
 }
 
-/// A rank for how well a variant of the reader matches a variant of the writer. Better matches sort first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Fit {
-    Exact,
-    /// The two records differ in fields that have defaults.
-    Defaulted,
-    /// The conversion fails, or depends on the value. Trying it yields the reason.
-    Incomplete,
-}
-
 impl Resolver {
     fn report(&mut self, place: &Place, kind: DifferenceKind) {
         self.found.push(Difference {
@@ -156,12 +149,15 @@ impl Resolver {
         if !is_union(writer) && !is_union(reader) {
             return self.convert(writer, reader, place);
         }
+
+        let writers = writer.alternatives();
+        let readers = reader.alternatives();
         let mut choices = Vec::new();
         for whole in writer.variants() {
             for variant in split(whole, reader) {
                 let is_paired = |other: &&Layout| {
                     self.rules == Rules::Wire
-                        && are_paired(whole, other, writer.variants(), reader.variants())
+                        && are_paired(whole, other, &writers, &readers)
                         && !have_disjoint_tags(&variant, other)
                 };
                 let paired: Vec<_> = reader.variants().iter().filter(is_paired).collect();
@@ -174,11 +170,13 @@ impl Resolver {
                 choices.push((variant, targets, is_chosen));
             }
         }
+
+        // If no variant has any counterpart, one report on the whole type is enough.
         let is_wider = |variant: &Layout| {
             reader
                 .variants()
                 .iter()
-                .any(|other| is_wider(variant, other))
+                .any(|other| variant.is_wider_than(other))
         };
         let is_edited = |variant: &Layout| {
             self.rules == Rules::Storage
@@ -195,6 +193,7 @@ impl Resolver {
                 DifferenceKind::Changed(writer.clone(), reader.clone(), place.span),
             );
         }
+
         let filler = if reader.variants().len() > 1 {
             place.filler.weakened()
         } else {
@@ -235,85 +234,37 @@ impl Resolver {
 
     /// Returns the variants of `reader` that match `variant` best. There are several only if the choice is ambiguous.
     fn choose<'r>(&self, variant: &Layout, reader: &'r Layout, place: &Place) -> Vec<&'r Layout> {
-        let fits = reader
-            .variants()
-            .iter()
-            .filter_map(|other| Some((self.fit(variant, other, place)?, other)));
-        let fits: Vec<_> = fits.collect();
-        let best = fits.iter().map(|(fit, _)| *fit).min();
-        let chosen = fits
-            .into_iter()
-            .filter(|(fit, _)| Some(*fit) == best)
-            .map(|(_, other)| other);
-        chosen
-            .take(if best == Some(Fit::Defaulted) {
-                usize::MAX
-            } else {
-                1
-            })
-            .collect()
-    }
+        let input = LayoutInput {
+            layout: variant,
+            has_initial: place.filler != Filler::Nothing,
+        };
+        let Some(mut choice) = choose(reader.variants(), input) else {
+            return Vec::new();
+        };
 
-    fn fit(&self, writer: &Layout, reader: &Layout, place: &Place) -> Option<Fit> {
-        use LayoutKind::{Constant, Function, Model, Record, Seq, Set, Str, Tuple, Value};
-        match (&*writer.kind, &*reader.kind) {
-            _ if writer.hash == reader.hash => Some(Fit::Exact),
-            (_, Value) | (Constant(Tag::Str(_)), Str) | (Constant(Tag::Model(_)), Model) => {
-                Some(Fit::Exact)
-            }
-            (Set(_), Set(_)) | (Seq(_) | Tuple(_), Seq(_) | Function(..)) => Some(Fit::Exact),
-            (Function(..) | Record(_), Function(..)) => Some(Fit::Exact),
-            (Tuple(items), Tuple(others)) => (items.len() == others.len()).then_some(Fit::Exact),
-            (Record(written), Record(read)) => self.fit_record(written, read, place),
-            _ => None,
-        }
-    }
-
-    fn fit_record(&self, written: &[Field], read: &[Field], place: &Place) -> Option<Fit> {
-        let mut worst = Fit::Exact;
-        let mut has_same_tag = false;
-        for field in read {
-            let own = find(written, field.name).map(|own| &own.written);
-            let value = own.or(field.default.as_ref());
-            if let Some(value) = value.filter(|value| value.is_tag() && field.layout.is_tag()) {
-                let is_known = |tag: &Layout| {
-                    field
-                        .layout
-                        .variants()
-                        .iter()
-                        .any(|other| other.hash == tag.hash)
-                };
-                if !value.variants().iter().any(is_known) {
-                    return None;
-                }
-                has_same_tag |= own.is_some() && field.constant().is_some();
-            }
-            if own.is_none() {
-                let is_filled = field.default.is_some() || place.filler != Filler::Nothing;
-                worst = worst.max(if is_filled {
-                    Fit::Defaulted
-                } else {
-                    Fit::Incomplete
-                });
-            }
-        }
-        if written.iter().any(|field| find(read, field.name).is_none()) {
-            // With the same tag, the record has lost a field. Without, it is another variant.
-            worst = has_same_tag.then_some(Fit::Incomplete)?;
-        }
         // A message that is not paired and does not convert is a variant of its own.
-        (self.rules == Rules::Storage || worst != Fit::Incomplete).then_some(worst)
+        if self.rules == Rules::Wire && choice.fit >= Fit::Incomplete {
+            return Vec::new();
+        }
+
+        if !choice.is_ambiguous() {
+            choice.positions.truncate(1);
+        }
+        let positions = choice.positions.into_iter();
+        positions
+            .map(|position| &reader.variants()[position])
+            .collect()
     }
 
     /// Compares two layouts that are not unions.
     fn convert(&mut self, writer: &Layout, reader: &Layout, place: &Place) {
-        use LayoutKind::{Constant, Function, Model, Record, Seq, Set, Str, Tuple, Value};
+        use LayoutKind::{Constant, Function, Record, Seq, Set, Tuple, Value};
         let item = place.within("[_]", Filler::Nothing);
         let entry = place.within("[_]", place.filler.weakened());
         let integer = Layout::new(LayoutKind::Int, None);
         match (&*writer.kind, &*reader.kind) {
             _ if writer.hash == reader.hash => {}
-            (_, Value) | (Constant(Tag::Str(_)), Str) | (Constant(Tag::Model(_)), Model) => {}
+            (_, Value) | (Constant(_), _) if reader.is_wider_than(writer) => {}
             (Constant(_), Constant(_)) => {
                 self.report(place, DifferenceKind::UnknownVariant(writer.clone()))
             }
@@ -361,7 +312,7 @@ impl Resolver {
                     self.convert_record(written, read, place);
                 }
             }
-            _ if is_wider(writer, reader) => {
+            _ if writer.is_wider_than(reader) => {
                 self.report(
                     place,
                     DifferenceKind::Narrowed(writer.clone(), reader.clone(), place.span),
@@ -405,7 +356,7 @@ impl Resolver {
                 Some(own) if own.layout.hash == field.layout.hash => {}
                 Some(own) => self.resolve(&own.written, &field.layout, &inner(field)),
                 None => {
-                    let filler = if field.default.is_some() {
+                    let filler = if field.has_default() {
                         Filler::Default
                     } else {
                         place.filler
@@ -430,19 +381,6 @@ fn have_same_kind(one: &Layout, other: &Layout) -> bool {
     matches!(
         (&*one.kind, &*other.kind),
         (Record(_), Record(_)) | (Constant(_), Constant(_))
-    )
-}
-
-/// Returns `true` if some values of `wide`, but not all, may be values of `narrow`.
-fn is_wider(wide: &Layout, narrow: &Layout) -> bool {
-    use LayoutKind::{Constant, Function, Model, Record, Seq, Str, Tuple, Value};
-    matches!(
-        (&*wide.kind, &*narrow.kind),
-        (Value, _)
-            | (Str, Constant(Tag::Str(_)))
-            | (Model, Constant(Tag::Model(_)))
-            | (Seq(_), Tuple(_))
-            | (Function(..), Seq(_) | Tuple(_) | Record(_))
     )
 }
 

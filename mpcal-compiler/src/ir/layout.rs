@@ -2,8 +2,11 @@
 //!
 //! A layout is the compile-time counterpart of the runtime's `Schema`. It also tells where the model builds each part.
 
+use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::rc::Rc;
+
+use mpcal_schema::{Kind, Shape, Type};
 
 use crate::base::source::Span;
 use crate::base::symbol::Symbol;
@@ -130,16 +133,8 @@ impl Layout {
     }
 
     /// Returns the field `name` of a record.
-    pub(crate) fn field(&self, name: Symbol) -> Option<&Field> {
-        self.fields()?.iter().find(|field| field.name == name)
-    }
-
-    /// Returns `true` if all values are among a fixed set of constants, so that a field of this layout can tell the
-    /// variants of a record apart.
-    pub(crate) fn is_tag(&self) -> bool {
-        self.variants()
-            .iter()
-            .all(|variant| matches!(*variant.kind, LayoutKind::Constant(_)))
+    pub(crate) fn field(&self, name: &str) -> Option<&Field> {
+        self.fields()?.iter().find(|field| *field.name == *name)
     }
 
     /// Describes the layout briefly. A record shows its field names, and the values of the fields that are constant.
@@ -188,7 +183,58 @@ impl Layout {
     }
 }
 
+impl PartialEq for Layout {
+    fn eq(&self, other: &Self) -> bool {
+        self.hash == other.hash
+    }
+}
+
+impl fmt::Display for Layout {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text())
+    }
+}
+
+impl Type for Layout {
+    fn shape(&self) -> Shape<'_, Self> {
+        match &*self.kind {
+            LayoutKind::Value => Shape::Dynamic,
+            LayoutKind::Bool => Shape::Scalar(Kind::Bool),
+            LayoutKind::Int => Shape::Scalar(Kind::Int),
+            LayoutKind::Str => Shape::Scalar(Kind::Str),
+            LayoutKind::Model => Shape::Scalar(Kind::Model),
+            LayoutKind::Opaque(_) => Shape::Opaque,
+            LayoutKind::Constant(Tag::Str(_)) => Shape::Constant(Kind::Str),
+            LayoutKind::Constant(Tag::Model(_)) => Shape::Constant(Kind::Model),
+            LayoutKind::Seq(item) => Shape::Seq(item),
+            LayoutKind::Set(element) => Shape::Set(element),
+            LayoutKind::Function(key, value) => Shape::Function(key, value),
+            LayoutKind::Tuple(items) => Shape::Tuple(items),
+            LayoutKind::Record(_) => Shape::Record,
+            LayoutKind::OneOf(variants) => Shape::Union(variants),
+        }
+    }
+
+    fn field_types(&self) -> impl Iterator<Item = (&str, &Self)> {
+        let fields = self.fields().unwrap_or_default();
+        fields.iter().map(|field| (&*field.name, &field.layout))
+    }
+
+    fn has_default(&self, name: &str) -> bool {
+        self.field(name).is_some_and(Field::has_default)
+    }
+}
+
 impl Field {
+    /// Returns `true` if the field has a default that it can hold. All variants of a union get the
+    /// same defaults, but the default of a tag belongs to only one of them.
+    pub(crate) fn has_default(&self) -> bool {
+        let Some(default) = &self.default else {
+            return false;
+        };
+        !self.layout.is_tag() || self.layout.variants().contains(default)
+    }
+
     /// Returns the field's value, if it can have only one.
     pub(crate) fn constant(&self) -> Option<&Tag> {
         match self.layout.variants() {

@@ -2,6 +2,7 @@
 //!
 //! A program that does not have the Rust type of an encoded value can use its schema to decode it into a [`Value`].
 
+mod matching;
 pub(crate) mod probe;
 
 use std::fmt;

@@ -330,6 +330,7 @@ fn files_have_a_module_comment() {
         "mpcal-lsp",
         "mpcal-macros",
         "mpcal-runtime",
+        "mpcal-schema",
         "mpcal-sim",
         "mpcal-values",
         "mpcal-view",

@@ -5,6 +5,8 @@
 use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use mpcal_schema::Type as _;
+
 use super::defaults::Defaults;
 use super::name_allocator::LabelNames;
 use super::Emitter;

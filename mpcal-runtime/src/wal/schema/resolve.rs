@@ -7,6 +7,8 @@
 use std::fmt;
 use std::ops::Range;
 
+use mpcal_schema::{choose, fit, Fit, Input, Kind, Type};
+
 use crate::base::encoding::encode_into;
 use crate::value::{Atom, Schema, Value};
 
@@ -121,9 +123,13 @@ fn write(
     out: &mut Output,
 ) -> Result<(), Mismatch> {
     out.check_size()?;
-    if !has_kind(schema, value) {
+
+    // A union is checked when its variant is chosen.
+    let is_union = matches!(schema, Schema::OneOf(_));
+    if !is_union && !schema.holds(value.into()) && !is_constant(schema, value) {
         return Err(Mismatch::wrong_type(schema, value));
     }
+
     match (schema, value) {
         (Schema::Value, _) => encode_into(&mut out.bytes, value),
         (Schema::Constant(_), _) => {}
@@ -216,7 +222,7 @@ fn write_record(
         )));
     }
     for (name, field_schema) in fields {
-        let Some(field_value) = field_or_default(schema, name, value, initial) else {
+        let Some(field_value) = field(value, name).or_else(|| filler(schema, name, initial)) else {
             return Err(Mismatch::new(format!(
                 "the new field `{name}` has no initial value and no default (`\\* @default: {name} = ...;` in the model)"
             )));
@@ -239,28 +245,24 @@ fn write_variant(
     initial: Option<&Value>,
     out: &mut Output,
 ) -> Result<(), Mismatch> {
-    let mut candidates: Vec<(Fit, u32, &Schema)> = (0..)
-        .zip(variants)
-        .filter_map(|(index, variant)| Some((fit(variant, value, initial)?, index, variant)))
-        .collect();
-    candidates.sort_by_key(|&(fit, ..)| fit);
-    let Some(&(best, ..)) = candidates.first() else {
+    let Some(choice) = choose(variants, ValueInput { value, initial }) else {
         return Err(Mismatch::wrong_type(schema, value));
     };
-    candidates.retain(|&(fit, ..)| fit == best);
-    if best > Fit::Exact && candidates.len() > 1 {
+    if choice.is_ambiguous() {
         let problem = format!(
             "{} is missing fields of several variants of {schema}",
             shortened(value)
         );
         return Err(Mismatch::new(problem));
     }
+
+    // The choice has seen only the outermost level, so a variant may still reject a part.
     let start = out.bytes.len();
     let mut first_mismatch = None;
-    for (_, index, variant) in candidates {
+    for position in choice.positions {
         out.bytes.truncate(start);
-        encode_into(&mut out.bytes, &index);
-        match write(variant, value, initial, out) {
+        encode_into(&mut out.bytes, &(position as u32));
+        match write(&variants[position], value, initial, out) {
             Ok(()) => return Ok(()),
             Err(mismatch) => _ = first_mismatch.get_or_insert(mismatch),
         }
@@ -268,95 +270,56 @@ fn write_variant(
     first_mismatch.map_or(Ok(()), Err)
 }
 
-/// A rank for how well an enum variant matches a stored value. Migration uses it to choose the variant that will hold
-/// the value. Better matches sort first.
-///
-/// Only the outermost level of the value is compared, so that migration takes linear time.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Fit {
-    /// The enum variant stands for one constant, and the stored value is that constant.
-    ///
-    /// Another variant might be able to hold the same value as its payload. Generated code prefers the constant variant
-    /// in that case, so this fit ranks first.
-    Constant,
-    Exact,
-    /// The stored value lacks some record fields of the enum variant. Every missing field has a default, so the value
-    /// can be completed.
-    Defaulted,
-    /// The stored value lacks some record fields of the enum variant, and at least one missing field has no default.
-    /// Converting to this variant will fail, but trying it produces an error that names the missing field.
-    Incomplete,
+/// A value to convert, and the part of the resource's initial value that is at the same place.
+#[derive(Clone, Copy)]
+struct ValueInput<'v> {
+    value: &'v Value,
+    initial: Option<&'v Value>,
 }
 
-fn fit(schema: &Schema, value: &Value, initial: Option<&Value>) -> Option<Fit> {
-    if let Schema::OneOf(variants) = schema {
-        return variants
-            .iter()
-            .filter_map(|variant| fit(variant, value, initial))
-            .min();
-    }
-    if !has_kind(schema, value) {
-        return None;
-    }
-    let Schema::Record(fields, _) = schema else {
-        return Some(if matches!(schema, Schema::Constant(_)) {
-            Fit::Constant
-        } else {
-            Fit::Exact
-        });
-    };
-    if removed_field(fields, value).is_some() {
-        return None;
-    }
-    let mut worst = if fields.len() == entry_count(value) {
-        Fit::Exact
-    } else {
-        Fit::Defaulted
-    };
-    for (name, field_schema) in fields {
-        match field_or_default(schema, name, value, initial) {
-            None => worst = Fit::Incomplete,
-            Some(tag) if is_tag(field_schema) && fit(field_schema, tag, None).is_none() => {
-                return None
-            }
-            Some(_) => {}
+impl<'v> ValueInput<'v> {
+    fn new(value: &'v Value) -> Self {
+        Self {
+            value,
+            initial: None,
         }
     }
-    Some(worst)
 }
 
-/// Returns `true` if `value` matches `schema` without added fields. Only the outermost level and its tags are compared.
+impl<'v> Input<'v, Schema> for ValueInput<'v> {
+    fn kind(self) -> Kind {
+        self.value.into()
+    }
+
+    fn is_identical(self, reader: &Schema) -> bool {
+        is_constant(reader, self.value)
+    }
+
+    fn matches_tag(self, tag: &Schema) -> Option<bool> {
+        Some(fits_exactly(tag, self.value))
+    }
+
+    fn field_count(self) -> usize {
+        entry_count(self.value)
+    }
+
+    fn field(self, name: &str) -> Option<Self> {
+        field(self.value, name).map(Self::new)
+    }
+
+    fn filler(self, reader: &'v Schema, name: &str) -> Option<Self> {
+        filler(reader, name, self.initial).map(Self::new)
+    }
+}
+
+/// Returns `true` if `value` matches `schema` without added fields. Only the outermost level and
+/// its tags are compared.
 pub(crate) fn fits_exactly(schema: &Schema, value: &Value) -> bool {
-    fit(schema, value, None).is_some_and(|fit| fit <= Fit::Exact)
+    fit(schema, ValueInput::new(value)).is_some_and(|fit| fit <= Fit::Exact)
 }
 
-/// Returns `true` if `schema` allows only a fixed set of constants, such as `"get"` or `"put"`. A record field of such
-/// a type can act as a discriminant: its value tells which variant of an enum the record belongs to.
-pub(crate) fn is_tag(schema: &Schema) -> bool {
-    matches!(schema, Schema::Constant(_))
-        || matches!(schema, Schema::OneOf(variants) if variants.iter().all(is_tag))
-}
-
-/// Returns `true` if `value` is the kind of value that `schema` describes, such as a set or a record. Only the
-/// outermost level is compared.
-pub(crate) fn has_kind(schema: &Schema, value: &Value) -> bool {
-    match schema {
-        Schema::Value | Schema::OneOf(_) => true,
-        Schema::Constant(constant) => constant == value,
-        Schema::Bool => matches!(value, Value::Bool(_)),
-        Schema::Int => matches!(value, Value::Int(_)),
-        Schema::Str => matches!(value, Value::Str(_)),
-        Schema::Model => matches!(value, Value::Model(_)),
-        Schema::Set(_) => matches!(value, Value::Set(_)),
-        Schema::Seq(_) => matches!(value, Value::Seq(_)),
-        Schema::Tuple(items) => matches!(value, Value::Seq(values) if values.len() == items.len()),
-        Schema::Function(_) => matches!(value, Value::Seq(_) | Value::Function(_)),
-        // `<<>>` is also the record without fields, but an empty sequence must not become a record of defaults.
-        Schema::Record(fields, _) if fields.is_empty() => {
-            matches!(value, Value::Seq(values) if values.is_empty())
-        }
-        Schema::Record(..) => matches!(value, Value::Function(_)),
-    }
+fn is_constant(schema: &Schema, value: &Value) -> bool {
+    matches!(schema, Schema::Constant(constant) if constant == value)
 }
 
 fn removed_field(fields: &[(String, Schema)], value: &Value) -> Option<String> {
@@ -369,15 +332,9 @@ fn removed_field(fields: &[(String, Schema)], value: &Value) -> Option<String> {
     })
 }
 
-fn field_or_default<'v>(
-    schema: &'v Schema,
-    name: &str,
-    value: &'v Value,
-    initial: Option<&'v Value>,
-) -> Option<&'v Value> {
-    field(value, name)
-        .or_else(|| schema.default_of(name))
-        .or_else(|| field(initial?, name))
+/// Returns the value for the field `name` of the record `schema` if the stored record lacks it.
+fn filler<'v>(schema: &'v Schema, name: &str, initial: Option<&'v Value>) -> Option<&'v Value> {
+    schema.default_of(name).or_else(|| field(initial?, name))
 }
 
 pub(crate) fn field<'v>(record: &'v Value, name: &str) -> Option<&'v Value> {

@@ -5,8 +5,9 @@
 //! log. An outbox always holds messages of its own node's type, so a retransmission is translated for whichever
 //! version the peer runs by then. A receiver only ever decodes its own type.
 
-mod pairing;
+mod projection;
 
+use mpcal_schema::{check_compatible, Type};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -40,15 +41,12 @@ impl MessageSchema {
     pub(super) fn new(mut schema: Schema) -> Self {
         let mut defaults = Vec::new();
         for_each_record(&mut schema, &mut |record| {
-            let Schema::Record(fields, _) = &*record else {
-                return;
-            };
-            defaults.extend(
-                fields
-                    .iter()
-                    .map(|(name, field)| pairing::default_of(record, name, field).cloned()),
-            );
+            drop_ill_typed_defaults(record);
+            for (name, _) in record.field_types() {
+                defaults.push(record.default_of(name).cloned());
+            }
         });
+
         let encoded = encode(&Description {
             schema: schema.clone(),
             defaults,
@@ -83,14 +81,28 @@ impl MessageSchema {
                 .filter_map(|((name, _), value)| Some((name.clone(), value?)));
             let named = named.collect();
             record.set_defaults(named);
+            drop_ill_typed_defaults(record);
         });
-        pairing::compare(&self.schema, &schema)
+
+        check_compatible(&self.schema, &schema)
             .map_err(|conflict| format!("incompatible message types: {conflict}"))?;
         Ok((schema != self.schema).then(|| Translator {
             ours: self.schema.clone(),
             theirs: schema,
         }))
     }
+}
+
+/// Removes each default of `record` that its field cannot hold. All variants of a union get the
+/// same defaults, but the default of a tag belongs to only one of them.
+fn drop_ill_typed_defaults(record: &mut Schema) {
+    let usable = record.field_types().filter_map(|(name, field)| {
+        let default = record.default_of(name)?;
+        resolve_bounded(field, default, MAX_SCHEMA).ok()?;
+        Some((name.to_owned(), default.clone()))
+    });
+    let usable = usable.collect();
+    record.set_defaults(usable);
 }
 
 /// Calls `visit` for each record type in `schema`, innermost first.
@@ -132,7 +144,7 @@ impl Translator {
     pub(super) fn translate(&self, message: &[u8], limit: usize) -> Result<Vec<u8>, String> {
         let value = decode_dynamic(&self.ours, message)
             .ok_or("the message does not match its own schema")?;
-        let value = pairing::project(&self.ours, &self.theirs, &value)
+        let value = projection::project(&self.ours, &self.theirs, &value)
             .ok_or("two arguments of a function become equal without their new fields")?;
         resolve_bounded(&self.theirs, &value, limit).map_err(|mismatch| mismatch.to_string())
     }
@@ -246,6 +258,32 @@ mod tests {
         let new = Schema::OneOf(vec![ints(&["hops", "x"]), ints(&["x"])]);
         assert_eq!(send(&new, &old, &value("", &["x"])).unwrap(), "[x |-> 1]");
         assert_eq!(send(&new, &old, &value("", &["hops", "x"])), None);
+    }
+
+    #[test]
+    fn the_default_of_a_new_tag_belongs_to_one_variant() {
+        let old = ints(&["x"]);
+        let new = Schema::OneOf(vec![tagged(&["a"], &["x"]), tagged(&["b"], &["x"])])
+            .with_defaults(&[("type", Value::Str("a".into()))]);
+
+        assert_eq!(
+            send(&old, &new, &value("", &["x"])).unwrap(),
+            r#"[type |-> "a", x |-> 1]"#
+        );
+        assert_eq!(send(&new, &old, &value("a", &["x"])).unwrap(), "[x |-> 1]");
+        assert_eq!(send(&new, &old, &value("b", &["x"])), None);
+    }
+
+    #[test]
+    fn a_refused_variant_names_the_field() {
+        let reader = Schema::OneOf(vec![tagged(&["a"], &["x"]), tagged(&["b"], &["x"])]);
+        let refusal = |stored| resolve(&reader, &stored, None).unwrap_err().to_string();
+
+        assert_eq!(
+            refusal(value("a", &["x", "y"])),
+            "the stored field `y` is not in the new type"
+        );
+        assert!(refusal(value("", &["x"])).starts_with("the new field `type` has no"));
     }
 
     #[test]
