@@ -15,7 +15,6 @@ mod connections;
 mod consensus;
 mod defaults;
 pub mod etcd;
-mod fnv;
 mod gateway;
 mod gateway_access;
 mod handle;

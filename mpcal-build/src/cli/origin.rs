@@ -10,6 +10,8 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use toml_writer::{ToTomlValue, TomlStringBuilder};
+
 use self::installation::Installation;
 use super::report::{path_error, PathError};
 
@@ -159,14 +161,9 @@ fn variable(name: &str) -> Option<OsString> {
     env::var_os(name).filter(|value| !value.is_empty())
 }
 
-/// Formats a TOML string. Rust's `{:?}` will not do: TOML has no `\u{…}` escape.
+/// Formats a TOML string in double quotes, as cargo does.
 fn toml_string(text: &str) -> String {
-    let escape = |c: char| match c {
-        '"' | '\\' => format!("\\{c}"),
-        _ if c.is_control() => format!("\\u{:04X}", u32::from(c)),
-        _ => c.to_string(),
-    };
-    format!("\"{}\"", text.chars().map(escape).collect::<String>())
+    TomlStringBuilder::new(text).as_basic().to_toml_value()
 }
 
 #[cfg(test)]

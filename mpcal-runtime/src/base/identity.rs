@@ -1,5 +1,8 @@
 //! The identity of a cluster, which nodes compare when they connect.
 
+use std::hash::Hasher;
+
+use fnv::FnvHasher;
 use serde::{Deserialize, Serialize};
 
 use crate::base::encoding::encode;
@@ -28,16 +31,22 @@ impl Identity {
     /// Creates an identity from a model's hash and the values of its constants.
     #[must_use]
     pub fn new(model: u64, constants: &impl Serialize) -> Self {
+        let mut hasher = FnvHasher::default();
+        hasher.write(&encode(constants));
         Self {
             model,
-            constants: fnv(&encode(constants)),
+            constants: hasher.finish(),
         }
     }
 }
 
-/// Returns the 64-bit FNV-1a hash of `bytes`.
-fn fnv(bytes: &[u8]) -> u64 {
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, b| {
-        (hash ^ u64::from(*b)).wrapping_mul(0x0100_0000_01b3)
-    })
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Nodes of different releases compare this hash.
+    #[test]
+    fn constants_are_hashed_with_fnv_1a() {
+        assert_eq!(Identity::new(0, &b'a').constants, 0xaf63_dc4c_8601_ec8c);
+    }
 }

@@ -3,11 +3,11 @@
 use std::hash::Hasher;
 
 use anyhow::{anyhow, ensure, Context, Result};
+use fnv::FnvHasher;
 use mpcal_runtime::host::{self, Address};
 use mpcal_runtime::value::{Set, Str};
 use serde::{Deserialize, Serialize};
 
-use crate::fnv::Fnv;
 use crate::raft::{self, Configuration};
 use crate::settings::{ConsensusSettings, InitialMember};
 
@@ -118,7 +118,7 @@ pub(crate) fn random_id() -> std::io::Result<i64> {
 
 /// Returns an id that every server derives from the same `parts`.
 pub(crate) fn derived_id<'p>(parts: impl IntoIterator<Item = &'p str>) -> i64 {
-    let mut hasher = Fnv::default();
+    let mut hasher = FnvHasher::default();
     for part in parts {
         hasher.write(part.as_bytes());
         hasher.write(&[0xff]);

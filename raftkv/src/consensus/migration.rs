@@ -7,6 +7,7 @@
 use std::hash::Hasher;
 
 use anyhow::{anyhow, Result};
+use fnv::FnvHasher;
 use mpcal_runtime::conformance::commit;
 use mpcal_runtime::resource::{Durable, DurableLog};
 use mpcal_runtime::value::{Seq, Set};
@@ -16,7 +17,6 @@ use mpcal_runtime::MappingMacro;
 use super::members::Details;
 use super::raft_log::{Contents, RaftLog};
 use crate::compat::to_current;
-use crate::fnv::Fnv;
 use crate::model;
 use crate::raft::{Beginning, Configuration, Constants, Entry, Identity, Member, Snapshot, NOBODY};
 use crate::settings::ConsensusSettings;
@@ -119,7 +119,7 @@ pub(super) fn open(
 ///
 /// The identity that it proposes for the cluster is the one that etcd's clients were told before.
 pub(super) fn beginning(id: i64, settings: &ConsensusSettings) -> Beginning {
-    let mut hasher = Fnv::default();
+    let mut hasher = FnvHasher::default();
     settings
         .initial_cluster
         .iter()

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::hash::Hasher;
 
+use fnv::FnvHasher;
 use mpcal_runtime::value::Str;
 use tonic::Status;
 
@@ -16,7 +17,6 @@ use super::api::{
 };
 use super::error::unsupported;
 use super::{kv, EtcdService};
-use crate::fnv::Fnv;
 use crate::raft::{Action, Failure, Outcome, Store, NO_SPACE_ALARM};
 use crate::state;
 use crate::store::{blob, KeyRange};
@@ -171,8 +171,8 @@ impl EtcdService {
         })
     }
 
-    async fn hash_keys(&self, store: &Store, revision: i64) -> Fnv {
-        let mut hasher = Fnv::default();
+    async fn hash_keys(&self, store: &Store, revision: i64) -> FnvHasher {
+        let mut hasher = FnvHasher::default();
         let all = KeyRange::all();
         let view = self.state.view(store, &all, revision);
         for (key, content) in view.iter() {
@@ -208,7 +208,7 @@ fn no_space(member_id: u64) -> AlarmMember {
 }
 
 /// Hashes `numbers` and `strings` in an encoding that is the same on every platform.
-fn hash_record(hasher: &mut Fnv, numbers: &[i64], strings: &[&[u8]]) {
+fn hash_record(hasher: &mut FnvHasher, numbers: &[i64], strings: &[&[u8]]) {
     numbers
         .iter()
         .for_each(|number| hasher.write(&number.to_be_bytes()));
@@ -218,6 +218,6 @@ fn hash_record(hasher: &mut Fnv, numbers: &[i64], strings: &[&[u8]]) {
     }
 }
 
-fn folded(hasher: &Fnv) -> u32 {
+fn folded(hasher: &FnvHasher) -> u32 {
     (hasher.finish() ^ hasher.finish() >> 32) as u32
 }

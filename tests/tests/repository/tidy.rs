@@ -88,6 +88,14 @@ fn dependencies_are_confined_to_wrapper_modules() {
                 "mpcal-runtime/src/resource/net/secret/",
             ],
         ),
+        (
+            "lexopt::",
+            &["mpcal-runtime/src/deploy/program/arguments.rs"],
+        ),
+        (
+            "toml_writer::",
+            &["mpcal-runtime/src/deploy/cluster/file.rs"],
+        ),
         ("hkdf::", &["mpcal-runtime/src/resource/net/secret.rs"]),
         (
             "ed25519_dalek::",

@@ -3,6 +3,7 @@
 pub(in crate::deploy) mod outline;
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::net::SocketAddr;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -12,6 +13,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use toml::Spanned;
+use toml_writer::{ToTomlKey, ToTomlValue, TomlWrite, WriteTomlValue};
 
 use super::{Cluster, NodeSpec, ResourceSettings, Settings};
 use crate::deploy::error::{list, Error, Result};
@@ -334,7 +336,7 @@ impl ConstantSource for PrintedConstants {
         let json = json::write(&readable::with(|| value.to_value()));
         // A dynamically typed set or model value would be read back as another value, so it keeps its default.
         if json::read::<T>(&json).is_ok_and(|read| read == *value) {
-            self.0.push_str(&format!("{name} = {}\n", toml_text(&json)));
+            self.0.push_str(&toml_line(name, InlineValue(&json)));
         }
         Ok(value.clone())
     }
@@ -349,44 +351,56 @@ pub(in crate::deploy) fn print<M: Wiring>(cluster: &Cluster<M::Constants>) -> Re
         M::NAME,
         constants.0
     );
-    for NodeSpec {
-        name,
-        address,
-        processes,
-        ..
-    } in &cluster.nodes
-    {
-        let id = |id: &Value| match id {
-            Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => json::write(id),
-            Value::Set(_) | Value::Seq(_) | Value::Function(_) => id.to_string().into(),
-        };
-        let processes = toml_text(&processes.iter().map(id).collect());
-        text.push_str(&format!(
-            "\n[[node]]\nname = \"{name}\"\naddress = \"{address}\"\nprocesses = {processes}\n"
-        ));
-    }
+    text.extend(cluster.nodes.iter().map(node_table));
     Ok(text)
 }
 
-/// Formats `json` as an inline TOML value.
-fn toml_text(json: &Json) -> String {
-    match json {
-        Json::Array(items) => format!(
-            "[{}]",
-            items.iter().map(toml_text).collect::<Vec<_>>().join(", ")
-        ),
-        Json::Object(entries) => {
-            let entry = |(key, value): (&String, _)| {
-                format!("{} = {}", toml_text(&key.as_str().into()), toml_text(value))
-            };
-            format!(
-                "{{ {} }}",
-                entries.iter().map(entry).collect::<Vec<_>>().join(", ")
-            )
+/// Formats the `[[node]]` table of `node`.
+fn node_table(node: &NodeSpec) -> String {
+    let id = |id: &Value| match id {
+        Value::Bool(_) | Value::Int(_) | Value::Str(_) | Value::Model(_) => json::write(id),
+        Value::Set(_) | Value::Seq(_) | Value::Function(_) => id.to_string().into(),
+    };
+    let processes = node.processes.iter().map(id).collect();
+
+    let mut table = "\n[[node]]\n".to_owned();
+    table += &toml_line("name", &node.name);
+    table += &toml_line("address", node.address.to_string());
+    table += &toml_line("processes", InlineValue(&processes));
+    table
+}
+
+fn toml_line(key: &str, value: impl WriteTomlValue) -> String {
+    format!("{} = {}\n", key.to_toml_key(), value.to_toml_value())
+}
+
+/// A JSON value that is written as an inline TOML value.
+struct InlineValue<'j>(&'j Json);
+
+impl WriteTomlValue for InlineValue<'_> {
+    fn write_toml_value<W: TomlWrite + ?Sized>(&self, writer: &mut W) -> fmt::Result {
+        match self.0 {
+            Json::String(text) => writer.value(text),
+            Json::Array(items) => writer.value(items.iter().map(Self).collect::<Vec<_>>()),
+            Json::Object(entries) => {
+                let entries = entries.iter().map(|(key, value)| (key, Self(value)));
+                writer.value(entries.collect::<BTreeMap<_, _>>())
+            }
+            Json::Null | Json::Bool(_) | Json::Number(_) => write!(writer, "{}", self.0),
         }
-        // JSON's escapes are also TOML's, but TOML has one more character that needs one.
-        Json::Null | Json::Bool(_) | Json::Number(_) | Json::String(_) => {
-            json.to_string().replace('\x7f', "\\u007f")
-        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_printed_value_is_read_back() {
+        let value = serde_json::json!([-1, true, {}, { "a.b": ["\"'\\\n\x7f", ""] }]);
+        let line = toml_line("Name", InlineValue(&value));
+
+        let read: Json = toml::from_str(&line).unwrap();
+        assert_eq!(read["Name"], value);
     }
 }

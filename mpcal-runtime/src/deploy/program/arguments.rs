@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
+use lexopt::Arg::{Long, Short};
+use lexopt::Parser;
+
 use crate::deploy::error::{Error, Result};
 
 pub(super) const USAGE: &str = "\
@@ -42,67 +45,88 @@ pub(super) enum Command {
 
 impl Command {
     /// Parses the arguments that follow the program's name.
-    pub(super) fn parse(mut arguments: impl Iterator<Item = OsString>) -> Result<Self> {
-        let wrong = |message: String| Error::new(format!("{message}\n\n{}", USAGE.trim_end()));
-        let mut given: BTreeMap<String, OsString> = BTreeMap::new();
-        while let Some(argument) = arguments.next() {
-            let (flag, attached) = match argument.to_str().and_then(|text| text.split_once('=')) {
-                Some((flag, value)) => (flag.to_owned(), Some(value.into())),
-                None => (argument.to_string_lossy().into_owned(), None),
-            };
-            let value = match flag.as_str() {
-                "-h" | "--help" => return Ok(Self::Help),
-                "--print-cluster" if attached.is_none() => OsString::new(),
-                "--cluster" | "--node" | "--data" | "--base-port" | "--set-aside" => {
-                    let value = attached
-                        .or_else(|| arguments.next())
-                        .filter(|value| !value.is_empty());
-                    value.ok_or_else(|| wrong(format!("`{flag}` needs a value")))?
+    pub(super) fn parse(arguments: impl Iterator<Item = OsString>) -> Result<Self> {
+        let command = match Flags::read(Parser::from_args(arguments)) {
+            Ok(Some(flags)) => flags.into_command(),
+            Ok(None) => Ok(Self::Help),
+            Err(error) => Err(error.to_string()),
+        };
+        command.map_err(|message| Error::new(format!("{message}\n\n{}", USAGE.trim_end())))
+    }
+}
+
+/// The flags of a command line that have not been used yet, with their values.
+struct Flags(BTreeMap<String, OsString>);
+
+impl Flags {
+    /// Reads all flags. Returns `None` if one of them asks for help.
+    fn read(mut parser: Parser) -> Result<Option<Self>, lexopt::Error> {
+        let mut flags = BTreeMap::new();
+        while let Some(argument) = parser.next()? {
+            let (name, value) = match argument {
+                Short('h') | Long("help") => return Ok(None),
+                Long(name @ "print-cluster") => (name.to_owned(), OsString::new()),
+                Long(name @ ("cluster" | "node" | "data" | "base-port" | "set-aside")) => {
+                    let name = name.to_owned();
+                    match parser.value() {
+                        Ok(value) if !value.is_empty() => (name, value),
+                        _ => return Err(format!("`--{name}` needs a value").into()),
+                    }
                 }
-                _ => return Err(wrong(format!("unexpected argument {argument:?}"))),
+                _ => return Err(argument.unexpected()),
             };
-            if given.insert(flag.clone(), value).is_some() {
-                return Err(wrong(format!("`{flag}` is given twice")));
+
+            if flags.insert(name.clone(), value).is_some() {
+                return Err(format!("`--{name}` is given twice").into());
             }
         }
-        let (command, context) = if given.remove("--print-cluster").is_some() {
-            let base_port = given.remove("--base-port").map_or(Ok(BASE_PORT), |text| {
-                let port = text
-                    .to_str()
-                    .and_then(|text| text.parse().ok())
-                    .filter(|port| *port > 0);
-                port.ok_or_else(|| wrong(format!("{text:?} is not a port from 1 to 65535")))
-            })?;
-            (Self::PrintCluster { base_port }, "with `--print-cluster`")
-        } else if let Some(cluster) = given.remove("--cluster") {
-            let node = given
-                .remove("--node")
-                .map(|name| name.to_string_lossy().into_owned());
-            let data = given.remove("--data").map(PathBuf::from);
-            let set_aside = message_ids(given.remove("--set-aside")).map_err(wrong)?;
-            (
-                Self::Node {
-                    cluster: cluster.into(),
-                    node,
-                    data,
-                    set_aside,
-                },
-                "with `--cluster`",
-            )
-        } else {
-            let set_aside = message_ids(given.remove("--set-aside")).map_err(wrong)?;
-            (
-                Self::All {
-                    data: given.remove("--data").map(PathBuf::from),
-                    set_aside,
-                },
-                "on its own",
-            )
-        };
-        match given.keys().next() {
-            Some(flag) => Err(wrong(format!("`{flag}` cannot be used {context}"))),
-            None => Ok(command),
+        Ok(Some(Self(flags)))
+    }
+
+    fn into_command(mut self) -> Result<Command, String> {
+        if self.take("print-cluster").is_some() {
+            let base_port = self.take("base-port").map_or(Ok(BASE_PORT), port)?;
+            self.reject_rest("with `--print-cluster`")?;
+            return Ok(Command::PrintCluster { base_port });
         }
+
+        let data = self.take("data").map(PathBuf::from);
+        let set_aside = message_ids(self.take("set-aside"))?;
+        let Some(cluster) = self.take("cluster").map(PathBuf::from) else {
+            self.reject_rest("on its own")?;
+            return Ok(Command::All { data, set_aside });
+        };
+
+        let node = self
+            .take("node")
+            .map(|name| name.to_string_lossy().into_owned());
+        self.reject_rest("with `--cluster`")?;
+        Ok(Command::Node {
+            cluster,
+            node,
+            data,
+            set_aside,
+        })
+    }
+
+    fn take(&mut self, name: &str) -> Option<OsString> {
+        self.0.remove(name)
+    }
+
+    /// Fails if a flag is left, which belongs to another form of the command.
+    fn reject_rest(self, context: &str) -> Result<(), String> {
+        match self.0.keys().next() {
+            Some(name) => Err(format!("`--{name}` cannot be used {context}")),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Parses the value of `--base-port`.
+fn port(text: OsString) -> Result<u16, String> {
+    match text.to_string_lossy().parse() {
+        Ok(port @ 1..) => Ok(port),
+        _ => Err(format!("{text:?} is not a port from 1 to 65535")),
     }
 }
 
@@ -153,6 +177,20 @@ mod tests {
     }
 
     #[test]
+    fn a_value_may_look_like_a_flag() {
+        for line in ["--data -h", "--data=-h"] {
+            assert_eq!(
+                parse(line),
+                Ok(Command::All {
+                    data: Some("-h".into()),
+                    set_aside: Vec::new()
+                })
+            );
+        }
+        assert_eq!(parse("--data d -h"), Ok(Command::Help));
+    }
+
+    #[test]
     fn a_wrong_flag_is_named() {
         for (line, message) in [
             ("--node a", "`--node` cannot be used on its own"),
@@ -161,6 +199,12 @@ mod tests {
             (
                 "--print-cluster --base-port 70000",
                 "\"70000\" is not a port from 1 to 65535",
+            ),
+            ("--data=", "`--data` needs a value"),
+            ("--nod a", "invalid option '--nod'"),
+            (
+                "--print-cluster=1",
+                "unexpected argument for option '--print-cluster': \"1\"",
             ),
             ("run", "unexpected argument \"run\""),
         ] {
