@@ -21,6 +21,7 @@ mod explore;
 mod files;
 mod fmt;
 mod graph;
+mod help;
 mod host;
 mod init;
 mod itf;
@@ -48,7 +49,7 @@ mod watch;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand, ValueEnum};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 pub use self::compiled::Linked;
 use crate::Config;
@@ -122,6 +123,7 @@ enum MessageFormat {
 }
 
 // The help text of each command is the doc comment of its argument struct. A doc comment on a variant would replace it.
+// `help::GROUPS` gives each command its heading.
 #[derive(Subcommand)]
 enum Command {
     Check(check::Check),
@@ -181,7 +183,9 @@ fn run(linked: Option<&Linked>) -> ExitCode {
     if let Some(code) = as_tlc::AsTlc::run_by_program_name() {
         return code;
     }
-    let cli = match Cli::try_parse() {
+
+    let matches = help::group_commands(Cli::command()).try_get_matches();
+    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => return ExitCode::from(report_usage_error(&error) as u8),
     };

@@ -32,6 +32,13 @@ use super::route::{self, Engine};
 use super::{limits, page, report, Exit, MessageFormat};
 use crate::Config;
 
+// The headings under which `--help` lists the flags.
+const MODEL: &str = "What to check";
+const SEARCH: &str = "Search and limits";
+const OUTPUT: &str = "Reports and files";
+const WALKS: &str = "Random walks";
+const DISTRIBUTED: &str = "Distributed search";
+
 /// Model-check the invariants and liveness properties that the configuration lists.
 ///
 /// Explores every reachable state, breadth-first by default, and also checks assertions and the absence of deadlock. It
@@ -92,92 +99,103 @@ pub(super) struct Verify {
     ///
     /// Without this flag, `verify` uses the translation only if the model or its configuration needs it.
     #[arg(long, conflicts_with_all = ["compiled", "branches", "test"])]
+    #[arg(help_heading = MODEL)]
     as_tla: bool,
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = MODEL)]
     crashes: CrashFlag,
     /// Check the model as this cluster file deploys it: with its constants, its nodes and its link capacities.
     ///
     /// With `--crashes`, the processes of each of its nodes crash together.
     #[cfg(feature = "cluster")]
     #[arg(long = "cluster", value_name = "FILE", conflicts_with_all = ["compiled", "branches", "test"])]
+    #[arg(help_heading = MODEL)]
     cluster_file: Option<PathBuf>,
     /// Let operators such as `IOExec` run commands. Use this only for specifications that you trust.
-    #[arg(long)]
+    #[arg(long, help_heading = MODEL)]
     allow_commands: bool,
     /// Explore the generated Rust code instead of interpreting the model.
     ///
     /// Cargo builds the code first. The first build takes minutes; after that, cargo rebuilds only when the model has
     /// changed.
-    #[arg(long)]
+    #[arg(long, help_heading = MODEL)]
     compiled: bool,
     /// The source of the mpcal crates that `--compiled` builds with, as for `init`.
     #[arg(long, value_name = "SOURCE", requires = "compiled")]
+    #[arg(help_heading = MODEL)]
     mpcal: Option<PathBuf>,
     /// The number of worker threads, at most 256. Defaults to the number of processors.
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", help_heading = SEARCH)]
     threads: Option<usize>,
     /// Do not report deadlocks.
     ///
     /// A deadlock is a state in which no process can take a step, although some process has not terminated.
     /// `CHECK_DEADLOCK FALSE` in the configuration has the same effect as this flag.
-    #[arg(long)]
+    #[arg(long, help_heading = MODEL)]
     allow_deadlock: bool,
     /// Stop the search after this many distinct states.
     #[arg(long, value_name = "N", conflicts_with = "simulate")]
+    #[arg(help_heading = SEARCH)]
     max_states: Option<u64>,
     /// Stop this long after the command has started: a number of seconds, or a duration with a unit, such as `5min`.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    #[arg(help_heading = SEARCH)]
     max_time: Option<Duration>,
     /// Limit the memory for states to this size, such as `4GB`, and spill the rest to disk.
     ///
     /// Defaults to half of the available memory. The temporary files go in the current directory, or next to the
     /// `--checkpoint` file. The graph for liveness checking spills too, but values do not.
     #[arg(long, value_name = "SIZE", conflicts_with_all = ["simulate", "depth_first"])]
+    #[arg(help_heading = SEARCH)]
     memory: Option<ByteSize>,
     /// Search depth-first, up to this many steps.
     ///
     /// This needs less memory than breadth-first search, but may find longer counterexamples.
     #[arg(long, value_name = "STEPS", conflicts_with = "simulate")]
+    #[arg(help_heading = SEARCH)]
     depth_first: Option<u64>,
     /// Save a checkpoint of the search to this file periodically, at a limit and after Ctrl-C.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["simulate", "depth_first"])]
+    #[arg(help_heading = SEARCH)]
     checkpoint: Option<PathBuf>,
     /// Resume the search from the `--checkpoint` file.
-    #[arg(long, requires = "checkpoint")]
+    #[arg(long, requires = "checkpoint", help_heading = SEARCH)]
     resume: bool,
     /// Report how often each label or action was executed, and the probability that a fingerprint collision hid a state.
-    #[arg(long)]
+    #[arg(long, help_heading = OUTPUT)]
     coverage: bool,
     /// Like `--coverage`, but also count the branches of `if`, `while` and `either`. The search is several times
     /// slower.
     #[arg(long, conflicts_with_all = ["compiled", "checkpoint"])]
+    #[arg(help_heading = OUTPUT)]
     branches: bool,
     /// Write every distinct state to a file, as TLC's `-dump` does.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["simulate", "depth_first", "resume"])]
+    #[arg(help_heading = OUTPUT)]
     dump: Option<PathBuf>,
     /// Write the counterexample, if any, to this file in the Informal Trace Format (ITF), for trace viewers.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     itf: Option<PathBuf>,
     /// Write the result to this file as an HTML page, with the counterexample as a sequence diagram.
     ///
     /// The page is self-contained and includes the model's text. It shows the variables, even if the configuration has an
     /// `ALIAS`.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     html: Option<PathBuf>,
     /// Write the counterexample, if any, to this file as a Rust regression test.
     ///
     /// The test replays the counterexample, and fails for as long as the generated code can reproduce it. Liveness
     /// violations are not supported.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     test: Option<PathBuf>,
     /// Write the state graph to this file, for a model with at most 2,000 states.
     ///
     /// If the name ends in `.svg`, `.png` or `.pdf`, Graphviz renders a picture. Otherwise the file is in the DOT
     /// language.
     #[arg(long, value_name = "FILE", conflicts_with = "simulate")]
+    #[arg(help_heading = OUTPUT)]
     graph: Option<PathBuf>,
     /// Take random walks instead of exploring every state. Liveness properties are not checked.
-    #[arg(long)]
+    #[arg(long, help_heading = WALKS)]
     simulate: bool,
     /// The number of random walks for `--simulate`.
     #[arg(
@@ -186,6 +204,7 @@ pub(super) struct Verify {
         default_value_t = 10_000,
         requires = "simulate"
     )]
+    #[arg(help_heading = WALKS)]
     walks: u64,
     /// The maximum number of steps in each random walk.
     #[arg(
@@ -194,11 +213,12 @@ pub(super) struct Verify {
         default_value_t = 100,
         requires = "simulate"
     )]
+    #[arg(help_heading = WALKS)]
     depth: u64,
     /// The random seed for `--simulate` and for operators such as `RandomElement`. The same seed gives the same run.
-    #[arg(long, value_name = "N", default_value_t = 0)]
+    #[arg(long, value_name = "N", default_value_t = 0, help_heading = WALKS)]
     seed: u64,
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = DISTRIBUTED)]
     cluster: ClusterFlags,
 }
 

@@ -101,8 +101,12 @@ fn indentation(line: &str) -> usize {
 
 /// Returns the subcommands that a help text lists, except for clap's own `help`.
 fn subcommands(help: &str) -> Vec<&str> {
-    let below_heading = help.lines().skip_while(|line| *line != "Commands:").skip(1);
-    let list = below_heading.take_while(|line| line.is_empty() || line.starts_with(' '));
+    let is_list = |paragraph: &&str| {
+        let heading = paragraph.lines().next().unwrap_or_default();
+        heading == "Commands:" || heading.ends_with(" commands:")
+    };
+    let list = help.split("\n\n").filter(is_list).flat_map(str::lines);
+
     // Lines with more indentation continue a description.
     let entries = list.filter(|line| indentation(line) == 2);
     entries
