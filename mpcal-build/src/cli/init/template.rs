@@ -100,6 +100,14 @@ mpcal-check = {{ {check} }}
 [build-dependencies]
 mpcal-build = {{ {build}, default-features = false }}
 
+# These settings shorten builds. Remove them to inspect variables in a debugger.
+[profile.dev]
+debug = "line-tables-only"
+
+[profile.dev.package."*"]
+debug = false
+incremental = false
+
 [workspace]
 "#
         )

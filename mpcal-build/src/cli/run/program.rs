@@ -153,6 +153,10 @@ mpcal-runtime = {{ {runtime}, features = ["deploy"] }}
 [profile.dev]
 debug = "line-tables-only"
 
+[profile.dev.package."*"]
+debug = false
+incremental = false
+
 [workspace]
 "#
     )
