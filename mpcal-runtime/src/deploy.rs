@@ -50,6 +50,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use tokio::task::JoinSet;
 use tracing::Instrument;
 
@@ -432,16 +433,7 @@ impl<M: Wiring> Deployment<M> {
     /// Checks everything that can be checked before a node starts.
     fn check(&self, cluster: &Cluster<M::Constants>) -> Result<(Arc<Plan>, Identity)> {
         let (plan, identity) = self.survey(&cluster.constants)?;
-        plan.check_bindings()?;
-        aliasing::check(&plan.aliases)?;
-        let placement = plan.place(&cluster.nodes, &cluster.settings)?;
-        let absent: Vec<_> = (0..placement.len())
-            .filter(|process| placement[*process].is_none())
-            .collect();
-        if !absent.is_empty() {
-            let absent = error::list(absent.into_iter().map(|process| plan.describe(process)));
-            tracing::warn!("no node of the cluster runs {absent}");
-        }
+        check_plan(&plan, &cluster.nodes, &cluster.settings)?;
         Ok((Arc::new(plan), identity))
     }
 
@@ -495,64 +487,12 @@ impl<M: Wiring> Deployment<M> {
         &self,
         cluster: &Cluster<M::Constants>,
         index: usize,
-        (plan, identity): &(Arc<Plan>, Identity),
+        checked: &(Arc<Plan>, Identity),
         listener: Listener,
         console: Option<&Console>,
     ) -> Result<RunningNode<M::Constants>> {
-        let name = &cluster.nodes[index].name;
-        let span = tracing::info_span!("node", name = %name);
-        let _entered = span.enter();
-        let address = &cluster.nodes[index].address;
-        let hash = identity.model;
-        tracing::info!(%address, model = M::NAME, hash = %format_args!("{hash:#018x}"), "starting");
-        let mut node = Node::new();
-        let channels = Channels::new(listener);
-        if let Some(open) = &cluster.step_logs {
-            node.record(&open(name)?);
-        }
-        let monitor = Monitor::serve(
-            channels.listener(HEARTBEATS),
-            cluster.settings.failure_detector,
-        );
-        let core = Arc::new(NodeCore {
-            cluster: cluster.erased(),
-            index,
-            plan: plan.clone(),
-            placement: plan.place(&cluster.nodes, &cluster.settings)?,
-            model: M::NAME,
-            identity: *identity,
-            stop: node.stop_handle(),
-            outer: None,
-            resources: NodeResources::new(channels).into(),
-        });
-        let mut tasks = Tasks {
-            core: core.clone(),
-            node,
-            services: JoinSet::new(),
-            monitor,
-            is_interrupted: false,
-        };
-        let mut launches = Launches::default();
-        self.wire(&core, &mut launches, console)?;
-        // No archetype takes a step before every resource of the node is open.
-        launches
-            .spawns
-            .into_iter()
-            .for_each(|spawn| spawn(&mut tasks.node));
-        if let Some(wal) = &core.resources.lock().wal {
-            tasks.node.stop_with(wal);
-            let unclaimed = wal.unclaimed();
-            if !unclaimed.is_empty() {
-                tracing::warn!(
-                    "the log holds values that no process of this node uses: {}",
-                    error::list(unclaimed)
-                );
-            }
-        }
-        for task in launches.services {
-            let task = async move { task.await.map_err(|error| Error::of_user(&error)) };
-            tasks.services.spawn(host::task(task.in_current_span()));
-        }
+        let wire = |core: &_, launches: &mut _| self.wire(core, launches, console);
+        let tasks = open_node(M::NAME, &cluster.erased(), index, checked, listener, &wire)?;
         Ok(RunningNode::new(tasks))
     }
 
@@ -590,27 +530,29 @@ impl<M: Wiring> Deployment<M> {
 }
 
 /// Binds the port of `node`.
-async fn listen(node: &NodeSpec, settings: &Settings) -> Result<Listener> {
-    let name = &node.name;
-    let address = node.listen_address();
-    let listener = bind(address).await.map_err(|error| {
-        let help = match error.kind() {
-            io::ErrorKind::AddrNotAvailable => "set `listen` to an address of this machine",
-            _ => "choose another port",
-        };
-        Error::of_port(format!(
-            "the node `{name}` cannot listen on {address}: {error}; {help}"
-        ))
-    })?;
-    let is_protected = settings.mailboxes.secret.is_some();
-    #[cfg(feature = "tls")]
-    let is_protected = is_protected || settings.mailboxes.tls.is_some();
-    if !is_protected && !address.ip().is_loopback() {
-        tracing::warn!(
-            "`{name}` listens on {address} without a secret or TLS, so anyone can send it messages"
-        );
-    }
-    Ok(listener)
+fn listen<'a>(node: &'a NodeSpec, settings: &'a Settings) -> BoxFuture<'a, Result<Listener>> {
+    Box::pin(async move {
+        let name = &node.name;
+        let address = node.listen_address();
+        let listener = bind(address).await.map_err(|error| {
+            let help = match error.kind() {
+                io::ErrorKind::AddrNotAvailable => "set `listen` to an address of this machine",
+                _ => "choose another port",
+            };
+            Error::of_port(format!(
+                "the node `{name}` cannot listen on {address}: {error}; {help}"
+            ))
+        })?;
+        let is_protected = settings.mailboxes.secret.is_some();
+        #[cfg(feature = "tls")]
+        let is_protected = is_protected || settings.mailboxes.tls.is_some();
+        if !is_protected && !address.ip().is_loopback() {
+            tracing::warn!(
+                "`{name}` listens on {address} without a secret or TLS, so anyone can send it messages"
+            );
+        }
+        Ok(listener)
+    })
 }
 
 /// Binds `address`. Waits briefly if it is in use, because a node that was just dropped releases it in the background.
@@ -624,4 +566,91 @@ async fn bind(address: SocketAddr) -> io::Result<Listener> {
         }
     }
     Listener::bind(address).await
+}
+
+/// Starts the node at `index` of `cluster`. `wire` is the only part that depends on the model's types.
+fn open_node(
+    model: &'static str,
+    cluster: &cluster::AnyCluster,
+    index: usize,
+    (plan, identity): &(Arc<Plan>, Identity),
+    listener: Listener,
+    wire: &dyn Fn(&Arc<NodeCore>, &mut Launches) -> Result<()>,
+) -> Result<Tasks> {
+    let name = &cluster.nodes[index].name;
+    let span = tracing::info_span!("node", name = %name);
+    let _entered = span.enter();
+    let address = &cluster.nodes[index].address;
+    let hash = identity.model;
+    tracing::info!(%address, model, hash = %format_args!("{hash:#018x}"), "starting");
+
+    let mut node = Node::new();
+    let channels = Channels::new(listener);
+    if let Some(open) = &cluster.step_logs {
+        node.record(&open(name)?);
+    }
+    let monitor = Monitor::serve(
+        channels.listener(HEARTBEATS),
+        cluster.settings.failure_detector,
+    );
+
+    let core = Arc::new(NodeCore {
+        cluster: cluster.clone(),
+        index,
+        plan: plan.clone(),
+        placement: plan.place(&cluster.nodes, &cluster.settings)?,
+        model,
+        identity: *identity,
+        stop: node.stop_handle(),
+        outer: None,
+        resources: NodeResources::new(channels).into(),
+    });
+    let mut tasks = Tasks {
+        core: core.clone(),
+        node,
+        services: JoinSet::new(),
+        monitor,
+        is_interrupted: false,
+    };
+
+    let mut launches = Launches::default();
+    wire(&core, &mut launches)?;
+
+    // No archetype takes a step before every resource of the node is open.
+    launches
+        .spawns
+        .into_iter()
+        .for_each(|spawn| spawn(&mut tasks.node));
+    if let Some(wal) = &core.resources.lock().wal {
+        tasks.node.stop_with(wal);
+        let unclaimed = wal.unclaimed();
+        if !unclaimed.is_empty() {
+            tracing::warn!(
+                "the log holds values that no process of this node uses: {}",
+                error::list(unclaimed)
+            );
+        }
+    }
+
+    for task in launches.services {
+        let task = async move { task.await.map_err(|error| Error::of_user(&error)) };
+        tasks.services.spawn(host::task(task.in_current_span()));
+    }
+    Ok(tasks)
+}
+
+/// Checks that `nodes` can run `plan`, and warns about the processes that they leave out.
+fn check_plan(plan: &Plan, nodes: &[NodeSpec], settings: &Settings) -> Result<()> {
+    plan.check_bindings()?;
+    aliasing::check(&plan.aliases)?;
+
+    let placement = plan.place(nodes, settings)?;
+    let absent: Vec<_> = (0..placement.len())
+        .filter(|process| placement[*process].is_none())
+        .collect();
+    if !absent.is_empty() {
+        let absent = error::list(absent.into_iter().map(|process| plan.describe(process)));
+        tracing::warn!("no node of the cluster runs {absent}");
+    }
+    Ok(())
 }

@@ -131,17 +131,20 @@ impl StepLog {
     }
 
     /// Registers the archetype's `ref` parameter `name` in the step log, so that logged reads and writes can refer to
-    /// it by a numeric id. `I` is the parameter's index type and `V` is its value type.
+    /// it by a numeric id. `types` identifies the parameter's index and value types.
     ///
     /// Returns the parameter's declaration and its id. Only the first call for a parameter writes the declaration to
     /// the log.
-    fn parameter<I: Data, V: Data>(&self, name: &'static str) -> (Parameter, u32) {
-        // Computing the schemas calls user code, so do it before taking the lock.
-        let mut parameter = Parameter::of::<I, V>(0);
-        let (mut writer, key) = (self.writer.lock(), (name, TypeId::of::<(I, V)>()));
+    fn parameter(
+        &self,
+        name: &'static str,
+        types: TypeId,
+        mut parameter: Parameter,
+    ) -> (Parameter, u32) {
+        let mut writer = self.writer.lock();
         parameter.name = writer.name(name);
         let next = writer.parameters.len() as u32;
-        let number = *writer.parameters.entry(key).or_insert(next);
+        let number = *writer.parameters.entry((name, types)).or_insert(next);
         if number == next {
             writer.frame(&Frame::Parameter(parameter.clone()));
         }
@@ -387,19 +390,12 @@ impl Recorder {
         is_variable: bool,
     ) {
         let at = self.parameter_index::<I, V>(parameter);
-        let is_logged = || {
-            self.parameters[at].is_logged
-                || self
-                    .parameters
-                    .iter()
-                    .any(|entry| entry.is_logged && entry.name == parameter)
-        };
         // Each item of a collection takes at least a byte in the log, so a long one need not be measured.
         let is_large = || {
             value.item_count() > MAX_REPEATED_VALUE
                 || !abbreviating(|| fits_in(value, MAX_REPEATED_VALUE))
         };
-        let is_repeated = is_variable && (is_write || is_logged()) && is_large();
+        let is_repeated = is_variable && (is_write || self.is_logged(at)) && is_large();
         if is_write || !is_repeated {
             let LoggedParameter {
                 number,
@@ -437,15 +433,35 @@ impl Recorder {
     }
 
     /// Finds the logging state of the archetype's `ref` parameter `name`, and returns its index in `self.parameters`.
-    /// The first call for a parameter creates that state. `I` is the parameter's index type and `V` is its value type.
+    /// The first call for a parameter creates that state. `types` identifies the parameter's index and value types.
     fn parameter_index<I: Data, V: Data>(&mut self, name: &'static str) -> usize {
-        let types = TypeId::of::<(I, V)>();
+        self.index_of(name, TypeId::of::<(I, V)>(), || Parameter::of::<I, V>(0))
+    }
+
+    /// Returns `true` if an access to the parameter at `index` has been logged, with any type.
+    fn is_logged(&self, index: usize) -> bool {
+        let own = &self.parameters[index];
+        own.is_logged
+            || self
+                .parameters
+                .iter()
+                .any(|entry| entry.is_logged && entry.name == own.name)
+    }
+
+    /// Does the work of [`parameter_index`](Self::parameter_index) once for all types.
+    fn index_of(
+        &mut self,
+        name: &'static str,
+        types: TypeId,
+        describe: fn() -> Parameter,
+    ) -> usize {
         let index = self
             .parameters
             .iter()
             .position(|entry| entry.types == types && is_same(entry.name, name));
         index.unwrap_or_else(|| {
-            let (parameter, number) = self.log.parameter::<I, V>(name);
+            // Computing the schemas calls user code, so do it before the log takes its lock.
+            let (parameter, number) = self.log.parameter(name, types, describe());
             let has_schemas = (
                 parameter.index != Schema::Value,
                 parameter.value != Schema::Value,

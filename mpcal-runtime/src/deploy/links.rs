@@ -122,51 +122,36 @@ impl NodeCore {
         mut config: MailboxConfig,
     ) -> MailboxesBuilder<K, M> {
         let members = &self.plan.members[variable];
-        let local = members.iter().filter(|process| self.is_local(**process));
-        let senders = local
-            .map(|process| self.plan.processes[*process].id.to_string())
-            .collect();
-
-        // A limit that the operator has left at its default must not block a send that the model allows.
-        let default = MailboxConfig::default();
-        if (config.inbox_capacity, config.outbox_capacity)
-            == (default.inbox_capacity, default.outbox_capacity)
-        {
-            config.inbox_capacity = link
-                .bounds
-                .iter()
-                .copied()
-                .fold(default.inbox_capacity, usize::max);
-            config.outbox_capacity = config.inbox_capacity;
-        }
-        if config.max_messages == default.max_messages {
-            let inbox_count = receivers
-                .iter()
-                .filter(|(_, process)| self.is_local(*process))
-                .count();
-            let needed = config
-                .inbox_capacity
-                .saturating_mul(members.len() * inbox_count);
-            config.max_messages = needed.max(default.max_messages);
-        }
+        let inbox_count = receivers
+            .iter()
+            .filter(|(_, process)| self.is_local(*process))
+            .count();
+        raise_default_limits(&mut config, link, members.len() * inbox_count);
 
         let absent = receivers
             .iter()
             .filter(|(_, process)| self.placement[*process].is_none());
-        let mut unread: BTreeSet<K> = link
-            .indices
-            .iter()
-            .flatten()
-            .filter_map(|index| K::from_value(index).ok())
-            .collect();
+        let mut unread = BTreeSet::new();
+        for index in link.indices.iter().flatten() {
+            unread.extend(K::from_value(index));
+        }
         for (index, _) in receivers {
             unread.remove(index);
         }
 
         Mailboxes::builder(&config)
-            .senders(senders, members.len())
+            .senders(self.local_members(variable), members.len())
             .smallest_bound(link.bounds.first().copied())
             .unreachable(absent.map(|(index, _)| index.clone()).collect(), unread)
+    }
+
+    /// Returns the ids of this node's processes that use the link over `variable`.
+    fn local_members(&self, variable: &str) -> BTreeSet<String> {
+        let members = self.plan.members[variable].iter();
+        let local = members.filter(|process| self.is_local(**process));
+        local
+            .map(|process| self.plan.processes[*process].id.to_string())
+            .collect()
     }
 
     fn register_durable<K: Data, M: Data>(&self, name: String, mailboxes: &Mailboxes<K, M>) {
@@ -216,5 +201,25 @@ impl NodeCore {
     /// Converts the failure of an archetype, and names the durable messages that may have caused it.
     pub(super) fn explain_failure(&self, error: &crate::base::error::Error) -> Error {
         Error::new(format!("{error}{}", self.resources.lock().failure_notes))
+    }
+}
+
+/// Raises the limits that the operator has left at their defaults, which must not block a send that
+/// the model allows. The node has `queue_count` pairs of a sender and an inbox.
+fn raise_default_limits(config: &mut MailboxConfig, link: &LinkPlan, queue_count: usize) {
+    let default = MailboxConfig::default();
+    if (config.inbox_capacity, config.outbox_capacity)
+        == (default.inbox_capacity, default.outbox_capacity)
+    {
+        config.inbox_capacity = link
+            .bounds
+            .iter()
+            .copied()
+            .fold(default.inbox_capacity, usize::max);
+        config.outbox_capacity = config.inbox_capacity;
+    }
+    if config.max_messages == default.max_messages {
+        let needed = config.inbox_capacity.saturating_mul(queue_count);
+        config.max_messages = needed.max(default.max_messages);
     }
 }

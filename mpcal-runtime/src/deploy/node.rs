@@ -272,12 +272,16 @@ impl NodeCore {
 
     /// Makes `handle` available to the program as the handle of a process's `parameter`.
     pub(super) fn provide(&self, process: usize, parameter: &'static str, handle: impl Any + Send) {
+        self.provide_boxed(process, parameter, Box::new(handle));
+    }
+
+    fn provide_boxed(&self, process: usize, parameter: &'static str, handle: Box<dyn Any + Send>) {
         self.resources
             .lock()
             .processes
             .entry(process)
             .or_default()
-            .insert(parameter, Box::new(handle));
+            .insert(parameter, handle);
     }
 
     /// Returns the handle of a process's `parameter`, or `None` if it has none of the type `T`.

@@ -9,6 +9,8 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use futures_util::future::LocalBoxFuture;
+
 use self::arguments::Command;
 use super::cluster::{file, Cluster};
 use super::error::{list, Error, Result};
@@ -53,11 +55,6 @@ impl<M: Wiring> Deployment<M> {
 
     fn execute(&self, command: Command) -> Result<()> {
         logging::init();
-        let runtime = || {
-            tokio::runtime::Builder::new_multi_thread()
-                .enable_all()
-                .build()
-        };
         match command {
             Command::Help => print(&format!(
                 "Runs the nodes of the model `{}`.\n\n{}",
@@ -72,14 +69,15 @@ impl<M: Wiring> Deployment<M> {
             Command::All { data, set_aside } => {
                 // Declared first, so that the directory is removed after the runtime has stopped.
                 let scratch = ScratchDirectory::new()?;
-                runtime()?.block_on(self.run_all(data.as_deref().unwrap_or(&scratch.0), set_aside))
+                let data = data.as_deref().unwrap_or(&scratch.0);
+                block_on(Box::pin(self.run_all(data, set_aside)))
             }
             Command::Node {
                 cluster,
                 node,
                 data,
                 set_aside,
-            } => runtime()?.block_on(self.run_one(&cluster, node, data, set_aside)),
+            } => block_on(Box::pin(self.run_one(&cluster, node, data, set_aside))),
         }
     }
 
@@ -157,6 +155,11 @@ impl<M: Wiring> Deployment<M> {
             }
         }
     }
+}
+
+/// Runs `program` on a new tokio runtime.
+fn block_on(program: LocalBoxFuture<'_, Result<()>>) -> Result<()> {
+    tokio::runtime::Runtime::new()?.block_on(program)
 }
 
 fn print(text: &str) -> Result<()> {

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join, join_all, select, try_join_all};
+use futures_util::future::{join, join_all, select, try_join_all, BoxFuture};
 use tokio::task::JoinSet;
 
 use super::cluster::Cluster;
@@ -70,35 +70,49 @@ async fn deliver_durable(core: &NodeCore) {
     }
 }
 
+// The futures are boxed so that they are compiled here, and not in the crate of each model.
 impl Tasks {
-    async fn join(&mut self) -> Result<Counters> {
-        let Self {
-            core,
-            node,
-            services,
-            ..
-        } = self;
-        let archetypes = async {
-            let counters = node
-                .join()
-                .await
-                .map_err(|error| core.explain_failure(&error))?;
-            // A node without processes exists for its services, so it runs until it is stopped.
-            if !core.placement.contains(&Some(core.index)) {
-                core.stop.stopped().await;
+    fn join(&mut self) -> BoxFuture<'_, Result<Counters>> {
+        Box::pin(async move {
+            let Self {
+                core,
+                node,
+                services,
+                ..
+            } = self;
+            let archetypes = async {
+                let counters = node
+                    .join()
+                    .await
+                    .map_err(|error| core.explain_failure(&error))?;
+                // A node without processes exists for its services, so it runs until it is stopped.
+                if !core.placement.contains(&Some(core.index)) {
+                    core.stop.stopped().await;
+                }
+                Ok(counters)
+            };
+            let failure = async {
+                join_services(services).await?;
+                pending().await
+            };
+            let outcome = tokio::select! {
+                biased;
+                ended = archetypes => ended,
+                failed = failure => failed,
+            };
+            outcome.inspect_err(|_| core.stop.stop())
+        })
+    }
+
+    fn wait_for_stop(&mut self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let Self { core, services, .. } = self;
+            tokio::select! {
+                biased;
+                () = core.stop.stopped() => Ok(()),
+                Err(error) = join_services(services) => Err(error),
             }
-            Ok(counters)
-        };
-        let failure = async {
-            join_services(services).await?;
-            pending().await
-        };
-        let outcome = tokio::select! {
-            biased;
-            ended = archetypes => ended,
-            failed = failure => failed,
-        };
-        outcome.inspect_err(|_| core.stop.stop())
+        })
     }
 
     async fn join_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
@@ -117,7 +131,7 @@ impl Tasks {
     }
 
     /// Tells the failure detectors of other nodes that this node's processes have finished, and have not crashed.
-    fn announce_finish(&self) -> impl Future<Output = ()> + use<> {
+    fn announce_finish(&self) -> Boxed<()> {
         let core = self.core.clone();
 
         let watches = core.watches();
@@ -126,7 +140,7 @@ impl Tasks {
             watches.unwrap_or_default(),
             core.cluster.settings.failure_detector.interval,
         );
-        async move {
+        Box::pin(async move {
             if !has_detectors || core.stop.is_stopped() {
                 return;
             }
@@ -145,14 +159,14 @@ impl Tasks {
                 }
             };
             select(pin!(core.stop.stopped()), pin!(consented)).await;
-        }
+        })
     }
 
     /// Waits until the queued messages are handed over, because a receiver may be partitioned or not have started. It
     /// may also be gone for good, so the wait has a time limit. Durable messages are awaited until they are delivered.
-    fn wait_for_absent_peers(&self) -> impl Future<Output = ()> + use<> {
+    fn wait_for_absent_peers(&self) -> Boxed<()> {
         let core = self.core.clone();
-        async move {
+        Box::pin(async move {
             let connections = host::timeout(
                 core.cluster.settings.peer_wait,
                 join_all(core.connection_waits()),
@@ -162,7 +176,7 @@ impl Tasks {
                 () = core.stop.stopped() => {}
                 _ = join(connections, deliver_durable(&core)) => {}
             }
-        }
+        })
     }
 
     /// Fails if the node holds durable messages although its processes have terminated, because a supervisor would not
@@ -185,27 +199,31 @@ impl Tasks {
     }
 
     /// Waits until the node's messages are delivered and its calls have ended, or the time limit has passed.
-    async fn drain(&mut self) {
-        let limit = self.core.cluster.settings.drain;
-        let drains = self.core.drains();
-        if host::timeout(limit, join_all(drains)).await.is_err() {
-            tracing::warn!(
-                ?limit,
-                "shutting down with undelivered messages or unfinished calls"
-            );
-        }
-        host::sleep(LINGER).await;
+    fn drain(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let limit = self.core.cluster.settings.drain;
+            let drains = self.core.drains();
+            if host::timeout(limit, join_all(drains)).await.is_err() {
+                tracing::warn!(
+                    ?limit,
+                    "shutting down with undelivered messages or unfinished calls"
+                );
+            }
+            host::sleep(LINGER).await;
+        })
     }
 
     /// Closes the log, which releases the last replies, and lets the services end.
-    async fn close(&mut self, outcome: Result<Counters>) -> Result<Counters> {
-        let closed = self.node.run_until(ready(())).await;
-        self.core.stop.stop();
-        let served = host::timeout(SERVICE_GRACE, join_services(&mut self.services)).await;
-        self.services.shutdown().await;
-        let mut counters = outcome?;
-        counters += closed?;
-        served.unwrap_or(Ok(())).map(|()| counters)
+    fn close(&mut self, outcome: Result<Counters>) -> BoxFuture<'_, Result<Counters>> {
+        Box::pin(async move {
+            let closed = self.node.run_until(ready(())).await;
+            self.core.stop.stop();
+            let served = host::timeout(SERVICE_GRACE, join_services(&mut self.services)).await;
+            self.services.shutdown().await;
+            let mut counters = outcome?;
+            counters += closed?;
+            served.unwrap_or(Ok(())).map(|()| counters)
+        })
     }
 
     async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters> {
@@ -275,12 +293,7 @@ impl<C: Any + Send + Sync> RunningNode<C> {
 
     /// Waits until the node is stopped or a service fails.
     pub(super) async fn wait_for_stop(&mut self) -> Result<()> {
-        let Tasks { core, services, .. } = &mut self.tasks;
-        tokio::select! {
-            biased;
-            () = core.stop.stopped() => Ok(()),
-            Err(error) = join_services(services) => Err(error),
-        }
+        self.tasks.wait_for_stop().await
     }
 
     /// Runs the node until its archetypes end or `signal` completes. Then waits until its peers have taken its

@@ -342,12 +342,7 @@ impl<A: Archetype> Driver<A> {
             "committed"
         );
         if let Some(host) = &self.host {
-            if let Some(accesses) = self.stepper.section.observed.as_mut().map(std::mem::take) {
-                host.committed(&StepEffects {
-                    accesses,
-                    unflushed: self.stepper.section.barrier().positions(),
-                });
-            }
+            report_effects(host.as_ref(), &mut self.stepper.section);
             host.stepped(&|| Inspection::of(self.stepper.archetype()));
         }
     }
@@ -360,5 +355,15 @@ impl<A: Archetype> Driver<A> {
         for value in self.stepper.section.take_prints() {
             println!("{value}");
         }
+    }
+}
+
+/// Tells `host` what the committed `section` has read and written, if the host has asked for that.
+fn report_effects(host: &dyn Host, section: &mut Section) {
+    if let Some(accesses) = section.observed.as_mut().map(std::mem::take) {
+        host.committed(&StepEffects {
+            accesses,
+            unflushed: section.barrier().positions(),
+        });
     }
 }

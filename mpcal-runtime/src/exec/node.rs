@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
@@ -30,7 +31,7 @@ use crate::host;
 use crate::measure;
 use crate::resource::{Mailboxes, Message};
 use crate::step_log::StepLog;
-use crate::value::{Data, EvalError};
+use crate::value::{Data, EvalError, Value};
 use crate::wal::Wal;
 
 /// A handle that stops a [`Node`]. It can be cloned, and used from any task any number of times.
@@ -239,8 +240,7 @@ impl Node {
         let stop = self.stop.clone();
         let ended = FinalState(Arc::default());
         if stop.is_stopped() {
-            let error = driver.stopped_error();
-            self.start(Box::pin(async { Err(error) }));
+            self.fail(driver.stopped_error());
             return ended;
         }
         if let Some(log) = &self.steps {
@@ -261,6 +261,11 @@ impl Node {
             Ok(counters)
         }));
         ended
+    }
+
+    /// Makes [`join`](Self::join) report `error` like the failure of an archetype.
+    fn fail(&mut self, error: Error) {
+        self.start(Box::pin(async { Err(error) }));
     }
 
     /// Spawns `task`, which runs an archetype, on this node. The future is boxed so that tokio's generic spawning code
@@ -287,8 +292,7 @@ impl Node {
         let stop = self.stop.clone();
         let mut driver = Driver::new(make()?);
         if stop.is_stopped() {
-            let error = driver.stopped_error();
-            self.start(Box::pin(async { Err(error) }));
+            self.fail(driver.stopped_error());
             return Ok(());
         }
         let steps = self.steps.clone();
@@ -335,25 +339,27 @@ impl Node {
     }
 
     /// Waits until every archetype has ended, and accumulates the results in `outcome`.
-    async fn wait(&mut self) {
-        loop {
-            let result = tokio::select! {
-                biased;
-                joined = self.tasks.join_next() => {
-                    let Some(joined) = joined else { return };
-                    joined.unwrap_or_else(|e| Err(Error::Panic(e.to_string())))
+    fn wait(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            loop {
+                let result = tokio::select! {
+                    biased;
+                    joined = self.tasks.join_next() => {
+                        let Some(joined) = joined else { return };
+                        joined.unwrap_or_else(|e| Err(Error::Panic(e.to_string())))
+                    }
+                    error = failure(&self.logs), if self.outcome.is_ok() && !self.tasks.is_empty() => Err(error),
+                };
+                match (&mut self.outcome, result) {
+                    (Ok(total), Ok(counters)) => *total += counters,
+                    (Ok(_), Err(error)) => {
+                        self.stop.stop();
+                        self.outcome = Err(error);
+                    }
+                    (Err(_), _) => {}
                 }
-                error = failure(&self.logs), if self.outcome.is_ok() && !self.tasks.is_empty() => Err(error),
-            };
-            match (&mut self.outcome, result) {
-                (Ok(total), Ok(counters)) => *total += counters,
-                (Ok(_), Err(error)) => {
-                    self.stop.stop();
-                    self.outcome = Err(error);
-                }
-                (Err(_), _) => {}
             }
-        }
+        })
     }
 
     fn take_outcome(&mut self) -> Result<Counters, Error> {
@@ -376,7 +382,7 @@ impl Node {
     async fn wait_until(&mut self, signal: impl Future<Output = ()>) {
         let stop = self.stop.clone();
         let mut signal = pin!(signal);
-        let mut joined = pin!(self.wait());
+        let mut joined = self.wait();
         tokio::select! {
             biased;
             () = &mut joined => return,
@@ -414,16 +420,23 @@ impl Node {
     /// Returns the first failure of an archetype or of a write-ahead log.
     pub async fn run_until(&mut self, signal: impl Future<Output = ()>) -> Result<Counters, Error> {
         self.wait_until(signal).await;
-        futures_util::future::join_all(self.shutdown_tasks.drain(..)).await;
-        for log in &self.logs {
-            if let (Err(error), true) = (log.close().await, self.outcome.is_ok()) {
-                self.outcome = Err(Error::Resource(format!(
-                    "the write-ahead log has failed: {error}"
-                )));
-                break;
+        self.shut_down().await
+    }
+
+    /// Drains the mailboxes and closes the logs, after the archetypes have ended.
+    fn shut_down(&mut self) -> BoxFuture<'_, Result<Counters, Error>> {
+        Box::pin(async move {
+            futures_util::future::join_all(self.shutdown_tasks.drain(..)).await;
+            for log in &self.logs {
+                if let (Err(error), true) = (log.close().await, self.outcome.is_ok()) {
+                    self.outcome = Err(Error::Resource(format!(
+                        "the write-ahead log has failed: {error}"
+                    )));
+                    break;
+                }
             }
-        }
-        self.take_outcome()
+            self.take_outcome()
+        })
     }
 }
 
@@ -470,30 +483,37 @@ impl Default for Restarts {
 }
 
 /// Runs an archetype until it ends, fails, or is stopped.
-async fn run<A: Archetype>(driver: &mut Driver<A>, stop: &StopHandle) -> Result<(), Error> {
-    let archetype = driver.archetype();
-    let span =
-        tracing::info_span!("archetype", name = archetype.name(), process = %archetype.process());
-    until_stopped(Box::pin(driver.run()), stop)
-        .instrument(span)
-        .await
+fn run<'a, A: Archetype>(driver: &'a mut Driver<A>, stop: &'a StopHandle) -> DriverFuture<'a> {
+    let name = driver.archetype().name();
+    let process = driver.archetype().process();
+    until_stopped(name, &process, Box::pin(driver.run()), stop)
 }
 
-/// Awaits `running`, the future that runs an archetype, but returns `Ok` early if the node is stopped.
+/// Awaits `running`, the future that runs the archetype `name`, but returns `Ok` early if the node
+/// is stopped.
 ///
-/// The future is boxed so that this function is compiled once, and not for each archetype type.
-async fn until_stopped(running: DriverFuture<'_>, stop: &StopHandle) -> Result<(), Error> {
-    tracing::debug!("started");
-    let result = tokio::select! {
-        biased;
-        () = stop.stopped() => Ok(()),
-        result = running => result,
+/// The futures are boxed so that this function is compiled once, and not for each archetype type.
+fn until_stopped<'a>(
+    name: &str,
+    process: &Value,
+    running: DriverFuture<'a>,
+    stop: &'a StopHandle,
+) -> DriverFuture<'a> {
+    let span = tracing::info_span!("archetype", name, %process);
+    let task = async move {
+        tracing::debug!("started");
+        let result = tokio::select! {
+            biased;
+            () = stop.stopped() => Ok(()),
+            result = running => result,
+        };
+        tracing::debug!(ok = result.is_ok(), "ended");
+        result
     };
-    tracing::debug!(ok = result.is_ok(), "ended");
-    result
+    Box::pin(task.instrument(span))
 }
 
-type DriverFuture<'a> = Pin<Box<dyn Future<Output = Result<(), Error>> + Send + 'a>>;
+type DriverFuture<'a> = BoxFuture<'a, Result<(), Error>>;
 
 /// Waits until any of `logs` fails, and returns its error. Never completes if `logs` is empty.
 async fn failure(logs: &[Wal]) -> Error {

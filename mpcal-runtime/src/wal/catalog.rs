@@ -32,6 +32,9 @@ pub(crate) trait LoggedResource: Any + Send + Sync {
     fn capture(&self) -> Option<ChangeEmitter>;
 }
 
+/// An open resource whose type is erased.
+pub(super) type AnyResource = Arc<dyn LoggedResource>;
+
 /// The index of the resources in a write-ahead log. It maps each resource name to the resource if that is open, and
 /// otherwise to the stored value.
 #[derive(Default)]
@@ -162,22 +165,16 @@ impl Catalog {
 
     /// Opens the resource called `name`. If it is already open, returns it with `false`. Otherwise calls `make` to
     /// create it from its stored content, and returns it with `true`. The catalog stays locked while `make` runs.
-    pub(super) fn claim<R: LoggedResource>(
+    pub(super) fn claim(
         &self,
         name: &str,
         descriptor: Option<Arc<[u8]>>,
-        make: impl FnOnce(Option<&mut ResourceContent>) -> io::Result<Arc<R>>,
-    ) -> io::Result<(Arc<R>, bool)> {
+        make: impl FnOnce(Option<&mut ResourceContent>) -> io::Result<AnyResource>,
+    ) -> io::Result<(AnyResource, bool)> {
         let mut names = self.names.lock();
         loop {
             match names.holder(name) {
-                OwnerState::Live(holder) => {
-                    let holder: Arc<dyn Any + Send + Sync> = holder;
-                    return holder
-                        .downcast()
-                        .map(|known| (known, false))
-                        .map_err(|_| name_in_use(name));
-                }
+                OwnerState::Live(holder) => return Ok((holder, false)),
                 OwnerState::Dropped => self.released.wait(&mut names),
                 OwnerState::None => break,
             }
@@ -191,11 +188,11 @@ impl Catalog {
         }
         let made = make(names.unclaimed.get_mut(name).map(Arc::make_mut))?;
         names.unclaimed.remove(name);
-        let holder: Arc<dyn LoggedResource> = made.clone();
+
         names.claims.insert(
             name.to_owned(),
             Claim {
-                holder: Arc::downgrade(&holder),
+                holder: Arc::downgrade(&made),
                 descriptor,
             },
         );

@@ -1,13 +1,21 @@
 //! Opening and closing the resources of a log, with schema checks and migrations.
 
+use std::any::Any;
 use std::io;
 use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::sync::atomic::Ordering;
 use std::sync::Arc;
 
+use super::catalog::{name_in_use, AnyResource};
 use super::opaque_sets::{self, Renamings};
 use super::{Converter, Entry, LoggedResource, ResourceContent, ResourceTypes, Wal};
 use crate::value::{Data, Schema};
+
+/// A function that builds a resource from its stored content.
+type Constructor<'c> = Box<
+    dyn FnOnce(Option<&mut ResourceContent>, Option<&Converter<'_>>) -> io::Result<AnyResource>
+        + 'c,
+>;
 
 impl Wal {
     /// Registers a migration for the resource called `name`. Call it before you open the resource.
@@ -100,9 +108,10 @@ impl Wal {
         make: impl FnOnce(Option<&mut ResourceContent>) -> io::Result<Arc<R>>,
     ) -> io::Result<(Arc<R>, bool)> {
         self.0.catalog.load(name)?;
-        self.0.catalog.claim(name, None, |content| {
-            make(content.filter(|content| !content.is_empty()))
-        })
+        let claimed = self.0.catalog.claim(name, None, |content| {
+            Ok(make(content.filter(|content| !content.is_empty()))?)
+        })?;
+        downcast(name, claimed)
     }
 
     /// Opens the resource `name` like [`claim`](Self::claim), and also handles changes to the resource's types. It
@@ -128,6 +137,20 @@ impl Wal {
         types: &ResourceTypes,
         make: impl FnOnce(Option<&mut ResourceContent>, Option<&Converter<'_>>) -> io::Result<Arc<R>>,
     ) -> io::Result<(Arc<R>, bool)> {
+        let make: Constructor<'_> = Box::new(|content, converter| Ok(make(content, converter)?));
+        let claimed = self.claim_erased(name, types, make);
+        claimed
+            .and_then(|claimed| downcast(name, claimed))
+            .inspect_err(|_| self.0.has_refused.store(true, Ordering::Release))
+    }
+
+    /// Does the work of [`claim_streaming`](Self::claim_streaming) once for all types of resources.
+    fn claim_erased(
+        &self,
+        name: &str,
+        types: &ResourceTypes,
+        make: Constructor<'_>,
+    ) -> io::Result<(AnyResource, bool)> {
         let history = self.opaque_sets_for(types);
         let mut renaming_check = Ok(());
         let make_and_record = |content: Option<&mut ResourceContent>| {
@@ -170,9 +193,7 @@ impl Wal {
             .0
             .catalog
             .claim(name, Some(types.descriptor().clone()), make_and_record);
-        renaming_check
-            .and(claimed)
-            .inspect_err(|_| self.0.has_refused.store(true, Ordering::Release))
+        renaming_check.and(claimed)
     }
 
     /// Releases `name`, and keeps the resource's content for the next resource with that name. Every resource must call
@@ -182,5 +203,17 @@ impl Wal {
         let content = catch_unwind(AssertUnwindSafe(content))
             .unwrap_or_else(|_| Some(ResourceContent::lost()));
         self.0.catalog.release(name, content);
+    }
+}
+
+/// Restores the type of a claimed resource. Fails if a resource of another type owns `name`.
+fn downcast<R: LoggedResource>(
+    name: &str,
+    (resource, is_new): (AnyResource, bool),
+) -> io::Result<(Arc<R>, bool)> {
+    let resource: Arc<dyn Any + Send + Sync> = resource;
+    match resource.downcast() {
+        Ok(resource) => Ok((resource, is_new)),
+        Err(_) => Err(name_in_use(name)),
     }
 }

@@ -282,16 +282,21 @@ fn framed(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     if length < 0x80 {
         out[start] = length as u8;
     } else {
-        // The prefix is encoded at the end, where it also makes room for the shift.
-        let end = out.len();
-        encode_into(out, &(length as u64));
-        let mut prefix = [0; 10];
-        let size = out.len() - end;
-        prefix[..size].copy_from_slice(&out[end..]);
-        out.pop();
-        out.copy_within(start + 1..end, start + size);
-        out[start..start + size].copy_from_slice(&prefix[..size]);
+        insert_long_prefix(out, start, length);
     }
+}
+
+/// Replaces the placeholder byte at `start` with the encoding of `length`.
+fn insert_long_prefix(out: &mut Vec<u8>, start: usize, length: usize) {
+    // The prefix is encoded at the end, where it also makes room for the shift.
+    let end = out.len();
+    encode_into(out, &(length as u64));
+    let mut prefix = [0; 10];
+    let size = out.len() - end;
+    prefix[..size].copy_from_slice(&out[end..]);
+    out.pop();
+    out.copy_within(start + 1..end, start + size);
+    out[start..start + size].copy_from_slice(&prefix[..size]);
 }
 
 /// Appends `bytes` to `out`, prefixed with their length.

@@ -4,11 +4,12 @@
 //! another queue by process id, by parameter, or by both, as in `2.requests`. If several processes write replies, each
 //! output line starts with the process's id.
 
+use std::convert::Infallible;
 use std::future::{pending, Future};
 use std::io::{self, BufRead, Write};
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, LocalBoxFuture};
 use tokio::sync::mpsc::{channel, Receiver};
 
 use crate::deploy::error::{list, Error, Result};
@@ -22,37 +23,52 @@ const LAST_REPLIES: Duration = Duration::from_millis(20);
 
 /// Serves the console until `running` completes, and returns its result.
 pub(super) async fn attach<T>(console: Console, running: impl Future<Output = T>) -> T {
-    let ports = &console.0.into_inner();
-    let replies: Vec<_> = ports.iter().filter_map(Port::replies).collect();
-    let show = |id: &Value, reply: &Value| {
-        let prefix = if replies.len() > 1 {
-            format!("{} ", json::key_text(id))
-        } else {
-            String::new()
-        };
-        // The node keeps running if nothing reads its output.
-        let _ = writeln!(io::stdout(), "{prefix}{}", json::write(reply));
-    };
-    let print = join_all(replies.iter().map(|(id, queue)| async move {
-        loop {
-            show(id, &queue.receive().await);
-        }
-    }));
-    let serve = async {
-        tokio::join!(print, submit_lines(ports));
-        pending().await
-    };
+    let ports = console.0.into_inner();
     let result = tokio::select! {
         result = running => result,
-        never = serve => never,
+        never = serve(&ports) => match never {},
     };
-    let last = replies.iter().map(|(id, queue)| async move {
-        while let Ok(reply) = host::timeout(LAST_REPLIES, queue.receive()).await {
-            show(id, &reply);
-        }
-    });
-    join_all(last).await;
+
+    print_last_replies(&ports).await;
     result
+}
+
+/// Submits requests and prints replies.
+fn serve(ports: &[Port]) -> LocalBoxFuture<'_, Infallible> {
+    let replies = ports.iter().filter_map(Port::replies);
+    let print = join_all(replies.map(move |(id, queue)| async move {
+        loop {
+            print_reply(ports, id, &queue.receive().await);
+        }
+    }));
+
+    Box::pin(async move {
+        tokio::join!(print, submit_lines(ports));
+        pending().await
+    })
+}
+
+/// Prints the replies that were released when the nodes closed their logs.
+fn print_last_replies(ports: &[Port]) -> LocalBoxFuture<'_, ()> {
+    let replies = ports.iter().filter_map(Port::replies);
+    let print = join_all(replies.map(move |(id, queue)| async move {
+        while let Ok(reply) = host::timeout(LAST_REPLIES, queue.receive()).await {
+            print_reply(ports, id, &reply);
+        }
+    }));
+    Box::pin(async move { _ = print.await })
+}
+
+fn print_reply(ports: &[Port], id: &Value, reply: &Value) {
+    let has_several_writers = ports.iter().filter_map(Port::replies).nth(1).is_some();
+    let prefix = if has_several_writers {
+        format!("{} ", json::key_text(id))
+    } else {
+        String::new()
+    };
+
+    // The node keeps running if nothing reads its output.
+    let _ = writeln!(io::stdout(), "{prefix}{}", json::write(reply));
 }
 
 /// Submits each line of standard input as a request. A malformed line is logged and skipped.

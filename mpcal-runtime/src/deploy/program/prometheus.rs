@@ -4,6 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::task::JoinSet;
@@ -22,40 +23,42 @@ const MAX_CONNECTIONS: usize = 16;
 const MAX_REQUEST: u64 = 16 << 10;
 
 /// Installs the process's metrics recorder, and serves its metrics on `address` until the runtime stops.
-pub(super) async fn serve(address: SocketAddr) -> Result<()> {
-    let failed =
-        |reason: String| Error::new(format!("cannot serve metrics on {address}: {reason}"));
-    let listener = Listener::bind(address)
-        .await
-        .map_err(|error| failed(error.to_string()))?;
-    let metrics = PrometheusBuilder::new()
-        .install_recorder()
-        .map_err(|error| failed(error.to_string()))?;
-    let maintained = metrics.clone();
-    host::spawn(async move {
-        loop {
-            host::sleep(UPKEEP).await;
-            maintained.run_upkeep();
-        }
-    });
-    host::spawn(async move {
-        let mut connections = JoinSet::new();
-        loop {
-            match listener.accept().await {
-                Ok((stream, _)) => {
-                    let metrics = metrics.clone();
-                    connections.spawn(host::task(async move {
-                        host::timeout(TIMEOUT, respond(stream, metrics)).await
-                    }));
+pub(super) fn serve(address: SocketAddr) -> BoxFuture<'static, Result<()>> {
+    Box::pin(async move {
+        let failed =
+            |reason: String| Error::new(format!("cannot serve metrics on {address}: {reason}"));
+        let listener = Listener::bind(address)
+            .await
+            .map_err(|error| failed(error.to_string()))?;
+        let metrics = PrometheusBuilder::new()
+            .install_recorder()
+            .map_err(|error| failed(error.to_string()))?;
+        let maintained = metrics.clone();
+        host::spawn(async move {
+            loop {
+                host::sleep(UPKEEP).await;
+                maintained.run_upkeep();
+            }
+        });
+        host::spawn(async move {
+            let mut connections = JoinSet::new();
+            loop {
+                match listener.accept().await {
+                    Ok((stream, _)) => {
+                        let metrics = metrics.clone();
+                        connections.spawn(host::task(async move {
+                            host::timeout(TIMEOUT, respond(stream, metrics)).await
+                        }));
+                    }
+                    Err(_) => host::sleep(Duration::from_millis(100)).await,
                 }
-                Err(_) => host::sleep(Duration::from_millis(100)).await,
+                while connections.len() >= MAX_CONNECTIONS {
+                    connections.join_next().await;
+                }
             }
-            while connections.len() >= MAX_CONNECTIONS {
-                connections.join_next().await;
-            }
-        }
-    });
-    Ok(())
+        });
+        Ok(())
+    })
 }
 
 async fn respond(mut stream: Stream, metrics: PrometheusHandle) -> io::Result<()> {

@@ -1,20 +1,24 @@
 //! Integration with the operating system's process management: termination signals and systemd readiness.
 
-use std::future::{pending, Future};
+use std::future::pending;
+#[cfg(unix)]
+use std::future::Future;
+
+use crate::host::Boxed;
 
 /// Returns a future that completes on Ctrl-C or `SIGTERM`.
 ///
 /// On Unix the handlers are installed by this call, so from then on neither signal kills the process.
-pub(crate) fn shutdown_signal() -> impl Future<Output = ()> {
+pub(crate) fn shutdown_signal() -> Boxed<()> {
     let interrupted = interrupted();
     let terminated = terminated();
-    async {
+    Box::pin(async {
         tokio::select! {
             () = interrupted => {}
             () = terminated => {}
         }
         tracing::info!("received a termination signal, stopping the node");
-    }
+    })
 }
 
 #[cfg(unix)]

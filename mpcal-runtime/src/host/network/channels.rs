@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc::{channel, Receiver, Sender};
@@ -144,43 +145,45 @@ impl std::fmt::Debug for Channels {
 }
 
 impl ChannelTable {
-    async fn serve(self: Arc<Self>, listener: Listener) {
-        let mut pending = PendingHandshakes::default();
-        let mut tasks = JoinSet::new();
-        loop {
-            let (stream, from) = match listener.accept().await {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    self.warnings.cannot_accept(&listener, &error);
-                    sleep(ACCEPT_RETRY).await;
-                    continue;
-                }
-            };
-            while tasks.try_join_next().is_some() {}
-            let is_member = self
-                .members
-                .lock()
-                .iter()
-                .filter_map(Weak::upgrade)
-                .any(|m| m.recognizes(from.ip()));
-            let this = self.clone();
-            let stage = HandshakeStage::default();
-            let reached = stage.clone();
-            let task = tasks.spawn(host::task(async move {
-                let routed = timeout(HEADER_TIMEOUT, this.route(stream, from, &reached)).await;
-                match routed.unwrap_or_else(|elapsed| Err(elapsed.into())) {
-                    Ok(()) => {}
-                    Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-                        this.warnings
-                            .warn("connection", &from.ip(), is_member, &error);
-                    }
+    fn serve(self: Arc<Self>, listener: Listener) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut pending = PendingHandshakes::default();
+            let mut tasks = JoinSet::new();
+            loop {
+                let (stream, from) = match listener.accept().await {
+                    Ok(accepted) => accepted,
                     Err(error) => {
-                        tracing::debug!(%from, %error, "inbound connection reached no channel")
+                        self.warnings.cannot_accept(&listener, &error);
+                        sleep(ACCEPT_RETRY).await;
+                        continue;
                     }
-                }
-            }));
-            pending.add(from.ip(), is_member, stage, task);
-        }
+                };
+                while tasks.try_join_next().is_some() {}
+                let is_member = self
+                    .members
+                    .lock()
+                    .iter()
+                    .filter_map(Weak::upgrade)
+                    .any(|m| m.recognizes(from.ip()));
+                let this = self.clone();
+                let stage = HandshakeStage::default();
+                let reached = stage.clone();
+                let task = tasks.spawn(host::task(async move {
+                    let routed = timeout(HEADER_TIMEOUT, this.route(stream, from, &reached)).await;
+                    match routed.unwrap_or_else(|elapsed| Err(elapsed.into())) {
+                        Ok(()) => {}
+                        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                            this.warnings
+                                .warn("connection", &from.ip(), is_member, &error);
+                        }
+                        Err(error) => {
+                            tracing::debug!(%from, %error, "inbound connection reached no channel")
+                        }
+                    }
+                }));
+                pending.add(from.ip(), is_member, stage, task);
+            }
+        })
     }
 
     /// Reads a connection's header, and appends the connection to its channel's backlog.

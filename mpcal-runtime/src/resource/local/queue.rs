@@ -184,7 +184,13 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
 
     /// Creates a volatile queue that reports its length to a gauge.
     pub(in crate::resource) fn measured(capacity: usize, length: Gauge) -> Self {
-        Self::with_store(capacity, length, None, persistence::Watermarks::new(), [])
+        Self::with_store(
+            capacity,
+            length,
+            None,
+            persistence::Watermarks::new(),
+            Vec::new(),
+        )
     }
 
     /// Creates a queue from the state that was recovered from the write-ahead log. The queue is durable if `store` is
@@ -197,18 +203,16 @@ impl<M: Clone + Send + Sync + 'static> Queue<M> {
         length: Gauge,
         store: Option<MailboxStore>,
         last: persistence::Watermarks,
-        recovered: impl IntoIterator<Item = (u64, M, Bytes)>,
+        recovered: Vec<(u64, M, Bytes)>,
     ) -> Self {
-        let messages: VecDeque<_> = recovered
-            .into_iter()
-            .map(|(sender, m, encoded)| QueueEntry {
-                encoded,
-                ..QueueEntry::new(m, sender)
-            })
-            .collect();
+        let mut messages = VecDeque::new();
         let mut delivered = last.clone();
-        for message in &messages {
-            *delivered.entry(message.sender).or_default() += 1;
+        for (sender, message, encoded) in recovered {
+            messages.push_back(QueueEntry {
+                encoded,
+                ..QueueEntry::new(message, sender)
+            });
+            *delivered.entry(sender).or_default() += 1;
         }
 
         let state = Mutex::new(QueueState {

@@ -69,12 +69,10 @@ impl<T> VariableCell<T> {
     /// Other code, such as a network task, made these changes while the section was waiting for other replicas to
     /// decide on its commit.
     fn replay_changes(&self, mut value: T) -> T {
-        for mut change in self
-            .replay_log()
-            .iter_mut()
-            .flat_map(|changes| changes.drain(..))
-        {
-            value = change(&value).unwrap_or(value);
+        if let Some(changes) = self.replay_log().as_mut() {
+            for mut change in changes.drain(..) {
+                value = change(&value).unwrap_or(value);
+            }
         }
         value
     }

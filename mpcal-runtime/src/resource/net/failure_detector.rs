@@ -28,7 +28,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use futures_util::future::{join, select};
+use futures_util::future::{join, select, BoxFuture};
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, WriteHalf};
 use tokio::sync::Semaphore;
@@ -132,35 +132,41 @@ impl Drop for Monitor {
     }
 }
 
-async fn serve(listener: Listener, config: FailureDetectorConfig, state: Arc<MonitorState>) {
-    let slots = Arc::new(Semaphore::new(config.max_connections));
-    let mut connections = JoinSet::new();
-    let warnings = Warnings::default();
-    loop {
-        let Ok(slot) = slots.clone().acquire_owned().await else {
-            return;
-        };
-        match listener.accept().await {
-            Ok((stream, _)) => {
-                let state = state.clone();
-                connections.spawn(host::task(async move {
-                    let _slot = slot;
-                    let (reader, writer) = tokio::io::split(stream);
-                    let consents = state.consents.receive(reader, config.max_connections);
-                    select(
-                        pin!(consents),
-                        pin!(send_heartbeats(writer, config, &state)),
-                    )
-                    .await;
-                }));
+fn serve(
+    listener: Listener,
+    config: FailureDetectorConfig,
+    state: Arc<MonitorState>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let slots = Arc::new(Semaphore::new(config.max_connections));
+        let mut connections = JoinSet::new();
+        let warnings = Warnings::default();
+        loop {
+            let Ok(slot) = slots.clone().acquire_owned().await else {
+                return;
+            };
+            match listener.accept().await {
+                Ok((stream, _)) => {
+                    let state = state.clone();
+                    connections.spawn(host::task(async move {
+                        let _slot = slot;
+                        let (reader, writer) = tokio::io::split(stream);
+                        let consents = state.consents.receive(reader, config.max_connections);
+                        select(
+                            pin!(consents),
+                            pin!(send_heartbeats(writer, config, &state)),
+                        )
+                        .await;
+                    }));
+                }
+                Err(error) => {
+                    warnings.cannot_accept(&listener, &error);
+                    sleep(config.interval).await;
+                }
             }
-            Err(error) => {
-                warnings.cannot_accept(&listener, &error);
-                sleep(config.interval).await;
-            }
+            while connections.try_join_next().is_some() {}
         }
-        while connections.try_join_next().is_some() {}
-    }
+    })
 }
 
 /// Sends heartbeats until a write fails or times out.
@@ -367,76 +373,78 @@ async fn watch_all<K: Data>(suspected: Arc<Suspicions<K>>, config: FailureDetect
 }
 
 /// Keeps `suspected` up to date from the heartbeats of the monitor at `address`, reconnecting forever.
-async fn watch_monitor(
+fn watch_monitor(
     address: Address,
     watched: Value,
     suspected: Shared<bool>,
     config: FailureDetectorConfig,
     watcher: Arc<OnceLock<Watcher>>,
-) {
-    let set = |value: bool| {
-        if suspected.load() != value {
-            tracing::debug!(%address, suspected = value, "failure detector changed its suspicion of a process");
-            suspected.store(value);
-        }
-    };
-    let (connect_limit, retry) = match address.socket_addr() {
-        Some(_) => (config.timeout, config.interval),
-        None => (
-            config.timeout.saturating_add(RESOLVE_TIME),
-            config.interval.max(RESOLVE_RETRY),
-        ),
-    };
-    // The time at which the process is suspected if no connection has delivered a heartbeat.
-    let deadline = host::after(config.timeout);
-    let has_answered = AtomicBool::new(false);
-    let first_heartbeat = async {
-        host::sleep_until(deadline).await;
-        if !has_answered.load(Ordering::Relaxed) {
-            set(true);
-        }
-    };
-    let heartbeats = async {
-        let mut first_address = 0usize;
-        let mut has_finished = false;
-        loop {
-            if let Ok(Ok((mut stream, _))) =
-                timeout(connect_limit, address.connect_from(first_address)).await
-            {
-                let mut buffer = [0; 64];
-                let mut sent_consent = None;
-                while let Ok(Ok(length @ 1..)) =
-                    timeout(config.timeout, stream.read(&mut buffer)).await
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let set = |value: bool| {
+            if suspected.load() != value {
+                tracing::debug!(%address, suspected = value, "failure detector changed its suspicion of a process");
+                suspected.store(value);
+            }
+        };
+        let (connect_limit, retry) = match address.socket_addr() {
+            Some(_) => (config.timeout, config.interval),
+            None => (
+                config.timeout.saturating_add(RESOLVE_TIME),
+                config.interval.max(RESOLVE_RETRY),
+            ),
+        };
+        // The time at which the process is suspected if no connection has delivered a heartbeat.
+        let deadline = host::after(config.timeout);
+        let has_answered = AtomicBool::new(false);
+        let first_heartbeat = async {
+            host::sleep_until(deadline).await;
+            if !has_answered.load(Ordering::Relaxed) {
+                set(true);
+            }
+        };
+        let heartbeats = async {
+            let mut first_address = 0usize;
+            let mut has_finished = false;
+            loop {
+                if let Ok(Ok((mut stream, _))) =
+                    timeout(connect_limit, address.connect_from(first_address)).await
                 {
-                    has_finished = buffer[length - 1] == FINISHED;
-                    has_answered.store(true, Ordering::Relaxed);
-                    set(false);
-
-                    let Some(watcher) = watcher.get() else {
-                        continue;
-                    };
-                    let consents = has_finished || watcher.has_finished();
-                    let is_news = sent_consent.replace(consents) != Some(consents);
-                    if is_news
-                        && watcher
-                            .send_consent(&mut stream, &watched, consents)
-                            .await
-                            .is_err()
+                    let mut buffer = [0; 64];
+                    let mut sent_consent = None;
+                    while let Ok(Ok(length @ 1..)) =
+                        timeout(config.timeout, stream.read(&mut buffer)).await
                     {
-                        break;
+                        has_finished = buffer[length - 1] == FINISHED;
+                        has_answered.store(true, Ordering::Relaxed);
+                        set(false);
+
+                        let Some(watcher) = watcher.get() else {
+                            continue;
+                        };
+                        let consents = has_finished || watcher.has_finished();
+                        let is_news = sent_consent.replace(consents) != Some(consents);
+                        if is_news
+                            && watcher
+                                .send_consent(&mut stream, &watched, consents)
+                                .await
+                                .is_err()
+                        {
+                            break;
+                        }
+                    }
+
+                    let is_excused = has_finished && watcher.get().is_some();
+                    if has_answered.load(Ordering::Relaxed) && !is_excused {
+                        set(true);
                     }
                 }
-
-                let is_excused = has_finished && watcher.get().is_some();
-                if has_answered.load(Ordering::Relaxed) && !is_excused {
-                    set(true);
-                }
+                first_address = first_address.wrapping_add(1);
+                sleep(retry).await;
             }
-            first_address = first_address.wrapping_add(1);
-            sleep(retry).await;
-        }
-    };
-    join(first_heartbeat, heartbeats).await;
+        };
+        join(first_heartbeat, heartbeats).await;
+    })
 }
 
 impl<K: Data> MappingMacro for FailureDetector<K> {

@@ -7,7 +7,7 @@ use crate::txn::mapping::{Durability, MappingMacro, PlainVariable};
 use crate::txn::section::Section;
 use crate::value::{Data, Value};
 
-type Boxed<I, R, W> = Box<dyn MappingMacro<Index = I, Read = R, Write = W>>;
+pub(super) type Boxed<I, R, W> = Box<dyn MappingMacro<Index = I, Read = R, Write = W>>;
 
 /// A boxed resource whose marker trait was checked before its type was erased. It implements every marker trait.
 ///
@@ -31,10 +31,10 @@ pub(super) fn boxed<T: MappingMacro>(resource: T) -> Boxed<T::Index, T::Read, T:
 /// Returns `value` as a `U` if the two types are the same, and otherwise gives it back.
 pub(crate) fn cast<T: 'static, U: 'static>(value: T) -> Result<U, T> {
     let mut slot = Some(value);
-    let same = (&mut slot as &mut dyn Any)
-        .downcast_mut::<Option<U>>()
-        .and_then(Option::take);
-    same.ok_or_else(|| slot.expect("a failed downcast leaves the value in place"))
+    match (&mut slot as &mut dyn Any).downcast_mut::<Option<U>>() {
+        Some(same) => Ok(same.take().expect("the slot is full")),
+        None => Err(slot.expect("the slot is full")),
+    }
 }
 
 impl<I: Data, R: Data, W: Data> MappingMacro for Erased<I, R, W> {

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use super::erased::{self, Boxed};
 use crate::base::error::StepResult;
 use crate::txn::mapping::{Durability, MappingMacro};
 use crate::txn::section::Section;
@@ -18,7 +19,7 @@ use crate::value::Value;
 thread_local! {
     /// The recorders that the running call of `record_accesses` has created on this thread, or `None` outside such a
     /// call. The box holds a `Vec<AccessRecorder<T>>`.
-    static RECORDERS: RefCell<Option<Box<dyn Any>>> = const { RefCell::new(None) };
+    static RECORDERS: RefCell<Option<Box<dyn Recorders>>> = const { RefCell::new(None) };
 }
 
 /// Calls `run`, and intercepts every resource of type `T` that `run` binds to a parameter. Each such resource is
@@ -39,7 +40,7 @@ pub fn record_accesses<T: MappingMacro, X>(run: impl FnOnce() -> X) -> (X, Vec<A
     let result = run();
     let recorders = RECORDERS
         .take()
-        .and_then(|recorders| recorders.downcast().ok());
+        .and_then(|recorders| (recorders as Box<dyn Any>).downcast().ok());
     (
         result,
         recorders.map_or_else(Vec::new, |recorders| *recorders),
@@ -48,23 +49,45 @@ pub fn record_accesses<T: MappingMacro, X>(run: impl FnOnce() -> X) -> (X, Vec<A
 
 /// Boxes a resource so that it can be bound to an archetype's parameter. If [`record_accesses`] is intercepting
 /// resources of type `T`, first wraps the resource so that its reads and writes are recorded.
-pub(super) fn boxed<T: MappingMacro>(
-    resource: T,
-) -> Box<dyn MappingMacro<Index = T::Index, Read = T::Read, Write = T::Write>> {
-    let intercept = |slot: &mut Option<Box<dyn Any>>, resource: T| match slot
-        .as_mut()
-        .and_then(|f| f.downcast_mut::<Vec<_>>())
-    {
-        Some(recorders) => {
-            let recorder = AccessRecorder::new(resource);
-            recorders.push(recorder.clone());
-            Ok(recorder)
+pub(super) fn boxed<T: MappingMacro>(resource: T) -> Boxed<T::Index, T::Read, T::Write> {
+    let mut resource = Some(resource);
+    let mut recorder = None;
+    intercept(&mut resource, &mut recorder);
+
+    match resource {
+        Some(resource) => erased::boxed(resource),
+        None => recorder.expect("a recorder has taken the resource"),
+    }
+}
+
+fn intercept(resource: &mut dyn Any, recorder: &mut dyn Any) {
+    RECORDERS.with_borrow_mut(|recorders| {
+        if let Some(recorders) = recorders {
+            recorders.intercept(resource, recorder);
         }
-        None => Err(resource),
-    };
-    match RECORDERS.with_borrow_mut(|slot| intercept(slot, resource)) {
-        Ok(recorder) => Box::new(recorder),
-        Err(resource) => super::erased::boxed(resource),
+    });
+}
+
+/// The recorders of one type of resource. Behind this trait, a recorder is compiled only for the
+/// types that a test records, and not for every type that a model binds.
+trait Recorders: Any {
+    /// Takes `resource` if it is an `Option` of the recorded type, and puts its boxed recorder into
+    /// the `Option` behind `recorder`.
+    fn intercept(&mut self, resource: &mut dyn Any, recorder: &mut dyn Any);
+}
+
+impl<T: MappingMacro> Recorders for Vec<AccessRecorder<T>> {
+    fn intercept(&mut self, resource: &mut dyn Any, recorder: &mut dyn Any) {
+        let Some(resource) = resource.downcast_mut().and_then(Option::<T>::take) else {
+            return;
+        };
+        let slot: &mut Option<Boxed<T::Index, T::Read, T::Write>> = recorder
+            .downcast_mut()
+            .expect("both slots are for the same resource");
+
+        let recorder = AccessRecorder::new(resource);
+        self.push(recorder.clone());
+        *slot = Some(Box::new(recorder));
     }
 }
 

@@ -4,6 +4,7 @@
 //! offer the other senders' messages too, or the process would block where the model does not. A section receives
 //! selectively only after an ordinary attempt has blocked, so other reads pay nothing for it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use smallvec::SmallVec;
@@ -28,40 +29,42 @@ impl<M> QueueStaging<M> {
 impl<M> QueueState<M> {
     /// Returns the position of each sender's oldest message that the section has not received yet, oldest first.
     fn heads(&self, staged: &QueueStaging<M>) -> SmallVec<[usize; 8]> {
-        let own = staged.delivered.iter().map(|_| staged.sender);
-        let senders = self
-            .messages
-            .iter()
-            .map(|message| message.sender)
-            .chain(own);
-        let mut seen = std::collections::BTreeSet::new();
-        let is_head = |(position, sender): &(usize, u64)| {
-            !staged.has_taken(*position) && seen.insert(*sender)
-        };
         let most = self
             .counts
             .max_senders()
             .saturating_add(staged.delivered.len());
-        senders
-            .enumerate()
-            .filter(is_head)
-            .take(most)
-            .map(|(position, _)| position)
-            .collect()
+
+        let mut seen = BTreeSet::new();
+        let mut heads = SmallVec::new();
+        for position in 0..self.messages.len() + staged.delivered.len() {
+            if heads.len() == most {
+                break;
+            }
+            let sender = match self.messages.get(position) {
+                Some(entry) => entry.sender,
+                None => staged.sender,
+            };
+            if !staged.has_taken(position) && seen.insert(sender) {
+                heads.push(position);
+            }
+        }
+        heads
     }
 
     /// Removes the messages that a committing section has consumed.
     pub(super) fn remove_taken(&mut self, staged: &mut QueueStaging<M>) {
-        staged
-            .positions()
-            .for_each(|position| self.counts.remove(self.messages[position].sender));
+        for position in staged.positions() {
+            self.counts.remove(self.messages[position].sender);
+        }
+
+        // Remove from the back, so that the remaining positions stay valid.
         staged.selected.sort_unstable();
-        staged
-            .selected
-            .iter()
-            .rev()
-            .for_each(|position| drop(self.messages.remove(*position)));
-        (staged.selected.len()..staged.taken).for_each(|_| drop(self.messages.pop_front()));
+        for position in staged.selected.iter().rev() {
+            self.messages.remove(*position);
+        }
+        for _ in staged.selected.len()..staged.taken {
+            self.messages.pop_front();
+        }
         self.taken += staged.taken as u64;
     }
 }

@@ -280,12 +280,10 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
     /// Recovers the stored messages of the node and of its processes, and returns the function that starts their
     /// endpoints. Starting writes to the log, so it comes after everything that can refuse stored messages.
     fn recover(self) -> io::Result<Starter<K, M>> {
-        let recover = |id: String| Ok((hash_process(&id), self.for_process(id).recover()?));
-        let separate: Vec<_> = self
-            .separate_processes()
-            .into_iter()
-            .map(recover)
-            .collect::<io::Result<_>>()?;
+        let mut separate = Vec::new();
+        for id in self.separate_processes() {
+            separate.push((hash_process(&id), self.for_process(id).recover()?));
+        }
 
         let Self {
             mut config,
@@ -347,19 +345,18 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
         if process.is_some() {
             local.clear();
         }
-        let inbox =
-            |index: K| open_inbox(&index, &config, routes.log()).map(|inbox| (index, inbox));
-        let inboxes: Vec<(K, Arc<Queue<M>>)> =
-            local.into_iter().map(inbox).collect::<io::Result<_>>()?;
-        if !self.senders.is_empty() {
-            inboxes
-                .iter()
-                .for_each(|(_, inbox)| inbox.separate_senders());
+        let mut inboxes = Vec::new();
+        for index in local {
+            let inbox = open_inbox::<K, M>(&index, &config, routes.log())?;
+            if !self.senders.is_empty() {
+                inbox.separate_senders();
+            }
+            inboxes.push((index, inbox));
         }
 
         Ok(Box::new(move || {
             for (process, start) in separate {
-                senders.endpoints.insert(process, start()?);
+                senders.add_endpoint(process, start()?);
             }
 
             let incarnations = routes.log().map(Incarnations::next).transpose()?;
@@ -392,7 +389,7 @@ impl<K: Data, M: Message> MailboxesBuilder<K, M> {
                 listener.reserve_for(&endpoint.members);
                 tasks
                     .lock()
-                    .spawn(host::boxed_task(endpoint.clone().listen(listener)));
+                    .spawn(host::task(endpoint.clone().listen(listener)));
             }
             let follow = routes
                 .clone()
@@ -425,21 +422,16 @@ fn open_inbox<K: Data, M: Message>(
     match log {
         None => Ok(Arc::new(Queue::measured(capacity, length))),
         Some(log) => log.claim::<M, _>(&format!("at {name}"), |store, recovered| {
-            let decoded = recovered
-                .messages
-                .into_iter()
-                .flat_map(|(sender, messages)| {
-                    messages
-                        .into_iter()
-                        .map(move |bytes| Some((sender, wire::decode(&bytes)?, bytes)))
-                });
-            let other = || {
-                let message = format!(
-                    "the log holds messages of another type for mailbox {name}: add a migration"
-                );
-                io::Error::new(io::ErrorKind::InvalidData, message)
-            };
-            let messages: Vec<(_, M, _)> = decoded.collect::<Option<_>>().ok_or_else(other)?;
+            let mut messages = Vec::new();
+            for (sender, stored) in recovered.messages {
+                for bytes in stored {
+                    let Some(message) = wire::decode(&bytes) else {
+                        return Err(other_message_type(&name));
+                    };
+                    messages.push((sender, message, bytes));
+                }
+            }
+
             Ok(Queue::with_store(
                 capacity,
                 length,
@@ -449,4 +441,10 @@ fn open_inbox<K: Data, M: Message>(
             ))
         }),
     }
+}
+
+fn other_message_type(name: &str) -> io::Error {
+    let message =
+        format!("the log holds messages of another type for mailbox {name}: add a migration");
+    io::Error::new(io::ErrorKind::InvalidData, message)
 }

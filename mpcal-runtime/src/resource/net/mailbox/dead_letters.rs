@@ -8,6 +8,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{wire, Mailboxes, Message};
@@ -15,10 +16,14 @@ use crate::base::error::{Abort, Error, StepResult};
 use crate::host::{self, Access};
 use crate::resource::local::queue::Queue;
 use crate::txn::section::Section;
-use crate::value::Data;
+use crate::value::{Data, Value};
 
 /// The label of the section that consumes a dead letter.
 const LABEL: &str = "set aside";
+
+/// A function that receives a dead letter from one inbox, and returns it with its id.
+type Receiver =
+    Box<dyn Fn(&DeadLetters, &mut Section) -> StepResult<(String, Value)> + Send + Sync>;
 
 /// The messages to set aside from the inboxes of one link.
 pub(super) struct DeadLetters {
@@ -59,48 +64,44 @@ impl DeadLetters {
     }
 
     /// Sets each dead letter aside once it is the oldest message of its sender.
-    async fn watch<K: Data, M: Data>(self: Arc<Self>, index: K, inbox: Arc<Queue<M>>) {
-        let mut section = Section::new(index.to_value());
-        let alarm = Arc::default();
+    fn watch(self: Arc<Self>, index: Value, receive: Receiver) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut section = Section::new(index.clone());
+            let alarm = Arc::default();
 
-        section.begin(LABEL);
-        loop {
-            match self.remove_one(&mut section, &inbox, &index).await {
-                Ok(()) => section.begin(LABEL),
-                Err(Abort::Conflict) => section.retry_path(),
-                Err(Abort::Retry) => {
-                    if !section.next_path() {
-                        section.watch_set().sleep(&alarm).await;
-                        section.begin(LABEL);
+            section.begin(LABEL);
+            loop {
+                match self.remove_one(&mut section, &receive, &index).await {
+                    Ok(()) => section.begin(LABEL),
+                    Err(Abort::Conflict) => section.retry_path(),
+                    Err(Abort::Retry) => {
+                        if !section.next_path() {
+                            section.watch_set().sleep(&alarm).await;
+                            section.begin(LABEL);
+                        }
+                    }
+                    Err(Abort::Fatal(error)) => {
+                        tracing::error!(
+                            "cannot set a message aside, so it stays in its inbox: {error}"
+                        );
+                        return;
                     }
                 }
-                Err(Abort::Fatal(error)) => {
-                    tracing::error!(
-                        "cannot set a message aside, so it stays in its inbox: {error}"
-                    );
-                    return;
-                }
             }
-        }
+        })
     }
 
-    async fn remove_one<M: Data>(
+    async fn remove_one(
         &self,
         section: &mut Section,
-        inbox: &Arc<Queue<M>>,
-        index: &impl Data,
+        receive: &Receiver,
+        index: &Value,
     ) -> StepResult<()> {
-        inbox.receive_from_any(section)?;
-        let (id, message) = self.find(section, inbox, index).ok_or(Abort::Retry)?;
+        let (id, message) = receive(self, section)?;
 
-        let text = format!(
-            "{}[{}] := {}\n",
-            self.link,
-            index.to_value(),
-            message.to_value()
-        );
+        let text = format!("{}[{index}] := {message}\n", self.link);
         let directory = self.directory.display().to_string();
-        let saved = self.save(&id, &text, &wire::encode(&message.to_value()));
+        let saved = self.save(&id, &text, &wire::encode(&message));
         saved.map_err(|error| Error::Resource(format!("cannot write to {directory}: {error}")))?;
 
         poll_fn(|cx| section.poll_pre_commit(cx)).await?;
@@ -139,8 +140,18 @@ impl<K: Data, M: Data> Mailboxes<K, M> {
             })
         });
         for (index, inbox) in &self.inner.inboxes {
-            let watch = letters.clone().watch(index.clone(), inbox.clone());
-            self.inner.tasks.lock().spawn(host::boxed_task(watch));
+            let inbox = inbox.clone();
+            let own_index = index.clone();
+            let receive: Receiver = Box::new(move |letters, section| {
+                inbox.receive_from_any(section)?;
+                let (id, message) = letters
+                    .find(section, &inbox, &own_index)
+                    .ok_or(Abort::Retry)?;
+                Ok((id, message.to_value()))
+            });
+
+            let watch = letters.clone().watch(index.to_value(), receive);
+            self.inner.tasks.lock().spawn(host::task(watch));
         }
     }
 

@@ -7,6 +7,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use futures_util::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::OwnedMutexGuard;
@@ -69,12 +70,14 @@ type SendGuard = OwnedMutexGuard<()>;
 
 impl Endpoint {
     /// Runs the task that connects to a peer and sends it the messages in its outboxes, until the link is closed.
-    pub(super) async fn connect(self: Arc<Self>, link: Arc<Link>) {
-        tokio::select! {
-            biased;
-            () = link.closed() => {}
-            () = self.keep_connecting(&link) => {}
-        }
+    pub(super) fn connect(self: Arc<Self>, link: Arc<Link>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            tokio::select! {
+                biased;
+                () = link.closed() => {}
+                () = self.keep_connecting(&link) => {}
+            }
+        })
     }
 
     /// Connects whenever there are messages to send and no other connection is sending them, with exponential backoff.
@@ -260,37 +263,39 @@ impl Endpoint {
     }
 
     /// Accepts inbound connections forever, and serves each in its own task.
-    pub(super) async fn listen(self: Arc<Self>, listener: Listener) {
-        self.wait_until_durable().await;
-        let mut pending = PendingHandshakes::default();
-        let mut connections = JoinSet::new();
-        loop {
-            let (stream, from) = match listener.accept().await {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    // The most likely cause is a lack of file descriptors, so wait for some to be closed.
-                    self.warnings.cannot_accept(&listener, &error);
-                    sleep(self.config.reconnect_after).await;
-                    continue;
-                }
-            };
-            while connections.try_join_next().is_some() {}
-            let this = self.clone();
-            let stage = HandshakeStage::default();
-            let channel = listener.channel_name();
-            let reached = stage.clone();
-            let is_member = self.members.recognizes(from.ip());
-            let task = connections.spawn(host::task(async move {
-                if let Err(error) = this
-                    .serve_accepted(stream, from, channel.as_deref(), &reached)
-                    .await
-                {
-                    tracing::debug!(%from, %error, "inbound mailbox connection failed");
-                    this.warn(&error, &from.ip(), is_member);
-                }
-            }));
-            pending.add(from.ip(), is_member, stage, task);
-        }
+    pub(super) fn listen(self: Arc<Self>, listener: Listener) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            self.wait_until_durable().await;
+            let mut pending = PendingHandshakes::default();
+            let mut connections = JoinSet::new();
+            loop {
+                let (stream, from) = match listener.accept().await {
+                    Ok(accepted) => accepted,
+                    Err(error) => {
+                        // The most likely cause is a lack of file descriptors, so wait for some to be closed.
+                        self.warnings.cannot_accept(&listener, &error);
+                        sleep(self.config.reconnect_after).await;
+                        continue;
+                    }
+                };
+                while connections.try_join_next().is_some() {}
+                let this = self.clone();
+                let stage = HandshakeStage::default();
+                let channel = listener.channel_name();
+                let reached = stage.clone();
+                let is_member = self.members.recognizes(from.ip());
+                let task = connections.spawn(host::task(async move {
+                    if let Err(error) = this
+                        .serve_accepted(stream, from, channel.as_deref(), &reached)
+                        .await
+                    {
+                        tracing::debug!(%from, %error, "inbound mailbox connection failed");
+                        this.warn(&error, &from.ip(), is_member);
+                    }
+                }));
+                pending.add(from.ip(), is_member, stage, task);
+            }
+        })
     }
 
     /// Performs the handshake on an accepted connection, and then serves the connection until it breaks.

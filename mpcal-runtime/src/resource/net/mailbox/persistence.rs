@@ -22,9 +22,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::Message;
-use crate::base::encoding::decode;
+use crate::base::encoding::{decode, encode};
 use crate::value::generated::probe_schema;
-use crate::wal::{name_in_use, ChangeEmitter, Entry, LoggedResource, ResourceContent, Wal};
+use crate::value::opaque::renaming;
+use crate::wal::{
+    name_in_use, ChangeEmitter, Converter, Entry, LoggedResource, ResourceContent, ResourceTypes,
+    Wal,
+};
 
 /// The sender id that marks a message in a durable mailbox as sent by this node itself, rather than by a remote node.
 pub(in crate::resource) const LOCAL_SENDER: u64 = 0;
@@ -77,26 +81,13 @@ impl MailboxWal {
         let name: Arc<str> = format!("{} {suffix}", self.prefix()).into();
         let types = self.wal.types(&self.name, vec![probe_schema::<M>()]);
         let (resource, is_new) = self.wal.claim_typed(&name, &types, |content, converter| {
-            let other = || {
-                let message =
-                    format!("log entry `{name}` does not hold a durable mailbox: use another name");
-                io::Error::new(io::ErrorKind::InvalidData, message)
+            let recovered = match content.as_deref() {
+                Some(content) => {
+                    RecoveredMailbox::load(&name, content, &types, converter, validate::<M>)?
+                }
+                None => RecoveredMailbox::default(),
             };
-            let mut recovered = content
-                .as_ref()
-                .map_or(Some(RecoveredMailbox::default()), |c| {
-                    RecoveredMailbox::read(c)
-                })
-                .ok_or_else(other)?;
-            for message in recovered.messages.values_mut().flatten() {
-                if let Some(converter) = converter {
-                    *message = converter.payload(message, None)?.into();
-                }
-                let decoded = decode::<M>(message).ok_or_else(|| types.undecodable())?;
-                if crate::value::opaque::renaming::is_active() {
-                    *message = crate::base::encoding::encode(&decoded).into();
-                }
-            }
+
             let is_stored = AtomicBool::new(content.is_some());
             let store = MailboxStore {
                 wal: self.wal.clone(),
@@ -113,6 +104,17 @@ impl MailboxWal {
     }
 }
 
+/// Returns `true` if `message` encodes an `M`. Also applies the renaming of opaque values, if any.
+fn validate<M: Message>(message: &mut Bytes) -> bool {
+    let Some(decoded) = decode::<M>(message) else {
+        return false;
+    };
+    if renaming::is_active() {
+        *message = encode(&decoded).into();
+    }
+    true
+}
+
 /// The state of an inbox or outbox that was recovered from the write-ahead log.
 #[derive(Default)]
 pub(in crate::resource) struct RecoveredMailbox {
@@ -123,6 +125,31 @@ pub(in crate::resource) struct RecoveredMailbox {
 }
 
 impl RecoveredMailbox {
+    /// Reads the stored mailbox `name`, and converts its messages to the current type.
+    fn load(
+        name: &str,
+        content: &ResourceContent,
+        types: &ResourceTypes,
+        converter: Option<&Converter<'_>>,
+        validate: fn(&mut Bytes) -> bool,
+    ) -> io::Result<Self> {
+        let Some(mut recovered) = Self::read(content) else {
+            let message =
+                format!("log entry `{name}` does not hold a durable mailbox: use another name");
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+        };
+
+        for message in recovered.messages.values_mut().flatten() {
+            if let Some(converter) = converter {
+                *message = converter.payload(message, None)?.into();
+            }
+            if !validate(message) {
+                return Err(types.undecodable());
+            }
+        }
+        Ok(recovered)
+    }
+
     /// Replays a mailbox's log entries. Returns `None` if they are malformed or their sequence numbers are out of
     /// order.
     fn read(content: &ResourceContent) -> Option<Self> {

@@ -259,7 +259,7 @@ impl<K: Data> Routes<K> {
             endpoint.links.lock().push(link.clone());
             tasks
                 .lock()
-                .spawn(host::boxed_task(endpoint.clone().connect(link)));
+                .spawn(host::task(endpoint.clone().connect(link)));
         }
     }
 

@@ -4,7 +4,6 @@
 //! link, each therefore sends through an endpoint of its own, which has outboxes but no inbox. To a receiver, that
 //! endpoint looks like another node.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use super::outbox::Outbox;
@@ -15,28 +14,40 @@ use crate::txn::section::Section;
 use crate::value::Data;
 
 /// The processes of this node that use a link. Mailboxes that are wired by hand know none.
+///
+/// The tables never change, and are sorted vectors: a B-tree for each message type is slow to compile.
 pub(super) struct Senders<K: Data, M: Message> {
     /// The endpoint of each process that has its own, by the hash of the process's id.
-    pub(super) endpoints: BTreeMap<u64, Mailboxes<K, M>>,
+    pub(super) endpoints: Vec<(u64, Mailboxes<K, M>)>,
     /// `true` if exactly one process of the node uses the link.
     pub(super) is_alone: bool,
     /// The inboxes that no process of the cluster reads. Their messages stay on the sender's node.
-    pub(super) unread: BTreeMap<K, OnceLock<Arc<Queue<M>>>>,
+    pub(super) unread: Vec<(K, OnceLock<Arc<Queue<M>>>)>,
     pub(super) capacity: usize,
 }
 
 impl<K: Data, M: Message> Default for Senders<K, M> {
     fn default() -> Self {
         Self {
-            endpoints: BTreeMap::new(),
+            endpoints: Vec::new(),
             is_alone: false,
-            unread: BTreeMap::new(),
+            unread: Vec::new(),
             capacity: 0,
         }
     }
 }
 
+fn look_up<'t, K: Ord, V>(table: &'t [(K, V)], key: &K) -> Option<&'t V> {
+    let position = table.binary_search_by(|(own, _)| own.cmp(key)).ok()?;
+    Some(&table[position].1)
+}
+
 impl<K: Data, M: Message> Senders<K, M> {
+    pub(super) fn add_endpoint(&mut self, process: u64, endpoint: Mailboxes<K, M>) {
+        let position = self.endpoints.partition_point(|(own, _)| *own < process);
+        self.endpoints.insert(position, (process, endpoint));
+    }
+
     fn unread_inbox(&self, index: &K) -> Option<&Arc<Queue<M>>> {
         let create = || {
             tracing::warn!(
@@ -47,7 +58,7 @@ impl<K: Data, M: Message> Senders<K, M> {
             inbox.separate_senders();
             Arc::new(inbox)
         };
-        Some(self.unread.get(index)?.get_or_init(create))
+        Some(look_up(&self.unread, index)?.get_or_init(create))
     }
 }
 
@@ -62,7 +73,8 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
 
     /// Returns the node's own endpoint, followed by those of its processes.
     pub(super) fn endpoints(&self) -> impl Iterator<Item = &Self> {
-        std::iter::once(self).chain(self.inner.senders.endpoints.values())
+        let endpoints = self.inner.senders.endpoints.iter();
+        std::iter::once(self).chain(endpoints.map(|(_, endpoint)| endpoint))
     }
 
     /// Appends `message` to the queue from the running process to the inbox `index`. Blocks the section while that
@@ -81,7 +93,7 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             .local_inbox(index)
             .or_else(|| senders.unread_inbox(index))
         else {
-            return match senders.endpoints.get(&process) {
+            return match look_up(&senders.endpoints, &process) {
                 Some(own) if !self.would_overtake(own, section, index)? => {
                     own.send(section, index, &message, bound)
                 }

@@ -24,12 +24,15 @@ impl<K: Data, M: Message> Mailboxes<K, M> {
             return Vec::new();
         }
 
-        let outboxes = self
-            .endpoints()
-            .flat_map(|endpoint| endpoint.inner.routes.outboxes());
-        outboxes
-            .map(|(index, outbox)| (index, outbox.log_watermark()))
-            .filter(|(_, count)| *count > 0)
-            .collect()
+        let mut unsettled = Vec::new();
+        for endpoint in self.endpoints() {
+            for (index, outbox) in endpoint.inner.routes.outboxes() {
+                let count = outbox.log_watermark();
+                if count > 0 {
+                    unsettled.push((index, count));
+                }
+            }
+        }
+        unsettled
     }
 }
