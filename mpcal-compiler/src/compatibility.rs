@@ -268,18 +268,17 @@ mod tests {
     use super::*;
     use crate::{Options, Source};
 
+    const DEFAULTS: &str = "\\* @default: kind = \"a\";\n\\* @default: y = 0;";
+
     /// Compares two models that send the given sets of messages, and returns the findings as text.
     fn wire_findings(old: &str, new: &str) -> String {
         let [old, new] = [old, new].map(|messages| {
-            let annotation = if messages.contains("kind") {
-                r#"\* @default: kind = "a";"#
-            } else {
-                ""
-            };
-            let text = format!(
+            // A field becomes a tag only if the model tests it.
+let (annotation, guard) = match messages.contains("kind") { true => (DEFAULTS, r#"m.kind \in {"a", "b"}"#), false => ("", "TRUE") };
+let text = format!(
                 "--mpcal M {{
                     {annotation}
-                    archetype A(ref net) {{ send: with (m \\in {{{messages}}}) {{ net := m; }}; }}
+                    archetype A(ref net) {{ send: with (m \\in {{{messages}}}) {{ await {guard}; net := m; }}; }}
                 }}"
             );
             Compilation::new(Source::new("m.tla", text), &|_| None, Options::default())
@@ -299,8 +298,8 @@ mod tests {
     #[test]
     fn the_default_of_a_new_tag_belongs_to_one_variant() {
         let found = wire_findings(
-            "[x |-> 1, y |-> 1]",
-            r#"[kind |-> "a", x |-> 1, y |-> 1], [kind |-> "b", x |-> 1, y |-> 1], [kind |-> "c"]"#,
+            "[x |-> 1]",
+            r#"[kind |-> "a", x |-> 1], [kind |-> "b", x |-> 1, y |-> 1]"#,
         );
         assert!(
             found.contains(r#"the new variant [kind |-> "b", x, y] waits"#),
