@@ -8,8 +8,7 @@ fn compile_errors_match_the_snapshots() {
     std::env::remove_var("RUSTC_WORKSPACE_WRAPPER");
 
     // These flags replace those of trybuild, so they repeat the two that affect the errors.
-    let mut flags = Vec::from(libraries::flags());
-    flags.extend(["--verbose", "-Adead_code"].map(str::to_owned));
+    let flags = [&libraries::macro_flag(), "--verbose", "-Adead_code"];
     std::env::set_var("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
 
     trybuild::TestCases::new().compile_fail("tests/ui/*.rs");

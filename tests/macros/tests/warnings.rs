@@ -20,7 +20,9 @@ fn check(options: &str, builds: bool, expected: &str) {
             "-Dwarnings",
         ])
         .args(["--out-dir", env!("CARGO_TARGET_TMPDIR")])
-        .args(libraries::flags())
+        .arg(format!("-Ldependency={}", libraries::directory().display()))
+        .arg(libraries::macro_flag())
+        .arg(libraries::extern_flag("mpcal_runtime", "lib", ".rlib"))
         .stdin(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()

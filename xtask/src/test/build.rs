@@ -93,7 +93,8 @@ pub(super) struct TestExecutable {
     /// The target's root source file, relative to the repository.
     pub(super) source: String,
     program: PathBuf,
-    package: PathBuf,
+    directory: PathBuf,
+    package: String,
 }
 
 impl TestExecutable {
@@ -109,7 +110,8 @@ impl TestExecutable {
         Some(Self {
             source: source.to_string_lossy().replace('\\', "/"),
             program: artifact["executable"].as_str()?.into(),
-            package: manifest.parent()?.to_owned(),
+            directory: manifest.parent()?.to_owned(),
+            package: package_name(artifact["package_id"].as_str()?).to_owned(),
         })
     }
 
@@ -119,8 +121,14 @@ impl TestExecutable {
         let mut command = Command::new(&self.program);
         copy_environment(cargo, &mut command);
         command
-            .current_dir(&self.package)
-            .env("CARGO_MANIFEST_DIR", &self.package);
+            .current_dir(&self.directory)
+            .env("CARGO_MANIFEST_DIR", &self.directory)
+            .env("CARGO_PKG_NAME", &self.package);
         command
     }
+}
+
+/// Returns the name in a package id, which ends in `NAME#VERSION` or in `DIRECTORY#NAME@VERSION`.
+fn package_name(id: &str) -> &str {
+    id.rsplit(['/', '#', '@']).nth(1).unwrap_or(id)
 }

@@ -1,24 +1,22 @@
 //! The macro and the runtime as cargo built them for this test, for tests that run rustc.
 
 use std::env::consts::{DLL_PREFIX, DLL_SUFFIX};
-use std::path::Path;
+use std::path::PathBuf;
 use std::{env, fs};
 
-/// Returns the flags with which rustc finds `mpcal_macros` and `mpcal_runtime`.
-pub(crate) fn flags() -> [String; 3] {
-    let executable = env::current_exe().unwrap();
-    let directory = executable.parent().unwrap();
-
-    [
-        format!("-Ldependency={}", directory.display()),
-        extern_flag(directory, "mpcal_macros", DLL_PREFIX, DLL_SUFFIX),
-        extern_flag(directory, "mpcal_runtime", "lib", ".rlib"),
-    ]
+/// Returns the directory of the compiled libraries.
+pub(crate) fn directory() -> PathBuf {
+    env::current_exe().unwrap().with_file_name("")
 }
 
-/// Returns the flag that links the most recent build of the crate `name` in `directory`.
-fn extern_flag(directory: &Path, name: &str, prefix: &str, suffix: &str) -> String {
-    let builds = fs::read_dir(directory)
+/// Returns the flag with which rustc finds `mpcal_macros`.
+pub(crate) fn macro_flag() -> String {
+    extern_flag("mpcal_macros", DLL_PREFIX, DLL_SUFFIX)
+}
+
+/// Returns the flag that links the most recent build of the crate `name`.
+pub(crate) fn extern_flag(name: &str, prefix: &str, suffix: &str) -> String {
+    let builds = fs::read_dir(directory())
         .unwrap()
         .map(Result::unwrap)
         .filter(|entry| {
